@@ -19,7 +19,7 @@ import type { InstanceSurroundings } from "./calls/instance.ts";
 import { ReportPublisher } from "./calls/report-publisher.ts";
 import { StartedResources, withStartParameters } from "./calls/started.ts";
 import { deferringStartup } from "./calls/startup.ts";
-import { CallWatch } from "./calls/watch.ts";
+import { CallRecorder } from "./calls/watch.ts";
 import { openDaemons } from "./capabilities/daemons.ts";
 import { openLimits } from "./capabilities/limits.ts";
 import { warmFetch } from "./capabilities/network/fetch.ts";
@@ -35,11 +35,11 @@ import { checkUse, type Lookup } from "./catalogue/use-check.ts";
 import { builtInClasses } from "./classes/built-in.ts";
 import type { FenceAgents } from "./classes/fence-agents.ts";
 import type { OcfAgents } from "./classes/installed-ocf-agents.ts";
-import { ScriptAgents, type ScriptKind } from "./classes/script-agents.ts";
+import { type AgentClass, ScriptAgents } from "./classes/script-agents.ts";
 import { DropIns } from "./drop-ins/drop-ins.ts";
 import { PluginError } from "./plugin-error.ts";
 import { NOBODY } from "./sandbox/program.ts";
-import { openResidents, type Residents } from "./sandbox/residents.ts";
+import { openResidents, type PluginPool } from "./sandbox/residents.ts";
 import type { AgreedPlugins } from "./trust/agreed.ts";
 import { OwnPlugins } from "./trust/own-plugins.ts";
 import { Probes } from "./trust/probes.ts";
@@ -54,11 +54,11 @@ const WARM_AFTER_MS = 10_000;
 const STOP_DAEMONS_MS = 15_000;
 
 /** Matches `ocf:systole:NAME`, `systole:NAME` or NAME. */
-function isMeant(name: string, { name: own, kind }: Pick<FoundPlugin, "kind" | "name">): boolean {
+function matchesName(name: string, { name: own, kind }: Pick<FoundPlugin, "kind" | "name">): boolean {
   return name === own || (kind !== undefined && KINDS[kind].prefixes.some((prefix) => name === `${prefix}${own}`));
 }
 
-function tellProblems(found: readonly FoundPlugin[], onEvent: PluginHostOptions["onEvent"]): void {
+function reportProblems(found: readonly FoundPlugin[], onEvent: PluginHostOptions["onEvent"]): void {
   for (const { manifest, problem } of found) {
     if (problem !== undefined)
       onEvent({ kind: "plugin", code: problem.code, text: problem.message, severity: "error" });
@@ -78,7 +78,7 @@ function warmSoon(log: PluginHostOptions["log"]): void {
 }
 
 /** Starts the plugin to read its manifest. */
-function lookupIn(plugins: Pick<Residents, "load">): Lookup {
+function lookupIn(plugins: Pick<PluginPool, "load">): Lookup {
   return async ({ kind, name }) => {
     try {
       return (await plugins.load(kind, name)).manifest;
@@ -89,7 +89,7 @@ function lookupIn(plugins: Pick<Residents, "load">): Lookup {
   };
 }
 
-export type SurroundingsOptions = Pick<
+export type InstanceDepsOptions = Pick<
   PluginHostOptions,
   | "nodeName"
   | "childEnvironment"
@@ -103,13 +103,13 @@ export type SurroundingsOptions = Pick<
 >;
 
 /** Opens the dependencies that all plugin instances of a node share. */
-export function openSurroundings(options: SurroundingsOptions, folder: string) {
+export function openInstanceDeps(options: InstanceDepsOptions, directory: string) {
   const { nodeName, log, onEvent, onAttribute, cluster, replaceRecord, onRecheck } = options;
   const childEnvironment = { ...options.childEnvironment, SYSTOLE_NODE: nodeName };
-  const states = openStateStore(join(folder, "state"));
-  const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment });
+  const states = openStateStore(join(directory, "state"));
+  const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment });
   const { audit } = options;
-  const around: InstanceSurroundings = {
+  const deps: InstanceSurroundings = {
     nodeName,
     states,
     daemons,
@@ -122,47 +122,49 @@ export function openSurroundings(options: SurroundingsOptions, folder: string) {
     onNetworkUser: () => warmSoon(log),
     ...(audit === undefined ? {} : { onUse: (use) => audit.write(use) }),
   };
-  return { around, daemons };
+  return { deps, daemons };
 }
 
 /** Timeout for reading a fence agent's metadata. */
-const ASK_AGENT_MS = 10_000;
+const METADATA_TIMEOUT_MS = 10_000;
 
 /** Routes device calls to plugins or installed fence agents. */
-function openDevices(agents: FenceAgents, plugins: Pick<Residents, "load">, around: InstanceSurroundings) {
+function openDevices(agents: FenceAgents, plugins: Pick<PluginPool, "load">, deps: InstanceSurroundings) {
   const bmcs = new Bmcs(plugins);
-  const { childEnvironment } = around;
+  const { childEnvironment } = deps;
   return {
     plan(call: DeviceCall) {
       const isAgent = isFenceAgent(call.device.type);
-      return bmcs.inTurn(call, isAgent ? agents.plan(call, childEnvironment) : planDeviceCall(call, plugins, around));
+      return bmcs.enqueue(call, isAgent ? agents.plan(call, childEnvironment) : planDeviceCall(call, plugins, deps));
     },
     bmcs,
     inUse: (uses: readonly DeviceUse[]) => void bmcs.reserve(uses),
     cutsOff: (type: string) =>
-      withDeadline(ASK_AGENT_MS, (signal) => agents.cutsOff(type, { signal, childEnvironment })).catch(() => undefined),
+      withDeadline(METADATA_TIMEOUT_MS, (signal) => agents.cutsOff(type, { signal, childEnvironment })).catch(
+        () => undefined,
+      ),
     agent: (type: string) => agents.installed.look(type, childEnvironment),
   };
 }
 
-function openAlerts(options: PluginHostOptions, plugins: Pick<Residents, "load">, around: InstanceSurroundings) {
-  const { alertFolders: folders = [], version = "", sandbox } = options;
-  return new AlertCalls(plugins, around, { folders, version, nobody: sandbox.uid ?? NOBODY });
+function openAlerts(options: PluginHostOptions, plugins: Pick<PluginPool, "load">, deps: InstanceSurroundings) {
+  const { alertFolders: directories = [], version = "", sandbox } = options;
+  return new AlertCalls(plugins, deps, { directories, version, nobody: sandbox.uid ?? NOBODY });
 }
 
 /** Routes agent calls to plugins or built-in classes, which share the start records. `onPlugin` receives the calls of plugins. */
 function agentPlanner(
-  plugins: Pick<Residents, "load">,
-  kinds: Readonly<Record<string, ScriptKind>>,
-  around: InstanceSurroundings,
+  plugins: Pick<PluginPool, "load">,
+  classes: Readonly<Record<string, AgentClass>>,
+  deps: InstanceSurroundings,
   onPlugin: (call: AgentCall) => void,
 ): Planners["resource-agent"] {
-  const started = new StartedResources(around.states);
-  const agents = new AgentCalls(plugins, around, started);
-  const scripts = new ScriptAgents(kinds, around, started);
-  return (asked) => {
-    const call = withStartParameters(asked, started);
-    if (scripts.answers(call)) return scripts.plan(call);
+  const started = new StartedResources(deps.states);
+  const agents = new AgentCalls(plugins, deps, started);
+  const scripts = new ScriptAgents(classes, deps, started);
+  return (requested) => {
+    const call = withStartParameters(requested, started);
+    if (scripts.serves(call)) return scripts.plan(call);
     onPlugin(call);
     return agents.plan(call);
   };
@@ -171,38 +173,46 @@ function agentPlanner(
 /** Describes the plugins of that name, or else the installed agent. */
 async function describeNamed(
   name: string,
-  plugins: Pick<Residents, "all">,
+  plugins: Pick<PluginPool, "all">,
   installed: OcfAgents,
   fenceAgent: FenceAgentLookup,
 ): Promise<readonly PluginDescription[]> {
-  const found = (await plugins.all((one) => isMeant(name, one))).map(describePlugin);
+  const found = (await plugins.all((one) => matchesName(name, one))).map(describePlugin);
   if (found.length > 0) return found;
   return [...(await describeInstalled(name, installed)), ...(await describeFenceAgent(name, fenceAgent))];
 }
 
 /** " Did you mean …?" for an unknown name, among the kinds that its prefix allows. Loads no bundled plugin. */
-async function hintFor(reference: string, plugins: Pick<Residents, "all">): Promise<string> {
+async function hintFor(reference: string, plugins: Pick<PluginPool, "all">): Promise<string> {
   const name = reference.slice(reference.lastIndexOf(":") + 1);
   const names: string[] = [];
   await plugins.all((one) => {
-    if (isMeant(reference, { kind: one.kind, name })) names.push(one.name);
+    if (matchesName(reference, { kind: one.kind, name })) names.push(one.name);
     return false;
   });
   return didYouMean(name, names);
 }
 
-function residentsOf(options: PluginHostOptions, folder: string): ReturnType<typeof openResidents> {
+function openPool(options: PluginHostOptions, directory: string): ReturnType<typeof openResidents> {
   const { plugins, trustedPlugins, pluginsBase, sandbox: policy, apis, log, onEvent } = options;
-  const folders = { bundleFolder: join(folder, "bundles"), folder: join(folder, "empty") };
-  return openResidents({ plugins, pluginsBase, ...folders, policy, ...given({ apis, trustedPlugins }), log, onEvent });
+  return openResidents({
+    plugins,
+    pluginsBase,
+    bundleFolder: join(directory, "bundles"),
+    folder: join(directory, "empty"),
+    policy,
+    ...given({ apis, trustedPlugins }),
+    log,
+    onEvent,
+  });
 }
 
-function openDropIns(options: PluginHostOptions, folder: string, residents: Residents, agreed: AgreedPlugins): DropIns {
+function openDropIns(options: PluginHostOptions, folder: string, pool: PluginPool, agreed: AgreedPlugins): DropIns {
   const { dropInDirectory: directory, signatures: rules, onEvent } = options;
   const scratch = join(folder, "drop-in");
-  const own = new OwnPlugins(residents, options.nodeName);
+  const own = new OwnPlugins(pool, options.nodeName);
   const locked = (kind: string, name: string) => agreed.locked(kind, name);
-  return new DropIns({ directory, scratch, rules, start: residents.start, onEvent, locked, own });
+  return new DropIns({ directory, scratch, rules, start: pool.start, onEvent, locked, own });
 }
 
 function withDropIns(status: PluginsStatus, dropIns: DropIn[]): PluginsStatus {
@@ -210,52 +220,64 @@ function withDropIns(status: PluginsStatus, dropIns: DropIn[]): PluginsStatus {
 }
 
 /** Creates the recorder for `systole dev`, and copies the log to it. */
-function withWatch(options: PluginHostOptions): { readonly options: PluginHostOptions; readonly watch: CallWatch } {
-  const watch = new CallWatch();
+function withRecorder(options: PluginHostOptions): {
+  readonly options: PluginHostOptions;
+  readonly watch: CallRecorder;
+} {
+  const recorder = new CallRecorder();
   const log: PluginHostOptions["log"] = (line) => {
-    watch.log(line);
+    recorder.log(line);
     options.log(line);
   };
-  return { options: { ...options, log }, watch };
+  return { options: { ...options, log }, watch: recorder };
 }
 
 /** Adds tracing and report publishing, which real calls have and update tests do not. */
-function watched(around: InstanceSurroundings, watch: CallWatch, reports: ReportPublisher): InstanceSurroundings {
+function withTracing(
+  deps: InstanceSurroundings,
+  recorder: CallRecorder,
+  reports: ReportPublisher,
+): InstanceSurroundings {
   return {
-    ...around,
-    onWish: (wish) => watch.wish(wish),
-    looksOn: () => watch.looksOn,
+    ...deps,
+    onWish: (request) => recorder.addCapabilityCall(request),
+    isTracing: () => recorder.isTracing,
     onReport: (resource, report) => reports.publish(resource, report),
   };
 }
 
 /** Evaluates the configured plugins in the background, and reports their problems as events. */
 export function createPluginHost(settings: PluginHostOptions): PluginHost {
-  const { options, watch } = withWatch(settings);
-  const folder = join(options.stateDirectory, "plugins");
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const { options, watch: recorder } = withRecorder(settings);
+  const directory = join(options.stateDirectory, "plugins");
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
   const { onEvent } = options;
-  const { around: quiet, daemons } = openSurroundings(options, folder);
+  const { deps: untracedDeps, daemons } = openInstanceDeps(options, directory);
   const reports = new ReportPublisher({
     get: (name) => options.cluster?.attribute(options.nodeName, name),
     set: options.onAttribute,
   });
-  const around = watched(quiet, watch, reports);
-  const residents = residentsOf(options, folder);
+  const deps = withTracing(untracedDeps, recorder, reports);
+  const pool = openPool(options, directory);
   const closing = new AbortController();
-  const inTurn: Bmcs["inTurn"] = (call, plan) => devices.bmcs.inTurn(call, plan);
-  const probes = new Probes({ around: quiet, inTurn, arbiter: options.arbiter, signal: closing.signal });
-  const agreed = openAgreed(options, residents, probes);
-  const plugins = withAgreed(residents, agreed);
-  const dropIns = openDropIns(options, folder, residents, agreed);
-  const { resourceClasses, fenceAgents, installed } = builtInClasses(options, around.childEnvironment);
+  const inTurn: Bmcs["enqueue"] = (call, plan) => devices.bmcs.enqueue(call, plan);
+  const probes = new Probes({
+    deps: untracedDeps,
+    enqueue: inTurn,
+    arbiter: options.arbiter,
+    signal: closing.signal,
+  });
+  const agreed = openAgreed(options, pool, probes);
+  const plugins = withAgreed(pool, agreed);
+  const dropIns = openDropIns(options, directory, pool, agreed);
+  const { resourceClasses, fenceAgents, installed } = builtInClasses(options, deps.childEnvironment);
   const sources: AgentSources = { lookup: lookupIn(plugins), installed: (agent) => installed.look(agent) };
-  const alerts = openAlerts(options, plugins, around);
-  const devices = openDevices(fenceAgents, plugins, around);
-  const arbiter = new ArbiterCalls(options.arbiter, plugins, around);
+  const alerts = openAlerts(options, plugins, deps);
+  const devices = openDevices(fenceAgents, plugins, deps);
+  const arbiter = new ArbiterCalls(options.arbiter, plugins, deps);
   const named = options.arbiter === undefined ? [] : [{ kind: "arbiter", name: options.arbiter.plugin } as const];
   const planners: Planners = {
-    "resource-agent": agentPlanner(plugins, resourceClasses, around, (call) => probes.noteAgent(call)),
+    "resource-agent": agentPlanner(plugins, resourceClasses, deps, (call) => probes.noteAgent(call)),
     "fence-device": devices.plan,
     alert: (call) => alerts.plan(call),
     arbiter: (call) => arbiter.plan(call),
@@ -265,14 +287,14 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     onEvent({ kind: "plugin", code: "plugin-hangs", text, severity: "warning", resource }),
   );
 
-  plugins.configured().then((found) => tellProblems(found, onEvent));
+  plugins.configured().then((found) => reportProblems(found, onEvent));
 
   return {
     call(kind, call, options) {
       const plan = (options?.mayDefer ? deferring : planners)[kind](call);
-      return watch.follow(kind, call.verb, plan, calls.make(kind, call, plan));
+      return recorder.follow(kind, call.verb, plan, calls.make(kind, call, plan));
     },
-    callsAfter: (kind, name, after) => watch.after(kind, name, after),
+    callsAfter: (kind, name, after) => recorder.after(kind, name, after),
     abort: calls.abort,
     cutsOff: devices.cutsOff,
     devicesInUse: devices.inUse,
@@ -286,7 +308,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     inFlight: () => calls.inFlight(),
     status: () => withDropIns(plugins.status(), dropIns.open()),
     dropIns,
-    reloadTrusted: residents.reload,
+    reloadTrusted: pool.reload,
     trust: agreed,
     async close({ stopDaemons = false } = {}) {
       await calls.close(CLOSE_GRACE_MS);
@@ -294,7 +316,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
       closing.abort();
       await dropIns.close();
       await agreed.close();
-      await residents.close();
+      await pool.close();
       if (stopDaemons) await withDeadline(STOP_DAEMONS_MS, (signal) => daemons.stopAll(signal));
       daemons.close();
     },

@@ -9,7 +9,8 @@ export async function outcomeOf<Kind extends CalledKind>(
   { kind, call }: PluginCall<Kind>,
   redact: (text: string) => string,
 ): Promise<PluginOutcome<Kind>> {
-  const said = await plugins.call(kind, call, { mayDefer: true });
-  const outcome = "reason" in said && typeof said.reason === "string" ? { ...said, reason: redact(said.reason) } : said;
+  const output = await plugins.call(kind, call, { mayDefer: true });
+  const outcome =
+    "reason" in output && typeof output.reason === "string" ? { ...output, reason: redact(output.reason) } : output;
   return { type: "plugin-outcome", kind, id: call.id, outcome };
 }

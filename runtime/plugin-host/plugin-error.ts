@@ -7,12 +7,12 @@ export class PluginError extends Error {
   override readonly name = "PluginError";
   readonly code: PluginErrorCode;
   /** Transient: a process exited or was too slow, perhaps because the machine was busy. */
-  readonly passing: boolean;
+  readonly isTransient: boolean;
 
   /** `what`: a sentence that names the file or the resource; the table's remedy is added. */
-  constructor(code: PluginErrorCode, what: string, options: ErrorOptions & { readonly passing?: boolean } = {}) {
+  constructor(code: PluginErrorCode, what: string, options: ErrorOptions & { readonly isTransient?: boolean } = {}) {
     super(`${oneLine(what)} ${PLUGIN_ERRORS[code]}`, options);
     this.code = code;
-    this.passing = options.passing ?? false;
+    this.isTransient = options.isTransient ?? false;
   }
 }

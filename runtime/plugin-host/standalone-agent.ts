@@ -11,17 +11,17 @@ import { StartedResources } from "./calls/started.ts";
 import type { PluginWish } from "./capabilities/call-trace.ts";
 import type { PluginSource } from "./catalogue/loader.ts";
 import type { Manifest } from "./catalogue/manifest.ts";
-import { openSurroundings, type SurroundingsOptions } from "./host.ts";
+import { type InstanceDepsOptions, openInstanceDeps } from "./host.ts";
 import type { Debugging } from "./sandbox/debugging.ts";
 import { openResidents } from "./sandbox/residents.ts";
 
 /** How long `close` waits for the agent to notice that its call is over. */
 const CLOSE_GRACE_MS = 200;
 
-export interface LoneAgentOptions extends Omit<SurroundingsOptions, "audit" | "childEnvironment"> {
+export interface StandaloneAgentOptions extends Omit<InstanceDepsOptions, "audit" | "childEnvironment"> {
   /** Holds the start records. */
   readonly stateDirectory: string;
-  readonly onWish: (wish: PluginWish) => void;
+  readonly onWish: (request: PluginWish) => void;
   readonly onReport: NonNullable<InstanceSurroundings["onReport"]>;
   /** The process of the agent waits for a debugger. Its source must have `debugComments`. */
   readonly debugging?: Debugging;
@@ -38,28 +38,28 @@ export interface LoneAgent {
 }
 
 /** Rejects with PluginError. */
-export async function openLoneAgent(source: PluginSource, options: LoneAgentOptions): Promise<LoneAgent> {
-  const folder = join(options.stateDirectory, "plugins");
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const { around, daemons } = openSurroundings({ ...options, childEnvironment: {} }, folder);
-  const residents = openResidents({
+export async function openLoneAgent(source: PluginSource, options: StandaloneAgentOptions): Promise<LoneAgent> {
+  const directory = join(options.stateDirectory, "plugins");
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  const { deps, daemons } = openInstanceDeps({ ...options, childEnvironment: {} }, directory);
+  const pool = openResidents({
     plugins: [],
-    pluginsBase: folder,
-    bundleFolder: folder,
-    folder: join(folder, "empty"),
+    pluginsBase: directory,
+    bundleFolder: directory,
+    folder: join(directory, "empty"),
     policy: { requireSandbox: false },
     log: options.log,
     onEvent: options.onEvent,
     ...given({ debugging: options.debugging }),
   });
-  const running = await residents.start(source).catch((error: unknown) => {
+  const running = await pool.start(source).catch((error: unknown) => {
     daemons.close();
     throw error;
   });
-  const started = new StartedResources(around.states);
+  const started = new StartedResources(deps.states);
   const agents = new AgentCalls(
     { load: async () => running },
-    { ...around, onWish: options.onWish, onReport: options.onReport },
+    { ...deps, onWish: options.onWish, onReport: options.onReport },
     started,
   );
   const calls = createCalls((_, text) =>
@@ -76,7 +76,7 @@ export async function openLoneAgent(source: PluginSource, options: LoneAgentOpti
     async close() {
       await calls.close(CLOSE_GRACE_MS);
       await running.resident.close();
-      await residents.close();
+      await pool.close();
       daemons.close();
     },
   };

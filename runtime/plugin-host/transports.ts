@@ -26,14 +26,14 @@ export function transportLoader(
 
 /** Throws PluginError (unknown transport, invalid settings), or the transport's AgentError, whose `cause` may be a system error such as EADDRINUSE. */
 export async function openTransport(options: OpenTransportOptions): Promise<OpenedTransport> {
-  const folder = join(options.stateDirectory, "plugins");
+  const directory = join(options.stateDirectory, "plugins");
   const found = await transportLoader(options).find("transport", options.name);
   const { plugin, manifest } = await importTransport(found.source);
-  const states = openStateStore(join(folder, "state"));
-  const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment: {} });
+  const states = openStateStore(join(directory, "state"));
+  const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment: {} });
   const onEvent = ({ text }: { readonly text: string }): void =>
     options.log({ level: "error", text, plugin: `comms/${options.name}` });
-  const around = {
+  const deps = {
     nodeName: options.self.id,
     states,
     daemons,
@@ -45,7 +45,7 @@ export async function openTransport(options: OpenTransportOptions): Promise<Open
   };
   const { self, peers } = options;
   const placeholders = { self: self.addresses, peers: peers.flatMap((peer) => peer.addresses) };
-  const instance = createInstance(manifest, `transport-${options.name}`, options.parameters, around, placeholders);
+  const instance = createInstance(manifest, `transport-${options.name}`, options.parameters, deps, placeholders);
   const context = ownContext(instance.caller(Lifetime.until(options.signal)));
   const corosync = manifest.permissions.corosync === true ? { corosync: openCorosync(context.log.warn) } : {};
   const ctx = { ...context, ...corosync, self, peers };

@@ -14,7 +14,7 @@ import type { DropIn, PluginsStatus } from "../model/status/schema.ts";
 import type { Problem } from "../model/validate/problem.ts";
 import type { CalledKind, CallId, PluginCalls } from "../services/calls.ts";
 import type { DeviceUse } from "../services/fencer/terms.ts";
-import type { CallNews } from "./calls/watch.ts";
+import type { TracedCalls } from "./calls/watch.ts";
 import type { Audit } from "./capabilities/audit.ts";
 import type { PluginDescription } from "./catalogue/description.ts";
 import type { DropInBundle } from "./drop-ins/bundle.ts";
@@ -177,7 +177,7 @@ export interface PluginHost {
   keepReady(used: readonly PluginReference[]): void;
   inFlight(): readonly CallInFlight[];
   /** Long poll for a plugin's traced calls after the cursor, for `systole dev`. */
-  callsAfter(kind: SandboxedKind, name: string, after?: number): Promise<CallNews>;
+  callsAfter(kind: SandboxedKind, name: string, after?: number): Promise<TracedCalls>;
   status(): PluginsStatus;
   /** The plugins of the cluster's lock. */
   readonly trust: PluginTrust;

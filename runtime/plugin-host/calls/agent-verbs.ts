@@ -59,29 +59,30 @@ function functionOf(call: AgentCall): {
 }
 
 /** Redacts before truncating: a truncated secret would not be recognised. */
-function line(agent: CallableAgent, text: string, limit?: number): string {
+function redactedLine(agent: CallableAgent, text: string, limit?: number): string {
   return oneLine(agent.redact(text), limit);
 }
 
-function nonsense(agent: CallableAgent, verb: string, answer: unknown, wanted: string): AgentOutcome {
-  const said = line(agent, JSON.stringify(answer) ?? String(answer), 80);
-  const reason = `The ${verb} of agent ${agent.manifest.name} answered ${said}, which is not ${wanted}; this is a bug of the agent.`;
+function invalidResult(agent: CallableAgent, verb: string, response: unknown, wanted: string): AgentOutcome {
+  const output = redactedLine(agent, JSON.stringify(response) ?? String(response), 80);
+  const reason = `The ${verb} of agent ${agent.manifest.name} answered ${output}, which is not ${wanted}; this is a bug of the agent.`;
   return { outcome: "unknown", reason };
 }
 
 /** An invalid return value gives the outcome `unknown`. An invalid report does not invalidate the state. */
-function monitorResult(agent: CallableAgent, answer: unknown): VerbResult {
+function monitorResult(agent: CallableAgent, response: unknown): VerbResult {
   const { name, functions } = agent.manifest;
-  const read = readMonitorAnswer(answer);
+  const read = readMonitorAnswer(response);
   if (read === undefined || (read.state === "promoted" && !functions.includes("promotion.promote")))
-    return { outcome: nonsense(agent, "monitor", answer, "a state") };
-  if (read.state === "failed") return { outcome: { outcome: "state", ...read, reason: line(agent, read.reason) } };
+    return { outcome: invalidResult(agent, "monitor", response, "a state") };
+  if (read.state === "failed")
+    return { outcome: { outcome: "state", ...read, reason: redactedLine(agent, read.reason) } };
   const outcome = { outcome: "state", state: read.state } as const;
   if (read.state === "stopped" || read.report === undefined) return { outcome };
   const { degraded, detail, figures } = read.report;
   const report = given({
-    degraded: degraded && line(agent, degraded, MAX_DEGRADED_LENGTH),
-    detail: detail && line(agent, detail, MAX_DETAIL_LENGTH),
+    degraded: degraded && redactedLine(agent, degraded, MAX_DEGRADED_LENGTH),
+    detail: detail && redactedLine(agent, detail, MAX_DETAIL_LENGTH),
     figures,
   });
   if (read.problems.length === 0) return { outcome, report };
@@ -89,10 +90,10 @@ function monitorResult(agent: CallableAgent, answer: unknown): VerbResult {
   return { outcome, report, reportProblem };
 }
 
-function vetoOutcome(agent: CallableAgent, answer: unknown): AgentOutcome {
-  if (answer === undefined || answer === null) return { outcome: "done" };
-  if (typeof answer !== "string" || answer.trim() === "") return nonsense(agent, "veto", answer, "a reason");
-  return { outcome: "error", code: "generic", reason: line(agent, answer) };
+function vetoOutcome(agent: CallableAgent, response: unknown): AgentOutcome {
+  if (response === undefined || response === null) return { outcome: "done" };
+  if (typeof response !== "string" || response.trim() === "") return invalidResult(agent, "veto", response, "a reason");
+  return { outcome: "error", code: "generic", reason: redactedLine(agent, response) };
 }
 
 /** The reason why a resource with these CIB parameters must not have several clone instances, if any. */
@@ -124,14 +125,14 @@ export async function performVerb(agent: CallableAgent, call: AgentCall): Promis
   const { verb } = call;
   const { name, functions } = agent.manifest;
   const { path, args, what } = functionOf(call);
-  const isThere = functions.includes(path);
-  const isNeedless = verb === "notify" ? !isThere || args[0] === undefined : verb === "veto" && !isThere;
-  if (isNeedless) return { outcome: { outcome: "done" } };
-  if (!isThere)
+  const isImplemented = functions.includes(path);
+  const isOptional = verb === "notify" ? !isImplemented || args[0] === undefined : verb === "veto" && !isImplemented;
+  if (isOptional) return { outcome: { outcome: "done" } };
+  if (!isImplemented)
     return { outcome: { outcome: "error", code: "unimplemented", reason: `Agent ${name} has no ${what}.` } };
-  const answer = await agent.invoke(path, args);
-  if (verb === "monitor") return monitorResult(agent, answer);
-  if (verb === "veto") return { outcome: vetoOutcome(agent, answer) };
-  const reason = verb === "action" && typeof answer === "string" ? line(agent, answer) : undefined;
+  const response = await agent.invoke(path, args);
+  if (verb === "monitor") return monitorResult(agent, response);
+  if (verb === "veto") return { outcome: vetoOutcome(agent, response) };
+  const reason = verb === "action" && typeof response === "string" ? redactedLine(agent, response) : undefined;
   return { outcome: { outcome: "done", ...given({ reason }) } };
 }

@@ -20,7 +20,14 @@ import { GuestFailure, GuestGone } from "../sandbox/session.ts";
 import { exclusiveRefusal, performVerb, type VerbResult } from "./agent-verbs.ts";
 import type { CallPlan } from "./calls.ts";
 import { createInstance, type Instance, type InstanceSurroundings, promotionAttribute } from "./instance.ts";
-import { agentName, ENDING, type RunsAs, STARTING, type StartedResource, StartedResources } from "./started.ts";
+import {
+  agentName,
+  STARTING_VERBS,
+  STOPPING_VERBS,
+  type StartedResource,
+  StartedResources,
+  type StartRecord,
+} from "./started.ts";
 
 /** Loads agents. On a node, each has its own process. */
 export interface AgentSource {
@@ -40,7 +47,7 @@ function isDenial({ code }: PluginError): boolean {
 }
 
 /** Maps an error to an outcome. If the plugin's process has exited, its progress is unknown. */
-function failure(error: unknown): AgentOutcome {
+function failureOutcome(error: unknown): AgentOutcome {
   if (error instanceof GuestGone) return { outcome: "unknown", reason: oneLine(error.message) };
   if (error instanceof GuestFailure) {
     const code = isAgentErrorCode(error.code) ? error.code : "generic";
@@ -48,7 +55,7 @@ function failure(error: unknown): AgentOutcome {
   }
   if (error instanceof PluginError) {
     const denied = isDenial(error);
-    if (error.passing) return { outcome: "unknown", reason: error.message };
+    if (error.isTransient) return { outcome: "unknown", reason: error.message };
     if (error.code === "plugin-excess") return { outcome: "error", code: "generic", reason: error.message };
     const code = error.code === "plugin-parameters" ? "not-configured" : denied ? "privileges" : "not-installed";
     return { outcome: "error", code, reason: error.message };
@@ -67,21 +74,21 @@ function withoutAgent(outcome: AgentOutcome, started: StartedResource): AgentOut
   };
 }
 
-interface MadeInstance {
+interface CachedInstance {
   readonly instance: Instance;
   readonly manifest: Manifest;
-  readonly as: RunsAs;
+  readonly as: StartRecord;
   /** Why some parameters were left out. */
   readonly problem?: string;
 }
 
 /** An agent that was never invoked has neither failed nor changed anything. */
 interface Progress {
-  asked: boolean;
+  isInvoked: boolean;
 }
 
 /** The union of the permissions at the start and the current ones. */
-function withPermissions(manifest: Manifest, { permissions }: RunsAs): Manifest {
+function withPermissions(manifest: Manifest, { permissions }: StartRecord): Manifest {
   const all: Record<string, readonly string[] | true> = { ...manifest.permissions };
   for (const [kind, granted] of Object.entries(permissions)) {
     const now = all[kind];
@@ -102,40 +109,40 @@ function isRefusal(outcome: AgentOutcome): boolean {
 
 export class AgentCalls {
   readonly #plugins: AgentSource;
-  readonly #around: InstanceSurroundings;
+  readonly #deps: InstanceSurroundings;
   readonly #started: StartedResources;
   /** The last instance of each resource: creating one costs more than a monitor. */
-  readonly #made = new Map<string, MadeInstance>();
+  readonly #instances = new Map<string, CachedInstance>();
   /** Stops and demotions that no probe has confirmed yet. Such a probe checks their result, not the fit with the configuration. */
-  readonly #ending = new Map<string, { readonly verb: "stop" | "demote"; readonly as: RunsAs }>();
+  readonly #ending = new Map<string, { readonly verb: "stop" | "demote"; readonly as: StartRecord }>();
   /** Resources whose invalid report has been emitted as an event, so that later monitors do not repeat it. */
   readonly #warnedOfReport = new Set<string>();
 
   constructor(
     plugins: AgentSource,
-    around: InstanceSurroundings,
-    started: StartedResources = new StartedResources(around.states),
+    deps: InstanceSurroundings,
+    started: StartedResources = new StartedResources(deps.states),
   ) {
     this.#plugins = plugins;
-    this.#around = around;
+    this.#deps = deps;
     this.#started = started;
   }
 
   plan(call: AgentCall): CallPlan<AgentOutcome> {
-    const progress: Progress = { asked: false };
+    const progress: Progress = { isInvoked: false };
     const untried = (reason: string): AgentOutcome | undefined =>
-      progress.asked ? undefined : this.#nothingToStop(call, reason);
+      progress.isInvoked ? undefined : this.#nothingToStop(call, reason);
     return {
       subject: call.resource.id,
       plugin: agentName(call.resource),
       perform: (lifetime) => this.#perform(call, lifetime, progress, performance.now() + call.timeoutMs),
-      failed: failure,
-      late: (reason) => {
+      failed: failureOutcome,
+      timedOut: (reason) => {
         this.#report(call, undefined);
         this.#rememberFailedReload(call, reason);
         return untried(reason) ?? { outcome: "timeout", reason };
       },
-      givenUp: (reason) => untried(reason) ?? { outcome: "unknown", reason },
+      aborted: (reason) => untried(reason) ?? { outcome: "unknown", reason },
     };
   }
 
@@ -169,32 +176,37 @@ export class AgentCalls {
       const refusal = exclusiveRefusal(plugin.manifest, call);
       if (refusal !== undefined) return refusal;
       instance = this.#instance(call, as, plugin.manifest);
-      if (STARTING.has(verb)) {
+      if (STARTING_VERBS.has(verb)) {
         this.#ending.delete(resource.id);
         started.begin({ ...as, permissions: plugin.manifest.permissions });
       }
       if (verb === "stop" || verb === "demote") this.#ending.set(resource.id, { verb, as });
-      progress.asked = true;
+      progress.isInvoked = true;
       const caller = instance.caller(lifetime, endsMs, call.intervalMs);
       const invoke = (path: string, args: readonly unknown[]) => plugin.resident.call(path, args, 0, caller);
       result = await performVerb({ manifest: plugin.manifest, invoke, redact: instance.redact }, call);
       outcome = result.outcome;
       if (verb === "monitor" && call.intervalMs === 0 && outcome.outcome === "state") {
-        const seen = this.#seen(call, started, { instance, manifest: plugin.manifest, as }, outcome);
-        if (seen === undefined) return await this.#perform(call, lifetime, progress, endsMs);
-        outcome = seen;
+        const interpreted = this.#interpretProbe(call, started, { instance, manifest: plugin.manifest, as }, outcome);
+        if (interpreted === undefined) return await this.#perform(call, lifetime, progress, endsMs);
+        outcome = interpreted;
       }
-      if (outcome.outcome === "done") this.#done(call, as, plugin.manifest);
+      if (outcome.outcome === "done") this.#recordSuccess(call, as, plugin.manifest);
     } catch (error) {
-      outcome = progress.asked ? failure(error) : withoutAgent(failure(error), started);
+      outcome = progress.isInvoked ? failureOutcome(error) : withoutAgent(failureOutcome(error), started);
     }
     if (!lifetime.isOver) this.#report(call, outcome === result?.outcome ? result : undefined);
     // A failed start without a side effect has started nothing.
-    if (STARTING.has(verb) && outcome.outcome !== "done" && !started.mayRun && (instance?.deeds() ?? 0) === 0)
+    if (
+      STARTING_VERBS.has(verb) &&
+      outcome.outcome !== "done" &&
+      !started.mayRun &&
+      (instance?.sideEffects() ?? 0) === 0
+    )
       started.end();
-    const answer = clean(this.#refused(call, started, outcome), instance);
-    if (answer.outcome !== "done" && !lifetime.isOver) this.#rememberFailedReload(call, answer.reason ?? "");
-    return withNotes(answer, reloads);
+    const response = redactOutcome(this.#mapRefusal(call, started, outcome), instance);
+    if (response.outcome !== "done" && !lifetime.isOver) this.#rememberFailedReload(call, response.reason ?? "");
+    return withNotes(response, reloads);
   }
 
   /** The service may run on with its previous parameters. It is monitored with those, until a reload or start replaces the record. */
@@ -211,45 +223,47 @@ export class AgentCalls {
     const { failedReload } = this.#started.of(id).as ?? {};
     const state = result?.outcome.outcome === "state" ? result.outcome.state : undefined;
     const hasSurvived = failedReload !== undefined && (state === "running" || state === "promoted");
-    this.#around.onReport?.(id, hasSurvived ? withFailedReload(result?.report, failedReload.reason) : result?.report);
+    this.#deps.onReport?.(id, hasSurvived ? withFailedReload(result?.report, failedReload.reason) : result?.report);
     const text = result?.reportProblem;
     if (text === undefined || this.#warnedOfReport.has(id)) return;
     this.#warnedOfReport.add(id);
-    this.#around.onEvent({ kind: "plugin", code: "plugin-report", text, severity: "warning", resource: id });
+    this.#deps.onEvent({ kind: "plugin", code: "plugin-report", text, severity: "warning", resource: id });
   }
 
   /** Chooses between the configured and the recorded agent and parameters. */
-  #runsAs({ resource, parameters, verb, intervalMs }: AgentCall, { as }: StartedResource): RunsAs {
-    const configured: RunsAs = { type: resource.type, parameters, permissions: {}, by: "start" };
-    if (STARTING.has(verb) || verb === "reload") return configured;
+  #runsAs({ resource, parameters, verb, intervalMs }: AgentCall, { as }: StartedResource): StartRecord {
+    const configured: StartRecord = { type: resource.type, parameters, permissions: {}, by: "start" };
+    if (STARTING_VERBS.has(verb) || verb === "reload") return configured;
     const ending = verb === "monitor" && intervalMs === 0 ? this.#ending.get(resource.id) : undefined;
     if (ending !== undefined) return ending.as;
-    return as !== undefined && (as.by === "start" || ENDING.has(verb)) ? as : configured;
+    return as !== undefined && (as.by === "start" || STOPPING_VERBS.has(verb)) ? as : configured;
   }
 
-  #instance(call: AgentCall, as: RunsAs, manifest: Manifest): Instance {
+  #instance(call: AgentCall, as: StartRecord, manifest: Manifest): Instance {
     const { id } = call.resource;
-    const last = this.#made.get(id);
+    const last = this.#instances.get(id);
     // A start needs a new instance, to count its side effects from zero.
     const isSame = last?.manifest === manifest && (last.as === as || isDeepStrictEqual(last.as, as));
-    if (isSame && !STARTING.has(call.verb)) return last.instance;
+    if (isSame && !STARTING_VERBS.has(call.verb)) return last.instance;
     const make = (read: typeof readParameters): Instance =>
-      createInstance(withPermissions(manifest, as), id, as.parameters, this.#around, {}, read);
-    const made = this.#mustWork(call, as) ? either(make) : { instance: make(readParameters) };
-    this.#made.set(id, { ...made, manifest, as });
-    return made.instance;
+      createInstance(withPermissions(manifest, as), id, as.parameters, this.#deps, {}, read);
+    const created = this.#mustWork(call, as) ? createLeniently(make) : { instance: make(readParameters) };
+    this.#instances.set(id, { ...created, manifest, as });
+    return created.instance;
   }
 
   /** Invalid parameters must not prevent stopping or monitoring a resource that may be running. */
-  #mustWork({ verb, resource }: AgentCall, as: RunsAs): boolean {
-    return ENDING.has(verb) || as === this.#ending.get(resource.id)?.as || as === this.#started.of(resource.id).as;
+  #mustWork({ verb, resource }: AgentCall, as: StartRecord): boolean {
+    return (
+      STOPPING_VERBS.has(verb) || as === this.#ending.get(resource.id)?.as || as === this.#started.of(resource.id).as
+    );
   }
 
   /** Interprets a probe. Undefined: it must be repeated with the current configuration. */
-  #seen(
+  #interpretProbe(
     { resource, parameters }: AgentCall,
     started: StartedResource,
-    { instance, manifest, as }: MadeInstance,
+    { instance, manifest, as }: CachedInstance,
     outcome: AgentOutcome & { readonly outcome: "state" },
   ): AgentOutcome | undefined {
     const ending = this.#ending.get(resource.id);
@@ -259,7 +273,7 @@ export class AgentCalls {
     if (outcome.state === "stopped") {
       this.#ending.delete(resource.id);
       // Most resources are probed once on most nodes, and never called again.
-      this.#made.delete(resource.id);
+      this.#instances.delete(resource.id);
       if (started.mayRun) started.end();
       return change === undefined ? outcome : undefined;
     }
@@ -278,21 +292,21 @@ export class AgentCalls {
     return outcome;
   }
 
-  #done({ verb, resource }: AgentCall, as: RunsAs, manifest: Manifest): void {
+  #recordSuccess({ verb, resource }: AgentCall, as: StartRecord, manifest: Manifest): void {
     if (verb === "reload") {
       const started = this.#started.of(resource.id);
       // A resource may have no recurring monitor that would withdraw the error.
-      if (started.as?.failedReload !== undefined) this.#around.onReport?.(resource.id, undefined);
+      if (started.as?.failedReload !== undefined) this.#deps.onReport?.(resource.id, undefined);
       started.begin({ ...as, permissions: manifest.permissions });
     }
     if (verb === "stop" && manifest.permissions.promotionScore === true)
-      this.#around.onAttribute(promotionAttribute(resource.id), null);
+      this.#deps.onAttribute(promotionAttribute(resource.id), null);
   }
 
   /** Maps a refusal for a resource that was never started to "not running". In OCF, `arguments` from a probe means that, and bans it from the node. */
-  #refused(call: AgentCall, { mayRun }: StartedResource, outcome: AgentOutcome): AgentOutcome {
+  #mapRefusal(call: AgentCall, { mayRun }: StartedResource, outcome: AgentOutcome): AgentOutcome {
     // An agent that lacks a parameter can fail in any way, also in the monitor after the stop. That must not get the node fenced.
-    const problem = this.#made.get(call.resource.id)?.problem;
+    const problem = this.#instances.get(call.resource.id)?.problem;
     const stopped = problem === undefined ? undefined : this.#nothingToStop(call, problem);
     if (stopped !== undefined) return stopped;
     if (outcome.outcome !== "error" || !isRefusal(outcome) || mayRun) return outcome;
@@ -303,7 +317,9 @@ export class AgentCalls {
 }
 
 /** Uses all parameters if they are valid, otherwise only the valid ones. */
-function either(make: (read: typeof readParameters) => Instance): Pick<MadeInstance, "instance" | "problem"> {
+function createLeniently(
+  make: (read: typeof readParameters) => Instance,
+): Pick<CachedInstance, "instance" | "problem"> {
   try {
     return { instance: make(readParameters) };
   } catch (error) {
@@ -314,7 +330,7 @@ function either(make: (read: typeof readParameters) => Instance): Pick<MadeInsta
 
 /** A clause about what has changed in the configuration since the start. Undefined if nothing has, or it is unknown. */
 function changeSince(
-  as: RunsAs,
+  as: StartRecord,
   { params }: Instance,
   manifest: Manifest,
   type: string,
@@ -333,7 +349,7 @@ function changeSince(
   }
 }
 
-function clean(outcome: AgentOutcome, instance: Instance | undefined): AgentOutcome {
+function redactOutcome(outcome: AgentOutcome, instance: Instance | undefined): AgentOutcome {
   if (!("reason" in outcome) || outcome.reason === undefined || instance === undefined) return outcome;
   return { ...outcome, reason: instance.redact(outcome.reason) };
 }

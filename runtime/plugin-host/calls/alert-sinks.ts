@@ -12,13 +12,13 @@ import type { Manifest } from "../catalogue/manifest.ts";
 import { type AlertPrograms, runAlertProgram } from "../classes/alert-programs.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
-import type { Residents } from "../sandbox/residents.ts";
+import type { PluginPool } from "../sandbox/residents.ts";
 import { GuestFailure } from "../sandbox/session.ts";
 import type { CallPlan } from "./calls.ts";
 import { createInstance, type Instance, type InstanceSurroundings } from "./instance.ts";
 
 const PREFIX = "systole:";
-const REMEMBERED = 256;
+const MAX_CACHED_INSTANCES = 256;
 
 interface ValidInstance {
   readonly instance: Instance;
@@ -28,14 +28,14 @@ interface ValidInstance {
 }
 
 /** Error codes that are worth a retry: none, an ordinary failure, a bundle still being fetched, a rate limit. */
-const PASSING = new Set(["", "generic", "plugin-missing", "plugin-excess"]);
+const TRANSIENT_CODES = new Set(["", "generic", "plugin-missing", "plugin-excess"]);
 
 /** A defect of the plugin is permanent. A failure of its process or of the delivery may be transient. */
 function failure(error: unknown): AlertOutcome {
   const reason = oneLine(errorText(error));
   const code = error instanceof PluginError || error instanceof GuestFailure || isAgentError(error) ? error.code : "";
-  const passing = PASSING.has(code) || (error instanceof PluginError && error.passing);
-  return passing ? { outcome: "error", reason } : { outcome: "refused", reason };
+  const isTransient = TRANSIENT_CODES.has(code) || (error instanceof PluginError && error.isTransient);
+  return isTransient ? { outcome: "error", reason } : { outcome: "refused", reason };
 }
 
 const notDeliveredSchema = Compile(
@@ -46,24 +46,24 @@ const notDeliveredSchema = Compile(
 );
 
 /** Parses a sink's "retry later" or "gone" result. Undefined for anything else. */
-function notDelivered(answer: unknown, instance: Instance): AlertOutcome | undefined {
-  if (!notDeliveredSchema.Check(answer)) return undefined;
-  const reason = oneLine(instance.redact(answer.reason));
-  return "gone" in answer
+function notDelivered(response: unknown, instance: Instance): AlertOutcome | undefined {
+  if (!notDeliveredSchema.Check(response)) return undefined;
+  const reason = oneLine(instance.redact(response.reason));
+  return "gone" in response
     ? { outcome: "gone", reason }
-    : { outcome: "error", reason, retryAfterMs: answer.retryAfterMs };
+    : { outcome: "error", reason, retryAfterMs: response.retryAfterMs };
 }
 
 export class AlertCalls {
-  readonly #plugins: Pick<Residents, "load">;
-  readonly #around: InstanceSurroundings;
+  readonly #plugins: Pick<PluginPool, "load">;
+  readonly #deps: InstanceSurroundings;
   readonly #programs: AlertPrograms;
   /** By sink id. An instance throttles its denials, so it is kept while its settings are unchanged. */
   readonly #instances = new Map<string, ValidInstance>();
 
-  constructor(plugins: Pick<Residents, "load">, around: InstanceSurroundings, programs: AlertPrograms) {
+  constructor(plugins: Pick<PluginPool, "load">, deps: InstanceSurroundings, programs: AlertPrograms) {
     this.#plugins = plugins;
-    this.#around = around;
+    this.#deps = deps;
     this.#programs = programs;
   }
 
@@ -75,8 +75,8 @@ export class AlertCalls {
       perform: (lifetime) =>
         sink.path.startsWith(PREFIX) ? this.#deliver(call, lifetime) : this.#run(call, lifetime.signal),
       failed: failure,
-      late: (reason) => ({ outcome: "timeout", reason }),
-      givenUp: (reason) => ({ outcome: "error", reason }),
+      timedOut: (reason) => ({ outcome: "timeout", reason }),
+      aborted: (reason) => ({ outcome: "error", reason }),
     };
   }
 
@@ -86,8 +86,8 @@ export class AlertCalls {
     const instance = this.#instance(sink, manifest);
     if (alert === undefined) return { outcome: "done" };
     try {
-      const answer = await resident.call("deliver", [alert], 1, instance.caller(lifetime, endsMs));
-      return notDelivered(answer, instance) ?? { outcome: "done" };
+      const response = await resident.call("deliver", [alert], 1, instance.caller(lifetime, endsMs));
+      return notDelivered(response, instance) ?? { outcome: "done" };
     } catch (error) {
       const failed = failure(error);
       return "reason" in failed ? { ...failed, reason: instance.redact(failed.reason) } : failed;
@@ -95,7 +95,7 @@ export class AlertCalls {
   }
 
   async #run({ sink, alert }: AlertCall, signal: AbortSignal): Promise<AlertOutcome> {
-    await runAlertProgram(sink, alert, this.#programs, { signal, childEnvironment: this.#around.childEnvironment });
+    await runAlertProgram(sink, alert, this.#programs, { signal, childEnvironment: this.#deps.childEnvironment });
     return { outcome: "done" };
   }
 
@@ -104,8 +104,8 @@ export class AlertCalls {
     const last = this.#instances.get(sink.id);
     if (last?.manifest === manifest && last.settings === settings) return last.instance;
     const more = given({ recipient: sink.recipient });
-    const instance = createInstance(manifest, sink.id, sink.parameters, this.#around, more);
-    setBounded(this.#instances, sink.id, { instance, manifest, settings }, REMEMBERED);
+    const instance = createInstance(manifest, sink.id, sink.parameters, this.#deps, more);
+    setBounded(this.#instances, sink.id, { instance, manifest, settings }, MAX_CACHED_INSTANCES);
     return instance;
   }
 }

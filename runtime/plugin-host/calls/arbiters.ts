@@ -5,7 +5,7 @@ import { given, isRecord } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";
 import type { Lifetime } from "../lifetime.ts";
-import type { Residents } from "../sandbox/residents.ts";
+import type { PluginPool } from "../sandbox/residents.ts";
 import type { ArbiterSetting } from "../types.ts";
 import type { CallPlan } from "./calls.ts";
 import { createInstance, type Instance, type InstanceSurroundings } from "./instance.ts";
@@ -16,13 +16,13 @@ const SUBJECT = "arbiter";
 
 export class ArbiterCalls {
   readonly #setting: ArbiterSetting | undefined;
-  readonly #plugins: Pick<Residents, "load">;
-  readonly #around: InstanceSurroundings;
+  readonly #plugins: Pick<PluginPool, "load">;
+  readonly #deps: InstanceSurroundings;
 
-  constructor(setting: ArbiterSetting | undefined, plugins: Pick<Residents, "load">, around: InstanceSurroundings) {
+  constructor(setting: ArbiterSetting | undefined, plugins: Pick<PluginPool, "load">, deps: InstanceSurroundings) {
     this.#setting = setting;
     this.#plugins = plugins;
-    this.#around = around;
+    this.#deps = deps;
   }
 
   plan(call: ArbiterCall): CallPlan<ArbiterOutcome> {
@@ -32,8 +32,8 @@ export class ArbiterCalls {
       plugin: this.#setting?.plugin ?? "",
       perform: (lifetime) => this.#perform(call, lifetime),
       failed: (thrown) => error(oneLine(errorText(thrown))),
-      late: (reason) => ({ outcome: "timeout", reason }),
-      givenUp: error,
+      timedOut: (reason) => ({ outcome: "timeout", reason }),
+      aborted: error,
     };
   }
 
@@ -45,7 +45,7 @@ export class ArbiterCalls {
     let instance: Instance | undefined;
     try {
       const { manifest, resident } = await this.#plugins.load("arbiter", this.#setting.plugin, lifetime);
-      instance = createInstance(manifest, SUBJECT, this.#setting.parameters, this.#around);
+      instance = createInstance(manifest, SUBJECT, this.#setting.parameters, this.#deps);
       const caller = instance.caller(lifetime);
       if (call.verb === "read") return readOutcome(await resident.call("read", [], 0, caller));
       const { text, expectedTag } = call;
@@ -58,21 +58,26 @@ export class ArbiterCalls {
   }
 }
 
-function readOutcome(answer: unknown): ArbiterOutcome {
-  if (answer === undefined || answer === null) return { outcome: "absent" };
-  if (isRecord(answer)) {
-    const { text, tag } = answer;
+function readOutcome(response: unknown): ArbiterOutcome {
+  if (response === undefined || response === null) return { outcome: "absent" };
+  if (isRecord(response)) {
+    const { text, tag } = response;
     if (typeof text === "string" && typeof tag === "string" && tag.length <= MAX_TAG_CHARACTERS)
       return { outcome: "read", text, tag };
   }
-  return nonsense("read", answer);
+  return invalidResult("read", response);
 }
 
-function replaceOutcome(answer: unknown): ArbiterOutcome {
-  return answer === "replaced" || answer === "conflict" ? { outcome: answer } : nonsense("replace", answer);
+function replaceOutcome(response: unknown): ArbiterOutcome {
+  return response === "replaced" || response === "conflict"
+    ? { outcome: response }
+    : invalidResult("replace", response);
 }
 
-function nonsense(verb: string, answer: unknown): ArbiterOutcome {
-  const said = oneLine(JSON.stringify(answer) ?? "nothing", 80);
-  return { outcome: "error", reason: `The arbiter's plugin answered ${said} to ${verb}; this is a bug of the plugin.` };
+function invalidResult(verb: string, response: unknown): ArbiterOutcome {
+  const output = oneLine(JSON.stringify(response) ?? "nothing", 80);
+  return {
+    outcome: "error",
+    reason: `The arbiter's plugin answered ${output} to ${verb}; this is a bug of the plugin.`,
+  };
 }

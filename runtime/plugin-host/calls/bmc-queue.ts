@@ -75,7 +75,7 @@ export class BmcQueue {
         const admitted = this.#admission(entry, wanted);
         hasWaited ||= entry.attempt === undefined;
         const attempt = await admitted;
-        const finished = attempt.isOver ? undefined : await finishing(attempt, work);
+        const finished = attempt.isOver ? undefined : await runAttempt(attempt, work);
         if (finished !== undefined) return finished.result;
         hasWaited = true;
       }
@@ -107,14 +107,18 @@ export class BmcQueue {
     const reserved = [...this.#reserved.values()].flat();
     for (const [at, entry] of entries.entries()) {
       const { bmcs, urgency } = entry.call;
-      const rivals = (list: readonly Entry[]) =>
+      const conflicting = (list: readonly Entry[]) =>
         list.filter((other) => other !== entry && overlap(other.call.bmcs, bmcs));
       const isKeptOff = urgency === "monitor" && overlap(bmcs, reserved);
-      const before = rivals(entries.slice(0, at));
+      const before = conflicting(entries.slice(0, at));
       if (entry.attempt !== undefined) {
         if (isKeptOff || before.some((other) => rank(other) > rank(entry)))
           entry.attempt.end(new Error("A fence needs the BMC."));
-      } else if (!isKeptOff && before.length === 0 && rivals(entries).every(({ attempt }) => attempt === undefined)) {
+      } else if (
+        !isKeptOff &&
+        before.length === 0 &&
+        conflicting(entries).every(({ attempt }) => attempt === undefined)
+      ) {
         entry.attempt = new Lifetime();
         entry.admit?.(entry.attempt);
       }
@@ -123,25 +127,25 @@ export class BmcQueue {
 }
 
 /** Resolves to undefined if the attempt was aborted, once the work has returned or the grace period is over. */
-async function finishing<Result>(
+async function runAttempt<Result>(
   attempt: Lifetime,
   work: (attempt: Lifetime) => Promise<Result>,
 ): Promise<{ readonly result: Result } | undefined> {
   let timer: NodeJS.Timeout | undefined;
-  let isBack = false;
-  const givenUp = new Promise<undefined>((resolve) => {
+  let hasReturned = false;
+  const abandoned = new Promise<undefined>((resolve) => {
     attempt.onEnd(() => {
-      if (!isBack) timer = setTimeout(() => resolve(undefined), ABORT_GRACE_MS);
+      if (!hasReturned) timer = setTimeout(() => resolve(undefined), ABORT_GRACE_MS);
     });
   });
   try {
-    const finished = await Promise.race([work(attempt).then((result) => ({ result })), givenUp]);
+    const finished = await Promise.race([work(attempt).then((result) => ({ result })), abandoned]);
     return attempt.isOver ? undefined : finished;
   } catch (error) {
     if (attempt.isOver) return undefined;
     throw error;
   } finally {
-    isBack = true;
+    hasReturned = true;
     clearTimeout(timer);
   }
 }

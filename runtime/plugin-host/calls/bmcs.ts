@@ -6,7 +6,7 @@ import { deviceActionLimit } from "../../services/fencer/devices.ts";
 import type { DeviceUse } from "../../services/fencer/terms.ts";
 import { readWords } from "../catalogue/parameters.ts";
 import type { Lifetime } from "../lifetime.ts";
-import type { Residents } from "../sandbox/residents.ts";
+import type { PluginPool } from "../sandbox/residents.ts";
 import { BmcQueue, SKIPPED, type Urgency } from "./bmc-queue.ts";
 import type { CallPlan } from "./calls.ts";
 import { PREFIX } from "./devices.ts";
@@ -49,19 +49,19 @@ function skipped({ verb }: DeviceCall): DeviceOutcome {
 }
 
 export class Bmcs {
-  readonly #plugins: Pick<Residents, "load">;
+  readonly #plugins: Pick<PluginPool, "load">;
   readonly #queue = new BmcQueue();
   #latest: readonly DeviceUse[] = [];
 
-  constructor(plugins: Pick<Residents, "load">) {
+  constructor(plugins: Pick<PluginPool, "load">) {
     this.#plugins = plugins;
   }
 
   /** Wraps a plan so that it waits for its BMCs. */
-  inTurn(call: DeviceCall, plan: CallPlan<DeviceOutcome>): CallPlan<DeviceOutcome> {
+  enqueue(call: DeviceCall, plan: CallPlan<DeviceOutcome>): CallPlan<DeviceOutcome> {
     const perform = async (lifetime: Lifetime): Promise<DeviceOutcome> => {
       const endsMs = performance.now() + call.timeoutMs;
-      const bmcs = await this.#of(call, lifetime);
+      const bmcs = await this.#bmcsOf(call, lifetime);
       if (bmcs.length === 0) return await plan.perform(lifetime);
       const queued = { bmcs, urgency: urgencyOf(call), timeoutMs: endsMs - performance.now(), lifetime };
       const outcome = await this.#queue.run(queued, plan.perform);
@@ -73,12 +73,14 @@ export class Bmcs {
   /** Keeps monitors off the BMCs of these devices. Replaces earlier reservations. */
   async reserve(uses: readonly DeviceUse[]): Promise<void> {
     this.#latest = uses;
-    const reservations = await Promise.all(uses.map(async (use) => ({ bmcs: await this.#of(use), forMs: use.forMs })));
+    const reservations = await Promise.all(
+      uses.map(async (use) => ({ bmcs: await this.#bmcsOf(use), forMs: use.forMs })),
+    );
     if (this.#latest === uses) this.#queue.reserve(reservations);
   }
 
   /** Empty if the plugin cannot be loaded: the call itself reports that. */
-  async #of(call: Addressed, lifetime?: Lifetime): Promise<readonly string[]> {
+  async #bmcsOf(call: Addressed, lifetime?: Lifetime): Promise<readonly string[]> {
     const { type } = call.device;
     if (isFenceAgent(type)) return bmcsOfAgent(call.device);
     if (!type.startsWith(PREFIX)) return [];

@@ -16,8 +16,8 @@ const HANG_REPORT_MS = 2_000;
  */
 const MAXIMUM_HUNG_CALLS = 8;
 /** The limit of `setTimeout`. */
-const LONGEST_TIMER_MS = 2_147_483_647;
-const CLOSE_LOOK_MS = 5;
+const MAX_TIMER_MS = 2_147_483_647;
+const CLOSE_POLL_MS = 5;
 /** Shared, because creating an error captures a stack trace and every call ends. */
 const ENDED = new Error("The call has ended.");
 
@@ -27,9 +27,9 @@ export interface CallPlan<Outcome> {
   readonly plugin: string;
   perform(lifetime: Lifetime): Promise<Outcome>;
   failed(error: unknown): Outcome;
-  late(reason: string): Outcome;
+  timedOut(reason: string): Outcome;
   /** The call was aborted, or could not be made. */
-  givenUp(reason: string): Outcome;
+  aborted(reason: string): Outcome;
 }
 
 export type Planners = {
@@ -50,7 +50,7 @@ export interface Calls {
   close(graceMs: number): Promise<void>;
 }
 
-interface Asked {
+interface CallHeader {
   /** Sequence number on this node. */
   readonly number: number;
   readonly kind: CalledKind;
@@ -61,19 +61,19 @@ interface Asked {
 
 /** One call. It resolves its outcome once, and stays listed until the plugin has returned. */
 class Call<Outcome> {
-  readonly asked: Asked;
+  readonly header: CallHeader;
   readonly plan: CallPlan<Outcome>;
   readonly startedMs = performance.now();
   readonly outcome: Promise<Outcome>;
-  answered = false;
+  hasOutcome = false;
   readonly #lifetime = new Lifetime();
   readonly #hung: HungCalls;
   readonly #caller: { resolve(outcome: Outcome): void };
   #deadlineTimer: NodeJS.Timeout | undefined;
   #hangTimer: NodeJS.Timeout | undefined;
 
-  constructor(asked: Asked, plan: CallPlan<Outcome>, hung: HungCalls) {
-    this.asked = asked;
+  constructor(header: CallHeader, plan: CallPlan<Outcome>, hung: HungCalls) {
+    this.header = header;
     this.plan = plan;
     this.#hung = hung;
     const caller: { resolve(outcome: Outcome): void } = { resolve: () => undefined };
@@ -85,57 +85,57 @@ class Call<Outcome> {
 
   /** `web start (ocf:systole:process)` */
   get #name(): string {
-    return `${this.plan.subject} ${this.asked.verb} (${this.plan.plugin})`;
+    return `${this.plan.subject} ${this.header.verb} (${this.plan.plugin})`;
   }
 
   /** Resolves when the plugin has returned, which may be long after the outcome. */
   async run(): Promise<void> {
     const { plan } = this;
-    this.#watchDeadline(runClock.nowMs() + this.asked.timeoutMs);
+    this.#watchDeadline(runClock.nowMs() + this.header.timeoutMs);
     let outcome: Outcome;
     try {
       // Always yields, so that the work begins after the step that requested it.
-      await this.#hung.roomFor(plan.subject, this.#lifetime);
+      await this.#hung.waitForRoom(plan.subject, this.#lifetime);
       this.#lifetime.throwIfOver();
       outcome = await plan.perform(this.#lifetime);
     } catch (error) {
       outcome = plan.failed(error);
     }
-    if (this.answered) this.#hung.cameBack(plan.subject);
+    if (this.hasOutcome) this.#hung.remove(plan.subject);
     this.forget();
-    this.#answer(outcome, ENDED);
+    this.#resolve(outcome, ENDED);
   }
 
   /** Counts only time in which this node could run: a stall of the node is not the plugin's fault. */
   #watchDeadline(deadlineMs: number): void {
     const leftMs = deadlineMs - runClock.nowMs();
     if (leftMs <= 0) {
-      const reason = `${this.#name} did not end within ${Math.round(this.asked.timeoutMs)} ms.`;
-      this.#giveUp(this.plan.late(reason), reason);
+      const reason = `${this.#name} did not end within ${Math.round(this.header.timeoutMs)} ms.`;
+      this.#abandon(this.plan.timedOut(reason), reason);
       return;
     }
-    const pauseMs = Math.min(Math.ceil(leftMs), LONGEST_TIMER_MS);
+    const pauseMs = Math.min(Math.ceil(leftMs), MAX_TIMER_MS);
     this.#deadlineTimer = setTimeout(() => this.#watchDeadline(deadlineMs), pauseMs);
   }
 
   abort(why: string): void {
-    if (!this.answered) this.#giveUp(this.plan.givenUp(`${this.#name} was aborted: ${why}.`), why);
+    if (!this.hasOutcome) this.#abandon(this.plan.aborted(`${this.#name} was aborted: ${why}.`), why);
   }
 
   forget(): void {
     clearTimeout(this.#hangTimer);
   }
 
-  #giveUp(outcome: Outcome, why: string): void {
+  #abandon(outcome: Outcome, why: string): void {
     this.#hung.add(this.plan.subject);
-    this.#answer(outcome, new Error(why));
+    this.#resolve(outcome, new Error(why));
     const text = `${this.#name} was aborted and answered, but the plugin has not come back: it does not obey ctx.signal.`;
     this.#hangTimer = setTimeout(() => this.#hung.onHang(this.plan.subject, text), HANG_REPORT_MS).unref();
   }
 
-  #answer(outcome: Outcome, why: Error): void {
-    if (this.answered) return;
-    this.answered = true;
+  #resolve(outcome: Outcome, why: Error): void {
+    if (this.hasOutcome) return;
+    this.hasOutcome = true;
     clearTimeout(this.#deadlineTimer);
     this.#lifetime.end(why);
     this.#caller.resolve(outcome);
@@ -158,14 +158,14 @@ class HungCalls {
     this.#counts.set(subject, this.#countOf(subject) + 1);
   }
 
-  cameBack(subject: string): void {
+  remove(subject: string): void {
     if (this.#countOf(subject) === 1) this.#counts.delete(subject);
     else this.#counts.set(subject, this.#countOf(subject) - 1);
-    for (const look of this.#waiting.splice(0)) look();
+    for (const wake of this.#waiting.splice(0)) wake();
   }
 
   /** Resolves when another call may begin, or the lifetime has ended. */
-  async roomFor(subject: string, lifetime: Lifetime): Promise<void> {
+  async waitForRoom(subject: string, lifetime: Lifetime): Promise<void> {
     while (this.#countOf(subject) >= MAXIMUM_HUNG_CALLS && !lifetime.isOver) {
       await new Promise<void>((resolve) => {
         this.#waiting.push(resolve);
@@ -183,32 +183,32 @@ class HungCalls {
 export function createCalls(onHang: HangListener): Calls {
   const calls = new Set<Call<unknown>>();
   const hung = new HungCalls(onHang);
-  let made = 0;
+  let lastNumber = 0;
   return {
     make(kind, { id, verb, timeoutMs }, plan) {
-      made += 1;
-      const call = new Call({ number: made, kind, id, verb, timeoutMs }, plan, hung);
+      lastNumber += 1;
+      const call = new Call({ number: lastNumber, kind, id, verb, timeoutMs }, plan, hung);
       calls.add(call);
       void call.run().then(() => calls.delete(call));
       return call.outcome;
     },
     abort: (kind, id, why) => {
-      for (const call of calls) if (call.asked.kind === kind && call.asked.id === id) call.abort(why);
+      for (const call of calls) if (call.header.kind === kind && call.header.id === id) call.abort(why);
     },
     inFlight: () =>
-      [...calls].map(({ asked, plan, startedMs, answered }) => ({
-        kind: KINDS[asked.kind].call,
-        id: asked.number,
+      [...calls].map(({ header, plan, startedMs, hasOutcome: answered }) => ({
+        kind: KINDS[header.kind].call,
+        id: header.number,
         subject: plan.subject,
         plugin: plan.plugin,
-        verb: asked.verb,
+        verb: header.verb,
         ageMs: Math.round(performance.now() - startedMs),
-        timeoutMs: asked.timeoutMs,
+        timeoutMs: header.timeoutMs,
         overdue: answered,
       })),
     async close(graceMs) {
       for (const call of calls) call.abort("this node is closing");
-      await poll(() => calls.size === 0, { intervalMs: CLOSE_LOOK_MS, timeoutMs: graceMs });
+      await poll(() => calls.size === 0, { intervalMs: CLOSE_POLL_MS, timeoutMs: graceMs });
       for (const call of calls) call.forget();
     },
   };

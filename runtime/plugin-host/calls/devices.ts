@@ -6,22 +6,22 @@ import { errorText } from "../../os/errors.ts";
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../../services/calls.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import type { Lifetime } from "../lifetime.ts";
-import type { Residents } from "../sandbox/residents.ts";
+import type { PluginPool } from "../sandbox/residents.ts";
 import { GuestFailure, GuestGone } from "../sandbox/session.ts";
 import type { CallPlan } from "./calls.ts";
 import { createInstance, type Instance, type InstanceSurroundings } from "./instance.ts";
 
 /** Prefix of device types that are plugins. */
 export const PREFIX = "systole:";
-const LONGEST_NAME = 255;
+const MAX_NAME_LENGTH = 255;
 
 export function planDeviceCall(
   call: DeviceCall,
-  plugins: Pick<Residents, "load">,
-  around: InstanceSurroundings,
+  plugins: Pick<PluginPool, "load">,
+  deps: InstanceSurroundings,
 ): CallPlan<DeviceOutcome> {
   const endsMs = performance.now() + call.timeoutMs;
-  return devicePlan(call, (lifetime) => performDeviceCall(call, plugins, around, lifetime, endsMs));
+  return devicePlan(call, (lifetime) => performDeviceCall(call, plugins, deps, lifetime, endsMs));
 }
 
 /** Outcomes of failed, timed-out and aborted device calls, for plugins and fence agents alike. */
@@ -30,23 +30,23 @@ export function devicePlan(
   perform: (lifetime: Lifetime) => Promise<DeviceOutcome>,
 ): CallPlan<DeviceOutcome> {
   const error = (reason: string): DeviceOutcome => ({ outcome: "error", reason });
-  const cutShort = (reason: string): DeviceOutcome => ({ outcome: "timeout", reason });
+  const interrupted = (reason: string): DeviceOutcome => ({ outcome: "timeout", reason });
   return {
     subject: call.device.id,
     plugin: call.device.type,
     perform,
     failed: (thrown) => error(errorText(thrown)),
-    late: cutShort,
+    timedOut: interrupted,
     // The fencer reads the power state after an error, but must not after an interrupted `setPower`.
-    givenUp: call.verb === "setPower" ? cutShort : error,
+    aborted: call.verb === "setPower" ? interrupted : error,
   };
 }
 
-function identityIn(said: unknown): DeviceOutcome {
-  const { uuid, hostName } = isRecord(said) ? said : {};
-  const word = (value: unknown): string | undefined =>
-    typeof value === "string" && value.trim() !== "" ? oneLine(value.trim(), LONGEST_NAME) : undefined;
-  return { outcome: "identity", ...given({ uuid: word(uuid), hostName: word(hostName) }) };
+function identityIn(output: unknown): DeviceOutcome {
+  const { uuid, hostName } = isRecord(output) ? output : {};
+  const text = (value: unknown): string | undefined =>
+    typeof value === "string" && value.trim() !== "" ? oneLine(value.trim(), MAX_NAME_LENGTH) : undefined;
+  return { outcome: "identity", ...given({ uuid: text(uuid), hostName: text(hostName) }) };
 }
 
 function timingOf({ device }: Manifest): OffTiming | undefined {
@@ -56,8 +56,8 @@ function timingOf({ device }: Manifest): OffTiming | undefined {
 
 async function performDeviceCall(
   call: DeviceCall,
-  plugins: Pick<Residents, "load">,
-  around: InstanceSurroundings,
+  plugins: Pick<PluginPool, "load">,
+  deps: InstanceSurroundings,
   lifetime: Lifetime,
   endsMs: number,
 ): Promise<DeviceOutcome> {
@@ -71,7 +71,7 @@ async function performDeviceCall(
   let instance: Instance | undefined;
   try {
     const { manifest, resident } = await plugins.load("fence-device", device.type.slice(PREFIX.length), lifetime);
-    instance = createInstance(manifest, device.id, device.parameters, around);
+    instance = createInstance(manifest, device.id, device.parameters, deps);
     const caller = instance.caller(lifetime, endsMs);
     if (call.verb === "check") {
       if (manifest.functions.includes("check")) await resident.call("check", [], 0, caller);

@@ -7,7 +7,7 @@ import { baseId } from "../../model/cib/resources.ts";
 import { KINDS, referenceOf } from "../../model/plugin-kinds.ts";
 import type { Report } from "../../model/records/resource-report.ts";
 import { type PluginUse, proposedLine } from "../capabilities/audit.ts";
-import { type PluginWish, wishTeller } from "../capabilities/call-trace.ts";
+import { createTracer, type PluginWish } from "../capabilities/call-trace.ts";
 import { type Caller, type ContextParts, createContext } from "../capabilities/context.ts";
 import type { Daemons } from "../capabilities/daemons.ts";
 import { createGrants } from "../capabilities/grants.ts";
@@ -36,9 +36,9 @@ export interface InstanceSurroundings extends Pick<PluginHostOptions, "replaceRe
   /** Receives an instance's report after each monitor. Undefined withdraws it. */
   readonly onReport?: (resource: string, report: Report | undefined) => void;
   /** Receives each capability call with its result. */
-  readonly onWish?: (wish: PluginWish) => void;
+  readonly onWish?: (request: PluginWish) => void;
   /** False while nobody reads the trace. Default: always true. */
-  readonly looksOn?: () => boolean;
+  readonly isTracing?: () => boolean;
   /** Called for an instance that may make HTTP requests. */
   readonly onNetworkUser?: () => void;
   /** Receives each permission check. */
@@ -50,7 +50,7 @@ export interface Instance {
   /** `endsMs`: the deadline, by `performance.now()`. `intervalMs`: of a recurring monitor. */
   readonly caller: (lifetime: Lifetime, endsMs?: number, intervalMs?: number) => Caller;
   /** The number of allowed requests with side effects. At zero, the instance has started nothing. */
-  readonly deeds: () => number;
+  readonly sideEffects: () => number;
   readonly redact: (text: string) => string;
 }
 
@@ -64,7 +64,7 @@ export function pluginPath(kind: PluginKind, name: string): string {
   return `${KINDS[kind].folder}/${name}`;
 }
 
-function markedLog(
+function taggedLog(
   log: (line: PluginLogLine) => void,
   plugin: string,
   resource: string,
@@ -81,19 +81,19 @@ export function promotionAttribute(resource: string): string {
 }
 
 /** Sets attributes of this node. Monitors repeat themselves, so an unchanged value is skipped and does not count against the limit. */
-function teller(around: InstanceSurroundings, limits: InstanceLimits): InstanceSurroundings["onAttribute"] {
-  const told = new Map<string, string | null>();
+function attributeSetter(deps: InstanceSurroundings, limits: InstanceLimits): InstanceSurroundings["onAttribute"] {
+  const lastSet = new Map<string, string | null>();
   return (name, value, dampeningMs) => {
-    const stands = around.cluster?.attribute(around.nodeName, name) ?? null;
-    if (told.get(name) === value && stands === value) return;
+    const current = deps.cluster?.attribute(deps.nodeName, name) ?? null;
+    if (lastSet.get(name) === value && current === value) return;
     limits.count("attributes");
-    told.set(name, value);
-    around.onAttribute(name, value, dampeningMs);
+    lastSet.set(name, value);
+    deps.onAttribute(name, value, dampeningMs);
   };
 }
 
 /** Permissions with side effects. A network request may start anything. */
-const DEEDS: ReadonlySet<string> = new Set<GrantRequest["kind"]>([
+const SIDE_EFFECTS: ReadonlySet<string> = new Set<GrantRequest["kind"]>([
   "run",
   "shell",
   "daemon",
@@ -104,26 +104,27 @@ const DEEDS: ReadonlySet<string> = new Set<GrantRequest["kind"]>([
 ]);
 
 /** Longer requests are truncated in the audit log. */
-const LONGEST_LINE = 4_096;
+const MAX_AUDIT_LENGTH = 4_096;
 
 /** Denials reported per instance and window. Further ones are counted, and reported with the next. */
 const MAXIMUM_DENIALS = 10;
 const DENIALS_WINDOW_MS = 10_000;
 
 /** Throttles denial events, so that a plugin in a loop cannot flood the log. */
-function limitedDenials(tell: (text: string, code: PluginError["code"]) => void): (error: PluginError) => void {
+function throttleDenials(notify: (text: string, code: PluginError["code"]) => void): (error: PluginError) => void {
   let startedMs = Number.NEGATIVE_INFINITY;
   let count = 0;
   return ({ message, code }) => {
     const nowMs = performance.now();
-    const lost = Math.max(0, count - MAXIMUM_DENIALS);
+    const dropped = Math.max(0, count - MAXIMUM_DENIALS);
     if (nowMs - startedMs >= DENIALS_WINDOW_MS) {
       startedMs = nowMs;
       count = 0;
-      if (lost > 0) tell(`${lost} further denials before this one were not told, as there were too many.`, code);
+      if (dropped > 0)
+        notify(`${dropped} further denials before this one were not told, as there were too many.`, code);
     }
     count += 1;
-    if (count <= MAXIMUM_DENIALS) tell(message, code);
+    if (count <= MAXIMUM_DENIALS) notify(message, code);
   };
 }
 
@@ -132,12 +133,12 @@ export function createInstance(
   plugin: Manifest,
   resource: string,
   parameters: Readonly<Record<string, unknown>>,
-  around: InstanceSurroundings,
+  deps: InstanceSurroundings,
   more: Readonly<Record<string, unknown>> = {},
   read: typeof readParameters = readParameters,
 ): Instance {
   const { name, permissions } = plugin;
-  if (permissions.net?.some((line) => !/\/(udp|tcp)$/.test(line))) around.onNetworkUser?.();
+  if (permissions.net?.some((line) => !/\/(udp|tcp)$/.test(line))) deps.onNetworkUser?.();
   const path = pluginPath(plugin.kind, name);
   const who = `${resource} (${referenceOf(plugin.kind, name)})`;
   // The lenient reader also tolerates missing secrets.
@@ -145,19 +146,19 @@ export function createInstance(
   const { values, secrets: marked } = read(plugin.parameters, resolved.given, who);
   const secrets = [...marked, ...resolved.secrets];
   const clean = (text: string): string => redact(text, secrets);
-  const onDenied = limitedDenials((text, code) =>
-    around.onEvent({ kind: "denied", code, text: clean(text), severity: "error", resource }),
+  const onDenied = throttleDenials((text, code) =>
+    deps.onEvent({ kind: "denied", code, text: clean(text), severity: "error", resource }),
   );
-  const placeholders = { ...values, ...more, node: around.nodeName, resource };
-  const { onUse: hear } = around;
-  let deeds = 0;
+  const placeholders = { ...values, ...more, node: deps.nodeName, resource };
+  const { onUse: audit } = deps;
+  let sideEffects = 0;
   const onUse = (request: GrantRequest, allowed: boolean): void => {
-    if (allowed && DEEDS.has(request.kind)) deeds += 1;
-    if (hear === undefined) return;
-    const line = exactLine(request).slice(0, LONGEST_LINE);
-    hear({
+    if (allowed && SIDE_EFFECTS.has(request.kind)) sideEffects += 1;
+    if (audit === undefined) return;
+    const line = exactLine(request).slice(0, MAX_AUDIT_LENGTH);
+    audit({
       time: new Date().toISOString(),
-      node: around.nodeName,
+      node: deps.nodeName,
       plugin: path,
       resource,
       permission: request.kind,
@@ -166,34 +167,34 @@ export function createInstance(
       allowed,
     });
   };
-  const limits = around.limits.of(path, resource);
-  const tell = teller(around, limits);
+  const limits = deps.limits.of(path, resource);
+  const notify = attributeSetter(deps, limits);
   const parts: ContextParts = {
-    node: around.nodeName,
+    node: deps.nodeName,
     resource,
     params: values,
     permissions,
     grants: createGrants(path, resource, permissions, placeholders, onDenied, onUse, plugin.asked),
     redact: clean,
-    log: markedLog(around.log, path, resource, clean),
-    state: ownedState(around.states.of(resource), path),
-    daemons: around.daemons,
+    log: taggedLog(deps.log, path, resource, clean),
+    state: ownedState(deps.states.of(resource), path),
+    daemons: deps.daemons,
     limits,
-    childEnvironment: around.childEnvironment,
-    ...given({ cluster: around.cluster, replaceRecord: around.replaceRecord, onRecheck: around.onRecheck }),
-    onAttribute: tell,
-    onPromotionScore: (score) => tell(promotionAttribute(resource), score === null ? null : `${score}`),
+    childEnvironment: deps.childEnvironment,
+    ...given({ cluster: deps.cluster, replaceRecord: deps.replaceRecord, onRecheck: deps.onRecheck }),
+    onAttribute: notify,
+    onPromotionScore: (score) => notify(promotionAttribute(resource), score === null ? null : `${score}`),
   };
-  const { onWish, looksOn = () => true } = around;
-  const tellWish = onWish && wishTeller(resource, clean, onWish);
+  const { onWish, isTracing = () => true } = deps;
+  const traceCall = onWish && createTracer(resource, clean, onWish);
   return {
     params: values,
     caller: (lifetime, endsMs, intervalMs) => ({
       lifetime,
       contextOf: (attempt) =>
-        createContext(parts, { lifetime: attempt, endsMs, intervalMs, tellWish: looksOn() ? tellWish : undefined }),
+        createContext(parts, { lifetime: attempt, endsMs, intervalMs, traceCall: isTracing() ? traceCall : undefined }),
     }),
-    deeds: () => deeds,
+    sideEffects: () => sideEffects,
     redact: clean,
   };
 }

@@ -13,7 +13,7 @@ export interface OwnAttributes {
   set(name: string, value: string | null): void;
 }
 
-interface Slot {
+interface AttributeState {
   /** By instance: a globally unique clone may have several on one node. */
   readonly reports: Map<string, Report>;
   written?: { readonly report: Report; readonly atMs: number };
@@ -23,7 +23,7 @@ interface Slot {
 export class ReportPublisher {
   readonly #attributes: OwnAttributes;
   readonly #nowMs: () => number;
-  readonly #slots = new Map<string, Slot>();
+  readonly #states = new Map<string, AttributeState>();
   readonly #checked = new Set<string>();
 
   constructor(attributes: OwnAttributes, nowMs = (): number => performance.now()) {
@@ -34,12 +34,12 @@ export class ReportPublisher {
   /** Undefined withdraws the instance's report. The last report is always written, at the latest after the gap. */
   publish(instance: string, report: Report | undefined): void {
     const name = reportAttribute(instance);
-    if (report === undefined && !this.#slots.has(name) && !this.#isLeftOver(name)) return;
-    const slot = this.#slots.get(name) ?? { reports: new Map() };
-    this.#slots.set(name, slot);
-    if (report === undefined) slot.reports.delete(instance);
-    else slot.reports.set(instance, report);
-    this.#flush(name, slot);
+    if (report === undefined && !this.#states.has(name) && !this.#isLeftOver(name)) return;
+    const attribute = this.#states.get(name) ?? { reports: new Map() };
+    this.#states.set(name, attribute);
+    if (report === undefined) attribute.reports.delete(instance);
+    else attribute.reports.set(instance, report);
+    this.#flush(name, attribute);
   }
 
   /** An attribute survives a restart that keeps the services. Checked only once: most monitors never report, and must not pay for a lookup. */
@@ -49,12 +49,12 @@ export class ReportPublisher {
     return this.#attributes.get(name) !== undefined;
   }
 
-  #flush(name: string, slot: Slot): void {
-    clearTimeout(slot.timer);
-    const reports = [...slot.reports.values()];
+  #flush(name: string, attribute: AttributeState): void {
+    clearTimeout(attribute.timer);
+    const reports = [...attribute.reports.values()];
     const report = reports.find(({ degraded }) => degraded !== undefined) ?? reports[0] ?? {};
     const text = reportText(report);
-    const { written } = slot;
+    const { written } = attribute;
     if (written !== undefined) {
       if (text === reportText(written.report) && text === (this.#attributes.get(name) ?? null)) return;
       const isSameText = report.degraded === written.report.degraded && report.detail === written.report.detail;
@@ -62,16 +62,16 @@ export class ReportPublisher {
       // A withdrawal does not wait: after a stop, the node may be gone before a timer fires.
       const isWithdrawal = text === null && reportText(written.report) !== null;
       if (waitMs > 0 && !isWithdrawal) {
-        slot.timer = setTimeout(() => this.#flush(name, slot), waitMs).unref();
+        attribute.timer = setTimeout(() => this.#flush(name, attribute), waitMs).unref();
         return;
       }
     }
-    slot.written = { report, atMs: this.#nowMs() };
+    attribute.written = { report, atMs: this.#nowMs() };
     this.#attributes.set(name, text);
   }
 
   /** Drops what is not written yet. */
   close(): void {
-    for (const { timer } of this.#slots.values()) clearTimeout(timer);
+    for (const { timer } of this.#states.values()) clearTimeout(timer);
   }
 }

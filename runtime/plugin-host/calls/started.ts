@@ -29,7 +29,7 @@ const recordSchema = Type.Object({
 });
 const record = Compile(recordSchema);
 
-export interface RunsAs {
+export interface StartRecord {
   readonly type: string;
   readonly parameters: Readonly<Record<string, string>>;
   readonly permissions: Permissions;
@@ -40,28 +40,28 @@ export interface RunsAs {
 /** The start record of one resource. */
 export interface StartedResource {
   /** Undefined if it was not started, or by a release that kept no record. */
-  readonly as: RunsAs | undefined;
+  readonly as: StartRecord | undefined;
   readonly mayRun: boolean;
   /** Like `mayRun`, but false after a reboot. */
   mayRunInThisBoot(): boolean;
   /** Must be called before the start, and prevents it if the record cannot be written. Throws AgentError `generic`. */
-  begin(as: RunsAs): void;
+  begin(as: StartRecord): void;
   /** Records a resource that is already running. A write error is ignored: it is no failure of the resource. */
-  found(as: RunsAs): void;
+  found(as: StartRecord): void;
   end(): void;
 }
 
 /** Verbs that activate a resource. They use the current configuration. */
-export const STARTING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["start", "migrateFrom"]);
+export const STARTING_VERBS: ReadonlySet<string> = new Set<AgentCall["verb"]>(["start", "migrateFrom"]);
 /** Verbs that must work even if the parameters have become invalid. */
-export const ENDING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["stop", "demote", "migrateTo"]);
+export const STOPPING_VERBS: ReadonlySet<string> = new Set<AgentCall["verb"]>(["stop", "demote", "migrateTo"]);
 
 /** `ocf:heartbeat:IPaddr2`. Start records have this name for built-in classes, and the bare name, which has no colon, for plugins. */
 export function agentName({ class: agentClass, provider, type }: AgentCall["resource"]): string {
   return [agentClass, provider, type].filter((part) => part !== undefined).join(":");
 }
 
-function read(state: InstanceState): RunsAs | undefined {
+function read(state: InstanceState): StartRecord | undefined {
   const written = state.get(RECORD_KEY);
   if (written === undefined) return undefined;
   const parsed: unknown = JSON.parse(written);
@@ -77,7 +77,7 @@ export function withStartParameters(call: AgentCall, started: StartedResources):
 export class StartedResources {
   readonly #states: StateStore;
   /** Cached, because every monitor reads it. */
-  readonly #known = new Map<string, RunsAs | undefined>();
+  readonly #cache = new Map<string, StartRecord | undefined>();
 
   constructor(states: StateStore) {
     this.#states = states;
@@ -85,13 +85,13 @@ export class StartedResources {
 
   of(resource: string): StartedResource {
     const state = this.#states.of(resource);
-    if (!this.#known.has(resource)) this.#known.set(resource, read(state));
-    const as = this.#known.get(resource);
+    if (!this.#cache.has(resource)) this.#cache.set(resource, read(state));
+    const as = this.#cache.get(resource);
     const mayRun = as !== undefined || state.get(SINCE_KEY) !== undefined;
     const boot = bootId() ?? "";
-    const write = (next: RunsAs, more?: Readonly<Record<string, string>>): void => {
+    const write = (next: StartRecord, more?: Readonly<Record<string, string>>): void => {
       state.set(RECORD_KEY, JSON.stringify(next), { ...more, [BOOT_KEY]: boot });
-      this.#known.set(resource, next);
+      this.#cache.set(resource, next);
     };
     return {
       as,
@@ -108,7 +108,7 @@ export class StartedResources {
       },
       begin: (next) => write(next, { [SINCE_KEY]: new Date().toISOString() }),
       found: (next) => {
-        this.#known.set(resource, next);
+        this.#cache.set(resource, next);
         try {
           write(next);
         } catch {
@@ -117,7 +117,7 @@ export class StartedResources {
       },
       end: () => {
         state.remove(SINCE_KEY, RECORD_KEY, BOOT_KEY);
-        this.#known.set(resource, undefined);
+        this.#cache.set(resource, undefined);
       },
     };
   }

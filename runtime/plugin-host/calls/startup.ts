@@ -2,7 +2,7 @@
 // deadline and retries (services/executor/run.ts).
 
 import type { AgentCall, AgentOutcome, DeviceCall, DeviceOutcome, StillStarting } from "../../services/calls.ts";
-import type { Residents } from "../sandbox/residents.ts";
+import type { PluginPool } from "../sandbox/residents.ts";
 import type { CallPlan, Planners } from "./calls.ts";
 import { PREFIX } from "./devices.ts";
 
@@ -13,7 +13,7 @@ const WAIT_SHARE = 0.25;
 /** With less time left, the call waits for its plugin until the deadline. */
 const MIN_TIMEOUT_MS = 200;
 
-type Plugins = Pick<Residents, "load">;
+type Plugins = Pick<PluginPool, "load">;
 
 /** A rejection of `work` is left to whoever awaits it next. */
 function isPendingAfter(work: Promise<unknown>, waitMs: number): Promise<boolean> {

@@ -4,16 +4,16 @@ import { KINDS, referenceOf, type SandboxedKind } from "../../model/plugin-kinds
 import { type PluginWish, written } from "../capabilities/call-trace.ts";
 
 /** Recording stops this long after the last poll. */
-const LOOKS_ON_MS = 20_000;
+const RECORDING_MS = 20_000;
 /** A long poll returns empty after this time. */
-const NO_NEWS_MS = 5_000;
+const LONG_POLL_MS = 5_000;
 const MAXIMUM_CALLS = 100;
-const MAXIMUM_DEEDS = 100;
+const MAX_CAPABILITY_CALLS = 100;
 const MAXIMUM_LOG_LINES = 200;
-const LONGEST_TEXT = 1_000;
+const MAX_TEXT_LENGTH = 1_000;
 
 /** One capability call, formatted as source code. */
-export interface SeenDeed {
+export interface TracedCapabilityCall {
   readonly text: string;
   readonly tookMs: number;
   readonly result?: string;
@@ -21,7 +21,7 @@ export interface SeenDeed {
 }
 
 /** A line that the plugin has logged, or written to `console`. */
-export interface SeenLogLine {
+export interface TracedLogLine {
   readonly level: "debug" | "info" | "warn" | "error";
   readonly text: string;
   /** The number of capability calls before it. */
@@ -29,7 +29,7 @@ export interface SeenLogLine {
 }
 
 /** A line of the node's log. One from `console` has no resource, and names the plugin as messages do. */
-type LogLine = Omit<SeenLogLine, "afterDeeds"> & { readonly plugin?: string; readonly resource?: string };
+type LogLine = Omit<TracedLogLine, "afterDeeds"> & { readonly plugin?: string; readonly resource?: string };
 
 export interface SeenCall {
   readonly subject: string;
@@ -39,22 +39,22 @@ export interface SeenCall {
   readonly outcome: string;
   readonly reason?: string;
   readonly good: boolean;
-  readonly deeds: readonly SeenDeed[];
+  readonly deeds: readonly TracedCapabilityCall[];
   /** The number of omitted capability calls. */
   readonly more: number;
   /** Absent if it is empty. */
-  readonly log?: readonly SeenLogLine[];
+  readonly log?: readonly TracedLogLine[];
 }
 
-interface UnderWay {
+interface CallInProgress {
   /** The plugin, as messages name it. */
   readonly shown: string;
-  readonly deeds: SeenDeed[];
-  readonly log: SeenLogLine[];
+  readonly deeds: TracedCapabilityCall[];
+  readonly log: TracedLogLine[];
   more: number;
 }
 
-interface Kept {
+interface RecordedCall {
   readonly number: number;
   readonly kind: SandboxedKind;
   readonly plugin: string;
@@ -62,15 +62,15 @@ interface Kept {
 }
 
 /** The response to a poll. `last` is the cursor for the next one. */
-export interface CallNews {
+export interface TracedCalls {
   readonly calls: readonly SeenCall[];
   readonly last: number;
 }
 
 const BAD: ReadonlySet<unknown> = new Set(["error", "timeout", "unknown", "failed", "refused", "gone"]);
 
-function short(text: string): string {
-  return text.length > LONGEST_TEXT ? `${text.slice(0, LONGEST_TEXT)}…` : text;
+function truncate(text: string): string {
+  return text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text;
 }
 
 function shownName(kind: SandboxedKind, plugin: string): string {
@@ -79,28 +79,28 @@ function shownName(kind: SandboxedKind, plugin: string): string {
 }
 
 function endOf(outcome: object): Pick<SeenCall, "outcome" | "reason" | "good"> {
-  const said: unknown =
+  const output: unknown =
     Reflect.get(outcome, "state") ?? Reflect.get(outcome, "power") ?? Reflect.get(outcome, "outcome");
   const reason: unknown = Reflect.get(outcome, "reason");
   return {
-    outcome: String(said),
-    good: !BAD.has(said),
-    ...(typeof reason === "string" ? { reason: short(reason) } : {}),
+    outcome: String(output),
+    good: !BAD.has(output),
+    ...(typeof reason === "string" ? { reason: truncate(reason) } : {}),
   };
 }
 
-export class CallWatch {
-  #askedMs = Number.NEGATIVE_INFINITY;
+export class CallRecorder {
+  #polledMs = Number.NEGATIVE_INFINITY;
   #last = 0;
-  #kept: Kept[] = [];
+  #recorded: RecordedCall[] = [];
   /** Calls in flight, by subject. */
-  readonly #underWay = new Map<string, UnderWay>();
+  readonly #inProgress = new Map<string, CallInProgress>();
   /** By plugin: `console` output between calls. The next call shows it. */
-  readonly #between = new Map<string, SeenLogLine[]>();
+  readonly #between = new Map<string, TracedLogLine[]>();
   readonly #waiting = new Set<() => void>();
 
-  get looksOn(): boolean {
-    return performance.now() - this.#askedMs < LOOKS_ON_MS;
+  get isTracing(): boolean {
+    return performance.now() - this.#polledMs < RECORDING_MS;
   }
 
   /** Records a call, and passes its outcome through. */
@@ -110,75 +110,76 @@ export class CallWatch {
     { subject, plugin }: { readonly subject: string; readonly plugin: string },
     outcome: Promise<Outcome>,
   ): Promise<Outcome> {
-    if (!this.looksOn) return outcome;
+    if (!this.isTracing) return outcome;
     const beganMs = performance.now();
     const shown = shownName(kind, plugin);
-    const done: UnderWay = { shown, deeds: [], log: this.#between.get(shown) ?? [], more: 0 };
+    const done: CallInProgress = { shown, deeds: [], log: this.#between.get(shown) ?? [], more: 0 };
     this.#between.delete(shown);
-    this.#underWay.set(subject, done);
+    this.#inProgress.set(subject, done);
     void outcome.then((end) => {
-      if (this.#underWay.get(subject) === done) this.#underWay.delete(subject);
+      if (this.#inProgress.get(subject) === done) this.#inProgress.delete(subject);
       const tookMs = performance.now() - beganMs;
       const { deeds, more, log } = done;
-      this.#keep(kind, plugin, { subject, verb, tookMs, ...endOf(end), deeds, more, ...(log.length > 0 && { log }) });
+      this.#record(kind, plugin, { subject, verb, tookMs, ...endOf(end), deeds, more, ...(log.length > 0 && { log }) });
     });
     return outcome;
   }
 
-  wish({ resource, name, args, tookMs, result, failure }: PluginWish): void {
-    const call = this.#underWay.get(resource);
+  addCapabilityCall({ resource, name, args, tookMs, result, failure }: PluginWish): void {
+    const call = this.#inProgress.get(resource);
     if (call === undefined) return;
-    if (call.deeds.length >= MAXIMUM_DEEDS) {
+    if (call.deeds.length >= MAX_CAPABILITY_CALLS) {
       call.more += 1;
       return;
     }
     call.deeds.push({
-      text: short(`${name}(${args.map(written).join(", ")})`),
+      text: truncate(`${name}(${args.map(written).join(", ")})`),
       tookMs,
-      ...(result === undefined || result === null ? {} : { result: short(written(result)) }),
-      ...(failure === undefined ? {} : { failure: { ...failure, text: short(failure.text) } }),
+      ...(result === undefined || result === null ? {} : { result: truncate(written(result)) }),
+      ...(failure === undefined ? {} : { failure: { ...failure, text: truncate(failure.text) } }),
     });
   }
 
   /** A line from `console` belongs to no call, and is attached to the plugin's newest. */
   log({ level, text, plugin, resource }: LogLine): void {
-    if (plugin === undefined || !this.looksOn) return;
+    if (plugin === undefined || !this.isTracing) return;
     const call =
       resource === undefined
-        ? [...this.#underWay.values()].findLast(({ shown }) => shown === plugin)
-        : this.#underWay.get(resource);
+        ? [...this.#inProgress.values()].findLast(({ shown }) => shown === plugin)
+        : this.#inProgress.get(resource);
     if (call === undefined && resource !== undefined) return;
     const lines = call?.log ?? this.#between.get(plugin) ?? [];
     if (call === undefined) this.#between.set(plugin, lines);
-    if (lines.length < MAXIMUM_LOG_LINES) lines.push({ level, text: short(text), afterDeeds: call?.deeds.length ?? 0 });
+    if (lines.length < MAXIMUM_LOG_LINES)
+      lines.push({ level, text: truncate(text), afterDeeds: call?.deeds.length ?? 0 });
   }
 
   /** Long poll for a plugin's calls after the cursor. Without a cursor, it returns the current one. */
-  async after(kind: SandboxedKind, name: string, after?: number): Promise<CallNews> {
-    this.#askedMs = performance.now();
+  async after(kind: SandboxedKind, name: string, after?: number): Promise<TracedCalls> {
+    this.#polledMs = performance.now();
     if (after === undefined) return { calls: [], last: this.#last };
     const names = [name, ...KINDS[kind].prefixes.map((prefix) => prefix + name)];
-    const news = (): Kept[] =>
-      this.#kept.filter((one) => one.number > after && one.kind === kind && names.includes(one.plugin));
-    const endMs = performance.now() + NO_NEWS_MS;
-    while (news().length === 0 && performance.now() < endMs) await this.#change(endMs - performance.now());
-    return { calls: news().map(({ call }) => call), last: this.#last };
+    const newCalls = (): RecordedCall[] =>
+      this.#recorded.filter((one) => one.number > after && one.kind === kind && names.includes(one.plugin));
+    const endMs = performance.now() + LONG_POLL_MS;
+    while (newCalls().length === 0 && performance.now() < endMs) await this.#waitForChange(endMs - performance.now());
+    return { calls: newCalls().map(({ call }) => call), last: this.#last };
   }
 
-  #keep(kind: SandboxedKind, plugin: string, call: SeenCall): void {
+  #record(kind: SandboxedKind, plugin: string, call: SeenCall): void {
     this.#last += 1;
-    this.#kept = [...this.#kept, { number: this.#last, kind, plugin, call }].slice(-MAXIMUM_CALLS);
+    this.#recorded = [...this.#recorded, { number: this.#last, kind, plugin, call }].slice(-MAXIMUM_CALLS);
     for (const wake of this.#waiting) wake();
   }
 
-  #change(mostMs: number): Promise<void> {
+  #waitForChange(timeoutMs: number): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
         clearTimeout(timer);
         this.#waiting.delete(wake);
         resolve();
       };
-      const timer = setTimeout(wake, mostMs).unref();
+      const timer = setTimeout(wake, timeoutMs).unref();
       this.#waiting.add(wake);
     });
   }

@@ -10,7 +10,7 @@ import type { InstanceLimits } from "./limits.ts";
 /** A name becomes an XML attribute value, part of an id, and a key in objects. */
 const ATTRIBUTE_NAME = /^(?!__proto__$)[A-Za-z_][\w.#-]{0,127}$/;
 /** Attributes that control nodes and resources. */
-const STEERING =
+const RESERVED_NAMES =
   /^(standby|maintenance|terminate|shutdown|probe_complete|resource-discovery-enabled|(master|promotion|fail-count|last-failure|systole-report)-.*)$/i;
 const ATTRIBUTE_VALUE_LIMIT = 4_096;
 
@@ -20,10 +20,13 @@ export interface AttributeParts {
   readonly grants: Grants;
   readonly limits: InstanceLimits;
   /** Sets an attribute of this node. Null deletes it. */
-  readonly tell: (name: string, value: string | null, dampeningMs?: number) => void;
+  readonly setAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
 }
 
-export function grantedAttributes({ node: own, view, grants, limits, tell }: AttributeParts, guard: Guard): Attributes {
+export function grantedAttributes(
+  { node: own, view, grants, limits, setAttribute: notify }: AttributeParts,
+  guard: Guard,
+): Attributes {
   const named = (name: string): string => {
     if (!ATTRIBUTE_NAME.test(name))
       throw new AgentError("generic", `${JSON.stringify(name)} is not the name of an attribute.`);
@@ -31,7 +34,7 @@ export function grantedAttributes({ node: own, view, grants, limits, tell }: Att
   };
   const checked = (name: string): string => {
     named(name);
-    if (STEERING.test(name))
+    if (RESERVED_NAMES.test(name))
       throw new AgentError("privileges", `The attribute ${name} steers the cluster itself; no plugin may set it.`);
     grants.check({ kind: "attributes", name });
     limits.countName(name);
@@ -48,8 +51,8 @@ export function grantedAttributes({ node: own, view, grants, limits, tell }: Att
         throw new AgentError("generic", `The value of ${name} has more than ${ATTRIBUTE_VALUE_LIMIT} characters.`);
       if (plainText(value) !== value)
         throw new AgentError("generic", `The value of ${name} has characters in it that are not text.`);
-      tell(checked(name), value, dampeningMs);
+      notify(checked(name), value, dampeningMs);
     }),
-    remove: guard(async (name) => tell(checked(name), null)),
+    remove: guard(async (name) => notify(checked(name), null)),
   };
 }

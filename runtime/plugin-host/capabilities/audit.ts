@@ -71,13 +71,13 @@ export function openAudit(file: string, warn: (text: string) => void): Audit {
   };
   let stream = open();
   let renamed = Promise.resolve();
-  let lost = 0;
+  let dropped = 0;
   return {
     write(line) {
       const broken = stream.errored !== null;
       if (broken || stream.writableLength > MAXIMUM_BACKLOG_BYTES) {
-        lost += 1;
-        if (lost === 1 && !broken) warn(`The disk is slower than the audit: lines of ${file} are left out.`);
+        dropped += 1;
+        if (dropped === 1 && !broken) warn(`The disk is slower than the audit: lines of ${file} are left out.`);
         return;
       }
       stream.write(`${JSON.stringify(line)}\n`);
@@ -86,7 +86,7 @@ export function openAudit(file: string, warn: (text: string) => void): Audit {
       const before = [renamed, end(stream)];
       renamed = Promise.all(before).then(() => undefined);
       stream = open();
-      lost = 0;
+      dropped = 0;
     },
     async close() {
       await Promise.all([renamed, end(stream)]);

@@ -33,17 +33,17 @@ function mapTexts(value: unknown, change: (text: string) => string): unknown {
 }
 
 /** Reports a capability call when it settles. `call`: the plugin call that made it. */
-export type TellWish = (name: string, args: readonly unknown[], answer: Promise<unknown>, call: Lifetime) => void;
+export type TraceCall = (name: string, args: readonly unknown[], response: Promise<unknown>, call: Lifetime) => void;
 
-export function wishTeller(
+export function createTracer(
   resource: string,
   redact: (text: string) => string,
-  onWish: (wish: PluginWish) => void,
-): TellWish {
-  return (name, args, answer, call) => {
+  onCapabilityCall: (request: PluginWish) => void,
+): TraceCall {
+  return (name, args, response, call) => {
     const beganMs = performance.now();
-    const tell = (outcome: Pick<PluginWish, "result" | "failure" | "cutOff">): void =>
-      onWish({
+    const notify = (outcome: Pick<PluginWish, "result" | "failure" | "cutOff">): void =>
+      onCapabilityCall({
         resource,
         name,
         args: args
@@ -52,11 +52,11 @@ export function wishTeller(
         tookMs: performance.now() - beganMs,
         ...outcome,
       });
-    answer.then(
-      (result) => tell(result === undefined ? {} : { result: mapTexts(result, redact) }),
+    response.then(
+      (result) => notify(result === undefined ? {} : { result: mapTexts(result, redact) }),
       (error: unknown) => {
         const denied = error instanceof PluginError || (isAgentError(error) && error.code === "privileges");
-        tell({
+        notify({
           failure: { denied, text: redact(errorText(error)) },
           ...(call.isOver && !denied ? { cutOff: true } : {}),
         });

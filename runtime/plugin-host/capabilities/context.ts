@@ -25,15 +25,15 @@ import { runCommand } from "../../os/programs/run.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { ClusterView, PluginHostOptions } from "../types.ts";
 import { grantedAttributes } from "./attributes.ts";
-import type { TellWish } from "./call-trace.ts";
+import type { TraceCall } from "./call-trace.ts";
 import { type Guard, grantedCluster } from "./cluster.ts";
 import type { Daemons } from "./daemons.ts";
 import { checkPath } from "./files/paths.ts";
 import type { Grants, InstanceGrants } from "./grants.ts";
-import { grantedIo, type HostIo, whileWanted } from "./io.ts";
+import { grantedIo, type HostIo, lifetimeGuard } from "./io.ts";
 import type { InstanceLimits } from "./limits.ts";
 import { hostCrypto } from "./network/ciphers.ts";
-import { fetchWhole } from "./network/fetch.ts";
+import { fetchBuffered } from "./network/fetch.ts";
 import { grantedUdp } from "./network/udp.ts";
 import { checkProgramOptions } from "./programs.ts";
 import { grantedRecord } from "./record.ts";
@@ -58,7 +58,7 @@ export interface HostContext extends Omit<BaseContext<Readonly<Record<string, un
   readonly promotionScore?: (score: number | undefined) => Promise<void>;
   /** Throws PluginError for a withheld or undeclared kind, with the manifest line that allows `example`. */
   readonly refuseWithheld: (kind: keyof Permissions, example?: string) => void;
-  readonly tellWish?: TellWish | undefined;
+  readonly traceCall?: TraceCall | undefined;
 }
 
 /** The origin of a plugin call. Each attempt gets its own context. */
@@ -73,7 +73,7 @@ export interface CallParts {
   readonly endsMs?: number | undefined;
   /** Of a recurring monitor. */
   readonly intervalMs?: number | undefined;
-  readonly tellWish?: TellWish | undefined;
+  readonly traceCall?: TraceCall | undefined;
 }
 
 /** The parts that all contexts of an instance share. */
@@ -98,13 +98,13 @@ export interface ContextParts extends Pick<PluginHostOptions, "replaceRecord" | 
 }
 
 /** Pacemaker's INFINITY. */
-const HIGHEST_SCORE = 1_000_000;
+const MAX_SCORE = 1_000_000;
 const MIN_RECHECK_MS = 100;
 
 export function createContext(parts: ContextParts, call: CallParts): HostContext {
   const { permissions, grants, limits, node, resource, cluster: view } = parts;
   const { lifetime, endsMs = Number.POSITIVE_INFINITY } = call;
-  const guard = whileWanted(lifetime);
+  const guard = lifetimeGuard(lifetime);
   let io: HostIo | undefined;
   const context: { -readonly [Name in keyof HostContext]: HostContext[Name] } = {
     params: parts.params,
@@ -113,7 +113,7 @@ export function createContext(parts: ContextParts, call: CallParts): HostContext
     lifetime,
     log: parts.log,
     redact: parts.redact,
-    tellWish: call.tellWish,
+    traceCall: call.traceCall,
     refuseWithheld: (kind, example) => grants.checkKind(kind, example),
     remainingMs: () => Math.max(0, endsMs - performance.now()),
     sleep: guard((ms: number) => wait(ms, undefined, { signal: lifetime.signal })),
@@ -129,7 +129,7 @@ export function createContext(parts: ContextParts, call: CallParts): HostContext
   }
   if (permissions.processes !== undefined) context.processes = grantedProcesses(grants, limits, guard);
   if (permissions.attributes !== undefined)
-    context.attributes = grantedAttributes({ node, view, grants, limits, tell: parts.onAttribute }, guard);
+    context.attributes = grantedAttributes({ node, view, grants, limits, setAttribute: parts.onAttribute }, guard);
   if (permissions.cluster === true) context.cluster = grantedCluster(view, resource, limits, guard);
   if (permissions.record === true) context.record = grantedRecord(parts, resource, limits, guard);
   if (permissions.schedule === true) context.schedule = grantedSchedule(parts, call, guard);
@@ -161,7 +161,7 @@ function grantedRun(parts: ContextParts, lifetime: Lifetime): Run {
 function grantedFetch({ grants, limits }: ContextParts, lifetime: Lifetime): Fetch {
   return async (url, options = {}) => {
     for (const request of httpRequests(url, Object.entries(options.headers ?? {}), options.tls)) grants.check(request);
-    return await limits.during("fetch", () => fetchWhole(url, options, lifetime.signal, grants));
+    return await limits.during("fetch", () => fetchBuffered(url, options, lifetime.signal, grants));
   };
 }
 
@@ -186,10 +186,10 @@ function ownState(state: InstanceState, limits: InstanceLimits, guard: Guard): B
 
 function checkScore(score: number | undefined): number | null {
   if (score === undefined) return null;
-  if (!Number.isInteger(score) || Math.abs(score) > HIGHEST_SCORE) {
+  if (!Number.isInteger(score) || Math.abs(score) > MAX_SCORE) {
     throw new AgentError(
       "generic",
-      `A promotion score is a whole number between -${HIGHEST_SCORE} and ${HIGHEST_SCORE}, not ${score}.`,
+      `A promotion score is a whole number between -${MAX_SCORE} and ${MAX_SCORE}, not ${score}.`,
     );
   }
   return score;
@@ -208,7 +208,7 @@ function grantedDaemon(parts: ContextParts, { lifetime, endsMs }: CallParts, gua
     }),
     adopt: guard(() => daemon.adopt()),
     signal: guard((signal) => daemon.signal(signal)),
-    stop: guard((options = {}) => daemon.stop(inTime(withSignal(options, parts.log), endsMs))),
+    stop: guard((options = {}) => daemon.stop(capGracePeriod(withSignal(options, parts.log), endsMs))),
   };
 }
 
@@ -222,15 +222,15 @@ function withSignal(options: DaemonStop, log: Log): DaemonStop {
 }
 
 /** The default that sdk/context.ts documents. */
-const USUAL_GRACE_MS = 5_000;
+const DEFAULT_GRACE_MS = 5_000;
 /** Share of the call's time that is reserved for killing a daemon and confirming its exit. */
 const KILL_SHARE = 0.2;
 
 /** Caps the grace period so that SIGKILL comes before the deadline. Otherwise the node would be fenced for a service that one signal could stop. */
-function inTime(options: DaemonStop, endsMs: number | undefined): DaemonStop {
+function capGracePeriod(options: DaemonStop, endsMs: number | undefined): DaemonStop {
   if (endsMs === undefined) return options;
-  const mostMs = Math.max(0, Math.floor((endsMs - performance.now()) * (1 - KILL_SHARE)));
-  return { ...options, graceMs: Math.min(options.graceMs ?? USUAL_GRACE_MS, mostMs) };
+  const maxMs = Math.max(0, Math.floor((endsMs - performance.now()) * (1 - KILL_SHARE)));
+  return { ...options, graceMs: Math.min(options.graceMs ?? DEFAULT_GRACE_MS, maxMs) };
 }
 
 /** `ctx.processes`. Only processes that this call has found by a granted marker can be killed. */

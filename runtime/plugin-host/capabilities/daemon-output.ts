@@ -23,21 +23,21 @@ import { errorText } from "../../os/errors.ts";
 
 const MEBIBYTE = 1024 * 1024;
 /** Limit of a file that the host manages. */
-const LONGEST_OWN_BYTES = MEBIBYTE;
+const MAX_MANAGED_BYTES = MEBIBYTE;
 /** A file that the operator chose is truncated only above this size, and when less than `FREE_SHARE` of the disk is free. */
-const LONGEST_NAMED_BYTES = 64 * MEBIBYTE;
+const MAX_CUSTOM_BYTES = 64 * MEBIBYTE;
 const FREE_SHARE = 0.1;
 const KEPT_BYTES = 64 * 1024;
 /** Poll intervals for a growing file, and for one that cannot be watched. */
-const GROWING_LOOK_MS = 50;
-const QUIET_LOOK_MS = 1_000;
+const GROWING_POLL_MS = 50;
+const IDLE_POLL_MS = 1_000;
 const QUOTED_CHARACTERS = 400;
 /** More is read and redacted first: a secret that the cut divides would not be recognized. */
 const REDACTED_BYTES = 16_384;
 
 /** Follows no link and never blocks on a FIFO: this is the node's main thread. */
-const CAREFULLY = constants.O_NOFOLLOW | constants.O_NONBLOCK;
-const APPENDING = constants.O_APPEND | CAREFULLY;
+const SAFE_OPEN_FLAGS = constants.O_NOFOLLOW | constants.O_NONBLOCK;
+const APPENDING = constants.O_APPEND | SAFE_OPEN_FLAGS;
 
 /** An open file. `file` is its device and inode. */
 export interface Output {
@@ -55,9 +55,9 @@ export function openOutput(path: string, fresh: boolean): Output {
   let descriptor: number | undefined;
   try {
     descriptor = openSync(path, APPENDING | constants.O_WRONLY | constants.O_CREAT, 0o600);
-    const facts = fstatSync(descriptor);
-    if (!facts.isFile() && !facts.isCharacterDevice()) throw new Error("it is neither a file nor a device");
-    if (facts.isFile() && facts.nlink > 1) throw new Error("it has another name elsewhere, a hard link");
+    const stats = fstatSync(descriptor);
+    if (!stats.isFile() && !stats.isCharacterDevice()) throw new Error("it is neither a file nor a device");
+    if (stats.isFile() && stats.nlink > 1) throw new Error("it has another name elsewhere, a hard link");
     if (fresh) ftruncateSync(descriptor);
     return { descriptor, file: identityOf(descriptor) };
   } catch (error) {
@@ -73,8 +73,8 @@ export function openOutput(path: string, fresh: boolean): Output {
 export function lastOutput(path: string, redact: (text: string) => string): string {
   let descriptor: number | undefined;
   try {
-    descriptor = openSync(path, constants.O_RDONLY | CAREFULLY);
-    const output = redact(endOf(descriptor, REDACTED_BYTES).toString("utf8"));
+    descriptor = openSync(path, constants.O_RDONLY | SAFE_OPEN_FLAGS);
+    const output = redact(readTail(descriptor, REDACTED_BYTES).toString("utf8"));
     return oneLine(output.slice(-QUOTED_CHARACTERS), QUOTED_CHARACTERS);
   } catch {
     return "";
@@ -83,14 +83,14 @@ export function lastOutput(path: string, redact: (text: string) => string): stri
   }
 }
 
-function endOf(descriptor: number, bytes: number): Buffer {
-  const facts = fstatSync(descriptor);
-  const size = facts.isFile() ? facts.size : 0;
+function readTail(descriptor: number, bytes: number): Buffer {
+  const stats = fstatSync(descriptor);
+  const size = stats.isFile() ? stats.size : 0;
   const buffer = Buffer.alloc(Math.min(size, bytes));
   return buffer.subarray(0, readSync(descriptor, buffer, 0, buffer.length, Math.max(0, size - buffer.length)));
 }
 
-export interface PrintedFile {
+export interface LogFile {
   readonly path: string;
   /** Device and inode. Unknown for daemons that an earlier release has started. */
   readonly file?: string | undefined;
@@ -100,8 +100,8 @@ export interface PrintedFile {
 }
 
 /** Opens the file by name, or through the daemon's descriptors if the name now refers to another file. */
-function reopen({ path, file, pid }: PrintedFile): number | undefined {
-  const ways = [
+function reopen({ path, file, pid }: LogFile): number | undefined {
+  const candidates = [
     { path, flags: APPENDING | constants.O_RDWR },
     ...(file === undefined
       ? []
@@ -110,12 +110,12 @@ function reopen({ path, file, pid }: PrintedFile): number | undefined {
           flags: constants.O_RDWR | constants.O_APPEND | constants.O_NONBLOCK,
         }))),
   ];
-  for (const way of ways) {
+  for (const candidate of candidates) {
     let descriptor: number | undefined;
     try {
-      descriptor = openSync(way.path, way.flags);
-      const facts = fstatSync(descriptor);
-      if (facts.isFile() && facts.nlink <= 1 && (file === undefined || identityOf(descriptor) === file))
+      descriptor = openSync(candidate.path, candidate.flags);
+      const stats = fstatSync(descriptor);
+      if (stats.isFile() && stats.nlink <= 1 && (file === undefined || identityOf(descriptor) === file))
         return descriptor;
     } catch {
       // Missing, or not accessible.
@@ -125,23 +125,23 @@ function reopen({ path, file, pid }: PrintedFile): number | undefined {
   return undefined;
 }
 
-function freeShareOf(folder: string): number {
-  const { bavail, blocks } = statfsSync(folder);
+function freeShareOf(directory: string): number {
+  const { bavail, blocks } = statfsSync(directory);
   return blocks === 0 ? 1 : bavail / blocks;
 }
 
 /** Truncates the file to its tail if it is too long. Returns the size, or undefined if the file is gone. */
-export function cutOutput(printed: PrintedFile, freeShare = freeShareOf): number | undefined {
-  const descriptor = reopen(printed);
+export function truncateOutput(logFile: LogFile, freeShare = freeShareOf): number | undefined {
+  const descriptor = reopen(logFile);
   if (descriptor === undefined) return undefined;
   try {
     const { size } = fstatSync(descriptor);
-    if (size <= (printed.named ? LONGEST_NAMED_BYTES : LONGEST_OWN_BYTES)) return size;
-    if (printed.named && freeShare(dirname(printed.path)) >= FREE_SHARE) return size;
-    const end = endOf(descriptor, KEPT_BYTES);
+    if (size <= (logFile.named ? MAX_CUSTOM_BYTES : MAX_MANAGED_BYTES)) return size;
+    if (logFile.named && freeShare(dirname(logFile.path)) >= FREE_SHARE) return size;
+    const end = readTail(descriptor, KEPT_BYTES);
     ftruncateSync(descriptor);
-    const said = `[Systole cut this file: it had grown to ${Math.round(size / MEBIBYTE)} MiB. This is its end.]\n`;
-    writeSync(descriptor, said);
+    const output = `[Systole cut this file: it had grown to ${Math.round(size / MEBIBYTE)} MiB. This is its end.]\n`;
+    writeSync(descriptor, output);
     writeSync(descriptor, end.subarray(end.indexOf("\n") + 1));
     return fstatSync(descriptor).size;
   } finally {
@@ -151,14 +151,14 @@ export function cutOutput(printed: PrintedFile, freeShare = freeShareOf): number
 
 /** Polls one file while it grows, and watches it otherwise. */
 class GuardedFile {
-  readonly #printed: PrintedFile;
+  readonly #logFile: LogFile;
   #watcher: FSWatcher | undefined;
   #timer: NodeJS.Timeout | undefined;
   #size = -1;
 
-  constructor(printed: PrintedFile) {
-    this.#printed = printed;
-    this.#look();
+  constructor(logFile: LogFile) {
+    this.#logFile = logFile;
+    this.#check();
   }
 
   close(): void {
@@ -166,32 +166,32 @@ class GuardedFile {
     clearTimeout(this.#timer);
   }
 
-  #look(): void {
+  #check(): void {
     const before = this.#size;
-    const size = cutOutput(this.#printed);
+    const size = truncateOutput(this.#logFile);
     // Not a regular file, or gone with its daemon: it cannot grow.
     if (size === undefined) return;
     this.#size = size;
-    if (size !== before) this.#lookIn(GROWING_LOOK_MS);
-    else if (!this.#watch()) this.#lookIn(QUIET_LOOK_MS);
+    if (size !== before) this.#checkIn(GROWING_POLL_MS);
+    else if (!this.#watch()) this.#checkIn(IDLE_POLL_MS);
   }
 
-  #lookIn(pauseMs: number): void {
+  #checkIn(pauseMs: number): void {
     this.#watcher?.close();
     this.#watcher = undefined;
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.#look(), pauseMs).unref();
+    this.#timer = setTimeout(() => this.#check(), pauseMs).unref();
   }
 
   /** False if watching is impossible: watches go by name, and the name may refer to another file now. */
   #watch(): boolean {
-    const { path, file } = this.#printed;
+    const { path, file } = this.#logFile;
     try {
-      const watcher = watch(path, { persistent: false }, () => this.#lookIn(0));
-      this.#watcher = watcher.on("error", () => this.#lookIn(QUIET_LOOK_MS));
+      const watcher = watch(path, { persistent: false }, () => this.#checkIn(0));
+      this.#watcher = watcher.on("error", () => this.#checkIn(IDLE_POLL_MS));
       const { dev, ino, size } = statSync(path, { bigint: true });
       // It may have grown before the watch began.
-      if (size !== BigInt(this.#size)) this.#lookIn(0);
+      if (size !== BigInt(this.#size)) this.#checkIn(0);
       return file === undefined || file === `${dev}:${ino}`;
     } catch {
       return false;
@@ -203,9 +203,9 @@ export class OutputGuard {
   readonly #files = new Map<string, GuardedFile>();
 
   /** Replaces the instance's earlier file. */
-  guard(instance: string, printed: PrintedFile): void {
+  guard(instance: string, logFile: LogFile): void {
     this.release(instance);
-    this.#files.set(instance, new GuardedFile(printed));
+    this.#files.set(instance, new GuardedFile(logFile));
   }
 
   release(instance: string): void {

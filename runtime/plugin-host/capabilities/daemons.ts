@@ -45,7 +45,7 @@ const RECORD_KEY = "host:daemon";
 /** The SDK's documented default of `graceMs`. */
 const DEFAULT_GRACE_MS = 5_000;
 /** Cap of the backoff with which a stopping daemon is polled. */
-const LONGEST_LOOK_MS = 20;
+const MAX_POLL_MS = 20;
 
 const recordMembers = {
   token: Type.String(),
@@ -81,7 +81,7 @@ export interface Daemons {
   close(): void;
 }
 
-export interface DaemonSurroundings {
+export interface DaemonDeps {
   readonly states: StateStore;
   /** Directory for the log files that the host manages. */
   readonly outputFolder: string;
@@ -89,10 +89,10 @@ export interface DaemonSurroundings {
 }
 
 /** By instance: the last child of this process, and its exit status. */
-type Endings = Map<string, { readonly pid: number; readonly how: Promise<string> }>;
+type Exits = Map<string, { readonly pid: number; readonly how: Promise<string> }>;
 
 /** The exit event arrives slightly after /proc shows the exit. */
-const NEWS_OF_END_MS = 50;
+const EXIT_EVENT_DELAY_MS = 50;
 
 /** Cached, because every monitor reads the record. */
 const lastRead = new WeakMap<InstanceState, { readonly written: string; readonly read: DaemonRecord | Intention }>();
@@ -139,22 +139,17 @@ async function withMark(state: InstanceState, known: DaemonRecord): Promise<Daem
   return marked;
 }
 
-async function endedInWords(record: DaemonRecord, endings: Endings, instance: string, redact: Redact): Promise<string> {
-  const ending = endings.get(instance);
+async function formatExit(record: DaemonRecord, exits: Exits, instance: string, redact: Redact): Promise<string> {
+  const ending = exits.get(instance);
   const unseen = "in a way that nobody saw";
   const how =
-    ending?.pid === record.identity.pid ? await Promise.race([ending.how, wait(NEWS_OF_END_MS, unseen)]) : unseen;
-  const said = lastOutput(record.logFile, redact);
-  return `${record.program} (pid ${record.identity.pid}) ended ${how}${said === "" ? "" : `; its last output: ${said}`}`;
+    ending?.pid === record.identity.pid ? await Promise.race([ending.how, wait(EXIT_EVENT_DELAY_MS, unseen)]) : unseen;
+  const output = lastOutput(record.logFile, redact);
+  return `${record.program} (pid ${record.identity.pid}) ended ${how}${output === "" ? "" : `; its last output: ${output}`}`;
 }
 
-async function adopt(
-  instance: string,
-  surroundings: DaemonSurroundings,
-  endings: Endings,
-  redact: Redact,
-): Promise<DaemonState> {
-  const state = surroundings.states.of(instance);
+async function adopt(instance: string, deps: DaemonDeps, exits: Exits, redact: Redact): Promise<DaemonState> {
+  const state = deps.states.of(instance);
   const record = await knownDaemon(state);
   if (record === undefined) return { leftBehind: [] };
   if (record.identity.bootId !== bootId()) {
@@ -163,13 +158,13 @@ async function adopt(
   }
   if (lives(record.identity)) return { identity: record.identity, leftBehind: [] };
   const left = await findLeftBehind(record.identity, signsOf(record));
-  return { leftBehind: left.map(({ pid }) => pid), ended: await endedInWords(record, endings, instance, redact) };
+  return { leftBehind: left.map(({ pid }) => pid), ended: await formatExit(record, exits, instance, redact) };
 }
 
 const oneAtATime = turns(1);
 
 /** A spawn blocks this thread for milliseconds, so other work gets a turn between two. */
-function ownTurn(): Promise<void> {
+function yieldToEventLoop(): Promise<void> {
   return oneAtATime(() => new Promise((resolve) => setImmediate(resolve)));
 }
 
@@ -178,7 +173,7 @@ function launch(
   program: string,
   args: readonly string[],
   options: DaemonOptions,
-  surroundings: DaemonSurroundings,
+  deps: DaemonDeps,
   instance: string,
 ): { child: ChildProcess; identity: ProcessIdentity | undefined } {
   const boot = bootId();
@@ -186,12 +181,12 @@ function launch(
   const token = randomUUID();
   const directory = options.directory ?? "/";
   const started = startAsUser(options.user, { program, args, directory }, (variables) =>
-    environmentFor({ ...surroundings.childEnvironment, [TOKEN_NAME]: token }, { ...variables, ...options.env }),
+    environmentFor({ ...deps.childEnvironment, [TOKEN_NAME]: token }, { ...variables, ...options.env }),
   );
-  mkdirSync(surroundings.outputFolder, { recursive: true, mode: 0o700 });
-  const logFile = options.logFile ?? join(surroundings.outputFolder, `${encodeURIComponent(instance)}.log`);
+  mkdirSync(deps.outputFolder, { recursive: true, mode: 0o700 });
+  const logFile = options.logFile ?? join(deps.outputFolder, `${encodeURIComponent(instance)}.log`);
   const output = openOutput(logFile, options.logFile === undefined);
-  const state = surroundings.states.of(instance);
+  const state = deps.states.of(instance);
   freeMark(readRecord(state)?.mark);
   const mark = newMark();
   const members = { token, ...given({ mark }), program, logFile, output: output.file };
@@ -254,7 +249,7 @@ async function stopDaemon(record: DaemonRecord, options: DaemonStop, abort: Abor
   let toLeader = options.to === "leader" && !killing && signalProcess(record.identity, signal);
   if (!toLeader) signalDaemon(record, (await remaining()).left, killing ? "SIGKILL" : signal);
   for (let retry = 0; ; retry += 1) {
-    await wait(backoff(retry, 1, LONGEST_LOOK_MS), undefined, { signal: abort });
+    await wait(backoff(retry, 1, MAX_POLL_MS), undefined, { signal: abort });
     const { leaderLives, left } = await remaining();
     if (!leaderLives && left.length === 0) return;
     if (toLeader && !leaderLives) {
@@ -279,7 +274,7 @@ function readSignal(name: string): NodeJS.Signals {
   return found;
 }
 
-function tellLeader(signal: string, { identity, ended }: DaemonState): void {
+function signalLeader(signal: string, { identity, ended }: DaemonState): void {
   if (identity !== undefined && signalProcess(identity, readSignal(signal))) return;
   throw new AgentError(
     "generic",
@@ -287,15 +282,15 @@ function tellLeader(signal: string, { identity, ended }: DaemonState): void {
   );
 }
 
-function endOf(child: ChildProcess): Promise<string> {
+function waitForExit(child: ChildProcess): Promise<string> {
   return new Promise((resolve) => {
     child.once("exit", (code, by) => resolve(by === null ? `with exit code ${code}` : `by ${by}`));
   });
 }
 
-export function openDaemons(surroundings: DaemonSurroundings): Daemons {
-  const { states, outputFolder } = surroundings;
-  const endings: Endings = new Map();
+export function openDaemons(deps: DaemonDeps): Daemons {
+  const { states, outputFolder } = deps;
+  const exits: Exits = new Map();
   const outputs = new OutputGuard();
   const guardOutput = (instance: string): void => {
     const known = readRecord(states.of(instance));
@@ -314,7 +309,7 @@ export function openDaemons(surroundings: DaemonSurroundings): Daemons {
     options: DaemonOptions,
     { lifetime, redact }: { readonly lifetime: Lifetime; readonly redact: Redact },
   ): Promise<ProcessIdentity> => {
-    const before = await adopt(instance, surroundings, endings, redact);
+    const before = await adopt(instance, deps, exits, redact);
     lifetime.throwIfOver();
     if (before.identity !== undefined) return before.identity;
     if (before.leftBehind.length > 0) {
@@ -323,9 +318,9 @@ export function openDaemons(surroundings: DaemonSurroundings): Daemons {
         `${before.ended}; it left pids ${before.leftBehind.join(", ")} behind: a stop is needed before the next start.`,
       );
     }
-    await ownTurn();
+    await yieldToEventLoop();
     lifetime.throwIfOver();
-    const { child, identity } = launch(program, args, options, surroundings, instance);
+    const { child, identity } = launch(program, args, options, deps, instance);
     if (identity === undefined) {
       throw await new Promise((resolve) => {
         child.once("error", (error) =>
@@ -333,7 +328,7 @@ export function openDaemons(surroundings: DaemonSurroundings): Daemons {
         );
       });
     }
-    endings.set(instance, { pid: identity.pid, how: endOf(child) });
+    exits.set(instance, { pid: identity.pid, how: waitForExit(child) });
     guardOutput(instance);
     child.unref();
     return identity;
@@ -345,15 +340,15 @@ export function openDaemons(surroundings: DaemonSurroundings): Daemons {
     if (record.identity.bootId === bootId()) await stopDaemon(record, options, signal);
     states.of(instance).remove(RECORD_KEY);
     freeMark(record.mark);
-    endings.delete(instance);
+    exits.delete(instance);
     outputs.release(instance);
   };
 
   return {
     of: (instance, lifetime, redact = (text) => text) => ({
       start: (program, args = [], options = {}) => start(instance, program, args, options, { lifetime, redact }),
-      adopt: () => adopt(instance, surroundings, endings, redact),
-      signal: async (name) => tellLeader(name, await adopt(instance, surroundings, endings, redact)),
+      adopt: () => adopt(instance, deps, exits, redact),
+      signal: async (name) => signalLeader(name, await adopt(instance, deps, exits, redact)),
       stop: (options = {}) => stop(instance, options, lifetime.signal),
     }),
     has: (instance) => readRecord(states.of(instance)) !== undefined,

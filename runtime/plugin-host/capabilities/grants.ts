@@ -14,7 +14,7 @@ export interface Grants {
 
 export interface PathGrants extends Grants {
   /** The longest prefix of a granted path that the manifest or a parameter names literally. Links in it are intended; links under a wildcard are not. */
-  writtenOut(request: PathRequest): string;
+  literalPrefix(request: PathRequest): string;
   /** What `check` would decide, without an event or a line in the audit. */
   allows(request: GrantRequest): boolean;
 }
@@ -26,14 +26,14 @@ export interface InstanceGrants extends PathGrants {
 
 /** Bounds the cost of matching: each pattern may often be tried on long texts. */
 const MAXIMUM_PATTERNS = 256;
-const LONGEST_PATTERN = 1_024;
+const MAX_PATTERN_LENGTH = 1_024;
 
 /** Whether this kind of permission is a boolean rather than a list of patterns. */
 export function isFlag(kind: string): kind is PermissionFlag {
   return PERMISSION_FLAGS.some((flag) => flag === kind);
 }
 
-function listed(patterns: readonly string[]): string {
+function formatPatterns(patterns: readonly string[]): string {
   return patterns.length === 0 ? "nothing" : patterns.map((one) => JSON.stringify(one)).join(", ");
 }
 
@@ -65,7 +65,7 @@ export function createGrants(
       const line = isFlag(kind) ? "true" : `[${JSON.stringify(example)}]`;
       refuse("permission-denied", `use ${kind}: it declares none. Allowed by: permissions: { ${kind}: ${line} }.`);
     },
-    writtenOut: (request) => writtenOutPart(permissions, request, values),
+    literalPrefix: (request) => writtenOutPart(permissions, request, values),
     allows,
     check(request) {
       const allowed = allows(request);
@@ -83,7 +83,7 @@ export function createGrants(
       const has =
         request.kind === "shell"
           ? "it does not declare permissions.shell, which can run anything"
-          : `its permissions.${request.kind} has ${listed(permissions[request.kind] ?? [])}`;
+          : `its permissions.${request.kind} has ${formatPatterns(permissions[request.kind] ?? [])}`;
       refuse("permission-denied", `${action}: ${has}. ${allowedBy(request)}`);
     },
   };
@@ -114,10 +114,10 @@ export function permissionProblem(permissions: unknown, known: ReadonlySet<strin
 function patternProblem(kind: string, pattern: unknown, known: ReadonlySet<string>): string | undefined {
   if (typeof pattern !== "string" || pattern.trim() === "")
     return `permissions.${kind} has an entry that is not a pattern`;
-  if (pattern.length > LONGEST_PATTERN)
-    return `permissions.${kind} has a pattern of more than ${LONGEST_PATTERN} characters`;
-  const stranger = placeholders(pattern).find((name) => !known.has(name));
-  if (stranger !== undefined) return `permissions.${kind} has {${stranger}}, which is not a parameter`;
+  if (pattern.length > MAX_PATTERN_LENGTH)
+    return `permissions.${kind} has a pattern of more than ${MAX_PATTERN_LENGTH} characters`;
+  const unknownName = placeholders(pattern).find((name) => !known.has(name));
+  if (unknownName !== undefined) return `permissions.${kind} has {${unknownName}}, which is not a parameter`;
   return undefined;
 }
 

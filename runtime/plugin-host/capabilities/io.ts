@@ -20,7 +20,7 @@ export interface HostIo {
 }
 
 /** After the deadline, a capability neither starts nor returns a result. */
-export function whileWanted(lifetime: Lifetime): Guard {
+export function lifetimeGuard(lifetime: Lifetime): Guard {
   return (perform) =>
     async (...args) => {
       lifetime.throwIfOver();
@@ -63,5 +63,5 @@ export function grantedIo(parts: ProgramParts & { readonly limits: InstanceLimit
       (await import("./network/http-request.ts")).requestHttp(grants, scope, url, options),
   };
   const [tcp, unix] = [grantedTcp(grants, scope), grantedUnix(grants, scope)];
-  return guardedIo({ fs: grantedFiles(grants), spawn, shell, http, tcp, unix }, whileWanted(lifetime));
+  return guardedIo({ fs: grantedFiles(grants), spawn, shell, http, tcp, unix }, lifetimeGuard(lifetime));
 }

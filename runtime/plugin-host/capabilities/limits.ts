@@ -5,7 +5,7 @@ import { PluginError } from "../plugin-error.ts";
 import type { PluginEvent } from "../types.ts";
 
 /** Per window. A normal monitor needs only a few. */
-const IN_A_TIME = {
+const RATE_LIMITS = {
   attributes: { most: 100, what: "changes of node attributes and scores" },
   state: { most: 200, what: "changes of ctx.state" },
   record: { most: 50, what: "changes of ctx.record" },
@@ -14,7 +14,7 @@ const IN_A_TIME = {
 } as const;
 const WINDOW_MS = 10_000;
 
-const AT_ONCE = {
+const CONCURRENCY_LIMITS = {
   run: { most: 16, what: "programs" },
   fetch: { most: 64, what: "requests" },
   connections: { most: 128, what: "outgoing connections" },
@@ -27,13 +27,13 @@ const AT_ONCE = {
 /** Per instance, until Systole restarts. Every node stores each attribute. */
 const MAXIMUM_ATTRIBUTE_NAMES = 64;
 /** Minimum time between two events about one limit. */
-const TOLD_AGAIN_MS = 600_000;
+const EVENT_INTERVAL_MS = 600_000;
 
-export type Concurrent = keyof typeof AT_ONCE;
+export type Concurrent = keyof typeof CONCURRENCY_LIMITS;
 
 export interface InstanceLimits {
   /** Throws PluginError `plugin-excess` at the rate limit. */
-  count(kind: keyof typeof IN_A_TIME): void;
+  count(kind: keyof typeof RATE_LIMITS): void;
   /** Counts a distinct attribute name. Throws PluginError `plugin-excess` at the limit. */
   countName(name: string): void;
   /** Rejects with PluginError `plugin-excess`, without running `work`, at the concurrency limit. */
@@ -68,27 +68,27 @@ function limitsOf(
   nowMs: () => number,
 ): InstanceLimits {
   const windows = new Map<string, { readonly startMs: number; count: number }>();
-  const underWay = new Map<string, number>();
+  const active = new Map<string, number>();
   const names = new Set<string>();
-  const toldMs = new Map<string, number>();
+  const reportedMs = new Map<string, number>();
   const refuse = (kind: string, text: string): never => {
     const error = new PluginError("plugin-excess", `${plugin} (for ${resource}) ${text}`);
-    if (nowMs() - (toldMs.get(kind) ?? Number.NEGATIVE_INFINITY) >= TOLD_AGAIN_MS) {
-      toldMs.set(kind, nowMs());
+    if (nowMs() - (reportedMs.get(kind) ?? Number.NEGATIVE_INFINITY) >= EVENT_INTERVAL_MS) {
+      reportedMs.set(kind, nowMs());
       onEvent({ kind: "plugin", code: error.code, text: error.message, severity: "warning", resource });
     }
     throw error;
   };
   const acquire = (kind: Concurrent): (() => void) => {
-    const { most, what } = AT_ONCE[kind];
-    const count = underWay.get(kind) ?? 0;
+    const { most, what } = CONCURRENCY_LIMITS[kind];
+    const count = active.get(kind) ?? 0;
     if (count >= most) refuse(kind, `has ${most} ${what} under way, so no further one is begun.`);
-    underWay.set(kind, count + 1);
-    return () => void underWay.set(kind, (underWay.get(kind) ?? 1) - 1);
+    active.set(kind, count + 1);
+    return () => void active.set(kind, (active.get(kind) ?? 1) - 1);
   };
   return {
     count(kind) {
-      const { most, what } = IN_A_TIME[kind];
+      const { most, what } = RATE_LIMITS[kind];
       let window = windows.get(kind);
       if (window === undefined || nowMs() - window.startMs >= WINDOW_MS) window = { startMs: nowMs(), count: 0 };
       windows.set(kind, window);

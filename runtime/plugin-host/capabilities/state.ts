@@ -75,14 +75,14 @@ function syncSoon(path: string): void {
 }
 
 /** Removed files that are still open. */
-let leaving = 0;
-const MOST_LEAVING = 256;
+let pendingCloses = 0;
+const MAX_PENDING_CLOSES = 256;
 
 /** Unlinks at once, and closes in the background: the file system frees blocks at the last close, which may wait for the disk. */
 function removeFile(file: string): void {
   let descriptor: number | undefined;
   try {
-    if (leaving < MOST_LEAVING) descriptor = openSync(file, "r");
+    if (pendingCloses < MAX_PENDING_CLOSES) descriptor = openSync(file, "r");
   } catch {
     // Out of descriptors: the removal may block this thread.
   }
@@ -94,12 +94,12 @@ function removeFile(file: string): void {
 }
 
 async function closeSoon(descriptor: number): Promise<void> {
-  leaving += 1;
+  pendingCloses += 1;
   await oneAtATime(() => new Promise((resolve) => close(descriptor, resolve)));
-  leaving -= 1;
+  pendingCloses -= 1;
 }
 
-function written(record: Iterable<readonly [string, string]>): string {
+function serialize(record: Iterable<readonly [string, string]>): string {
   return JSON.stringify(Object.fromEntries([...record].sort(([a], [b]) => (a < b ? -1 : 1))));
 }
 
@@ -140,13 +140,13 @@ function overwrite(file: string, text: string): boolean {
   }
 }
 
-function openInstance(folder: string, instance: string): InstanceState {
-  const file = join(folder, `${encodeURIComponent(instance)}.json`);
+function openInstance(directory: string, instance: string): InstanceState {
+  const file = join(directory, `${encodeURIComponent(instance)}.json`);
   let record = readRecord(file);
   const write = (changed: ReadonlyMap<string, string>): void => {
-    const text = written(changed);
+    const text = serialize(changed);
     const own = [...changed].filter(([key]) => !key.startsWith(HOST_KEYS));
-    if (Buffer.byteLength(written(own)) > STATE_LIMIT_BYTES) {
+    if (Buffer.byteLength(serialize(own)) > STATE_LIMIT_BYTES) {
       throw new AgentError(
         "generic",
         `The state of ${instance} would exceed ${STATE_LIMIT_BYTES} bytes; nothing was changed. Keep less in ctx.state.`,
@@ -155,15 +155,15 @@ function openInstance(folder: string, instance: string): InstanceState {
     // A power cut can tear this write, so it is for the host's keys only.
     if (own.length === 0 && record.size > 0 && !record.has(OWNER_KEY) && overwrite(file, text)) return;
     try {
-      mkdirSync(folder, { recursive: true, mode: 0o700 });
+      mkdirSync(directory, { recursive: true, mode: 0o700 });
       writeFileAtomic(file, text, { mode: 0o600 });
     } catch (error) {
       throw new AgentError(
         "generic",
-        `The state of ${instance} cannot be written (${systemCode(error)}): check ${folder}.`,
+        `The state of ${instance} cannot be written (${systemCode(error)}): check ${directory}.`,
       );
     }
-    if (own.length > 0) for (const path of [file, folder]) syncSoon(path);
+    if (own.length > 0) for (const path of [file, directory]) syncSoon(path);
   };
   return {
     get: (key) => record.get(key),
@@ -192,17 +192,17 @@ function openInstance(folder: string, instance: string): InstanceState {
 }
 
 /** The directory is created on the first write. */
-export function openStateStore(folder: string): StateStore {
+export function openStateStore(directory: string): StateStore {
   const open = new Map<string, InstanceState>();
   return {
     of(instance) {
-      const known = open.get(instance) ?? openInstance(folder, instance);
+      const known = open.get(instance) ?? openInstance(directory, instance);
       open.set(instance, known);
       return known;
     },
     instances() {
       try {
-        const names = readdirSync(folder).filter((name) => name.endsWith(".json"));
+        const names = readdirSync(directory).filter((name) => name.endsWith(".json"));
         return names.map((name) => decodeURIComponent(name.slice(0, -".json".length))).sort();
       } catch {
         return [];

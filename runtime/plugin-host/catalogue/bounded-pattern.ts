@@ -6,24 +6,24 @@
 import { type AST, RegExpParser } from "@eslint-community/regexpp";
 
 /** A position in the text, with the captures that back references need. */
-interface Place {
+interface Position {
   readonly at: number;
   readonly captured: Readonly<Record<string, string>>;
 }
 
 /** Each step examines one position. Only long counted repetitions and back references need this many. */
-const MOST_STEPS = 1_000_000;
-const STEPS_A_CHARACTER = 50;
+const MAX_STEPS = 1_000_000;
+const STEPS_PER_CHARACTER = 50;
 
-const NOTHING_CAPTURED: Place["captured"] = {};
+const NOTHING_CAPTURED: Position["captured"] = {};
 
 /** The step limit was exceeded. */
-export class EndlessPattern extends Error {
+export class StepLimitExceeded extends Error {
   override readonly name = "EndlessPattern";
 }
 
 /** One match against one text. `step`: 1 from left to right, -1 within a look-behind. */
-class Trial {
+class Matcher {
   readonly #characters: readonly string[];
   readonly #single: (element: Single) => (character: string) => boolean;
   readonly #keepsCaptures: boolean;
@@ -41,7 +41,7 @@ class Trial {
   }
 
   /** The places where a match of one of the alternatives can end. */
-  #oneOf(alternatives: readonly AST.Alternative[], from: readonly Place[], step: 1 | -1): readonly Place[] {
+  #oneOf(alternatives: readonly AST.Alternative[], from: readonly Position[], step: 1 | -1): readonly Position[] {
     const found = alternatives.map(({ elements }) => {
       let places = from;
       for (const element of step === 1 ? elements : elements.toReversed()) {
@@ -53,9 +53,9 @@ class Trial {
     return found.length === 1 ? (found[0] ?? []) : distinct(found.flat());
   }
 
-  #element(element: AST.Element, from: readonly Place[], step: 1 | -1): readonly Place[] {
+  #element(element: AST.Element, from: readonly Position[], step: 1 | -1): readonly Position[] {
     this.#steps += from.length;
-    if (this.#steps > MOST_STEPS + STEPS_A_CHARACTER * this.#characters.length) throw new EndlessPattern();
+    if (this.#steps > MAX_STEPS + STEPS_PER_CHARACTER * this.#characters.length) throw new StepLimitExceeded();
     switch (element.type) {
       case "Character":
       case "CharacterSet":
@@ -73,7 +73,7 @@ class Trial {
       case "Quantifier":
         return this.#repeat(element, from, step);
       case "Assertion":
-        return distinct(from.flatMap((one) => this.#look(element, one)));
+        return distinct(from.flatMap((one) => this.#assertion(element, one)));
       case "Backreference":
         return from.flatMap((one) => this.#refer(element, one, step));
       case "ExpressionCharacterClass":
@@ -81,7 +81,7 @@ class Trial {
     }
   }
 
-  #capture(group: AST.CapturingGroup, from: readonly Place[], step: 1 | -1): readonly Place[] {
+  #capture(group: AST.CapturingGroup, from: readonly Position[], step: 1 | -1): readonly Position[] {
     if (!this.#keepsCaptures) return this.#oneOf(group.alternatives, from, step);
     const all = from.flatMap((begin) =>
       this.#oneOf(group.alternatives, [begin], step).map(({ at, captured }) => {
@@ -92,7 +92,7 @@ class Trial {
     return distinct(all);
   }
 
-  #refer({ resolved }: AST.Backreference, { at, captured }: Place, step: 1 | -1): readonly Place[] {
+  #refer({ resolved }: AST.Backreference, { at, captured }: Position, step: 1 | -1): readonly Position[] {
     // Of groups of one name only one can have captured something.
     const groups = Array.isArray(resolved) ? resolved : [resolved];
     const text = [...(groups.map(({ start }) => captured[start]).find((one) => one !== undefined) ?? "")];
@@ -104,7 +104,7 @@ class Trial {
   }
 
   /** Only new positions go into the next round: reaching one in fewer rounds allows everything that more rounds do. */
-  #repeat({ element, min, max }: AST.Quantifier, from: readonly Place[], step: 1 | -1): readonly Place[] {
+  #repeat({ element, min, max }: AST.Quantifier, from: readonly Position[], step: 1 | -1): readonly Position[] {
     let places = from;
     for (let round = 0; round < min && places.length > 0; round += 1) places = this.#round(element, places, step);
     const reached = new Map(places.map((one) => [keyOf(one), one]));
@@ -119,7 +119,7 @@ class Trial {
   }
 
   /** Each round forgets what the one before it captured. */
-  #round(element: AST.QuantifiableElement, from: readonly Place[], step: 1 | -1): readonly Place[] {
+  #round(element: AST.QuantifiableElement, from: readonly Position[], step: 1 | -1): readonly Position[] {
     if (!this.#keepsCaptures) return this.#element(element, from, step);
     const isOutside = ([start]: [string, string]): boolean => +start < element.start || +start >= element.end;
     const fresh = from.map(({ at, captured }) =>
@@ -129,7 +129,7 @@ class Trial {
   }
 
   /** The place itself where the assertion holds. */
-  #look(assertion: AST.Assertion, one: Place): readonly Place[] {
+  #assertion(assertion: AST.Assertion, one: Position): readonly Position[] {
     const characters = this.#characters;
     const { at } = one;
     switch (assertion.kind) {
@@ -152,15 +152,15 @@ class Trial {
 
 type Single = AST.Character | AST.CharacterSet | AST.CharacterClass;
 
-function place(at: number, captured: Place["captured"]): Place {
+function place(at: number, captured: Position["captured"]): Position {
   return { at, captured };
 }
 
-function keyOf({ at, captured }: Place): number | string {
+function keyOf({ at, captured }: Position): number | string {
   return captured === NOTHING_CAPTURED ? at : `${at} ${JSON.stringify(Object.entries(captured))}`;
 }
 
-function distinct(places: readonly Place[]): readonly Place[] {
+function distinct(places: readonly Position[]): readonly Position[] {
   return [...new Map(places.map((one) => [keyOf(one), one])).values()];
 }
 
@@ -193,5 +193,5 @@ export function boundedPattern(source: string): (text: string) => boolean {
   const pattern = parser.parsePattern(source, 0, source.length, { unicode: true });
   const single = singleTest();
   const keepsCaptures = /\\[1-9k]/.test(source);
-  return (text) => new Trial(text, single, keepsCaptures).matches(pattern);
+  return (text) => new Matcher(text, single, keepsCaptures).matches(pattern);
 }

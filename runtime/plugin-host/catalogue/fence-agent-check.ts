@@ -10,16 +10,16 @@ import { sharedPlugWords } from "../../services/fence-coverage.ts";
 import { canFence, type FenceDevice, readDevices, readLevels } from "../../services/fencer/devices.ts";
 import { type FenceAgent, objectionTo } from "../classes/installed-fence-agents.ts";
 import { agentParameterComplaint } from "./agent-schema.ts";
-import { type Checking, checkParameters, ownersOf, type Used } from "./parameter-check.ts";
+import { type CheckState, checkParameters, type DeclaredParameters, ownersOf } from "./parameter-check.ts";
 
 /** Resolves to the installed fence agent, or to the reason why it is unavailable. */
 export type FenceAgentLookup = (type: string) => Promise<FenceAgent | string>;
 
 /** Parameters that the cluster reads or fills in. */
-const OF_THE_CLUSTER = /^(pcmk_.*|priority|provides|stonith-timeout|action|nodename)$/;
+const CLUSTER_PARAMETERS = /^(pcmk_.*|priority|provides|stonith-timeout|action|nodename)$/;
 
 /** An agent that is not installed here is no problem, as the nodes may have it. */
-export async function checkFenceAgents(cib: Element, lookup: FenceAgentLookup, checking: Checking): Promise<void> {
+export async function checkFenceAgents(cib: Element, lookup: FenceAgentLookup, checking: CheckState): Promise<void> {
   const { survey, problems, pace } = checking;
   const agents = new Map<string, FenceAgent | string>();
   let devices: ReadonlyMap<string, FenceDevice> | undefined;
@@ -55,11 +55,11 @@ export async function checkFenceAgents(cib: Element, lookup: FenceAgentLookup, c
 class ServedNodes {
   readonly #cib: Element;
   readonly #nodes: readonly string[];
-  readonly #pace: Checking["pace"];
+  readonly #pace: CheckState["pace"];
   /** By node: the devices of its levels; empty without a topology. */
   readonly #inLevels = new Map<string, readonly string[]>();
 
-  constructor(cib: Element, nodes: readonly string[], pace: Checking["pace"]) {
+  constructor(cib: Element, nodes: readonly string[], pace: CheckState["pace"]) {
     this.#cib = cib;
     this.#nodes = nodes;
     this.#pace = pace;
@@ -87,14 +87,14 @@ class ServedNodes {
 }
 
 /** As with OCF agents, all findings are warnings: an agent ignores what it does not know. `plug`: the names that the cluster fills in. */
-function usedAgent({ type, metadata: { parameters } }: FenceAgent, plug: readonly string[] = []): Used {
+function usedAgent({ type, metadata: { parameters } }: FenceAgent, plug: readonly string[] = []): DeclaredParameters {
   // The library of fence-agents takes - and _ for the same.
   const plain = (name: string): string => name.replaceAll("-", "_");
   const names = new Map(parameters.map(({ name }) => [plain(name), name]));
   for (const { name, obsoletes } of parameters) if (obsoletes !== undefined) names.set(plain(obsoletes), name);
   const canonical = (name: string): string => names.get(plain(name)) ?? name;
   const current = parameters.filter(({ name }) => canonical(name) === name);
-  const isOther = (name: string): boolean => OF_THE_CLUSTER.test(name) || plug.includes(name);
+  const isOther = (name: string): boolean => CLUSTER_PARAMETERS.test(name) || plug.includes(name);
   const isNeeded = ({ name, required, default: preset }: AgentParameter): boolean =>
     required && !preset && !isOther(name) && !PLUG_PARAMETERS.includes(name);
   return {

@@ -11,7 +11,7 @@ import type { PluginKind } from "../../../sdk/mod.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { KINDS, PLUGIN_KINDS, referenceOf, type SandboxedKind } from "../../model/plugin-kinds.ts";
 import { errorText } from "../../os/errors.ts";
-import { knowReleased } from "../package/closed.ts";
+import { markClosed } from "../package/closed.ts";
 import type { PluginSource } from "../package/module-file.ts";
 import { FROM_SOURCE } from "../package/release-file.ts";
 import { PluginError } from "../plugin-error.ts";
@@ -25,7 +25,7 @@ export type { PluginSource };
 const IMPORT_TIMEOUT_MS = 60_000;
 
 /** After a transient failure, a plugin can be evaluated again this much later. */
-const LOOK_AGAIN_MS = 5_000;
+const RETRY_MS = 5_000;
 
 /** A plugin that was found: usable, or with a problem. */
 export interface FoundPlugin {
@@ -109,9 +109,9 @@ async function loadBundled(kind: PluginKind, name: string, file: string, options
   try {
     const imported = kind === "transport" || !FROM_SOURCE;
     const entry = { entry: file, base: dirname(file), isTrusted: false };
-    const module = imported ? file : (await bundleLate(entry, options.bundleFolder)).module;
+    const module = imported ? file : (await bundleLazily(entry, options.bundleFolder)).module;
     const bytes = await readFile(module);
-    if (module === file) knowReleased(bytes);
+    if (module === file) markClosed(bytes);
     const source = { shown, module, text: bytes.toString("utf8") };
     const { manifest, trust } = kind === "transport" ? await importedTransport(source) : await options.evaluate(source);
     if (manifest.kind !== kind || manifest.name !== name) {
@@ -153,11 +153,11 @@ async function loadConfigured(configured: ConfiguredEntry, options: LoaderOption
   const { entry } = configured;
   const shown = `Plugin ${entry}`;
   try {
-    const bundled = await bundleLate(configured, options.bundleFolder);
+    const bundled = await bundleLazily(configured, options.bundleFolder);
     const { manifest, trust } = await options.evaluate(bundled);
     const { kind, name } = manifest;
     const isInside = trustOf(kind, trust) === "in-process, trusted";
-    const source = isInside ? await bundleLate(configured, options.bundleFolder, true) : bundled;
+    const source = isInside ? await bundleLazily(configured, options.bundleFolder, true) : bundled;
     return { origin: "configured", file: entry, kind, name, trust: trustOf(kind, trust), source, manifest };
   } catch (error) {
     return {
@@ -192,17 +192,17 @@ function refuseDuplicates(
 }
 
 /** Caches evaluations. A transient failure expires. */
-class Looks {
+class EvaluationCache {
   readonly #found = new Map<string, Promise<FoundPlugin>>();
 
-  look(key: string, look: () => Promise<FoundPlugin>): Promise<FoundPlugin> {
+  get(key: string, load: () => Promise<FoundPlugin>): Promise<FoundPlugin> {
     const known = this.#found.get(key);
     if (known !== undefined) return known;
-    const fresh = look();
+    const fresh = load();
     this.#found.set(key, fresh);
     fresh.then(({ problem }) => {
-      if (problem?.passing === true)
-        setTimeout(() => this.#found.get(key) === fresh && this.#found.delete(key), LOOK_AGAIN_MS).unref();
+      if (problem?.isTransient === true)
+        setTimeout(() => this.#found.get(key) === fresh && this.#found.delete(key), RETRY_MS).unref();
     });
     return fresh;
   }
@@ -213,13 +213,13 @@ class Looks {
 }
 
 /** Loads the bundler lazily. */
-async function bundleLate(
+async function bundleLazily(
   { entry, base, isTrusted }: ConfiguredEntry,
-  folder: string,
+  directory: string,
   realGlobals = false,
 ): Promise<PluginSource> {
   const { bundlePlugin } = await import("../package/configured.ts");
-  return await bundlePlugin(entry, base, folder, { isTrusted, realGlobals });
+  return await bundlePlugin(entry, base, directory, { isTrusted, realGlobals });
 }
 
 /** Removes duplicates. An entry in both lists is trusted. */
@@ -265,11 +265,11 @@ function namesOf(kind: PluginKind, configured: readonly FoundPlugin[]): string[]
 export function createLoader(options: LoaderOptions): Loader {
   const bundled = new Map(PLUGIN_KINDS.map((kind) => [kind, bundledFiles(kind)]));
   const filesOf = (kind: PluginKind): Map<string, string> => bundled.get(kind) ?? new Map();
-  const remembered = new Looks();
+  const cache = new EvaluationCache();
   const loadOne = (kind: PluginKind, name: string, file: string): Promise<FoundPlugin> =>
-    remembered.look(file, () => loadBundled(kind, name, file, options));
+    cache.get(file, () => loadBundled(kind, name, file, options));
   const loadAllConfigured = async (): Promise<readonly FoundPlugin[]> => {
-    const found = entriesOf(options).map((one) => remembered.look(one.entry, () => loadConfigured(one, options)));
+    const found = entriesOf(options).map((one) => cache.get(one.entry, () => loadConfigured(one, options)));
     return refuseDuplicates(await Promise.all(found), filesOf);
   };
 
@@ -301,10 +301,10 @@ export function createLoader(options: LoaderOptions): Loader {
     configured: loadAllConfigured,
     async reload(path) {
       const granted = grantedEntry(path, options);
-      const before = await remembered.look(granted.entry, () => loadConfigured(granted, options));
+      const before = await cache.get(granted.entry, () => loadConfigured(granted, options));
       const fresh = await loadConfigured(granted, options);
       const reference = replacementOf(before, fresh);
-      remembered.replace(granted.entry, fresh);
+      cache.replace(granted.entry, fresh);
       return reference;
     },
     async all(wanted = () => true) {

@@ -43,16 +43,16 @@ export interface DeviceTraits {
 
 /** Enough for a plugin that holds no data of its own. */
 const DEFAULT_MEMORY_LIMIT_MIB = 128;
-const LEAST_MEMORY_LIMIT_MIB = 32;
-const MOST_MEMORY_LIMIT_MIB = 4_096;
+const MIN_MEMORY_LIMIT_MIB = 32;
+const MAX_MEMORY_LIMIT_MIB = 4_096;
 
 const NAME = /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
 
 /** Finds control characters in any key or string. Line breaks and tabs are allowed. */
-function hasNoText(value: unknown): boolean {
+function hasControlCharacters(value: unknown): boolean {
   if (typeof value === "string") return plainText(value.replace(/[\n\t]/g, " ")) !== value.replace(/[\n\t]/g, " ");
   if (typeof value !== "object" || value === null) return false;
-  return Object.entries(value).some(([name, member]) => hasNoText(name) || hasNoText(member));
+  return Object.entries(value).some(([name, member]) => hasControlCharacters(name) || hasControlCharacters(member));
 }
 
 function functionProblem(
@@ -119,11 +119,11 @@ function memoryProblem(limitMiB: unknown): string | undefined {
   const possible =
     typeof limitMiB === "number" &&
     Number.isInteger(limitMiB) &&
-    limitMiB >= LEAST_MEMORY_LIMIT_MIB &&
-    limitMiB <= MOST_MEMORY_LIMIT_MIB;
+    limitMiB >= MIN_MEMORY_LIMIT_MIB &&
+    limitMiB <= MAX_MEMORY_LIMIT_MIB;
   return possible
     ? undefined
-    : `memoryLimitMiB must be a whole number from ${LEAST_MEMORY_LIMIT_MIB} to ${MOST_MEMORY_LIMIT_MIB}`;
+    : `memoryLimitMiB must be a whole number from ${MIN_MEMORY_LIMIT_MIB} to ${MAX_MEMORY_LIMIT_MIB}`;
 }
 
 function providesProblem(provides: unknown): string | undefined {
@@ -213,7 +213,7 @@ export function checkManifest(summary: Summary, file: string, apis: readonly num
   const refuse = (problem: string): PluginError =>
     new PluginError("plugin-manifest", `${file}: ${oneLine(problem, 300)}.`);
   if (!isRecord(spec)) throw refuse("its definition is not an object");
-  if (hasNoText(spec) || hasNoText(summary.functions ?? []))
+  if (hasControlCharacters(spec) || hasControlCharacters(summary.functions ?? []))
     throw refuse("its definition has control characters in it");
   const functions = new Set(summary.functions ?? []);
   const problem = specProblem(kind, spec, functions);

@@ -6,7 +6,7 @@ import type { Place, Problem, Problems } from "../../model/validate/problem.ts";
 import type { Found, Survey } from "../../model/validate/structure.ts";
 
 /** State of one configuration check. */
-export interface Checking {
+export interface CheckState {
   readonly survey: Survey;
   readonly problems: Problems;
   /** Awaited in every loop: a read-only user may send a configuration of any size. */
@@ -14,7 +14,7 @@ export interface Checking {
 }
 
 /** The declared parameters of an agent or device. */
-export interface Used {
+export interface DeclaredParameters {
   readonly reference: string;
   readonly severity: Problem["severity"];
   readonly names: readonly string[];
@@ -36,8 +36,8 @@ export function ownersOf(found: Found, template: Element | undefined, survey: Su
 export async function checkParameters(
   { place }: Found,
   owners: readonly Found[],
-  { reference, severity, names, canonical, isOther, complaint: complaintAbout, missing: missingOf }: Used,
-  { survey, problems, pace }: Checking,
+  { reference, severity, names, canonical, isOther, complaint: complaintAbout, missing: missingOf }: DeclaredParameters,
+  { survey, problems, pace }: CheckState,
 ): Promise<void> {
   const given = new Set<string>();
   for (const owner of owners) {

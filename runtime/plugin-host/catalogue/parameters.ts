@@ -44,7 +44,7 @@ export function readDuration(written: string): number | undefined {
   }
 }
 
-function writeDuration(durationMs: number): string {
+function formatDuration(durationMs: number): string {
   return durationMs % 1_000 === 0 ? `${durationMs / 1_000}s` : `${durationMs}ms`;
 }
 
@@ -77,7 +77,7 @@ export function readWords(written: string): string[] | undefined {
   return words;
 }
 
-function writeWord(word: string): string {
+function quoteArgument(word: string): string {
   return /^[\w@%+=:,./{}-]+$/.test(word) ? word : `"${word.replace(/(["\\])/g, "\\$1")}"`;
 }
 
@@ -229,13 +229,13 @@ export function describeParameters(schema: TObject): ParameterDescription[] {
       description: text(member(property, "description")),
       type: type === "" ? "string" : type,
       required: required.has(name) && preset === undefined,
-      ...(preset === undefined || type === "secret" ? {} : { default: writeDefault(type, preset) }),
+      ...(preset === undefined || type === "secret" ? {} : { default: formatDefault(type, preset) }),
     };
   });
 }
 
-function writeDefault(type: string, preset: unknown): string {
-  if (type === "duration" && typeof preset === "number") return writeDuration(preset);
-  if (type === "words" && Array.isArray(preset)) return preset.map((word) => writeWord(String(word))).join(" ");
+function formatDefault(type: string, preset: unknown): string {
+  if (type === "duration" && typeof preset === "number") return formatDuration(preset);
+  if (type === "words" && Array.isArray(preset)) return preset.map((word) => quoteArgument(String(word))).join(" ");
   return typeof preset === "object" ? JSON.stringify(preset) : String(preset);
 }

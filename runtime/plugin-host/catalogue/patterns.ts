@@ -1,7 +1,7 @@
 // Protects the node from catastrophic backtracking in a plugin's parameter patterns, by matching them with bounded-pattern.ts.
 
 import { Refine, type TSchema } from "typebox";
-import { boundedPattern, EndlessPattern } from "./bounded-pattern.ts";
+import { boundedPattern, StepLimitExceeded } from "./bounded-pattern.ts";
 
 /** Schemas live as long as their plugin's manifest. */
 const known = new WeakMap<TSchema, TSchema>();
@@ -33,7 +33,7 @@ function build(schema: TSchema): TSchema {
     try {
       return typeof value !== "string" || matches(value) ? "" : `must match pattern ${JSON.stringify(pattern)}`;
     } catch (error) {
-      if (!(error instanceof EndlessPattern)) throw error;
+      if (!(error instanceof StepLimitExceeded)) throw error;
       return `cannot be compared with the pattern ${JSON.stringify(pattern)}: that takes too many steps`;
     }
   };

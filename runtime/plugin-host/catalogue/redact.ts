@@ -4,7 +4,7 @@ import { inspect } from "node:util";
 import { BLOT } from "../../model/secrets.ts";
 
 /** Shorter pieces of a Base64 text could be anything. */
-const SHORTEST_PIECE = 6;
+const MIN_PIECE_LENGTH = 6;
 
 /** The Base64 characters that encode the secret alone, at each alignment. Usually a user name and a colon precede it. */
 function base64Pieces(secret: string): string[] {
@@ -21,7 +21,7 @@ function base64Pieces(secret: string): string[] {
 }
 
 /** Minimal and full percent-encodings. */
-function inAddress(secret: string): string[] {
+function percentEncodings(secret: string): string[] {
   const all = Buffer.from(secret, "utf8").toString("hex").replace(/../g, "%$&");
   // A lone surrogate cannot be percent-encoded.
   const usual = encodeURIComponent(secret.replace(/\p{Cs}/gu, "\ufffd"));
@@ -42,18 +42,18 @@ function inUrlParts(secret: string): string[] {
   const written = [origin, `${origin}?`].map((start) => new URL(start + secret).href.slice(start.length));
   const forms = [url.password, new URLSearchParams({ "": secret }).toString().slice(1), ...written];
   return [...forms, ...written.map((form) => form.replace(/#.*/, ""))].filter(
-    (form) => form.length >= Math.min(secret.length, SHORTEST_PIECE),
+    (form) => form.length >= Math.min(secret.length, MIN_PIECE_LENGTH),
   );
 }
 
 /** Between the single quotes of a shell script, which a message may quote again. */
-function inScript(secret: string): string[] {
+function shellEncodings(secret: string): string[] {
   const quoted = secret.replaceAll("'", "'\\''");
   return [quoted, JSON.stringify(quoted).slice(1, -1)];
 }
 
 /** A longer secret is a file, such as a private key. It does not occur in URLs, and all its encodings would take twenty times its size. */
-const LONGEST_ENCODED = 4_096;
+const MAX_ENCODED_LENGTH = 4_096;
 
 /** As `console.log` prints it within an object. */
 function inspected(secret: string): string {
@@ -61,20 +61,24 @@ function inspected(secret: string): string {
 }
 
 function formsOf(secret: string): string[] {
-  if (secret.length > LONGEST_ENCODED) return [secret, JSON.stringify(secret).slice(1, -1)];
-  const pieces = base64Pieces(secret).filter((piece) => piece.length >= SHORTEST_PIECE);
+  if (secret.length > MAX_ENCODED_LENGTH) return [secret, JSON.stringify(secret).slice(1, -1)];
+  const pieces = base64Pieces(secret).filter((piece) => piece.length >= MIN_PIECE_LENGTH);
   const forAddress = pieces.map((piece) => piece.replaceAll("+", "-").replaceAll("/", "_"));
   const hexadecimal = Buffer.from(secret, "utf8").toString("hex");
   const others = [
-    ...inAddress(secret),
+    ...percentEncodings(secret),
     ...inUrlParts(secret),
-    ...inScript(secret),
+    ...shellEncodings(secret),
     JSON.stringify(secret).slice(1, -1),
     inspected(secret),
     ...pieces,
     ...forAddress,
   ];
-  return [secret, ...others, ...(hexadecimal.length >= SHORTEST_PIECE ? [hexadecimal, hexadecimal.toUpperCase()] : [])];
+  return [
+    secret,
+    ...others,
+    ...(hexadecimal.length >= MIN_PIECE_LENGTH ? [hexadecimal, hexadecimal.toUpperCase()] : []),
+  ];
 }
 
 /** Long forms are searched in pieces of this length. That bounds the work per position, and also finds a truncated secret. */
@@ -111,7 +115,7 @@ export class Redactor {
     if (secret === "" || this.#secrets.has(secret)) return;
     this.#secrets.add(secret);
     // Output is logged line by line.
-    const lines = secret.split(/\r?\n/).filter((line) => line.length >= SHORTEST_PIECE);
+    const lines = secret.split(/\r?\n/).filter((line) => line.length >= MIN_PIECE_LENGTH);
     for (const form of new Set([...formsOf(secret), ...lines]))
       for (const piece of piecesOf(form)) this.#addPiece(piece);
   }
@@ -128,14 +132,14 @@ export class Redactor {
   redact(text: string): string {
     if (this.#pieces.size === 0) return text;
     let redacted = "";
-    let blottedUntil = -1;
+    let redactedUntil = -1;
     for (let at = 0; at < text.length; at += 1) {
       const length = this.#longestAt(text, at);
       if (length === 0) continue;
-      if (at > blottedUntil) redacted += text.slice(Math.max(0, blottedUntil), at) + BLOT;
-      blottedUntil = Math.max(blottedUntil, at + length);
+      if (at > redactedUntil) redacted += text.slice(Math.max(0, redactedUntil), at) + BLOT;
+      redactedUntil = Math.max(redactedUntil, at + length);
     }
-    return redacted + text.slice(Math.max(0, blottedUntil));
+    return redacted + text.slice(Math.max(0, redactedUntil));
   }
 
   #longestAt(text: string, at: number): number {

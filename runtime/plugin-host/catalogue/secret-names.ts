@@ -24,10 +24,10 @@ export async function secretNames(configuration: Element, sources: AgentSources)
   const asked = new Map<string, Promise<readonly string[] | undefined>>();
   const pace = pacer(Number.POSITIVE_INFINITY);
   let hidesAll = false;
-  const look = async (each: Element): Promise<void> => {
+  const load = async (each: Element): Promise<void> => {
     await pace();
     if (!USERS.has(each.name)) {
-      for (const child of each.children) if (child.children.length > 0 || USERS.has(child.name)) await look(child);
+      for (const child of each.children) if (child.children.length > 0 || USERS.has(child.name)) await load(child);
       return;
     }
     const agent = JSON.stringify([each.attributes["class"], each.attributes["provider"], each.attributes["type"]]);
@@ -37,7 +37,7 @@ export async function secretNames(configuration: Element, sources: AgentSources)
     hidesAll ||= declared === undefined && isShared(each);
     for (const name of declared ?? parameterNames(each)) names.add(name);
   };
-  await look(configuration);
+  await load(configuration);
   if (hidesAll) for (const name of parameterNames(configuration)) names.add(name);
   return names;
 }

@@ -9,7 +9,7 @@ import { systemCode } from "../../os/errors.ts";
 
 /** Also accepts a path without `file:`, a likely typo. */
 const REFERENCE = /^secret:(?:(file|env):|(?=\/))(.+)$/;
-const LONGEST_BYTES = 65_536;
+const MAX_SECRET_BYTES = 65_536;
 
 export interface ResolvedParameters<Value> {
   readonly given: Readonly<Record<string, Value | string>>;
@@ -51,7 +51,7 @@ function fromFile(path: string): Found {
     const facts = statSync(path);
     // Reading anything else could block forever.
     if (!facts.isFile()) return { problem: `${path} is not a regular file.` };
-    if (facts.size > LONGEST_BYTES) return { problem: `${path} is too long.` };
+    if (facts.size > MAX_SECRET_BYTES) return { problem: `${path} is too long.` };
     const secret = readFileSync(path, "utf8").replace(/\r?\n$/, "");
     return secret === "" ? { problem: `${path} is empty.` } : { secret };
   } catch (error) {

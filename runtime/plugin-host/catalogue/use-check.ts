@@ -19,7 +19,7 @@ import type { PluginReference } from "../types.ts";
 import { agentParameterComplaint } from "./agent-schema.ts";
 import { checkFenceAgents, type FenceAgentLookup } from "./fence-agent-check.ts";
 import type { Manifest } from "./manifest.ts";
-import { type Checking, checkParameters, ownersOf, type Used } from "./parameter-check.ts";
+import { type CheckState, checkParameters, type DeclaredParameters, ownersOf } from "./parameter-check.ts";
 import { missingParameters, parameterComplaint } from "./parameters.ts";
 import { needsPacemaker, replacementOf } from "./replacements.ts";
 
@@ -36,7 +36,7 @@ const OF_GROUPS = ["promote", "demote", "migrate_to", "migrate_from"];
 const REMOTE = "ocf:pacemaker:remote";
 
 /** Elements that are parsed and planned with, but not implemented. */
-const NOT_DONE: Readonly<Record<string, readonly [severity: Problem["severity"], text: string]>> = {
+const UNSUPPORTED_ELEMENTS: Readonly<Record<string, readonly [severity: Problem["severity"], text: string]>> = {
   bundle: ["error", "Bundles cannot run here: no container is started. Run its service as an ordinary resource."],
   acls: [
     "warning",
@@ -61,7 +61,7 @@ export async function checkUse(
   const cib = { name: "cib", attributes: { "validate-with": "none" }, children: [configuration] };
   const pace = pacer();
   const checking = { survey, problems, pace };
-  for (const [name, [severity, text]] of Object.entries(NOT_DONE)) {
+  for (const [name, [severity, text]] of Object.entries(UNSUPPORTED_ELEMENTS)) {
     for (const { element, place } of foundNamed(survey, name)) {
       if (element.children.length > 0) problems.add(severity, "not-done", place, text);
     }
@@ -84,7 +84,7 @@ async function checkPrimitive(
   found: Found,
   cib: Element,
   { lookup, installed }: { readonly lookup: Lookup; readonly installed: AgentLookup },
-  checking: Checking,
+  checking: CheckState,
 ): Promise<void> {
   const { survey, problems } = checking;
   const { element, place } = found;
@@ -187,7 +187,7 @@ async function checkInstalled(
   found: Found,
   owners: readonly Found[],
   { agent, metadata }: { readonly agent: string; readonly metadata: AgentMetadata | string },
-  checking: Checking,
+  checking: CheckState,
 ): Promise<void> {
   if (typeof metadata === "string") {
     checking.problems.add(
@@ -201,7 +201,7 @@ async function checkInstalled(
   const { parameters, actions } = metadata;
   // It has no metadata.
   if (parameters.length === 0 && actions.length === 0) return;
-  const used: Used = {
+  const used: DeclaredParameters = {
     reference: agent,
     severity: "warning",
     names: parameters.map(({ name }) => name),
@@ -225,7 +225,7 @@ function foreignText(agent: string, hint: string | undefined): string {
   return `The ${kind} ${agent} cannot run here: there is no plugin for it. ${next}`;
 }
 
-function usedPlugin(kind: SandboxedKind, { name: own, parameters }: Manifest): Used {
+function usedPlugin(kind: SandboxedKind, { name: own, parameters }: Manifest): DeclaredParameters {
   return {
     reference: referenceOf(kind, own),
     severity: "error",
@@ -240,7 +240,7 @@ function usedPlugin(kind: SandboxedKind, { name: own, parameters }: Manifest): U
 async function checkOperations(
   { element, place }: Found,
   agent: string,
-  { problems, pace }: Checking,
+  { problems, pace }: CheckState,
   own?: readonly string[],
 ): Promise<void> {
   const known = [...new Set([...OPERATIONS, ...OF_GROUPS, ...(own ?? [])])];

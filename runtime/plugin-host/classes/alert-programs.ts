@@ -10,7 +10,7 @@ import { statusNumber } from "../../services/executor/history.ts";
 import { allowedProgram } from "./allowed-programs.ts";
 
 export interface AlertPrograms {
-  readonly folders: readonly string[];
+  readonly directories: readonly string[];
   /** Of Systole. */
   readonly version: string;
   /** The uid to use if Pacemaker's user does not exist. */
@@ -20,7 +20,7 @@ export interface AlertPrograms {
 const PACEMAKER_USER = "hacluster";
 const PASSWD = "/etc/passwd";
 
-const EXIT_WORDS: Readonly<Record<number, string>> = {
+const EXIT_TEXTS: Readonly<Record<number, string>> = {
   0: "ok",
   [OCF_EXIT_CODES.generic]: "error",
   [OCF_EXIT_CODES.arguments]: "invalid parameter",
@@ -35,7 +35,7 @@ const EXIT_WORDS: Readonly<Record<number, string>> = {
   191: "degraded while promoted",
 };
 
-const STATUS_WORDS = { timeout: "Timed Out", error: "Error", "not-installed": "Not installed" } as const;
+const STATUS_TEXTS = { timeout: "Timed Out", error: "Error", "not-installed": "Not installed" } as const;
 
 function factsOf(alert: Alert): Record<string, string> {
   switch (alert.kind) {
@@ -58,7 +58,7 @@ function factsOf(alert: Alert): Record<string, string> {
         status: `${statusNumber(status)}`,
         exec_time: `${Math.round(alert.execTimeMs)}`,
         desc:
-          alert.degraded === true ? alert.text : status === "done" ? (EXIT_WORDS[rc] ?? `${rc}`) : STATUS_WORDS[status],
+          alert.degraded === true ? alert.text : status === "done" ? (EXIT_TEXTS[rc] ?? `${rc}`) : STATUS_TEXTS[status],
       };
     }
     case "attribute":
@@ -98,15 +98,15 @@ function asVariable(text: string): string {
 export async function runAlertProgram(
   { id, path, parameters }: AlertSink,
   alert: Alert | undefined,
-  { folders, nobody, version }: AlertPrograms,
-  around: RunSurroundings,
+  { directories, nobody, version }: AlertPrograms,
+  deps: RunSurroundings,
 ): Promise<void> {
-  const text = `Programs for alerts come from ${folders.join(", ") || "nowhere"} ("alertFolders" in this node's configuration); plugins are written systole:NAME.`;
-  const program = await allowedProgram({ subject: id, path, settings: parameters }, { folders, text });
+  const text = `Programs for alerts come from ${directories.join(", ") || "nowhere"} ("alertFolders" in this node's configuration); plugins are written systole:NAME.`;
+  const program = await allowedProgram({ subject: id, path, settings: parameters }, { directories, text });
   if (alert === undefined) return;
   const user = await unprivileged(nobody);
   const env = { HOME: "/", ...parameters, ...alertVariables(alert, version) };
-  await runCommand(program, [], { env }, { ...around, ...given({ user }) });
+  await runCommand(program, [], { env }, { ...deps, ...given({ user }) });
 }
 
 /** Pacemaker's user, or nobody. Undefined if this node is not root. */

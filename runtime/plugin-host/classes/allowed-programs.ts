@@ -16,8 +16,8 @@ export interface WantedProgram {
   readonly settings: Readonly<Record<string, string>>;
 }
 
-export interface AllowedFolders {
-  readonly folders: readonly string[];
+export interface AllowedDirectories {
+  readonly directories: readonly string[];
   /** A sentence for refusals: the allowed directories, and where they are configured. */
   readonly text: string;
 }
@@ -26,15 +26,18 @@ const ANYBODY_MAY_WRITE = 0o002;
 const ANYBODY_MAY_EXECUTE = 0o111;
 
 /** Resolves to the program's real path. Rejects with AgentError if it may not run. */
-export async function allowedProgram(wanted: WantedProgram, { folders, text }: AllowedFolders): Promise<string> {
+export async function allowedProgram(
+  wanted: WantedProgram,
+  { directories, text }: AllowedDirectories,
+): Promise<string> {
   const { subject, path, settings } = wanted;
   const refuse = (what: string): AgentError => new AgentError("privileges", `${subject}: the program ${path} ${what}`);
   if (!isAbsolute(path)) throw refuse(`is no absolute path. ${text}`);
   const real = await realPath(path);
   if (real === undefined)
     throw new AgentError("not-installed", `${subject}: there is no program ${path} on this node.`);
-  const allowed = await Promise.all(folders.map(realPath));
-  if (!allowed.some((folder) => folder !== undefined && real.startsWith(folder + sep)))
+  const allowed = await Promise.all(directories.map(realPath));
+  if (!allowed.some((directory) => directory !== undefined && real.startsWith(directory + sep)))
     throw refuse(`is in none of the folders that are allowed. ${text}`);
   const file = await stat(real);
   if (!file.isFile() || (file.mode & ANYBODY_MAY_EXECUTE) === 0)

@@ -5,11 +5,11 @@ import { environmentFor } from "../../os/programs/environment.ts";
 import { releaseFile } from "../package/release-file.ts";
 
 /** When run from source, this is the last build's directory. */
-export const TOOLS_FOLDER = releaseFile("dist/cluster-tools", "cluster-tools");
+export const TOOLS_DIRECTORY = releaseFile("dist/cluster-tools", "cluster-tools");
 
 /** Variables by which agents find the tools, and the tools find this node and, without Perl, their interpreter. */
 export function toolVariables(socket: string | undefined): Readonly<Record<string, string>> {
   if (socket === undefined) return {};
-  const path = `${TOOLS_FOLDER}${delimiter}${environmentFor({})["PATH"]}`;
-  return { PATH: path, HA_SBIN_DIR: TOOLS_FOLDER, SYSTOLE_SOCKET: socket, SYSTOLE_JAVASCRIPT: process.execPath };
+  const path = `${TOOLS_DIRECTORY}${delimiter}${environmentFor({})["PATH"]}`;
+  return { PATH: path, HA_SBIN_DIR: TOOLS_DIRECTORY, SYSTOLE_SOCKET: socket, SYSTOLE_JAVASCRIPT: process.execPath };
 }

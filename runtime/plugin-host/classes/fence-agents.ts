@@ -15,11 +15,11 @@ import type { CallPlan } from "../calls/calls.ts";
 import { devicePlan } from "../calls/devices.ts";
 import { redact } from "../catalogue/redact.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
-import { endingWithHost } from "../sandbox/rights.ts";
+import { dieWithParentPrefix } from "../sandbox/rights.ts";
 import { cutsOff, type FenceAgent, InstalledFenceAgents, objectionTo } from "./installed-fence-agents.ts";
 
 /** Parameters for the cluster, which the agent does not get. */
-const NOT_TOLD = /^(pcmk_.*|priority|provides|stonith-timeout|action)$/;
+const CLUSTER_PARAMETERS = /^(pcmk_.*|priority|provides|stonith-timeout|action)$/;
 const IS_OFF = 2;
 
 /** The same as the bundled devices for outlets declare. */
@@ -29,50 +29,50 @@ export class FenceAgents {
   readonly installed: InstalledFenceAgents;
   readonly #nodeName: string;
   /** Ids of the devices that have unfenced this node. */
-  readonly #letIn = new Set<string>();
+  readonly #unfenced = new Set<string>();
 
-  constructor(folders: readonly string[], nodeName: string) {
-    this.installed = new InstalledFenceAgents(folders);
+  constructor(directories: readonly string[], nodeName: string) {
+    this.installed = new InstalledFenceAgents(directories);
     this.#nodeName = nodeName;
   }
 
   /** Whether the agent fences storage rather than power. Rejects if it is unusable. */
-  async cutsOff(type: string, around: RunSurroundings): Promise<boolean> {
-    return cutsOff(await this.#usable({ id: type, type, parameters: {} }, around));
+  async cutsOff(type: string, deps: RunSurroundings): Promise<boolean> {
+    return cutsOff(await this.#usable({ id: type, type, parameters: {} }, deps));
   }
 
   plan(call: DeviceCall, childEnvironment: RunSurroundings["childEnvironment"]): CallPlan<DeviceOutcome> {
     return devicePlan(call, ({ signal }) => this.#perform(call, { signal, childEnvironment }));
   }
 
-  async #perform(call: DeviceCall, around: RunSurroundings): Promise<DeviceOutcome> {
+  async #perform(call: DeviceCall, deps: RunSurroundings): Promise<DeviceOutcome> {
     const { device: configured, verb, target } = call;
     // Fence agents cannot identify the machine.
     if (verb === "identity") return { outcome: "identity" };
     const { given, secrets } = resolveSecrets(configured.parameters, configured.id);
     const device = { ...configured, parameters: given };
-    const agent = await this.#usable(device, around);
-    const isCutting = cutsOff(agent);
-    if (isCutting && verb !== "check") mustBeKnownToCut(device);
+    const agent = await this.#usable(device, deps);
+    const fencesStorage = cutsOff(agent);
+    if (fencesStorage && verb !== "check") requireUnfencing(device);
     // Nothing can be checked before unfencing, after which the device is restarted.
-    if (isCutting && verb === "check" && !this.#letIn.has(device.id)) return { outcome: "done" };
+    if (fencesStorage && verb === "check" && !this.#unfenced.has(device.id)) return { outcome: "done" };
     const action = actionOf(call);
     // An "on" that outlives a crash of this node could undo a later fence, such as the one for that crash.
-    const prefix = verb === "setPower" && call.want === "on" ? await endingWithHost() : [];
+    const prefix = verb === "setPower" && call.want === "on" ? await dieWithParentPrefix() : [];
     const [program = agent.path, ...args] = [...prefix, agent.path];
     const ask = (plug: string | undefined): Promise<RunResult> => {
       const options = { ...optionsOf(device.parameters, plug, agent), action };
-      return runCommand(program, args, { input: linesOf(device.id, options), allowFailure: true }, around);
+      return runCommand(program, args, { input: linesOf(device.id, options), allowFailure: true }, deps);
     };
     const result = await ask(target);
-    const failed = (): DeviceOutcome => ({ outcome: "error", reason: complaint(device, action, result, secrets) });
-    if (verb === "setPower" && call.want === "on" && result.code === 0) this.#letIn.add(device.id);
+    const failed = (): DeviceOutcome => ({ outcome: "error", reason: formatFailure(device, action, result, secrets) });
+    if (verb === "setPower" && call.want === "on" && result.code === 0) this.#unfenced.add(device.id);
     if (verb !== "power")
       return result.code === 0 || (verb === "check" && isOff(result)) ? { outcome: "done" } : failed();
     if (result.code === 0) return { outcome: "power", power: "on" };
     if (!isOff(result)) return failed();
     if (switchesOutlets(device.type)) return { outcome: "power", power: "off", timing: OUTLET_TIMING };
-    if (!isCutting) return { outcome: "power", power: "off" };
+    if (!fencesStorage) return { outcome: "power", power: "off" };
     const own = this.#ownPlug(device);
     if (own === target || (own !== undefined && (await ask(own)).code === 0)) return { outcome: "power", power: "off" };
     const reason = `${device.id} says that ${target} is cut off from its storage, but not that ${this.#nodeName}, which asks, is let in. So this proves nothing: perhaps the storage has forgotten who may use it.`;
@@ -85,10 +85,10 @@ export class FenceAgents {
   }
 
   /** Rejects with an AgentError if the agent cannot be used. */
-  async #usable({ id, type, parameters }: DeviceCall["device"], around: RunSurroundings): Promise<FenceAgent> {
+  async #usable({ id, type, parameters }: DeviceCall["device"], deps: RunSurroundings): Promise<FenceAgent> {
     const refusal = agentRefusal(type);
     if (refusal !== undefined) throw new AgentError("unimplemented", refusal);
-    const agent = await this.installed.load(id, type, around.childEnvironment);
+    const agent = await this.installed.load(id, type, deps.childEnvironment);
     const objection = objectionTo(agent, parameters["pcmk_status_action"]);
     if (objection !== undefined) throw new AgentError("unimplemented", objection);
     return agent;
@@ -96,7 +96,7 @@ export class FenceAgents {
 }
 
 /** The fencer must know, because it treats a node that lost only its storage differently from one without power. */
-function mustBeKnownToCut({ id, type, parameters }: DeviceCall["device"]): void {
+function requireUnfencing({ id, type, parameters }: DeviceCall["device"]): void {
   if (parameters[PROVIDES] === UNFENCING) return;
   const reason = `${id}: ${type} switches no power. It cuts nodes off from their storage, and the configuration must say so: systole resource update ${id} --meta ${PROVIDES}=${UNFENCING}`;
   throw new AgentError("not-configured", reason);
@@ -120,7 +120,7 @@ function optionsOf(
   target: string | undefined,
   { metadata }: FenceAgent,
 ): Record<string, string> {
-  const options = Object.fromEntries(Object.entries(parameters).filter(([name]) => !NOT_TOLD.test(name)));
+  const options = Object.fromEntries(Object.entries(parameters).filter(([name]) => !CLUSTER_PARAMETERS.test(name)));
   if (target === undefined) return options;
   const declared = metadata.parameters.map(({ name }) => name);
   const argument = plugArgument(parameters, declared);
@@ -144,7 +144,7 @@ function linesOf(id: string, options: Readonly<Record<string, string>>): string 
     .join("");
 }
 
-function complaint(
+function formatFailure(
   { type, parameters }: DeviceCall["device"],
   action: string,
   { code, stderr, stdout }: RunResult,
@@ -153,6 +153,6 @@ function complaint(
   const secrets = Object.entries(parameters).flatMap(([name, value]) =>
     soundsSecret(name) && value !== "" ? [value] : [],
   );
-  const said = oneLine(redact(stderr.trim() || stdout.trim(), [...secrets, ...referred]), 300);
-  return `${type} failed at "${action}" with exit code ${code}${said === "" ? " and said nothing" : `: ${said}`}`;
+  const output = oneLine(redact(stderr.trim() || stdout.trim(), [...secrets, ...referred]), 300);
+  return `${type} failed at "${action}" with exit code ${code}${output === "" ? " and said nothing" : `: ${output}`}`;
 }

@@ -31,26 +31,26 @@ export interface FenceAgent {
 
 /** Finds fence agents, and caches their metadata until their file changes. */
 export class InstalledFenceAgents {
-  readonly #folders: readonly string[];
+  readonly #directories: readonly string[];
   /** By path and mtime. */
   readonly #metadata = new Map<string, Promise<AgentMetadata>>();
 
-  constructor(folders: readonly string[]) {
-    this.#folders = folders;
+  constructor(directories: readonly string[]) {
+    this.#directories = directories;
   }
 
   /** Rejects with an AgentError if it is missing, may not run, or has no metadata. `subject` begins the message. */
   async load(subject: string, type: string, environment: RunSurroundings["childEnvironment"]): Promise<FenceAgent> {
     if (!isFenceAgent(type) || NO_AGENTS.has(type))
       throw new AgentError("unimplemented", `${type} is not a fence agent. Choose another type.`);
-    const path = this.#folders.map((folder) => join(folder, type)).find((one) => existsSync(one));
-    const text = `Fence agents come from ${this.#folders.join(", ") || "nowhere"} ("fenceFolders" in this node's configuration).`;
+    const path = this.#directories.map((directory) => join(directory, type)).find((one) => existsSync(one));
+    const text = `Fence agents come from ${this.#directories.join(", ") || "nowhere"} ("fenceFolders" in this node's configuration).`;
     if (path === undefined) {
       const begin = subject === type ? "The" : `${subject}: the`;
       const reason = `${begin} fence agent ${type} is not installed on this node. Install the package that has it. ${text}`;
       throw new AgentError("not-installed", reason);
     }
-    await allowedProgram({ subject, path, settings: {} }, { folders: this.#folders, text });
+    await allowedProgram({ subject, path, settings: {} }, { directories: this.#directories, text });
     const key = `${path} ${statSync(path).mtimeMs}`;
     let metadata = this.#metadata.get(key);
     if (metadata === undefined) {

@@ -10,9 +10,9 @@ import { type RunSurroundings, runCommand } from "../../os/programs/run.ts";
 import { allowedProgram } from "./allowed-programs.ts";
 
 /** Far longer than an agent needs to print its metadata. */
-const METADATA_MS = 10_000;
+const METADATA_TIMEOUT_MS = 10_000;
 
-const NOTHING_SAID: AgentMetadata = { summary: "", standard: "1.0", parameters: [], actions: [] };
+const EMPTY_METADATA: AgentMetadata = { summary: "", standard: "1.0", parameters: [], actions: [] };
 
 /** An agent as the CIB names it: `ocf:heartbeat:IPaddr2`. */
 export interface OcfName {
@@ -32,54 +32,54 @@ export interface FoundAgent {
 }
 
 export class OcfAgents {
-  readonly #folders: readonly string[];
+  readonly #directories: readonly string[];
   readonly #childEnvironment: RunSurroundings["childEnvironment"];
   /** By path and mtime. */
-  readonly #known = new Map<string, Promise<AgentMetadata | undefined>>();
+  readonly #cache = new Map<string, Promise<AgentMetadata | undefined>>();
 
-  constructor(folders: readonly string[], childEnvironment: RunSurroundings["childEnvironment"]) {
-    this.#folders = folders;
+  constructor(directories: readonly string[], childEnvironment: RunSurroundings["childEnvironment"]) {
+    this.#directories = directories;
     this.#childEnvironment = childEnvironment;
   }
 
   /** Rejects with AgentError if the agent may not run. `subject` begins the message. */
   async find(subject: string, { provider, type }: OcfName): Promise<FoundAgent> {
-    const text = `OCF agents come from ${this.#folders.join(", ") || "nowhere"} ("agentFolders" in this node's configuration).`;
-    const folder = NAME.test(provider) && NAME.test(type) ? this.#folderOf({ provider, type }) : undefined;
-    if (folder === undefined) {
+    const text = `OCF agents come from ${this.#directories.join(", ") || "nowhere"} ("agentFolders" in this node's configuration).`;
+    const directory = NAME.test(provider) && NAME.test(type) ? this.#directoryOf({ provider, type }) : undefined;
+    if (directory === undefined) {
       const name = `ocf:${provider}:${type}`;
-      const types = NAME.test(provider) ? this.#folders.flatMap((one) => entries(join(one, provider))).sort() : [];
+      const types = NAME.test(provider) ? this.#directories.flatMap((one) => entries(join(one, provider))).sort() : [];
       const hint = didYouMean(type, types) || " Install the package that has it.";
       const begin = subject === name ? `The agent ${name}` : `${subject}: the agent ${name}`;
       const reason = `${begin} is not installed on this node.${hint} ${text}`;
       throw new AgentError("not-installed", reason);
     }
-    const path = join(folder, provider, type);
-    await allowedProgram({ subject, path, settings: {} }, { folders: this.#folders, text });
+    const path = join(directory, provider, type);
+    await allowedProgram({ subject, path, settings: {} }, { directories: this.#directories, text });
     // Links are not resolved: an agent can have several names.
-    const root = dirname(folder);
+    const root = dirname(directory);
     return { path, root: existsSync(join(root, "lib")) ? root : USUAL_ROOT };
   }
 
-  #folderOf({ provider, type }: OcfName): string | undefined {
-    return this.#folders.find((folder) => isFile(join(folder, provider, type)));
+  #directoryOf({ provider, type }: OcfName): string | undefined {
+    return this.#directories.find((directory) => isFile(join(directory, provider, type)));
   }
 
   /** Undefined if the metadata is unreadable. Never rejects. */
   metadata({ path, root }: FoundAgent): Promise<AgentMetadata | undefined> {
     const key = `${path} ${statSync(path, { throwIfNoEntry: false })?.mtimeMs}`;
-    let metadata = this.#known.get(key);
+    let metadata = this.#cache.get(key);
     if (metadata === undefined) {
-      metadata = this.#ask(path, root);
-      this.#known.set(key, metadata);
+      metadata = this.#readMetadata(path, root);
+      this.#cache.set(key, metadata);
     }
     return metadata;
   }
 
-  async #ask(path: string, root: string): Promise<AgentMetadata | undefined> {
+  async #readMetadata(path: string, root: string): Promise<AgentMetadata | undefined> {
     try {
       const childEnvironment = { ...this.#childEnvironment, OCF_ROOT: root };
-      const { stdout } = await withDeadline(METADATA_MS, (signal) =>
+      const { stdout } = await withDeadline(METADATA_TIMEOUT_MS, (signal) =>
         runCommand(path, ["meta-data"], { allowFailure: true }, { signal, childEnvironment, isAgent: true }),
       );
       return readAgentMetadata(stdout);
@@ -93,7 +93,7 @@ export class OcfAgents {
   async look(name: OcfName): Promise<AgentMetadata | string> {
     try {
       const found = await this.find(`ocf:${name.provider}:${name.type}`, name);
-      return (await this.metadata(found)) ?? NOTHING_SAID;
+      return (await this.metadata(found)) ?? EMPTY_METADATA;
     } catch (error) {
       if (isAgentError(error)) return error.message;
       throw error;
@@ -110,9 +110,9 @@ function isFile(path: string): boolean {
   }
 }
 
-function entries(folder: string): string[] {
+function entries(directory: string): string[] {
   try {
-    return readdirSync(folder).filter((name) => NAME.test(name));
+    return readdirSync(directory).filter((name) => NAME.test(name));
   } catch {
     return [];
   }

@@ -8,7 +8,7 @@ import type { AgentCall, ParameterNotes } from "../../services/calls.ts";
 import { CRM_FEATURE_SET } from "../../services/executor/history.ts";
 import { actionOf } from "../../services/executor/ocf.ts";
 import type { OcfAgents } from "./installed-ocf-agents.ts";
-import type { ScriptCommand, ScriptKind } from "./script-agents.ts";
+import type { AgentClass, ScriptCommand } from "./script-agents.ts";
 
 const REASON_PREFIX = "ocf-exit-reason:";
 /** An operation attribute that agents get without a prefix. */
@@ -20,7 +20,7 @@ const EXPECTED_RESULT = "op_target_rc";
 const NEED_NO_REASON = new Set([0, 7, 8]);
 
 /** `sharedEnvironment`: variables that all agents get. */
-export function ocfScripts(agents: OcfAgents, surroundings: Readonly<Record<string, string>>): ScriptKind {
+export function ocfScripts(agents: OcfAgents, sharedEnvironment: Readonly<Record<string, string>>): AgentClass {
   return {
     async command(call): Promise<ScriptCommand> {
       const { id, provider = "", type } = call.resource;
@@ -28,10 +28,10 @@ export function ocfScripts(agents: OcfAgents, surroundings: Readonly<Record<stri
       const metadata = await agents.metadata(found);
       const reload = metadata === undefined ? undefined : reloadAction(metadata);
       const action = call.verb === "reload" && reload !== undefined ? reload : actionOf(call.verb);
-      const environment = { ...surroundings, OCF_ROOT: found.root, ...variablesOf(call) };
-      return { path: found.path, words: [action], environment, ...given({ notes: metadata && notesOf(metadata) }) };
+      const environment = { ...sharedEnvironment, OCF_ROOT: found.root, ...variablesOf(call) };
+      return { path: found.path, args: [action], environment, ...given({ notes: metadata && notesOf(metadata) }) };
     },
-    answer: (result) => ({ code: result.code, reason: reasonOf(result) }),
+    interpret: (result) => ({ code: result.code, reason: reasonOf(result) }),
   };
 }
 

@@ -14,11 +14,11 @@ import type { CallPlan } from "../calls/calls.ts";
 import type { InstanceSurroundings } from "../calls/instance.ts";
 import {
   agentName,
-  ENDING,
-  type RunsAs,
-  STARTING,
+  STARTING_VERBS,
+  STOPPING_VERBS,
   type StartedResource,
   type StartedResources,
+  type StartRecord,
 } from "../calls/started.ts";
 import { redact } from "../catalogue/redact.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
@@ -26,7 +26,7 @@ import { NOT_RUNNING, OK } from "./service-common.ts";
 
 export interface ScriptCommand {
   readonly path: string;
-  readonly words: readonly string[];
+  readonly args: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
   readonly notes?: ParameterNotes;
   /** Present if the class has already run the command. */
@@ -34,19 +34,19 @@ export interface ScriptCommand {
 }
 
 /** An OCF exit code, with the script's reason if it gave one. */
-export interface ScriptAnswer {
+export interface ScriptResult {
   readonly code: number;
   readonly reason: string;
 }
 
 /** Runs a program within the call's deadline. Resolves whatever its exit code is. */
-export type RunProgram = (path: string, words: readonly string[]) => Promise<RunResult>;
+export type RunProgram = (path: string, args: readonly string[]) => Promise<RunResult>;
 
 /** A built-in class of resource agents, such as `ocf` or `systemd`. */
-export interface ScriptKind {
+export interface AgentClass {
   /** Prepares the call, using `run` if needed. Returns a result directly if nothing has to run. Rejects with AgentError if the agent cannot run here. */
-  command(call: AgentCall, run: RunProgram, warn: (text: string) => void): Promise<ScriptCommand | ScriptAnswer>;
-  answer(result: RunResult, call: AgentCall): ScriptAnswer;
+  command(call: AgentCall, run: RunProgram, warn: (text: string) => void): Promise<ScriptCommand | ScriptResult>;
+  interpret(result: RunResult, call: AgentCall): ScriptResult;
 }
 
 const OWN = "ocf:systole:";
@@ -60,30 +60,30 @@ const IS_STATE = new Set([OK, NOT_RUNNING, 8, 190, 191]);
 const NOT_FOUND = new Set([2, 5, 6, NOT_RUNNING]);
 
 export class ScriptAgents {
-  readonly #kinds: Readonly<Record<string, ScriptKind>>;
-  readonly #around: Pick<InstanceSurroundings, "childEnvironment" | "log">;
+  readonly #classes: Readonly<Record<string, AgentClass>>;
+  readonly #deps: Pick<InstanceSurroundings, "childEnvironment" | "log">;
   readonly #started: StartedResources;
 
   constructor(
-    kinds: Readonly<Record<string, ScriptKind>>,
-    around: Pick<InstanceSurroundings, "childEnvironment" | "log">,
+    classes: Readonly<Record<string, AgentClass>>,
+    deps: Pick<InstanceSurroundings, "childEnvironment" | "log">,
     started: StartedResources,
   ) {
-    this.#kinds = kinds;
-    this.#around = around;
+    this.#classes = classes;
+    this.#deps = deps;
     this.#started = started;
   }
 
   /** Whether a built-in class serves this call. A resource is stopped by the class that started it. */
-  answers(call: AgentCall): boolean {
+  serves(call: AgentCall): boolean {
     const { as } = this.#started.of(call.resource.id);
-    const name = as !== undefined && ENDING.has(call.verb) ? as.type : agentName(call.resource);
-    return this.#kindOf(name) !== undefined;
+    const name = as !== undefined && STOPPING_VERBS.has(call.verb) ? as.type : agentName(call.resource);
+    return this.#classOf(name) !== undefined;
   }
 
-  #kindOf(name: string): ScriptKind | undefined {
+  #classOf(name: string): AgentClass | undefined {
     if (name.startsWith(OWN)) return undefined;
-    return Object.entries(this.#kinds).find(([agentClass]) => name.startsWith(`${agentClass}:`))?.[1];
+    return Object.entries(this.#classes).find(([agentClass]) => name.startsWith(`${agentClass}:`))?.[1];
   }
 
   plan(call: AgentCall): CallPlan<AgentOutcome> {
@@ -92,8 +92,8 @@ export class ScriptAgents {
       plugin: agentName(call.resource),
       perform: ({ signal }) => this.#perform(call, signal),
       failed: (error) => this.#failed(call, error),
-      late: (reason) => ({ outcome: "timeout", reason }),
-      givenUp: (reason) => ({ outcome: "unknown", reason }),
+      timedOut: (reason) => ({ outcome: "timeout", reason }),
+      aborted: (reason) => ({ outcome: "unknown", reason }),
     };
   }
 
@@ -112,16 +112,25 @@ export class ScriptAgents {
   }
 
   /** For a probe: the record of a start in this boot, if it differs from the configuration. */
-  #earlierStart({ verb, intervalMs }: AgentCall, started: StartedResource, configured: RunsAs): RunsAs | undefined {
+  #earlierStart(
+    { verb, intervalMs }: AgentCall,
+    started: StartedResource,
+    configured: StartRecord,
+  ): StartRecord | undefined {
     const { as } = started;
-    if (verb !== "monitor" || intervalMs > 0 || as === undefined || !this.#kindOf(as.type)) return undefined;
+    if (verb !== "monitor" || intervalMs > 0 || as === undefined || !this.#classOf(as.type)) return undefined;
     const isSame = as.type === configured.type && isDeepStrictEqual({ ...as.parameters }, { ...configured.parameters });
     return isSame || !started.mayRunInThisBoot() ? undefined : as;
   }
 
   /** The new parameters may name another service, such as another address. Then only the earlier ones find what still runs. */
-  async #probeChanged(call: AgentCall, as: RunsAs, earlier: RunsAs, signal: AbortSignal): Promise<AgentOutcome> {
-    const probe = (how: RunsAs) =>
+  async #probeChanged(
+    call: AgentCall,
+    as: StartRecord,
+    earlier: StartRecord,
+    signal: AbortSignal,
+  ): Promise<AgentOutcome> {
+    const probe = (how: StartRecord) =>
       this.#run(call, how, signal).catch((error: unknown) => {
         if (signal.aborted) throw error;
         return this.#failed(call, error);
@@ -134,39 +143,39 @@ export class ScriptAgents {
     return { ...last, outdated: { parameters: earlier.parameters, ...given({ resource }) } };
   }
 
-  async #run(call: AgentCall, as: RunsAs, signal: AbortSignal): Promise<AgentOutcome> {
+  async #run(call: AgentCall, as: StartRecord, signal: AbortSignal): Promise<AgentOutcome> {
     const { resource, verb } = call;
     const started = this.#started.of(resource.id);
-    const kind = this.#kindOf(as.type);
+    const kind = this.#classOf(as.type);
     if (kind === undefined) throw new AgentError("not-installed", `${resource.id}: nothing here runs ${as.type}.`);
     // The secret of an earlier configuration may be gone.
-    const mustWork = ENDING.has(verb) || as === started.as || DELETED_PROBE in call.meta;
+    const mustWork = STOPPING_VERBS.has(verb) || as === started.as || DELETED_PROBE in call.meta;
     const { given: parameters, secrets } = resolveSecrets(as.parameters, mustWork ? undefined : resource.id);
     const wanted = { ...call, parameters, resource: { id: resource.id, ...identityOf(as.type) } };
-    const { childEnvironment } = this.#around;
-    const around = { signal, childEnvironment, isAgent: true };
+    const { childEnvironment } = this.#deps;
+    const deps = { signal, childEnvironment, isAgent: true };
     const command = await kind.command(
       wanted,
-      (program, args) => runCommand(program, args, { allowFailure: true }, around),
-      (text) => this.#around.log({ level: "warn", text, plugin: as.type, resource: resource.id }),
+      (program, args) => runCommand(program, args, { allowFailure: true }, deps),
+      (text) => this.#deps.log({ level: "warn", text, plugin: as.type, resource: resource.id }),
     );
     if ("code" in command) return { outcome: "exit", ...command };
-    const { path, words, environment = {}, notes } = command;
-    if (STARTING.has(verb)) started.begin(as);
-    const result = command.result ?? (await runCommand(path, words, { env: environment, allowFailure: true }, around));
+    const { path, args, environment = {}, notes } = command;
+    if (STARTING_VERBS.has(verb)) started.begin(as);
+    const result = command.result ?? (await runCommand(path, args, { env: environment, allowFailure: true }, deps));
     const hidden = [...secrets, ...secretValues(parameters, notes)];
     if (result.code < 0) {
       this.#log(call, result, result.code, hidden);
       const reason = `${path} was ended by a signal at "${verb}".`;
       return { outcome: "unknown", reason, ...given({ notes }) };
     }
-    const { code, reason } = kind.answer(result, call);
+    const { code, reason } = kind.interpret(result, call);
     this.#log(call, result, code, hidden);
     return { outcome: "exit", code, reason: oneLine(redact(reason, hidden), 300), ...given({ notes }) };
   }
 
   /** Updates the start record. */
-  #remember({ verb, intervalMs }: AgentCall, started: StartedResource, as: RunsAs, code: number): void {
+  #remember({ verb, intervalMs }: AgentCall, started: StartedResource, as: StartRecord, code: number): void {
     const isProbe = verb === "monitor" && intervalMs === 0;
     if (verb === "reload" && code === OK) started.begin(as);
     if ((verb === "stop" && code === OK) || (isProbe && code === NOT_RUNNING)) {
@@ -190,7 +199,7 @@ export class ScriptAgents {
     const plugin = agentName(resource);
     for (const line of lines.slice(-LOGGED_LINES)) {
       const text = `${verb}: ${oneLine(redact(line, secrets), LOGGED_CHARACTERS)}`;
-      this.#around.log({ level, text, plugin, resource: resource.id });
+      this.#deps.log({ level, text, plugin, resource: resource.id });
     }
   }
 }
@@ -213,7 +222,7 @@ function identityOf(name: string): Omit<AgentCall["resource"], "id"> {
   return { class: agentClass, type, ...given({ provider }) };
 }
 
-function runsAs({ verb, parameters, resource }: AgentCall, { as }: StartedResource): RunsAs {
-  if (as !== undefined && ENDING.has(verb)) return as;
+function runsAs({ verb, parameters, resource }: AgentCall, { as }: StartedResource): StartRecord {
+  if (as !== undefined && STOPPING_VERBS.has(verb)) return as;
   return { type: agentName(resource), parameters, permissions: {}, by: "start" };
 }

@@ -12,15 +12,15 @@ export const NOT_RUNNING = 7;
 
 /** Translates the verb. Throws AgentError if it is unsupported, or the service name is invalid. */
 export function verbFor({ resource, verb }: AgentCall, verbs: Partial<Record<AgentVerb, string>>): string {
-  const word = verbs[verb];
-  if (word === undefined)
+  const action = verbs[verb];
+  if (action === undefined)
     throw new AgentError("unimplemented", `${resource.id}: a service of the system cannot "${verb}".`);
   const problem = serviceNameProblem({ class: resource.class, type: resource.type });
   if (problem !== undefined) throw new AgentError("not-configured", `${resource.id}: ${problem}`);
-  return word;
+  return action;
 }
 
-export function lastOf({ stderr, stdout }: RunResult): string {
+export function lastLine({ stderr, stdout }: RunResult): string {
   const lines = (stderr.trim() || stdout.trim()).split("\n");
   return lines.at(-1)?.trim() ?? "";
 }

@@ -4,8 +4,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { AgentError } from "../../../sdk/mod.ts";
-import type { ScriptCommand, ScriptKind } from "./script-agents.ts";
-import { lastOf, NOT_RUNNING, OK, verbFor } from "./service-common.ts";
+import type { AgentClass, ScriptCommand } from "./script-agents.ts";
+import { lastLine, NOT_RUNNING, OK, verbFor } from "./service-common.ts";
 import { type SystemdPaths, systemdUnits } from "./systemd-units.ts";
 
 export interface SystemPaths extends SystemdPaths {
@@ -21,30 +21,30 @@ export const SYSTEM_PATHS: SystemPaths = {
 /** Exit codes of `status` for a dead service, with or without a pid file or lock. */
 const DEAD = new Set([1, 2, 3]);
 
-export function systemServices(paths: SystemPaths = SYSTEM_PATHS): Record<"lsb" | "systemd" | "service", ScriptKind> {
+export function systemServices(paths: SystemPaths = SYSTEM_PATHS): Record<"lsb" | "systemd" | "service", AgentClass> {
   const [lsb, systemd] = [initScripts(paths), systemdUnits(paths)];
   const present = () => (existsSync(paths.systemdMark) ? systemd : lsb);
-  const service: ScriptKind = {
+  const service: AgentClass = {
     command: (call, run, warn) => present().command(call, run, warn),
-    answer: (result, call) => present().answer(result, call),
+    interpret: (result, call) => present().interpret(result, call),
   };
   return { lsb, systemd, service };
 }
 
-function initScripts({ initScripts: folder }: SystemPaths): ScriptKind {
+function initScripts({ initScripts: directory }: SystemPaths): AgentClass {
   return {
     async command(call): Promise<ScriptCommand> {
-      const word = verbFor(call, { monitor: "status", start: "start", stop: "stop", reload: "reload" });
-      const path = join(folder, call.resource.type);
+      const action = verbFor(call, { monitor: "status", start: "start", stop: "stop", reload: "reload" });
+      const path = join(directory, call.resource.type);
       if (!existsSync(path)) throw new AgentError("not-installed", `${call.resource.id}: this node has no ${path}.`);
-      return { path, words: [word] };
+      return { path, args: [action] };
     },
-    answer(result, { verb }) {
+    interpret(result, { verb }) {
       // A script may report a stopped service as a failure.
       if (verb === "monitor")
-        return { code: DEAD.has(result.code) ? NOT_RUNNING : result.code, reason: lastOf(result) };
+        return { code: DEAD.has(result.code) ? NOT_RUNNING : result.code, reason: lastLine(result) };
       const isDone = result.code === OK || (verb === "stop" && result.code === NOT_RUNNING);
-      return { code: isDone ? OK : result.code, reason: isDone ? "" : lastOf(result) };
+      return { code: isDone ? OK : result.code, reason: isDone ? "" : lastLine(result) };
     },
   };
 }

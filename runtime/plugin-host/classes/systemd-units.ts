@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { AgentError, type RunResult } from "../../../sdk/mod.ts";
 import { type SystemdAccess, SystemdUnit, unitProperty } from "../../../sdk/systemd-unit.ts";
-import type { ScriptAnswer, ScriptKind } from "./script-agents.ts";
+import type { AgentClass, ScriptResult } from "./script-agents.ts";
 import { GENERIC, NOT_INSTALLED, NOT_RUNNING, OK, verbFor } from "./service-common.ts";
 
 export interface SystemdPaths {
@@ -19,7 +19,7 @@ const NO_UNIT = 5;
 /** Exit code of systemctl for an unsupported reload. In OCF, 3 would mean that the agent lacks the verb. */
 const NOT_APPLICABLE = 3;
 
-const RUNS: ScriptAnswer = { code: OK, reason: "" };
+const SUCCESS: ScriptResult = { code: OK, reason: "" };
 
 const FILES: Omit<SystemdAccess, "systemctl" | "warn"> = {
   async readText(path) {
@@ -41,22 +41,27 @@ const FILES: Omit<SystemdAccess, "systemctl" | "warn"> = {
   remove: (path) => rm(path, { force: true }),
 };
 
-export function systemdUnits({ systemctl: path, systemdMark }: SystemdPaths): ScriptKind {
+export function systemdUnits({ systemctl: path, systemdMark: runtimeDirectory }: SystemdPaths): AgentClass {
   return {
     async command(call, run, warn) {
       const verb = verbFor(call, { monitor: "show", start: "start", stop: "stop", reload: "reload" });
       const { id, type } = call.resource;
-      if (!existsSync(systemdMark)) throw new AgentError("not-installed", `${id}: this machine does not run systemd.`);
-      const unit = new SystemdUnit(unitOf(type), { ...FILES, systemctl: (args) => run(path, args), warn }, systemdMark);
-      if (verb === "start") return { path, words: await unit.prepareStart() };
-      if (verb === "stop") return { path, words: await unit.prepareStop() };
-      if (verb === "reload") return { path, words: unit.prepareReload() };
+      if (!existsSync(runtimeDirectory))
+        throw new AgentError("not-installed", `${id}: this machine does not run systemd.`);
+      const unit = new SystemdUnit(
+        unitOf(type),
+        { ...FILES, systemctl: (args) => run(path, args), warn },
+        runtimeDirectory,
+      );
+      if (verb === "start") return { path, args: await unit.prepareStart() };
+      if (verb === "stop") return { path, args: await unit.prepareStop() };
+      if (verb === "reload") return { path, args: unit.prepareReload() };
       const result = await unit.monitor();
-      return result === "running" ? RUNS : { path, words: [], result };
+      return result === "running" ? SUCCESS : { path, args: [], result };
     },
-    answer(result, { verb, resource }) {
+    interpret(result, { verb, resource }) {
       const unit = unitOf(resource.type);
-      return verb === "monitor" ? stateAnswer(result, unit) : deedAnswer(result, verb === "stop", unit);
+      return verb === "monitor" ? monitorResult(result, unit) : actionResult(result, verb === "stop", unit);
     },
   };
 }
@@ -65,35 +70,35 @@ function unitOf(type: string): string {
   return UNIT.test(type) ? type : `${type}.service`;
 }
 
-function stateAnswer(result: RunResult, unit: string): ScriptAnswer {
+function monitorResult(result: RunResult, unit: string): ScriptResult {
   const [state, detail] = [unitProperty(result, "ActiveState"), unitProperty(result, "SubState")];
   switch (state) {
     case "active":
     case "reloading":
     case "refreshing":
-      return RUNS;
+      return SUCCESS;
     case "activating":
       // It has failed, and systemd is about to restart it.
-      return detail === "auto-restart" ? failed(GENERIC, unit, result) : RUNS;
+      return detail === "auto-restart" ? failed(GENERIC, unit, result) : SUCCESS;
     case "deactivating":
       // A unit that is stopping still runs.
       return { code: GENERIC, reason: `systemd is stopping ${unit}` };
     case "failed":
       return failed(NOT_RUNNING, unit, result);
     case "":
-      return { code: GENERIC, reason: complaintOf(result) };
+      return { code: GENERIC, reason: errorOutput(result) };
     default:
       return { code: NOT_RUNNING, reason: "" };
   }
 }
 
-function failed(code: number, unit: string, result: RunResult): ScriptAnswer {
+function failed(code: number, unit: string, result: RunResult): ScriptResult {
   return { code, reason: `${unit} has failed (${unitProperty(result, "Result")}). See: journalctl -u ${unit}` };
 }
 
-function deedAnswer(result: RunResult, isStop: boolean, unit: string): ScriptAnswer {
-  if (result.code === OK || (isStop && result.code === NO_UNIT)) return RUNS;
-  const reason = complaintOf(result);
+function actionResult(result: RunResult, isStop: boolean, unit: string): ScriptResult {
+  if (result.code === OK || (isStop && result.code === NO_UNIT)) return SUCCESS;
+  const reason = errorOutput(result);
   if (/ is masked\.$/.test(reason))
     return { code: NOT_INSTALLED, reason: `${unit} is masked on this node. Run: systemctl unmask ${unit}` };
   if (result.code === NO_UNIT) return { code: NOT_INSTALLED, reason };
@@ -101,7 +106,7 @@ function deedAnswer(result: RunResult, isStop: boolean, unit: string): ScriptAns
 }
 
 /** Joins all lines: the error comes first, and a pointer to the logs follows. */
-function complaintOf({ stderr, stdout }: RunResult): string {
+function errorOutput({ stderr, stdout }: RunResult): string {
   const lines = (stderr.trim() || stdout.trim()).split("\n").map((line) => line.trim());
   return lines.filter((line) => !line.startsWith("Warning:")).join(" ");
 }

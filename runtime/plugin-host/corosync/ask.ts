@@ -7,25 +7,25 @@ import { RESULT } from "./libraries.ts";
 
 /** The daemon returns TRY_AGAIN while a new ring forms, for seconds at most. */
 const PAUSE_MS = 20;
-const MOST_TRIES = 1_500;
+const MAX_ATTEMPTS = 1_500;
 
 /** A daemon that has not responded by then is hung. */
-const ANSWER_MS = 20_000;
+const RESPONSE_TIMEOUT_MS = 20_000;
 
 /** Resolves to OK or one of `expected`, and rejects with AgentError otherwise. `name`: of the library function. */
-export async function ask(
+export async function callDaemon(
   name: string,
   call: (done: (error: unknown, result: number) => void) => void,
   expected: readonly number[] = [],
 ): Promise<number> {
   for (let tries = 1; ; tries += 1) {
-    const timer = setTimeout(cutConnections, ANSWER_MS);
+    const timer = setTimeout(cutConnections, RESPONSE_TIMEOUT_MS);
     const result = await new Promise<number>((resolve, reject) =>
       call((error, code) => (error === null || error === undefined ? resolve(code) : reject(error))),
     ).finally(() => clearTimeout(timer));
     if (result === RESULT.ok || expected.includes(result)) return result;
     const isBusy = result === RESULT.tryAgain || result === RESULT.busy;
-    if (!isBusy || tries === MOST_TRIES) throw refusal(name, result);
+    if (!isBusy || tries === MAX_ATTEMPTS) throw refusal(name, result);
     await wait(PAUSE_MS);
   }
 }

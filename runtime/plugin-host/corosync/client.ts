@@ -4,7 +4,7 @@
 
 import type { Corosync, CorosyncEvent, CorosyncGroup, CorosyncProcess, CorosyncVotes } from "../../../sdk/mod.ts";
 import { AgentError } from "../../../sdk/mod.ts";
-import { ask } from "./ask.ts";
+import { callDaemon } from "./ask.ts";
 import { cutConnections } from "./cut.ts";
 import {
   type Callbacks,
@@ -26,9 +26,9 @@ const TRACK = 3;
 /** `struct votequorum_info`. */
 const INFO_BYTES = 292;
 /** Events dispatched per event loop turn. */
-const MOST_IN_TURN = 64;
+const MAX_EVENTS_PER_TURN = 64;
 /** Connections are cut if the daemon does not confirm their closing in time. */
-const FAREWELL_MS = 500;
+const CLOSE_TIMEOUT_MS = 500;
 
 /** `warn` is notified of lost messages. */
 export function openCorosync(warn: (text: string) => void): Corosync {
@@ -113,17 +113,17 @@ class Membership implements CorosyncGroup {
     const wanted = groupName(name);
     const connection = await this.#connect("cpg_initialize", group);
     const { handle } = connection;
-    const judge = await this.#connect("quorum_initialize", quorum);
+    const quorumConnection = await this.#connect("quorum_initialize", quorum);
     // Without a quorum provider there are no votes.
     this.#votes = await this.#connect("votequorum_initialize", votes).catch(() => undefined);
     const node = new Uint32Array(1);
-    await ask("cpg_local_get", (done) => group.local.async(handle, node, done));
+    await callDaemon("cpg_local_get", (done) => group.local.async(handle, node, done));
     this.#self = { node: node[0] ?? 0, pid: process.pid };
-    await ask("cpg_join", (done) => group.join.async(handle, wanted, done));
-    await ask("quorum_trackstart", (done) => quorum.track.async(judge.handle, TRACK, done));
+    await callDaemon("cpg_join", (done) => group.join.async(handle, wanted, done));
+    await callDaemon("quorum_trackstart", (done) => quorum.track.async(quorumConnection.handle, TRACK, done));
     const { handle: voting } = this.#votes ?? {};
     if (voting !== undefined) {
-      await ask("votequorum_trackstart", (done) => votes.track.async(voting, 0n, TRACK, done));
+      await callDaemon("votequorum_trackstart", (done) => votes.track.async(voting, 0n, TRACK, done));
       // The votes must precede the first quorum event.
       this.#votesOutdated = true;
       await this.#readVotes();
@@ -138,11 +138,11 @@ class Membership implements CorosyncGroup {
     setImmediate(() => {
       const early = this.#early ?? [];
       this.#early = undefined;
-      for (const event of early) this.#tell(event);
+      for (const event of early) this.#emit(event);
     });
   }
 
-  #tell(event: CorosyncEvent): void {
+  #emit(event: CorosyncEvent): void {
     if (this.#early === undefined) {
       if (this.#closing === undefined || event.type === "lost") this.#receive(event);
       return;
@@ -155,7 +155,7 @@ class Membership implements CorosyncGroup {
     const { call, release } = service.open(this.#callbacks());
     const handles = new BigUint64Array(1);
     try {
-      await ask(name, (done) => call.async(handles, done));
+      await callDaemon(name, (done) => call.async(handles, done));
     } catch (error) {
       release();
       throw error;
@@ -169,14 +169,14 @@ class Membership implements CorosyncGroup {
   }
 
   #callbacks(): Callbacks {
-    const tell = (event: CorosyncEvent | undefined): void => {
-      if (event !== undefined) this.#tell(event);
+    const notify = (event: CorosyncEvent | undefined): void => {
+      if (event !== undefined) this.#emit(event);
     };
     return {
-      message: (node, pid, bytes) => tell({ type: "message", from: { node, pid }, bytes }),
-      members: (all, left, joined) => tell(this.#order.members(all, left, joined)),
-      ring: (ring) => tell(this.#order.ring(ring)),
-      quorum: (ring, quorate) => tell({ type: "quorum", ring, quorate }),
+      message: (node, pid, bytes) => notify({ type: "message", from: { node, pid }, bytes }),
+      members: (all, left, joined) => notify(this.#order.members(all, left, joined)),
+      ring: (ring) => notify(this.#order.ring(ring)),
+      quorum: (ring, quorate) => notify({ type: "quorum", ring, quorate }),
       votes: () => {
         this.#votesOutdated = true;
         this.#readingVotes ??= this.#readVotes();
@@ -187,12 +187,12 @@ class Membership implements CorosyncGroup {
   /** Dispatches a bounded batch. libuv calls again while more is pending, and other work runs in between. */
   #dispatch({ service, handle }: Connection): void {
     let result: number = RESULT.ok;
-    for (let taken = 0; taken < MOST_IN_TURN && result === RESULT.ok; taken += 1) {
+    for (let taken = 0; taken < MAX_EVENTS_PER_TURN && result === RESULT.ok; taken += 1) {
       if (this.#closing !== undefined) return;
       result = service.dispatch(handle, DISPATCH_ONE);
     }
     if (result === RESULT.ok || result === RESULT.tryAgain) return;
-    this.#tell({ type: "lost", reason: `the corosync daemon of this machine has ended (error ${result})` });
+    this.#emit({ type: "lost", reason: `the corosync daemon of this machine has ended (error ${result})` });
     void this.close();
   }
 
@@ -202,12 +202,12 @@ class Membership implements CorosyncGroup {
       const { handle } = this.#votes;
       const info = new Uint8Array(INFO_BYTES);
       try {
-        await ask("votequorum_getinfo", (done) => this.#libraries.votes.info.async(handle, 0, info, done));
+        await callDaemon("votequorum_getinfo", (done) => this.#libraries.votes.info.async(handle, 0, info, done));
       } catch {
         // The daemon is gone, which is reported separately.
         break;
       }
-      this.#tell({ type: "votes", votes: readVotes(info) });
+      this.#emit({ type: "votes", votes: readVotes(info) });
     }
     this.#readingVotes = undefined;
   }
@@ -232,7 +232,7 @@ class Membership implements CorosyncGroup {
   async #close(): Promise<void> {
     this.#queue?.close();
     for (const stop of this.#watches) stop();
-    const timer = setTimeout(cutConnections, FAREWELL_MS);
+    const timer = setTimeout(cutConnections, CLOSE_TIMEOUT_MS);
     await this.#readingVotes;
     for (const { service, handle, release } of this.#connections) {
       // The connection is closed whatever the result.

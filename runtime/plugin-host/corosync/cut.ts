@@ -9,7 +9,7 @@ const SERVICES: ReadonlySet<string> = new Set(["cpg", "quorum", "votequorum", "c
 /** `struct sockaddr_un`: a family and 108 bytes. */
 const ADDRESS_BYTES = 110;
 const FAMILY_BYTES = 2;
-const BOTH_WAYS = 2;
+const SHUT_RDWR = 2;
 
 /** Includes connections that are still being established. */
 export function cutConnections(): void {
@@ -22,6 +22,6 @@ export function cutConnections(): void {
     const address = new Uint8Array(ADDRESS_BYTES);
     if (peerName(descriptor, address, Uint32Array.of(ADDRESS_BYTES)) !== 0) continue;
     const name = new TextDecoder().decode(address.subarray(FAMILY_BYTES)).replaceAll("\0", "");
-    if (SERVICES.has(name)) shutdown(descriptor, BOTH_WAYS);
+    if (SERVICES.has(name)) shutdown(descriptor, SHUT_RDWR);
   }
 }

@@ -12,7 +12,7 @@ export const REASON = { nodeDown: 3, nodeUp: 4 } as const;
 export type Handle = bigint;
 
 /** A blocking function. `async` runs it in libuv's thread pool. */
-export interface WaitingCall<Arguments extends unknown[]> {
+export interface BlockingCall<Arguments extends unknown[]> {
   async(...values: [...Arguments, (error: unknown, result: number) => void]): void;
 }
 
@@ -28,11 +28,11 @@ export interface Callbacks {
 
 /** A library with a connection of its own to the daemon. */
 export interface Service {
-  open(callbacks: Callbacks): { readonly call: WaitingCall<[BigUint64Array]>; release(): void };
+  open(callbacks: Callbacks): { readonly call: BlockingCall<[BigUint64Array]>; release(): void };
   readonly descriptor: (handle: Handle, descriptor: Int32Array) => number;
   /** Calls back for one event; never waits: TRY_AGAIN when there is none. */
   readonly dispatch: (handle: Handle, how: typeof DISPATCH_ONE) => number;
-  readonly close: WaitingCall<[Handle]>;
+  readonly close: BlockingCall<[Handle]>;
 }
 
 /** One event, non-blocking. Dispatching all might never end, since messages sent meanwhile are delivered too. */
@@ -40,22 +40,22 @@ export const DISPATCH_ONE = 4;
 
 export interface Libraries {
   readonly group: Service & {
-    readonly join: WaitingCall<[Handle, Uint8Array]>;
-    readonly local: WaitingCall<[Handle, Uint32Array]>;
+    readonly join: BlockingCall<[Handle, Uint8Array]>;
+    readonly local: BlockingCall<[Handle, Uint32Array]>;
     /** Handle, guarantee, `iovec`, how many. Never waits. */
     readonly send: (handle: Handle, guarantee: number, pieces: Uint8Array, count: number) => number;
   };
-  readonly quorum: Service & { readonly track: WaitingCall<[Handle, number]> };
+  readonly quorum: Service & { readonly track: BlockingCall<[Handle, number]> };
   readonly votes: Service & {
-    readonly track: WaitingCall<[Handle, bigint, number]>;
-    readonly info: WaitingCall<[Handle, number, Uint8Array]>;
+    readonly track: BlockingCall<[Handle, bigint, number]>;
+    readonly info: BlockingCall<[Handle, number, Uint8Array]>;
   };
   readonly map: {
-    readonly open: WaitingCall<[BigUint64Array]>;
-    readonly iterate: WaitingCall<[Handle, string, BigUint64Array]>;
-    readonly next: WaitingCall<[Handle, Handle, Uint8Array, BigUint64Array, Int32Array]>;
-    readonly get: WaitingCall<[Handle, string, Uint8Array, BigUint64Array, Int32Array]>;
-    readonly close: WaitingCall<[Handle]>;
+    readonly open: BlockingCall<[BigUint64Array]>;
+    readonly iterate: BlockingCall<[Handle, string, BigUint64Array]>;
+    readonly next: BlockingCall<[Handle, Handle, Uint8Array, BigUint64Array, Int32Array]>;
+    readonly get: BlockingCall<[Handle, string, Uint8Array, BigUint64Array, Int32Array]>;
+    readonly close: BlockingCall<[Handle]>;
   };
   readonly address: (bytes: Uint8Array) => bigint;
   /** Whether a send would return. Each message leaves a byte in the socket; if that is full, as with a hung daemon, the library spins. */
@@ -104,11 +104,11 @@ const POLL_OUT = 4;
 function bindRoom(koffi: Koffi): Libraries["hasRoom"] {
   const poll = koffi.load(null).func("int poll(void *descriptors, unsigned long count, int timeout)");
   const one = new Int32Array(2);
-  const answer = new Uint16Array(one.buffer, 4);
+  const response = new Uint16Array(one.buffer, 4);
   return (descriptor) => {
     one[0] = descriptor;
-    answer.set([POLL_OUT, 0]);
-    return poll(one, 1, 0) === 1 && ((answer[1] ?? 0) & POLL_OUT) !== 0;
+    response.set([POLL_OUT, 0]);
+    return poll(one, 1, 0) === 1 && ((response[1] ?? 0) & POLL_OUT) !== 0;
   };
 }
 

@@ -1,7 +1,7 @@
 // Reads the node list of corosync.conf from the daemon's cmap, with keys such as `nodelist.node.0.name`.
 
 import type { CorosyncNode } from "../../../sdk/mod.ts";
-import { ask } from "./ask.ts";
+import { callDaemon } from "./ask.ts";
 import type { Handle, Libraries } from "./libraries.ts";
 
 /** The longest name of a key, with the zero at its end, and the longest value that is read. */
@@ -13,12 +13,12 @@ const UINT32 = 6;
 const STRING = 11;
 
 /** More keys than any list of nodes has. */
-const MOST_KEYS = 10_000;
+const MAX_KEYS = 10_000;
 
 /** Rejects with AgentError. */
 export async function readNodeList({ map }: Pick<Libraries, "map">): Promise<readonly CorosyncNode[]> {
   const handle = new BigUint64Array(1);
-  await ask("cmap_initialize", (done) => map.open.async(handle, done));
+  await callDaemon("cmap_initialize", (done) => map.open.async(handle, done));
   const [connection = 0n] = handle;
   try {
     const values = new Map<string, string | number>();
@@ -28,18 +28,18 @@ export async function readNodeList({ map }: Pick<Libraries, "map">): Promise<rea
     }
     return nodesOf(values);
   } finally {
-    await ask("cmap_finalize", (done) => map.close.async(connection, done));
+    await callDaemon("cmap_finalize", (done) => map.close.async(connection, done));
   }
 }
 
 async function keysOf(map: Libraries["map"], connection: Handle): Promise<string[]> {
   const iterator = new BigUint64Array(1);
-  await ask("cmap_iter_init", (done) => map.iterate.async(connection, "nodelist.node.", iterator, done));
+  await callDaemon("cmap_iter_init", (done) => map.iterate.async(connection, "nodelist.node.", iterator, done));
   const keys: string[] = [];
   const name = new Uint8Array(KEY_BYTES);
   const next = (done: (error: unknown, result: number) => void): void =>
     map.next.async(connection, iterator[0] ?? 0n, name, new BigUint64Array(1), new Int32Array(1), done);
-  while (keys.length < MOST_KEYS && (await ask("cmap_iter_next", next, [NO_SECTIONS])) !== NO_SECTIONS)
+  while (keys.length < MAX_KEYS && (await callDaemon("cmap_iter_next", next, [NO_SECTIONS])) !== NO_SECTIONS)
     keys.push(textOf(name));
   return keys;
 }
@@ -47,7 +47,7 @@ async function keysOf(map: Libraries["map"], connection: Handle): Promise<string
 /** The end of the keys. */
 const NO_SECTIONS = 27;
 /** Skipped: a deleted key, or a value that exceeds the buffer. */
-const PASSED_OVER = [12, 7];
+const SKIPPED_RESULTS = [12, 7];
 
 async function readValue(map: Libraries["map"], connection: Handle, key: string): Promise<string | number | undefined> {
   const value = new Uint8Array(VALUE_BYTES);
@@ -55,7 +55,7 @@ async function readValue(map: Libraries["map"], connection: Handle, key: string)
   const type = new Int32Array(1);
   const get = (done: (error: unknown, result: number) => void): void =>
     map.get.async(connection, key, value, length, type, done);
-  if (PASSED_OVER.includes(await ask("cmap_get", get, PASSED_OVER))) return undefined;
+  if (SKIPPED_RESULTS.includes(await callDaemon("cmap_get", get, SKIPPED_RESULTS))) return undefined;
   if (type[0] === STRING) return textOf(value);
   return type[0] === UINT32 ? new DataView(value.buffer).getUint32(0, true) : undefined;
 }
@@ -74,7 +74,7 @@ export function nodesOf(values: ReadonlyMap<string, string | number>): CorosyncN
     const [id, name] = [at("nodeid"), at("name")];
     if (typeof id !== "number") continue;
     const addresses: string[] = [];
-    for (let link = 0; link < MOST_LINKS; link += 1) {
+    for (let link = 0; link < MAX_LINKS; link += 1) {
       const address = at(`ring${link}_addr`);
       if (typeof address === "string") addresses.push(address);
     }
@@ -84,4 +84,4 @@ export function nodesOf(values: ReadonlyMap<string, string | number>): CorosyncN
 }
 
 /** Of Corosync's transport knet. */
-const MOST_LINKS = 8;
+const MAX_LINKS = 8;

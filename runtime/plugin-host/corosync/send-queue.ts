@@ -4,7 +4,7 @@
 const PAUSE_MS = 1;
 
 /** Beyond this, the oldest messages are dropped. Members request them again if they need them. */
-const MOST_WAITING = 8_192;
+const MAX_QUEUED = 8_192;
 
 export class SendQueue {
   readonly #put: (bytes: Uint8Array) => boolean;
@@ -22,18 +22,18 @@ export class SendQueue {
   send(bytes: Uint8Array): void {
     if (this.#timer === undefined && this.#put(bytes)) return;
     this.#waiting.push(bytes);
-    if (this.#waiting.length > MOST_WAITING) {
+    if (this.#waiting.length > MAX_QUEUED) {
       this.#waiting.shift();
       this.#lost += 1;
       if (this.#lost === 1)
         this.#warn(
-          `Corosync takes no messages, so the oldest of ${MOST_WAITING} that wait are lost. Is its network overloaded?`,
+          `Corosync takes no messages, so the oldest of ${MAX_QUEUED} that wait are lost. Is its network overloaded?`,
         );
     }
-    this.#timer ??= setTimeout(this.#goOn, PAUSE_MS);
+    this.#timer ??= setTimeout(this.#flush, PAUSE_MS);
   }
 
-  readonly #goOn = (): void => {
+  readonly #flush = (): void => {
     let sent = 0;
     for (const bytes of this.#waiting) {
       if (!this.#put(bytes)) break;
@@ -41,7 +41,7 @@ export class SendQueue {
     }
     this.#waiting = this.#waiting.slice(sent);
     if (this.#waiting.length === 0) this.#lost = 0;
-    this.#timer = this.#waiting.length === 0 ? undefined : setTimeout(this.#goOn, PAUSE_MS);
+    this.#timer = this.#waiting.length === 0 ? undefined : setTimeout(this.#flush, PAUSE_MS);
   };
 
   close(): void {

@@ -10,7 +10,7 @@ import { given } from "../../kernel/objects.ts";
 import { errorText } from "../../os/errors.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { startAs } from "../../os/scheduling-priority.ts";
-import { knowReleased } from "../package/closed.ts";
+import { markClosed } from "../package/closed.ts";
 import { ownershipProblem } from "../package/ownership.ts";
 import { FROM_SOURCE, releaseFile } from "../package/release-file.ts";
 import { signatureFile } from "./scan.ts";
@@ -37,11 +37,11 @@ export interface DropInBundle {
 export class DropInRefusal extends Error {
   override readonly name = "DropInRefusal";
   /** Transient: a retry may succeed without a change that a scan would see. */
-  readonly passing: boolean;
+  readonly isTransient: boolean;
 
   constructor(message: string, passing = false) {
     super(message);
-    this.passing = passing;
+    this.isTransient = passing;
   }
 }
 
@@ -56,13 +56,13 @@ export async function bundleDropIn(path: string, scratch: string, signal: AbortS
     const input = (await stat(path)).isDirectory() ? path : join(scratch, "alone", basename(path));
     if (input !== path) await copyFile(path, input);
     const output = join(scratch, "bundle.mjs");
-    const answer = await runBundler(input, output, signal);
-    if ("error" in answer) throw new DropInRefusal(answer.error.message.replaceAll(input, path));
+    const response = await runBundler(input, output, signal);
+    if ("error" in response) throw new DropInRefusal(response.error.message.replaceAll(input, path));
     const bytes = await readFile(output);
     // The bundler has just checked these bytes, and no other user can write here.
-    knowReleased(bytes);
+    markClosed(bytes);
     const source = `${basename(path)} (drop-in ${digest})`;
-    return { bytes, source, signatures, ...given({ version: answer.version }) };
+    return { bytes, source, signatures, ...given({ version: response.version }) };
   } finally {
     await rm(scratch, { recursive: true, force: true });
   }
@@ -134,7 +134,7 @@ async function runBundler(
   const { error, stdout } = await new Promise<{ error: unknown; stdout: string }>((resolve) => {
     startAs("service", () => execFile(process.execPath, args, options, (error, stdout) => resolve({ error, stdout })));
   });
-  const answer: unknown = stdout.endsWith("}\n") ? JSON.parse(stdout) : undefined;
-  if (Compile(answerSchema).Check(answer)) return answer;
+  const response: unknown = stdout.endsWith("}\n") ? JSON.parse(stdout) : undefined;
+  if (Compile(answerSchema).Check(response)) return response;
   throw new DropInRefusal(`The bundler failed: ${errorText(error).slice(0, 300)}.`, true);
 }

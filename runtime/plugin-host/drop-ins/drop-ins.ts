@@ -17,7 +17,7 @@ import { judgeSignatures, type SignatureRules } from "../trust/signature.ts";
 import type { PluginEvent } from "../types.ts";
 import { bundleDropIn, DropInRefusal } from "./bundle.ts";
 import { type DropInEntry, scanDirectory } from "./scan.ts";
-import { type Examined, refusedDropIn, stateOf } from "./state.ts";
+import { type EvaluatedDropIn, refusedDropIn, stateOf } from "./state.ts";
 
 const POLL_INTERVAL_MS = 3_000;
 /** Delay before a transient failure is retried. */
@@ -38,7 +38,7 @@ export interface DropInOptions {
   readonly onEvent: (event: PluginEvent) => void;
 }
 
-type Outcome = Examined | { readonly problem: string; readonly retryAtMs?: number };
+type Outcome = EvaluatedDropIn | { readonly problem: string; readonly retryAtMs?: number };
 
 export class DropIns {
   readonly #options: DropInOptions;
@@ -46,7 +46,7 @@ export class DropIns {
   /** By path. */
   readonly #known = new Map<string, { readonly stamp: string; readonly outcome: Outcome }>();
   /** The stamps of the last scan, by path. */
-  #seen = new Map<string, string>();
+  #stamps = new Map<string, string>();
   /** The texts that were last sent as events. */
   #announced = new Set<string>();
   #work: Promise<void> = Promise.resolve();
@@ -66,7 +66,7 @@ export class DropIns {
 
   /** Scans first, because a script may approve a file right after copying it. */
   async list(): Promise<DropIn[]> {
-    this.#requested ??= this.#inTurn(() => {
+    this.#requested ??= this.#serialize(() => {
       this.#requested = undefined;
       return this.#scan("now");
     });
@@ -75,7 +75,7 @@ export class DropIns {
   }
 
   /** What `list` has described; undefined if that file is not offered. */
-  bundle(file: string): Examined | undefined {
+  bundle(file: string): EvaluatedDropIn | undefined {
     const outcome = this.#known.get(file)?.outcome;
     return outcome === undefined || "problem" in outcome ? undefined : outcome;
   }
@@ -101,14 +101,14 @@ export class DropIns {
     });
   }
 
-  #inTurn(work: () => Promise<void>): Promise<void> {
+  #serialize(work: () => Promise<void>): Promise<void> {
     this.#work = this.#work.then(work);
     return this.#work;
   }
 
   #pollSoon(): void {
     if (this.#closing.signal.aborted) return;
-    const poll = (): void => void this.#inTurn(() => this.#scan("settled")).then(() => this.#pollSoon());
+    const poll = (): void => void this.#serialize(() => this.#scan("settled")).then(() => this.#pollSoon());
     this.#timer = setTimeout(poll, POLL_INTERVAL_MS).unref();
   }
 
@@ -117,15 +117,15 @@ export class DropIns {
     const { directory } = this.#options;
     if (directory === undefined) return;
     const entries = await scanDirectory(directory);
-    const before = this.#seen;
-    this.#seen = new Map(entries.map(({ path, stamp }) => [path, stamp]));
-    for (const [path, { stamp }] of this.#known) if (this.#seen.get(path) !== stamp) this.#known.delete(path);
+    const before = this.#stamps;
+    this.#stamps = new Map(entries.map(({ path, stamp }) => [path, stamp]));
+    for (const [path, { stamp }] of this.#known) if (this.#stamps.get(path) !== stamp) this.#known.delete(path);
     for (const entry of entries) {
       const { path, stamp } = entry;
       if (this.#closing.signal.aborted) return;
       if (when === "settled" && before.get(path) !== stamp) continue;
       if (isDue(this.#known.get(path)?.outcome, when))
-        this.#known.set(path, { stamp, outcome: await this.#examine(entry) });
+        this.#known.set(path, { stamp, outcome: await this.#evaluate(entry) });
     }
     if (!this.#closing.signal.aborted) this.#announce();
   }
@@ -140,7 +140,7 @@ export class DropIns {
     this.#announced = new Set(open.map(({ text }) => text));
   }
 
-  async #examine({ path, problem }: DropInEntry): Promise<Outcome> {
+  async #evaluate({ path, problem }: DropInEntry): Promise<Outcome> {
     if (problem !== undefined) return { problem: `The reason: ${problem}.` };
     try {
       const bundle = await bundleDropIn(path, this.#options.scratch, this.#closing.signal);
@@ -148,19 +148,22 @@ export class DropIns {
       const { manifest, resident } = await this.#options.start(source);
       await resident.close();
       const { kind, name, summary } = manifest;
-      const examined = { ...bundle, sha512: digestOf(bundle.bytes), manifest: { kind, name, summary } };
+      const evaluated = { ...bundle, sha512: digestOf(bundle.bytes), manifest: { kind, name, summary } };
       const taken = await this.#options.own.objection(manifest);
       if (taken !== undefined) return { problem: `${taken} Give this one another name.` };
-      const objection = strayTimeout(manifest) ?? this.#objection(path, examined);
-      return objection === undefined ? examined : { problem: objection };
+      const objection = strayTimeout(manifest) ?? this.#objection(path, evaluated);
+      return objection === undefined ? evaluated : { problem: objection };
     } catch (error) {
-      const isFinal = (error instanceof DropInRefusal || error instanceof PluginError) && !error.passing;
+      const isFinal = (error instanceof DropInRefusal || error instanceof PluginError) && !error.isTransient;
       return { problem: errorText(error), ...(isFinal ? {} : { retryAtMs: performance.now() + RETRY_MS }) };
     }
   }
 
   /** Why `plugin add` would refuse it. */
-  #objection(path: string, { manifest: { kind, name }, sha512, source, signatures }: Examined): string | undefined {
+  #objection(
+    path: string,
+    { manifest: { kind, name }, sha512, source, signatures }: EvaluatedDropIn,
+  ): string | undefined {
     if (!isLockable(kind)) return `It is a ${kind}: name it under "plugins" in the configuration file of each node.`;
     if (bundledFiles(kind).has(name)) return `The release has a ${kind} ${name}. Give this one another name.`;
     const { rules, locked } = this.#options;

@@ -46,7 +46,7 @@ export async function scanDirectory(directory: string): Promise<readonly DropInE
       if (!facts.isDirectory() && !(facts.isFile() && EXTENSION.test(name))) continue;
       if (entries.length === MAX_DROP_INS)
         return [...entries, refused(path, `only the first ${MAX_DROP_INS} plugins of the directory are read`)];
-      entries.push(unsafe === undefined ? await stamped(path, facts) : refused(path, unsafe));
+      entries.push(unsafe === undefined ? await stampEntry(path, facts) : refused(path, unsafe));
     } catch (error) {
       // Removed meanwhile, or a dangling link.
       if (systemCode(error) !== "ENOENT") entries.push(refused(path, `it cannot be read (${errorText(error)})`));
@@ -64,7 +64,7 @@ function stampOf(path: string, facts: Stats | undefined): string {
 }
 
 /** One request at a time: the store needs the other I/O threads. */
-async function stamped(path: string, facts: Stats): Promise<DropInEntry> {
+async function stampEntry(path: string, facts: Stats): Promise<DropInEntry> {
   const optional = async (file: string): Promise<string> => stampOf(file, await stat(file).catch(() => undefined));
   const stamps = [stampOf(path, facts), await optional(signatureFile(path))];
   const directories = facts.isDirectory() ? [path] : [];

@@ -6,7 +6,7 @@ import type { Manifest } from "../catalogue/manifest.ts";
 import type { DropInBundle } from "./bundle.ts";
 
 /** A drop-in that was bundled, and loaded once in the sandbox without any grant. */
-export interface Examined extends DropInBundle {
+export interface EvaluatedDropIn extends DropInBundle {
   readonly sha512: string;
   readonly manifest: Pick<Manifest, "kind" | "name" | "summary">;
 }
@@ -18,7 +18,7 @@ export function refusedDropIn(file: string, why: string): DropIn {
 /** `locked`: the cluster's plugin of the same kind and name. */
 export function stateOf(
   file: string,
-  { manifest, sha512, source }: Examined,
+  { manifest, sha512, source }: EvaluatedDropIn,
   locked: LockedPlugin | undefined,
 ): DropIn {
   const { kind, name, summary } = manifest;

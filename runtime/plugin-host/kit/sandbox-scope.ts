@@ -36,22 +36,22 @@ export default { global, strict };`;
 }
 
 /** The bundle's own map, as the comment that esbuild reads. */
-function mapComment(json: Buffer | undefined, folder: string): string {
+function mapComment(json: Buffer | undefined, directory: string): string {
   const map = json === undefined ? undefined : parseMap(json.toString());
   if (map === undefined) return "";
   const urlOf = (source: string): string =>
-    source.startsWith("systole:") ? source : pathToFileURL(`${folder}/${source}`).href;
+    source.startsWith("systole:") ? source : pathToFileURL(`${directory}/${source}`).href;
   const located = { ...map, names: [], sources: map.sources.map(urlOf) };
   return `//# sourceMappingURL=data:application/json;base64,${Buffer.from(JSON.stringify(located)).toString("base64")}`;
 }
 
-/** The module that a test imports for a bundle, with a source map that leads to the files in `folder`. */
-export async function withSandboxGlobals(bundle: string, folder: string): Promise<string> {
+/** The module that a test imports for a bundle, with a source map that leads to the files in `directory`. */
+export async function withSandboxGlobals(bundle: string, directory: string): Promise<string> {
   const missing = Object.getOwnPropertyNames(globalThis).filter((name) => !isSandboxGlobal(name));
   const names = [...missing.filter((name) => /^[A-Za-z_$][\w$]*$/.test(name)), ...REPLACED];
   const scope = `data:text/javascript;base64,${Buffer.from(scopeModule(missing)).toString("base64")}`;
   const { code, map } = splitMap(bundle);
-  const result = await transform(`${code}\n${mapComment(map, folder)}`, {
+  const result = await transform(`${code}\n${mapComment(map, directory)}`, {
     sourcemap: "inline",
     sourcesContent: false,
     logLevel: "silent",

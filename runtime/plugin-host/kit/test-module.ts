@@ -15,9 +15,10 @@ const NAMED_EXPORT = /\bexport\s*(?!\s|default\b|type\b|interface\b)[{*a-z]/;
 /** The package whose entry the file is; otherwise the file alone. */
 async function packageOf(file: string): Promise<PackageSource> {
   const shown = relative(process.cwd(), file).startsWith("..") ? file : relative(process.cwd(), file);
-  let folder = dirname(file);
-  while (!existsSync(join(folder, "package.json")) && dirname(folder) !== folder) folder = dirname(folder);
-  const whole = await openPackage(folder, "/", shown).catch(() => undefined);
+  let directory = dirname(file);
+  while (!existsSync(join(directory, "package.json")) && dirname(directory) !== directory)
+    directory = dirname(directory);
+  const whole = await openPackage(directory, "/", shown).catch(() => undefined);
   return whole !== undefined && join(whole.folder, whole.entry) === file ? whole : await openPackage(file, "/", shown);
 }
 

@@ -60,7 +60,7 @@ export function digestOf(bytes: Uint8Array): string {
 
 /**
  * Bundles a package. `forDebugger`: with a source map, and with a stop when it is loaded.
- * Throws PluginError: `plugin-outside` (an input outside of the package's folder), `plugin-closed` (it could load something),
+ * Throws PluginError: `plugin-outside` (an input outside of the package's directory), `plugin-closed` (it could load something),
  * `plugin-syntax`, `plugin-unreadable`.
  */
 export async function bundlePackage(

@@ -6,7 +6,7 @@ import { isMainThread } from "node:worker_threads";
 import { errorText } from "../../os/errors.ts";
 import { startOrdinaryWorker } from "../../os/threads.ts";
 import { PluginError } from "../plugin-error.ts";
-import { isKnownClosed, knowReleased, refuseOpenBundle } from "./closed.ts";
+import { isKnownClosed, markClosed, refuseOpenBundle } from "./closed.ts";
 import type { Refusal } from "./closed-worker.ts";
 
 /** A smaller bundle is parsed in less time than a thread takes to start. */
@@ -19,8 +19,10 @@ export async function checkClosed(bytes: Uint8Array, shown: string): Promise<voi
   if (isKnownClosed(bytes)) return;
   const worker = startOrdinaryWorker("closed-check", { workerData: { bytes, shown } });
   const [refusal]: Refusal[] = await once(worker, "message").catch((error: unknown) => {
-    throw new PluginError("plugin-import", `${shown} could not be checked: ${errorText(error)}.`, { passing: true });
+    throw new PluginError("plugin-import", `${shown} could not be checked: ${errorText(error)}.`, {
+      isTransient: true,
+    });
   });
   if (refusal !== undefined) throw new PluginError(refusal.code, refusal.problem);
-  knowReleased(bytes);
+  markClosed(bytes);
 }

@@ -19,7 +19,7 @@ const MAX_DEPTH = 2_000;
 const LOADING_COMMENT =
   /^\/\s*<|@deno-types|@ts-types|@ts-self-types|@jsx|sourceMappingURL|sourceURL|\bimport\s*\(|@import\b/;
 
-const REMEMBERED = 1_024;
+const MAX_CACHED_DIGESTS = 1_024;
 const closed = new Map<string, true>();
 
 function digestOf(bytes: Uint8Array): string {
@@ -27,8 +27,8 @@ function digestOf(bytes: Uint8Array): string {
 }
 
 /** Skips the check for bytes that were checked already, such as the release's own: whoever could change those could also change this code. */
-export function knowReleased(bytes: Uint8Array): void {
-  setBounded(closed, digestOf(bytes), true, REMEMBERED);
+export function markClosed(bytes: Uint8Array): void {
+  setBounded(closed, digestOf(bytes), true, MAX_CACHED_DIGESTS);
 }
 
 export function isKnownClosed(bytes: Uint8Array): boolean {
@@ -53,7 +53,7 @@ export function refuseOpenBundle(bytes: Uint8Array, shown: string): void {
   }
   const problem = moduleProblem(text, shown);
   if (problem !== undefined) throw new PluginError("plugin-closed", `${shown} is refused: it ${problem}.`);
-  setBounded(closed, digest, true, REMEMBERED);
+  setBounded(closed, digest, true, MAX_CACHED_DIGESTS);
 }
 
 /** A clause about what the module could load, if anything. `shown` begins the message of a syntax error. */

@@ -15,10 +15,10 @@ function isPath(entry: string): boolean {
 
 /** Finds a package in node_modules beside the configuration file, or above it. */
 function installed(name: string, base: string): string {
-  for (let folder = base; ; folder = dirname(folder)) {
-    const path = join(folder, "node_modules", name);
+  for (let directory = base; ; directory = dirname(directory)) {
+    const path = join(directory, "node_modules", name);
     if (existsSync(path)) return path;
-    if (dirname(folder) === folder) break;
+    if (dirname(directory) === directory) break;
   }
   throw new PluginError(
     "plugin-unreadable",
@@ -37,20 +37,20 @@ export interface EntryOptions {
 export async function bundlePlugin(
   entry: string,
   base: string,
-  folder: string,
+  directory: string,
   { isTrusted = false, realGlobals = false }: EntryOptions = {},
 ): Promise<PluginSource> {
   const source = await openPackage(isPath(entry) ? entry : installed(entry, base), base, entry);
   const shown = `Plugin ${entry}`;
   try {
     if (source.asksFullTrust === true) {
-      if (isTrusted) return await trustedSource(source, folder, { checksOwners: true });
+      if (isTrusted) return await trustedSource(source, directory, { checksOwners: true });
       const grant = `"trustedPlugins": [${JSON.stringify(entry)}]`;
       const text = `${shown} asks for full trust, and was not loaded. To grant it, add ${grant} to the node's configuration file.`;
       throw new PluginError("plugin-trust", text);
     }
     const { bytes } = await bundlePackage(source, false, { realGlobals });
-    const module = await writeModule(folder, basename(entry), bytes);
+    const module = await writeModule(directory, basename(entry), bytes);
     return { shown, module, text: Buffer.from(bytes).toString("utf8") };
   } finally {
     source.dispose();

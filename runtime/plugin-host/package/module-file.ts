@@ -19,17 +19,17 @@ export interface PluginSource {
 }
 
 /** Returns the path of the file. Throws PluginError `plugin-unreadable`. */
-export async function writeModule(folder: string, name: string, bytes: Uint8Array): Promise<string> {
+export async function writeModule(directory: string, name: string, bytes: Uint8Array): Promise<string> {
   const digest = createHash("sha512").update(bytes).digest("hex").slice(0, 16);
-  const file = join(folder, `${name.replace(/[^\w.-]/g, "_")}-${digest}.mjs`);
+  const file = join(directory, `${name.replace(/[^\w.-]/g, "_")}-${digest}.mjs`);
   try {
-    await mkdir(folder, { recursive: true, mode: 0o700 });
+    await mkdir(directory, { recursive: true, mode: 0o700 });
     // The network thread may write the same module at the same time.
     const fresh = `${file}.${randomUUID()}`;
     await writeFile(fresh, bytes, { mode: 0o600 });
     await rename(fresh, file);
   } catch (error) {
-    const text = `The bundle of plugin ${name} cannot be written to ${folder}: ${errorText(error)}.`;
+    const text = `The bundle of plugin ${name} cannot be written to ${directory}: ${errorText(error)}.`;
     throw new PluginError("plugin-unreadable", text);
   }
   return file;

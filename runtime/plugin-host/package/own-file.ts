@@ -28,15 +28,15 @@ export interface RefusedFile {
 export function readOwnFile(
   path: string,
   attributes: Readonly<Record<string, string>>,
-  folder: string,
+  directory: string,
 ): OnLoadResult | RefusedFile {
   const refuse = (problem: string, isText = true): RefusedFile => ({ problem, isText });
   // The real location counts, not that of a link.
   const real = realpathSync(path);
-  if (real !== folder && !real.startsWith(`${folder}${sep}`)) {
-    return refuse(`it takes in ${real}, which is outside of its folder ${folder}.`);
+  if (real !== directory && !real.startsWith(`${directory}${sep}`)) {
+    return refuse(`it takes in ${real}, which is outside of its folder ${directory}.`);
   }
-  const inside = relative(folder, real);
+  const inside = relative(directory, real);
   const loader = LOADERS[extname(real)];
   const type = attributes["type"];
   if (loader === undefined || (type !== undefined && !(type === "json" && loader === "json"))) {

@@ -47,14 +47,14 @@ export async function loadProvided(path: string): Promise<OnLoadResult> {
     case "unavailable": {
       const found = standardModule(rest);
       const instead = JSON.stringify(found?.is === "unavailable" ? found.instead : "");
-      return standIn(`module.exports = unavailableModule(${name}, ${instead});`);
+      return stub(`module.exports = unavailableModule(${name}, ${instead});`);
     }
     default:
-      return standIn(`module.exports = missingModule(${name});`);
+      return stub(`module.exports = missingModule(${name});`);
   }
 }
 
-function standIn(code: string): OnLoadResult {
+function stub(code: string): OnLoadResult {
   const imports = `import { missingModule, unavailableModule } from "${PROVIDED}:standard/unavailable-module.ts";`;
   return { contents: `${imports}\n${code}`, loader: "js" };
 }

@@ -46,14 +46,14 @@ export class Resolver {
     return {
       name: "systole-closed-folder",
       setup: (build) => {
-        build.onResolve({ filter: /.*/ }, async (asked) => {
-          if (asked.pluginData === DEFAULT_LOOKUP) return undefined;
-          const found = await this.#resolve(asked, build);
+        build.onResolve({ filter: /.*/ }, async (args) => {
+          if (args.pluginData === DEFAULT_LOOKUP) return undefined;
+          const found = await this.#resolve(args, build);
           if (found?.namespace !== PROVIDED || !this.#providedAreExternal) return found;
           return { path: `${PROVIDED}:${found.path}`, external: true };
         });
         build.onLoad({ filter: /.*/, namespace: PROVIDED }, ({ path }) => loadProvided(path));
-        build.onLoad({ filter: /.*/, namespace: "file" }, (asked) => this.#load(asked));
+        build.onLoad({ filter: /.*/, namespace: "file" }, (args) => this.#load(args));
       },
     };
   }
@@ -63,23 +63,23 @@ export class Resolver {
     return { errors: [{ text: clause }] };
   }
 
-  async #resolve(asked: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult | undefined> {
-    const { path, importer, namespace } = asked;
+  async #resolve(args: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult | undefined> {
+    const { path, importer, namespace } = args;
     const isOurs = namespace !== "file" || importer === "" || importer.endsWith(ENTRY_FILE);
     if (path === "systole/sdk") return provided("sdk");
     // A package can have a file with the entry's name.
     if (isOurs && path.startsWith(`${PROVIDED}:`) && !path.includes(".."))
       return provided(path.slice(PROVIDED.length + 1));
     const builtin = builtinName(path);
-    if (builtin !== undefined) return this.#resolveBuiltin(builtin, asked);
+    if (builtin !== undefined) return this.#resolveBuiltin(builtin, args);
     if (Object.hasOwn(ZX, path)) {
       this.usesStandardModule = true;
       return provided(`${ZX[path]?.[namespace === PROVIDED ? "real" : "bound"]}`);
     }
     if (namespace === PROVIDED) return path.startsWith(".") ? providedRelative(importer, path) : this.#missing(path);
-    if (path.startsWith("npm:")) return await this.#resolveNpm(asked, build);
+    if (path.startsWith("npm:")) return await this.#resolveNpm(args, build);
     const isAddress = /^[A-Za-z][A-Za-z0-9+.-]*:/.test(path);
-    if (this.#isOptional(asked)) return isAddress ? this.#missing(path) : await this.#resolveOptional(asked, build);
+    if (this.#isOptional(args)) return isAddress ? this.#missing(path) : await this.#resolveOptional(args, build);
     if (!isAddress) return undefined;
     const advice = path.startsWith("jsr:") ? jsrEquivalent(path) : "Put the module into the plugin's own folder";
     return this.#refuse("plugin-closed", `${this.#shown(importer)} loads ${path}. ${advice}.`);
@@ -99,19 +99,19 @@ export class Resolver {
     return provided(`missing/${path}`);
   }
 
-  async #resolveOptional(asked: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult> {
-    const found = await defaultLookup(asked.path, asked, build);
+  async #resolveOptional(args: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult> {
+    const found = await defaultLookup(args.path, args, build);
     const isInside = found.path.startsWith(`${this.#source.folder}${sep}`);
-    if (found.errors.length > 0 || !isInside || found.path.endsWith(".node")) return this.#missing(asked.path);
+    if (found.errors.length > 0 || !isInside || found.path.endsWith(".node")) return this.#missing(args.path);
     return { path: found.path, sideEffects: found.sideEffects };
   }
 
-  #resolveBuiltin(name: string, asked: OnResolveArgs): OnResolveResult {
-    const { kind, importer, namespace } = asked;
+  #resolveBuiltin(name: string, args: OnResolveArgs): OnResolveResult {
+    const { kind, importer, namespace } = args;
     const isStandard = namespace === PROVIDED && importer.startsWith("standard/");
     const found = isStandard && ALLOWED_MODULES.has(name) ? ({ is: "pure" } as const) : standardModule(name);
     if (found === undefined) {
-      if (namespace === PROVIDED || this.#isOptional(asked)) return this.#missing(`node:${name}`);
+      if (namespace === PROVIDED || this.#isOptional(args)) return this.#missing(`node:${name}`);
       return this.#refuse("plugin-closed", `${this.#shown(importer)} loads node:${name}; there is no such module.`);
     }
     if (found.is !== "pure") this.usesStandardModule = true;
@@ -123,30 +123,30 @@ export class Resolver {
     return { path: `node:${name}`, external: true, sideEffects: false };
   }
 
-  async #resolveNpm(asked: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult> {
-    const loads = `${this.#shown(asked.importer)} loads ${asked.path}`;
-    const wanted = parseNpmSpecifier(asked.path);
+  async #resolveNpm(args: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult> {
+    const loads = `${this.#shown(args.importer)} loads ${args.path}`;
+    const wanted = parseNpmSpecifier(args.path);
     if (wanted === undefined) return this.#refuse("plugin-closed", `${loads}, which names no npm package.`);
     const { name, range, bare } = wanted;
     if (Object.hasOwn(ZX, bare)) {
       const own = `${versionIn(zxDirectory())}`;
-      if (fitsRange(own, range)) return (await this.#resolve({ ...asked, path: bare }, build)) ?? {};
+      if (fitsRange(own, range)) return (await this.#resolve({ ...args, path: bare }, build)) ?? {};
       return this.#refuse("plugin-outside", `${loads}, but plugins get Systole's zx, which is ${own}.`);
     }
-    const version = installedVersion(name, asked.resolveDir, this.#source.folder);
+    const version = installedVersion(name, args.resolveDir, this.#source.folder);
     if (version === undefined || !fitsRange(version, range)) {
       const has = version === undefined ? `no ${name}` : `${name} ${version}`;
       const install = `npm install "${name}${range === undefined ? "" : `@${range}`}"`;
       return this.#refuse("plugin-outside", `${loads}, but its folder has ${has}. Run there: ${install}.`);
     }
-    const { path, sideEffects, errors } = await defaultLookup(bare, asked, build);
+    const { path, sideEffects, errors } = await defaultLookup(bare, args, build);
     return errors.length > 0 ? { errors } : { path, sideEffects };
   }
 
-  async #load(asked: OnLoadArgs): Promise<OnLoadResult> {
-    const file = readOwnFile(asked.path, asked.with, this.#source.folder);
+  async #load(args: OnLoadArgs): Promise<OnLoadResult> {
+    const file = readOwnFile(args.path, args.with, this.#source.folder);
     if ("problem" in file) return this.#refuse(file.isText ? "plugin-outside" : "plugin-syntax", file.problem);
-    const shown = this.#shown(asked.path);
+    const shown = this.#shown(args.path);
     if (file.loader === undefined || file.loader === "json") return file;
     const text = String(file.contents);
     const use = isDependency(shown) ? undefined : await denoUse(text, file.loader);

@@ -22,15 +22,15 @@ const MAX_TEXT_CHARACTERS = 128 * 1024;
 const DETAILS = ["texts and libraries", "texts", "positions"] as const;
 type Detail = (typeof DETAILS)[number];
 
-/** The name of a source in the bundle's map. It never depends on where the folder is. */
-function nameOf(source: string, folder: string): string {
-  const path = isAbsolute(source) ? relative(folder, source) : source;
+/** The name of a source in the bundle's map. It never depends on where the directory is. */
+function nameOf(source: string, directory: string): string {
+  const path = isAbsolute(source) ? relative(directory, source) : source;
   const isVirtual = /^[\w-]+:|^<|^\(disabled\)/.test(path);
   return isVirtual || path.startsWith("../") ? SYSTOLE_SOURCE : path;
 }
 
-function reduced(full: BundleMap, folder: string, detail: Detail): BundleMap {
-  const names = full.sources.map((source) => nameOf(source, folder));
+function reduced(full: BundleMap, directory: string, detail: Detail): BundleMap {
+  const names = full.sources.map((source) => nameOf(source, directory));
   const own = names.map(isOwnSource);
   const indexes = new Map<string, number>();
   const sourcesContent: (string | null)[] = [];
@@ -54,12 +54,12 @@ function reduced(full: BundleMap, folder: string, detail: Detail): BundleMap {
   return { version: 3, sources: [...indexes.keys()], sourcesContent, mappings: encodeMappings(kept) };
 }
 
-/** `map`: esbuild's source map of `code`. `folder`: the plugin's. */
-export function withSourceMap(code: string, map: string, folder: string): string {
+/** `map`: esbuild's source map of `code`. `directory`: the plugin's. */
+export function withSourceMap(code: string, map: string, directory: string): string {
   const full = parseMap(map);
   if (full === undefined) return code;
   for (const detail of DETAILS) {
-    const bundle = appendMap(code, reduced(full, folder, detail));
+    const bundle = appendMap(code, reduced(full, directory, detail));
     if (Buffer.byteLength(bundle) <= MAX_BUNDLE_BYTES) return bundle;
   }
   return code;

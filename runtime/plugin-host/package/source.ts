@@ -22,7 +22,7 @@ export interface PackageSource {
   readonly version?: string;
   /** Its package.json says `"systole": { "fullTrust": true }`. That is known without running any of its code. */
   readonly asksFullTrust?: boolean;
-  /** `folder` is temporary: it was unpacked from a tarball. */
+  /** `directory` is temporary: it was unpacked from a tarball. */
   readonly isUnpacked?: boolean;
   /** Removes temporary files. Idempotent. */
   dispose(): void;
@@ -61,7 +61,7 @@ function openPath(spec: string, path: string): PackageSource | Promise<PackageSo
   if (kind === undefined) {
     throw new PluginError("plugin-unreadable", `Plugin ${spec} cannot be loaded: there is no such file.`);
   }
-  if (kind.isDirectory()) return folderSource(path, spec, () => undefined);
+  if (kind.isDirectory()) return directorySource(path, spec, () => undefined);
   if (TARBALL.test(path)) return inScratch((scratch) => unpacked(path, spec, scratch));
   if (!CODE.test(path)) {
     throw new PluginError(
@@ -70,8 +70,14 @@ function openPath(spec: string, path: string): PackageSource | Promise<PackageSo
     );
   }
   const file = realpathSync(path);
-  const folder = dirname(file);
-  return { folder, entry: basename(file), shown: spec, asksFullTrust: fileAsks(folder), dispose: () => undefined };
+  const directory = dirname(file);
+  return {
+    folder: directory,
+    entry: basename(file),
+    shown: spec,
+    asksFullTrust: fileRequestsFullTrust(directory),
+    dispose: () => undefined,
+  };
 }
 
 function asksFullTrust({ systole }: Record<string, unknown>): boolean {
@@ -79,9 +85,9 @@ function asksFullTrust({ systole }: Record<string, unknown>): boolean {
 }
 
 /** A file needs no package.json, so one beside it that cannot be read is no error. */
-function fileAsks(folder: string): boolean {
+function fileRequestsFullTrust(directory: string): boolean {
   try {
-    return asksFullTrust(packageSettings(folder, folder));
+    return asksFullTrust(packageSettings(directory, directory));
   } catch {
     return false;
   }
@@ -103,8 +109,10 @@ async function npmPack(name: string, scratch: string): Promise<string> {
   try {
     await promisify(execFile)("npm", args, { cwd: scratch, timeout: NPM_TIMEOUT_MS, maxBuffer: NPM_OUTPUT_BYTES });
   } catch (error) {
-    const said = typeof error === "object" && error !== null && "stderr" in error ? String(error.stderr) : "";
-    const lines = said.split("\n").flatMap((line) => /^npm error (?!A complete log|code )(.*\S)/.exec(line)?.[1] ?? []);
+    const output = typeof error === "object" && error !== null && "stderr" in error ? String(error.stderr) : "";
+    const lines = output
+      .split("\n")
+      .flatMap((line) => /^npm error (?!A complete log|code )(.*\S)/.exec(line)?.[1] ?? []);
     const why = lines.length === 0 ? errorText(error) : lines.slice(0, NPM_LINES).join("; ");
     throw new PluginError("plugin-unreadable", `Plugin ${name} cannot be fetched with npm: ${why}.`);
   }
@@ -114,25 +122,27 @@ async function npmPack(name: string, scratch: string): Promise<string> {
 }
 
 async function unpacked(tarball: string, spec: string, scratch: string): Promise<PackageSource> {
-  const folder = join(scratch, "unpacked");
-  await unpackTarball(tarball, folder);
+  const directory = join(scratch, "unpacked");
+  await unpackTarball(tarball, directory);
   // npm puts everything below one directory, usually "package".
-  const [only, ...more] = existsSync(folder) ? readdirSync(folder) : [];
+  const [only, ...more] = existsSync(directory) ? readdirSync(directory) : [];
   const top =
-    only !== undefined && more.length === 0 && !existsSync(join(folder, "package.json")) ? join(folder, only) : folder;
-  return { ...folderSource(top, spec, () => rmSync(scratch, { recursive: true, force: true })), isUnpacked: true };
+    only !== undefined && more.length === 0 && !existsSync(join(directory, "package.json"))
+      ? join(directory, only)
+      : directory;
+  return { ...directorySource(top, spec, () => rmSync(scratch, { recursive: true, force: true })), isUnpacked: true };
 }
 
-function folderSource(path: string, spec: string, dispose: () => void): PackageSource {
+function directorySource(path: string, spec: string, dispose: () => void): PackageSource {
   if (!existsSync(path) || !statSync(path).isDirectory()) {
     throw new PluginError("plugin-package", `Plugin ${spec} is refused: there is nothing in it.`);
   }
-  const folder = realpathSync(path);
-  const settings = packageSettings(folder, spec);
+  const directory = realpathSync(path);
+  const settings = packageSettings(directory, spec);
   const version = settings["version"];
   return {
-    folder,
-    entry: entryOf(folder, settings, spec),
+    folder: directory,
+    entry: entryOf(directory, settings, spec),
     shown: spec,
     asksFullTrust: asksFullTrust(settings),
     ...(typeof version === "string" && /^[\w.+-]{1,64}$/.test(version) ? { version } : {}),
@@ -140,8 +150,8 @@ function folderSource(path: string, spec: string, dispose: () => void): PackageS
   };
 }
 
-function packageSettings(folder: string, spec: string): Record<string, unknown> {
-  const file = join(folder, "package.json");
+function packageSettings(directory: string, spec: string): Record<string, unknown> {
+  const file = join(directory, "package.json");
   const facts = statSync(file, { throwIfNoEntry: false });
   if (facts === undefined) return {};
   if (!facts.isFile() || facts.size > MAXIMUM_SETTINGS_BYTES) {
@@ -172,12 +182,12 @@ function exported(exports: unknown, depth = 0): string | undefined {
   return undefined;
 }
 
-function entryOf(folder: string, settings: Record<string, unknown>, spec: string): string {
+function entryOf(directory: string, settings: Record<string, unknown>, spec: string): string {
   const named = exported(settings["exports"]) ?? settings["main"];
   if (typeof named === "string") {
-    const path = resolve(folder, named);
-    const inside = path.startsWith(`${folder}${sep}`);
-    if (inside && statSync(path, { throwIfNoEntry: false })?.isFile() === true) return relative(folder, path);
+    const path = resolve(directory, named);
+    const inside = path.startsWith(`${directory}${sep}`);
+    if (inside && statSync(path, { throwIfNoEntry: false })?.isFile() === true) return relative(directory, path);
     throw new PluginError(
       "plugin-package",
       `The package.json of plugin ${spec} names ${named} as its entry, which is not a file in it.`,
@@ -189,7 +199,7 @@ function entryOf(folder: string, settings: Record<string, unknown>, spec: string
     [".ts", ".mts", ".js", ".mjs"].map((end) => name + end),
   );
   const found = candidates.find(
-    (file) => extname(file) !== "" && statSync(join(folder, file), { throwIfNoEntry: false })?.isFile(),
+    (file) => extname(file) !== "" && statSync(join(directory, file), { throwIfNoEntry: false })?.isFile(),
   );
   if (found !== undefined) return found;
   throw new PluginError(

@@ -23,16 +23,16 @@ interface Entry {
 }
 
 /** Unpacks into an empty directory. Throws PluginError `plugin-package`, and has then written nothing unless the disk failed. */
-export async function unpackTarball(file: string, folder: string): Promise<void> {
+export async function unpackTarball(file: string, directory: string): Promise<void> {
   const entries = await readTar(unzipped(file), file);
   try {
     for (const { path, bytes } of entries) {
-      const target = join(folder, path);
+      const target = join(directory, path);
       mkdirSync(bytes === undefined ? target : dirname(target), { recursive: true, mode: 0o700 });
       if (bytes !== undefined) writeFileSync(target, bytes, { mode: 0o600, flag: "wx" });
     }
   } catch (error) {
-    throw refusal(file, `it cannot be unpacked to ${folder}: ${errorText(error)}`);
+    throw refusal(file, `it cannot be unpacked to ${directory}: ${errorText(error)}`);
   }
 }
 
@@ -71,7 +71,7 @@ export async function readTar(tar: Buffer, file: string): Promise<readonly Entry
       throw refusal(file, `it has ${JSON.stringify(entry.path)} twice`);
     if (!entries.has(entry.path)) entries.set(entry.path, entry);
   }
-  refuseFilesAsFolders(entries, file);
+  refuseFilesAsDirectories(entries, file);
   return [...entries.values()];
 }
 
@@ -93,7 +93,7 @@ function checkedEntry({ name: path, type }: TarHeader, body: Uint8Array, file: s
 }
 
 /** Refuses an archive that has both a file `a` and an entry `a/b`. */
-function refuseFilesAsFolders(entries: ReadonlyMap<string, Entry>, file: string): void {
+function refuseFilesAsDirectories(entries: ReadonlyMap<string, Entry>, file: string): void {
   for (const path of entries.keys()) {
     for (let at = path.lastIndexOf("/"); at > 0; at = path.lastIndexOf("/", at - 1)) {
       const above = entries.get(path.slice(0, at));

@@ -16,7 +16,7 @@ import { sdkModule } from "./release-module.ts";
 import type { PackageSource } from "./source.ts";
 
 /** Marks this file's own lookups in esbuild. */
-const ASKED_HERE = "systole-trusted";
+const OWN_LOOKUP = "systole-trusted";
 
 interface Compiled {
   readonly bytes: Uint8Array;
@@ -25,12 +25,12 @@ interface Compiled {
 }
 
 /**
- * Compiles the plugin into `folder`; nothing of it runs. `checksOwners`: refuses files that other users can change.
+ * Compiles the plugin into `directory`; nothing of it runs. `checksOwners`: refuses files that other users can change.
  * Throws PluginError.
  */
 export async function trustedSource(
   source: PackageSource,
-  folder: string,
+  directory: string,
   { checksOwners }: { readonly checksOwners: boolean },
 ): Promise<PluginSource> {
   const shown = `Plugin ${source.shown}`;
@@ -41,17 +41,17 @@ export async function trustedSource(
   const { bytes, files } = await compile(source);
   const problem = checksOwners ? firstOwnershipProblem(source.folder, files) : undefined;
   if (problem !== undefined) throw new PluginError("plugin-writable", `${shown} gets no full trust: ${problem}.`);
-  const module = await writeModule(folder, basename(source.folder), bytes);
+  const module = await writeModule(directory, basename(source.folder), bytes);
   const text = `export { default } from ${JSON.stringify(pathToFileURL(module).href)};`;
   return { shown, module, text, fullTrust: true };
 }
 
 /** Of the files, and of the directories between them and the plugin's. */
-function firstOwnershipProblem(folder: string, files: ReadonlySet<string>): string | undefined {
-  const paths = new Set([folder]);
+function firstOwnershipProblem(directory: string, files: ReadonlySet<string>): string | undefined {
+  const paths = new Set([directory]);
   for (const file of files) {
     paths.add(file);
-    for (let above = dirname(file); above.startsWith(`${folder}${sep}`); above = dirname(above)) paths.add(above);
+    for (let above = dirname(file); above.startsWith(`${directory}${sep}`); above = dirname(above)) paths.add(above);
   }
   return [...paths].map((path) => ownershipProblem(path, statSync(path))).find((one) => one !== undefined);
 }
@@ -89,14 +89,14 @@ async function compile(source: PackageSource): Promise<Compiled> {
   }
 }
 
-function ownFilesOnly(folder: string, sdk: string, files: Set<string>): Plugin {
+function ownFilesOnly(directory: string, sdk: string, files: Set<string>): Plugin {
   return {
-    name: ASKED_HERE,
+    name: OWN_LOOKUP,
     setup(build) {
       build.onResolve({ filter: /^systole\/sdk$/ }, ({ path }) => ({ path, namespace: "systole" }));
       build.onLoad({ filter: /.*/, namespace: "systole" }, () => ({ contents: sdk, loader: "js" }));
-      build.onResolve({ filter: /.*/ }, (asked) => resolved(build, asked, folder, files));
-      build.onLoad({ filter: /\.[cm]?[jt]s$/, namespace: "file" }, ({ path }) => withOwnPlace(build, path));
+      build.onResolve({ filter: /.*/ }, (args) => resolved(build, args, directory, files));
+      build.onLoad({ filter: /\.[cm]?[jt]s$/, namespace: "file" }, ({ path }) => loadWithOwnLocation(build, path));
     },
   };
 }
@@ -105,19 +105,19 @@ function ownFilesOnly(folder: string, sdk: string, files: Set<string>): Plugin {
 async function resolved(
   build: PluginBuild,
   { path, kind, resolveDir, pluginData }: OnResolveArgs,
-  folder: string,
+  directory: string,
   files: Set<string>,
 ): Promise<OnResolveResult | undefined> {
-  if (pluginData === ASKED_HERE || isBuiltin(path)) return undefined;
+  if (pluginData === OWN_LOOKUP || isBuiltin(path)) return undefined;
   const found = await build.resolve(path.replace(/^npm:((?:@[^/]+\/)?[^@/]+)(?:@[^/]+)?/, "$1"), {
     kind,
     resolveDir,
-    pluginData: ASKED_HERE,
+    pluginData: OWN_LOOKUP,
   });
   // esbuild reports it, or leaves it to the `try` around it.
   if (found.errors.length > 0 || found.external) return undefined;
   files.add(found.path);
-  const inside = relative(folder, found.path).split(sep);
+  const inside = relative(directory, found.path).split(sep);
   const isOwn = inside[0] !== ".." && !inside.includes("node_modules") && extname(found.path) !== ".node";
   if (isOwn || /\.([cm]?ts|json)$/.test(found.path)) return { path: found.path };
   const isRequired = kind === "require-call" || kind === "require-resolve";
@@ -125,7 +125,7 @@ async function resolved(
 }
 
 /** A file keeps its own `import.meta.url` and `__dirname`: addons are found by them. */
-async function withOwnPlace({ esbuild }: PluginBuild, path: string): Promise<OnLoadResult> {
+async function loadWithOwnLocation({ esbuild }: PluginBuild, path: string): Promise<OnLoadResult> {
   const [file, directory] = [JSON.stringify(path), JSON.stringify(dirname(path))];
   const { code } = await esbuild.transform(await readFile(path), {
     loader: path.endsWith("ts") ? "ts" : "js",

@@ -19,7 +19,7 @@ const MEBIBYTE = 1024 * 1024;
 const RUNTIME_MIB = 64;
 const MAXIMUM_TASKS = 64;
 /** The kernel releases an empty group shortly after its last process exits. */
-const REMOVAL_LOOKS = 20;
+const REMOVAL_ATTEMPTS = 20;
 const REMOVAL_PAUSE_MS = 50;
 
 let made = 0;
@@ -30,7 +30,7 @@ export interface ControlGroup {
 }
 
 /** Empty if the file cannot be read. */
-function wordsIn(file: string): string[] {
+function readFields(file: string): string[] {
   try {
     return readFileSync(file, "utf8").split(/\s+/).filter(Boolean);
   } catch {
@@ -38,19 +38,19 @@ function wordsIn(file: string): string[] {
   }
 }
 
-function bounds(folder: string, list: "cgroup.controllers" | "cgroup.subtree_control"): boolean {
-  const controllers = wordsIn(join(folder, list));
+function bounds(directory: string, list: "cgroup.controllers" | "cgroup.subtree_control"): boolean {
+  const controllers = readFields(join(directory, list));
   return controllers.includes("memory") && controllers.includes("pids");
 }
 
 /** Never creates the file: the kernel does that with the group. */
-function write(folder: string, file: string, text: string): void {
-  writeFileSync(join(folder, file), text, { flag: "r+" });
+function write(directory: string, file: string, text: string): void {
+  writeFileSync(join(directory, file), text, { flag: "r+" });
 }
 
-function tryWrite(folder: string, file: string, text: string): boolean {
+function tryWrite(directory: string, file: string, text: string): boolean {
   try {
-    write(folder, file, text);
+    write(directory, file, text);
     return true;
   } catch {
     return false;
@@ -59,9 +59,9 @@ function tryWrite(folder: string, file: string, text: string): boolean {
 
 /** The group in which this process was started. */
 function ownGroup(): string {
-  const path = wordsIn("/proc/self/cgroup").find((line) => line.startsWith("0::")) ?? "0::/";
-  const folder = join(ROOT, path.slice("0::".length));
-  return basename(folder) === NODE_GROUP ? dirname(folder) : folder;
+  const path = readFields("/proc/self/cgroup").find((line) => line.startsWith("0::")) ?? "0::/";
+  const directory = join(ROOT, path.slice("0::".length));
+  return basename(directory) === NODE_GROUP ? dirname(directory) : directory;
 }
 
 /** The kernel refuses to remove a group that is in use. */
@@ -82,7 +82,7 @@ export async function prepareControlGroups(isDelegated: () => Promise<boolean>, 
     return;
   }
   for (let attempt = 0; attempt < MOVE_ATTEMPTS; attempt += 1) {
-    for (const pid of wordsIn(join(own, "cgroup.procs"))) tryWrite(leaf, "cgroup.procs", pid);
+    for (const pid of readFields(join(own, "cgroup.procs"))) tryWrite(leaf, "cgroup.procs", pid);
     if (tryWrite(own, "cgroup.subtree_control", "+memory +pids")) return;
   }
 }
@@ -91,34 +91,34 @@ export async function prepareControlGroups(isDelegated: () => Promise<boolean>, 
 export function confine(pids: readonly number[], limitMiB: number, parent = ownGroup()): ControlGroup | undefined {
   if (!bounds(parent, "cgroup.subtree_control")) return undefined;
   made += 1;
-  const folder = join(parent, `systole-${process.pid}-${made}`);
+  const directory = join(parent, `systole-${process.pid}-${made}`);
   try {
-    mkdirSync(folder);
+    mkdirSync(directory);
   } catch {
     return undefined;
   }
   try {
-    write(folder, "memory.max", `${(limitMiB + RUNTIME_MIB) * MEBIBYTE}`);
+    write(directory, "memory.max", `${(limitMiB + RUNTIME_MIB) * MEBIBYTE}`);
     // Swap must not evade the limit. The file is missing on systems without swap.
-    if (existsSync(join(folder, "memory.swap.max"))) write(folder, "memory.swap.max", "0");
-    write(folder, "pids.max", `${MAXIMUM_TASKS}`);
-    for (const pid of pids) write(folder, "cgroup.procs", `${pid}`);
+    if (existsSync(join(directory, "memory.swap.max"))) write(directory, "memory.swap.max", "0");
+    write(directory, "pids.max", `${MAXIMUM_TASKS}`);
+    for (const pid of pids) write(directory, "cgroup.procs", `${pid}`);
   } catch {
-    removeNow(folder);
+    removeNow(directory);
     return undefined;
   }
   return {
     async remove() {
-      for (let look = 0; look < REMOVAL_LOOKS && !removeNow(folder); look += 1) {
+      for (let sample = 0; sample < REMOVAL_ATTEMPTS && !removeNow(directory); sample += 1) {
         await wait(REMOVAL_PAUSE_MS, undefined, { ref: false });
       }
     },
   };
 }
 
-function removeNow(folder: string): boolean {
+function removeNow(directory: string): boolean {
   try {
-    rmdirSync(folder);
+    rmdirSync(directory);
     return true;
   } catch {
     return false;

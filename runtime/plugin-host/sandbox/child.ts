@@ -42,18 +42,18 @@ export class GuestChild {
   #outgoing = "";
   #over = false;
   /** Why the host terminated it, if it did. */
-  #verdict: string | undefined;
+  #killReason: string | undefined;
   #killTimer: NodeJS.Timeout | undefined;
   readonly exited: Promise<void>;
 
-  constructor(program: GuestProgram, folder: string, listener: ChildListener) {
+  constructor(program: GuestProgram, directory: string, listener: ChildListener) {
     this.#listener = listener;
     const [command, ...args] = program.command;
     const executable = program.executable === undefined ? undefined : openSync(program.executable, "r");
     try {
       this.#child = startAs("plugin", () =>
         spawn(command, args, {
-          cwd: folder,
+          cwd: directory,
           env: program.env,
           stdio: ["pipe", "pipe", "pipe", executable ?? "ignore"],
           detached: true,
@@ -71,7 +71,7 @@ export class GuestChild {
         resolve();
       });
       this.#child.once("error", (error) => {
-        this.#verdict ??= `could not be started: ${errorText(error)}`;
+        this.#killReason ??= `could not be started: ${errorText(error)}`;
         this.#finish(null, null);
         resolve();
       });
@@ -84,7 +84,7 @@ export class GuestChild {
         listening = undefined;
         program.debugging?.onListening(address);
       });
-    this.#child.stdout?.on("data", (chunk: Buffer) => this.#take(chunk));
+    this.#child.stdout?.on("data", (chunk: Buffer) => this.#receive(chunk));
     this.#child.stderr?.on("data", (chunk: Buffer) => {
       this.#stderr = Buffer.concat([this.#stderr, chunk]).subarray(-STDERR_KEPT_BYTES);
       listening?.();
@@ -123,14 +123,14 @@ export class GuestChild {
   /** `why`: a clause about what the guest did. */
   kill(why: string): void {
     if (this.#over) return;
-    this.#verdict ??= why;
+    this.#killReason ??= why;
     this.#signal("SIGKILL");
     this.#finish(null, "SIGKILL");
   }
 
   /** Graceful shutdown: end of input, then SIGTERM, then SIGKILL. Resolves when it has exited. */
   async close(): Promise<void> {
-    this.#verdict ??= "was ended by the host";
+    this.#killReason ??= "was ended by the host";
     this.#flush();
     this.#child.stdin?.end();
     this.#killTimer = setTimeout(() => {
@@ -155,18 +155,18 @@ export class GuestChild {
     this.#over = true;
     this.#child.stdin?.destroy();
     this.#child.stdout?.destroy();
-    const said = oneLine(this.#stderr.toString("utf8"), 300);
+    const output = oneLine(this.#stderr.toString("utf8"), 300);
     // The kernel's CPU limit for real-time processes. Under bubblewrap, the signal arrives as an exit code.
-    const ranAway = signal === "SIGXCPU" || code === 128 + constants.signals.SIGXCPU;
-    if (ranAway) this.#verdict ??= "computed without any pause, as in an endless loop";
+    const exceededCpuLimit = signal === "SIGXCPU" || code === 128 + constants.signals.SIGXCPU;
+    if (exceededCpuLimit) this.#killReason ??= "computed without any pause, as in an endless loop";
     // V8 may detect that before the node does.
     if (this.#stderr.includes("<--- Last few GCs --->"))
-      this.#verdict ??= "ran out of memory: it used more than its memoryLimitMiB";
+      this.#killReason ??= "ran out of memory: it used more than its memoryLimitMiB";
     const how = signal === null ? `ended with exit code ${code ?? -1}` : `was ended by ${signal}`;
-    this.#listener.ended(this.#verdict ?? `${how}${said === "" ? "" : `: ${said}`}`);
+    this.#listener.ended(this.#killReason ?? `${how}${output === "" ? "" : `: ${output}`}`);
   }
 
-  #take(chunk: Buffer): void {
+  #receive(chunk: Buffer): void {
     let rest = chunk;
     while (!this.#over) {
       const end = rest.indexOf(NEWLINE);

@@ -28,14 +28,14 @@ export async function waitForDebugger(): Promise<string> {
   return `--inspect-wait=${HOST}:${port}`;
 }
 
-export function debuggerAddress(said: string): string | undefined {
-  return LISTENING.exec(said)?.[1];
+export function debuggerAddress(output: string): string | undefined {
+  return LISTENING.exec(output)?.[1];
 }
 
 /** Splits the source map off a bundle. `comments` point a debugger to the author's files. */
-export function cutSourceMap(bundle: string, folder: string): { readonly code: string; readonly comments: string } {
+export function cutSourceMap(bundle: string, directory: string): { readonly code: string; readonly comments: string } {
   const at = bundle.lastIndexOf("\n//# sourceMappingURL=") + 1;
   // VS Code reads maps only for files in its workspace.
-  const name = `//# sourceURL=${pathToFileURL(`${folder}/`).href}plugin.bundle.js`;
+  const name = `//# sourceURL=${pathToFileURL(`${directory}/`).href}plugin.bundle.js`;
   return { code: bundle.slice(0, at), comments: `${name}\n${bundle.slice(at)}` };
 }

@@ -12,7 +12,7 @@ import { trustedProgram } from "./trusted-program.ts";
 
 /** Rejects with PluginError. No process is left running. */
 export const describeInSandbox: Evaluate = async ({ shown, text, module, fullTrust }: PluginSource) => {
-  const folder = await mkdtemp(join(tmpdir(), "systole-look-"));
+  const directory = await mkdtemp(join(tmpdir(), "systole-look-"));
   const deno = findDeno();
   const resident = new Resident(shown, text, {
     program: (heapMiB) =>
@@ -20,7 +20,7 @@ export const describeInSandbox: Evaluate = async ({ shown, text, module, fullTru
         ? trustedProgram(module, heapMiB)
         : guestProgram(deno, { uid: NOBODY, gid: NOBODY, heapMiB, wall: true }),
     ...given({ fullTrust }),
-    folder,
+    folder: directory,
     startTurn: (start) => start(),
     log: () => undefined,
     onEnded: () => undefined,
@@ -30,6 +30,6 @@ export const describeInSandbox: Evaluate = async ({ shown, text, module, fullTru
     return { manifest, trust: fullTrust ? "full trust" : deno === undefined ? "not sandboxed" : "sandboxed" };
   } finally {
     await resident.close();
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 };

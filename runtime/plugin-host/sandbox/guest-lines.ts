@@ -26,7 +26,7 @@ const readySchema = Type.Object(
 );
 
 /** The method's arguments are checked in host-calls.ts. */
-const questionSchema = Type.Object(
+const requestSchema = Type.Object(
   {
     ...version,
     id,
@@ -102,7 +102,7 @@ type Params<Schema extends Type.TSchema> = Static<Schema> extends { params: infe
 
 export type GuestLine =
   | { readonly kind: "ready"; readonly runtime: string }
-  | ({ readonly kind: "question" } & Static<typeof questionSchema>)
+  | ({ readonly kind: "question" } & Static<typeof requestSchema>)
   | ({ readonly kind: "result" } & Static<typeof resultSchema>)
   | ({ readonly kind: "failure" } & Static<typeof failureSchema>)
   | ({ readonly kind: "log" } & Params<typeof logSchema>)
@@ -111,7 +111,7 @@ export type GuestLine =
   | ({ readonly kind: "datagram" } & Params<typeof datagramSchema>);
 
 const ready = Compile(readySchema);
-const question = Compile(questionSchema);
+const pending = Compile(requestSchema);
 const result = Compile(resultSchema);
 const failure = Compile(failureSchema);
 const log = Compile(logSchema);
@@ -132,7 +132,7 @@ export function readGuestLine(text: string): GuestLine | undefined {
   const message = parse(text);
   if (typeof message !== "object" || message === null) return undefined;
   if ("id" in message) {
-    if (question.Check(message)) return { kind: "question", ...message };
+    if (pending.Check(message)) return { kind: "question", ...message };
     if (result.Check(message)) return { kind: "result", ...message };
     if (failure.Check(message)) return { kind: "failure", ...message };
     return undefined;

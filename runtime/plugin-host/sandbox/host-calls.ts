@@ -57,7 +57,7 @@ function granted<Name extends Capability>(
 }
 
 const { Array: List, Boolean: Flag, Integer, Object: Form, Optional, Record: Dictionary, String: Text, Union } = Type;
-const words = List(Text());
+const stringList = List(Text());
 const identity = Form({ pid: Integer(), startTicks: Integer(), bootId: Text() }, strict);
 const identities = List(identity, { maxItems: 65_536 });
 
@@ -115,12 +115,12 @@ const METHODS: readonly HostMethod[] = [
   method("state.remove", Form({ key: Text() }), ({ state }, { key }) => state.remove(key)),
   method(
     "run",
-    Form({ program: Text(), args: Optional(words), options: Optional(runOptions) }),
+    Form({ program: Text(), args: Optional(stringList), options: Optional(runOptions) }),
     (context, { program, args, options }) => granted(context, "run", program)(program, args, options),
   ),
   method(
     "daemon.start",
-    Form({ program: Text(), args: Optional(words), options: Optional(daemonOptions) }),
+    Form({ program: Text(), args: Optional(stringList), options: Optional(daemonOptions) }),
     (context, { program, args, options }) => granted(context, "daemon", program).start(program, args, options),
   ),
   method("daemon.adopt", Form({}), (context) => granted(context, "daemon").adopt()),
@@ -192,7 +192,7 @@ const METHODS: readonly HostMethod[] = [
 const BY_NAME: ReadonlyMap<string, HostMethod> = new Map(METHODS.map((one) => [one.name, one]));
 
 /** Rejects as the capability does. Undefined for an unknown method, which is a protocol violation. */
-export function answerQuestion(
+export function handleRequest(
   name: string,
   context: HostContext,
   args: readonly unknown[],
@@ -200,14 +200,14 @@ export function answerQuestion(
 ): Promise<unknown> | undefined {
   const found = BY_NAME.get(name);
   if (found === undefined) return undefined;
-  const answer = found.answer(context, args, sockets);
+  const response = found.answer(context, args, sockets);
   const { trace } = found;
   if (trace !== "hidden")
-    context.tellWish?.(
+    context.traceCall?.(
       name,
       trace.args?.(args) ?? args,
-      trace.result ? answer.then(trace.result) : answer,
+      trace.result ? response.then(trace.result) : response,
       context.lifetime,
     );
-  return answer;
+  return response;
 }

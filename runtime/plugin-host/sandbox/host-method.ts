@@ -44,7 +44,7 @@ export function method<Schema extends TObject>(
 ): HostMethod {
   const check = Compile(schema);
   const names = Object.keys(schema.properties);
-  const answer: HostMethod["answer"] = async (context, args, sockets) => {
+  const response: HostMethod["answer"] = async (context, args, sockets) => {
     const given: Record<string, unknown> = {};
     for (const [index, argument] of args.slice(0, names.length).entries()) {
       // JSON turns undefined into null in arrays.
@@ -59,7 +59,7 @@ export function method<Schema extends TObject>(
       { systemCode: "EINVAL" },
     );
   };
-  return { name, answer, trace };
+  return { name, answer: response, trace };
 }
 
 export const strict = { additionalProperties: false };

@@ -5,9 +5,11 @@ import { readdirSync, readFileSync, readlinkSync, realpathSync } from "node:fs";
 /** Occurs in every guest's command line: see program.ts. */
 const MARK = "--max-old-space-size=";
 
-function isGuestIn(folder: string, pid: string): boolean {
+function isGuestIn(directory: string, pid: string): boolean {
   try {
-    return readlinkSync(`/proc/${pid}/cwd`) === folder && readFileSync(`/proc/${pid}/cmdline`, "latin1").includes(MARK);
+    return (
+      readlinkSync(`/proc/${pid}/cwd`) === directory && readFileSync(`/proc/${pid}/cmdline`, "latin1").includes(MARK)
+    );
   } catch {
     // It has exited, or belongs to another user.
     return false;
@@ -15,9 +17,9 @@ function isGuestIn(folder: string, pid: string): boolean {
 }
 
 /** Kills all guests with this working directory, which belongs to this node alone. Call it before starting the first guest. */
-export function endLeftovers(folder: string): void {
+export function killLeftovers(directory: string): void {
   if (process.platform !== "linux") return;
-  const real = realpathSync(folder);
+  const real = realpathSync(directory);
   for (const pid of readdirSync("/proc")) {
     if (!/^\d+$/.test(pid) || !isGuestIn(real, pid)) continue;
     try {

@@ -12,7 +12,7 @@ const MEMORY_LIMIT_MIB = 256;
 /** Attempts while the machine is too busy to start it. */
 const MAXIMUM_LATE_STARTS = 5;
 
-export interface OnceLoaded {
+export interface LoadOnceOptions {
   /** Its name in messages. */
   readonly name: string;
   /** A closed module. It exports `{ kind, api: 1, spec }`. */
@@ -23,32 +23,37 @@ export interface OnceLoaded {
 }
 
 /** Resolves to the exported `spec`. Rejects with GuestFailure (the module's fault) or GuestGone (time or memory limit). */
-export async function loadOnce(module: OnceLoaded): Promise<{ readonly spec: unknown; readonly held: Confinement }> {
-  const folder = await mkdtemp(join(tmpdir(), "systole-read-"));
+export async function loadOnce(
+  module: LoadOnceOptions,
+): Promise<{ readonly spec: unknown; readonly held: Confinement }> {
+  const directory = await mkdtemp(join(tmpdir(), "systole-read-"));
   try {
     for (let starts = 1; ; starts += 1) {
       try {
-        return await load(module, folder);
+        return await load(module, directory);
       } catch (error) {
         if (!(error instanceof GuestGone && error.late) || starts >= MAXIMUM_LATE_STARTS) throw error;
       }
     }
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 
 async function load(
-  { name, source, kind, log }: OnceLoaded,
-  folder: string,
+  { name, source, kind, log }: LoadOnceOptions,
+  directory: string,
 ): Promise<{ readonly spec: unknown; readonly held: Confinement }> {
   const limits = { uid: NOBODY, gid: NOBODY, heapMiB: MEMORY_LIMIT_MIB, wall: true };
   const program = await guestProgram(findDeno(), limits);
-  const session = new GuestSession(program, folder, { log: (_level, text) => log(text), ended: () => watch?.stop() });
+  const session = new GuestSession(program, directory, {
+    log: (_level, text) => log(text),
+    ended: () => watch?.stop(),
+  });
   const watch = watchGuest(session, MEMORY_LIMIT_MIB, () => true);
   try {
-    const answer = await session.load({ name, source, kinds: [kind], apis: [1] });
-    const summary = isRecord(answer) ? answer["summary"] : undefined;
+    const response = await session.load({ name, source, kinds: [kind], apis: [1] });
+    const summary = isRecord(response) ? response["summary"] : undefined;
     return { spec: isRecord(summary) ? summary["spec"] : undefined, held: program.confinement };
   } finally {
     await session.close();

@@ -1,37 +1,37 @@
 // Polls a guest's memory use: often while it is busy or growing, rarely while idle. All polls are aligned, so more plugins cause no more wakeups.
 
-export const BUSY_LOOK_MS = 100;
+export const BUSY_POLL_MS = 100;
 /** An idle guest that starts to allocate is noticed within this time. */
-export const QUIET_LOOK_MS = 500;
+export const IDLE_POLL_MS = 500;
 /** A smaller increase between two polls does not count as growth. */
 const GROWTH_BYTES = 1024 * 1024;
 
-export interface MemoryWatched {
+export interface MemoryWatchOptions {
   /** Current use in bytes. First called shortly after the guest's start. */
-  readonly look: () => number;
+  readonly sample: () => number;
   readonly limitBytes: number;
   readonly busy: () => boolean;
   /** Called once when the limit is exceeded. Polling then stops. */
-  readonly excess: (bytes: number) => void;
+  readonly onExceeded: (bytes: number) => void;
 }
 
 export interface MemoryWatch {
   /** Schedules an early poll, because the guest gets work. */
-  stir(): void;
+  pollSoon(): void;
   /** Cancels that poll. Most calls finish first, and cost less than the poll. */
-  rest(): void;
+  cancelPoll(): void;
   stop(): void;
 }
 
-export function watchMemory({ look, limitBytes, busy, excess }: MemoryWatched): MemoryWatch {
+export function watchMemory({ sample, limitBytes, busy, onExceeded: excess }: MemoryWatchOptions): MemoryWatch {
   let timer: NodeJS.Timeout | undefined;
-  let stepMs = BUSY_LOOK_MS;
+  let stepMs = BUSY_POLL_MS;
   let last = 0;
   let stopped = false;
-  let stirred: NodeJS.Timeout | undefined;
+  let earlyPoll: NodeJS.Timeout | undefined;
   const rest = (): void => {
-    clearTimeout(stirred);
-    stirred = undefined;
+    clearTimeout(earlyPoll);
+    earlyPoll = undefined;
   };
   const arm = (delayMs: number): void => {
     clearTimeout(timer);
@@ -42,23 +42,23 @@ export function watchMemory({ look, limitBytes, busy, excess }: MemoryWatched): 
   const turn = (): void => {
     rest();
     clearTimeout(timer);
-    const bytes = look();
+    const bytes = sample();
     if (bytes > limitBytes) {
       stopped = true;
       excess(bytes);
       return;
     }
-    stepMs = busy() || bytes - last >= GROWTH_BYTES ? BUSY_LOOK_MS : QUIET_LOOK_MS;
+    stepMs = busy() || bytes - last >= GROWTH_BYTES ? BUSY_POLL_MS : IDLE_POLL_MS;
     last = bytes;
     armNext();
   };
-  arm(BUSY_LOOK_MS);
+  arm(BUSY_POLL_MS);
   return {
-    stir() {
-      if (stopped || stepMs === BUSY_LOOK_MS) return;
-      stirred ??= setTimeout(turn, BUSY_LOOK_MS).unref();
+    pollSoon() {
+      if (stopped || stepMs === BUSY_POLL_MS) return;
+      earlyPoll ??= setTimeout(turn, BUSY_POLL_MS).unref();
     },
-    rest,
+    cancelPoll: rest,
     stop() {
       stopped = true;
       rest();

@@ -5,10 +5,10 @@ import { procText } from "../../os/processes/proc.ts";
 const PAGE_BYTES = 4_096;
 const MAXIMUM_GENERATIONS = 4;
 
-export function familyOf(pid: number, generations = MAXIMUM_GENERATIONS): number[] {
+export function processTree(pid: number, generations = MAXIMUM_GENERATIONS): number[] {
   const children = generations === 0 ? "" : (procText(`${pid}/task/${pid}/children`) ?? "");
   const pids = children.split(" ").filter((child) => child !== "");
-  return [pid, ...pids.flatMap((child) => familyOf(Number(child), generations - 1))];
+  return [pid, ...pids.flatMap((child) => processTree(Number(child), generations - 1))];
 }
 
 /** Resident bytes that are not file-backed. 0 for exited processes, and without /proc. */

@@ -26,7 +26,7 @@ function isLate(error: unknown): boolean {
 }
 
 /** Without a signal, it tries only once. */
-export async function patiently<Result>(load: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
+export async function retryLateStart<Result>(load: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
   if (signal === undefined) return await load();
   for (;;) {
     try {

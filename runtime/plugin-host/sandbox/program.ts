@@ -8,8 +8,8 @@ import { dirname, join } from "node:path";
 import { given } from "../../kernel/objects.ts";
 import { FROM_SOURCE, releaseFile } from "../package/release-file.ts";
 import { type Debugging, waitForDebugger } from "./debugging.ts";
-import { type GuestUser, guestRights } from "./rights.ts";
-import { wallAround } from "./wall.ts";
+import { type GuestUser, probePrivilegeDrop } from "./rights.ts";
+import { bubblewrapFor } from "./wall.ts";
 
 export type Confinement = "sandboxed" | "not sandboxed";
 
@@ -111,9 +111,9 @@ export async function guestProgram(deno: string | undefined, limits: GuestLimits
   const executable = deno ?? process.execPath;
   const env = deno === undefined ? {} : DENO_ENVIRONMENT;
   const { debugging } = limits;
-  const wall =
+  const bubblewrap =
     limits.wall && debugging === undefined
-      ? await wallAround(executable, env, limits.uid)
+      ? await bubblewrapFor(executable, env, limits.uid)
       : { problem: "it is switched off" };
   const heap = heapOptions(limits.heapMiB);
   const inspect = debugging === undefined ? [] : [await waitForDebugger()];
@@ -125,18 +125,18 @@ export async function guestProgram(deno: string | undefined, limits: GuestLimits
       : [...options, ...inspect, `--v8-flags=${heap.join()},--disallow-code-generation-from-strings`, address(source)];
   const what = deno === undefined ? "Node child process" : "Deno";
   const confinement = deno === undefined ? "not sandboxed" : "sandboxed";
-  if (!("problem" in wall)) {
-    const [first = "", ...rest] = [...wall.command, wall.program, ...args];
+  if (!("problem" in bubblewrap)) {
+    const [first = "", ...rest] = [...bubblewrap.command, bubblewrap.program, ...args];
     const who = process.getuid?.() === 0 ? `, user ${limits.uid}` : "";
     return { confinement, description: `${what}${who}, bubblewrap`, command: [first, ...rest], env: {} };
   }
-  const rights = await guestRights({ uid: limits.uid, gid: limits.gid });
+  const rights = await probePrivilegeDrop({ uid: limits.uid, gid: limits.gid });
   const program = process.platform === "linux" ? INHERITED : executable;
   const [first = program, ...rest] = [...rights.command, program, ...args];
   const who = rights.description === "" ? "" : `, ${rights.description}`;
   return {
     confinement,
-    description: `${what}${who} (no second wall: ${wall.problem})`,
+    description: `${what}${who} (no second wall: ${bubblewrap.problem})`,
     executable,
     command: [first, ...rest],
     ...given({ user: rights.user, debugging }),

@@ -26,7 +26,7 @@ import type { LoadAnswer } from "./wire.ts";
 const ATTEMPT_ENDED = new Error("The process that began this is gone, or has answered.");
 
 /** Read-only or idempotent functions, which are retried after a crash. Others are retried only if they certainly had not begun. */
-const REPEATABLE: ReadonlySet<string> = new Set([
+const IDEMPOTENT: ReadonlySet<string> = new Set([
   "monitor",
   "stop",
   "promotion.demote",
@@ -37,13 +37,13 @@ const REPEATABLE: ReadonlySet<string> = new Set([
   "read",
 ]);
 /** Functions whose failure gets a node fenced. A busy process must answer a ping before it gets one. */
-const DECISIVE: ReadonlySet<string> = new Set(["stop", "promotion.demote", "power", "setPower"]);
+const CRITICAL: ReadonlySet<string> = new Set(["stop", "promotion.demote", "power", "setPower"]);
 const MAXIMUM_ATTEMPTS = 3;
 /** Attempts at the first start while the machine is too busy. */
 const MAXIMUM_LATE_STARTS = 5;
 const LATE_START_PAUSE_MS = 1_000;
 
-export interface ResidentSurroundings {
+export interface PluginProcessDeps {
   /** Rejects with PluginError if no plugin may be started. */
   readonly program: (heapMiB: number) => Promise<GuestProgram>;
   /** An empty working directory. */
@@ -65,7 +65,7 @@ export interface ResidentSurroundings {
 type LogLevel = "debug" | "info" | "warn" | "error";
 
 /** Instances whose secrets are redacted from `console` output. */
-const REMEMBERED_INSTANCES = 1_000;
+const MAX_REDACTORS = 1_000;
 /** Used until the manifest is known. */
 const FIRST_LIMIT_MIB = 128;
 /** A debugger retains objects too. */
@@ -76,7 +76,7 @@ export class Resident {
   /** `agents/dummy`, `Plugin ./mine.ts`. */
   readonly #shown: string;
   readonly #source: string;
-  readonly #around: ResidentSurroundings;
+  readonly #deps: PluginProcessDeps;
   #session: GuestSession | undefined;
   #watch: MemoryWatch | undefined;
   #starting: Promise<GuestSession> | undefined;
@@ -89,19 +89,19 @@ export class Resident {
   #closed = false;
   /** By resource. */
   readonly #redactors = new Map<string, (text: string) => string>();
-  readonly #restarts = new Restarts(() => this.#startAgain());
+  readonly #restarts = new Restarts(() => this.#restart());
   /** Resolves when a process may have become available. */
   #change = changes();
 
-  constructor(shown: string, source: string, around: ResidentSurroundings) {
+  constructor(shown: string, source: string, deps: PluginProcessDeps) {
     this.#shown = shown;
     this.#source = source;
-    this.#around = around;
-    this.#limitMiB = around.debugComments === undefined ? FIRST_LIMIT_MIB : DEBUG_LIMIT_MIB;
+    this.#deps = deps;
+    this.#limitMiB = deps.debugComments === undefined ? FIRST_LIMIT_MIB : DEBUG_LIMIT_MIB;
   }
 
   get #apis(): readonly number[] {
-    return this.#around.apis ?? API_VERSIONS;
+    return this.#deps.apis ?? API_VERSIONS;
   }
 
   get busy(): boolean {
@@ -115,9 +115,9 @@ export class Resident {
   /** Starts the first process and returns the manifest. Rejects with PluginError, and then leaves nothing running. */
   async describe(): Promise<Manifest> {
     try {
-      if (this.#around.fullTrust !== true) await checkClosed(Buffer.from(this.#source), this.#shown);
+      if (this.#deps.fullTrust !== true) await checkClosed(Buffer.from(this.#source), this.#shown);
       await this.#startFirst();
-      const isFinal = this.#around.debugComments !== undefined;
+      const isFinal = this.#deps.debugComments !== undefined;
       if (!isFinal && this.#manifest !== undefined && this.#manifest.memoryLimitMiB !== this.#limitMiB) {
         this.#limitMiB = this.#manifest.memoryLimitMiB;
         await this.#stopSession();
@@ -134,20 +134,20 @@ export class Resident {
   /** Runs a plugin function (see GuestSession.call). Waits for an available process until the call ends, and retries in a new one where that is safe. */
   async call(member: string, args: readonly unknown[], contextAt: number, caller: Caller): Promise<unknown> {
     const { lifetime } = caller;
-    const announce = !REPEATABLE.has(member);
+    const announce = !IDEMPOTENT.has(member);
     this.#calls += 1;
     try {
       for (let attempts = 1; ; ) {
-        if (this.#session?.busy === true && DECISIVE.has(member)) this.#session.check();
-        const session = this.#session?.answers === true ? this.#session : await this.#available(lifetime.signal);
+        if (this.#session?.busy === true && CRITICAL.has(member)) this.#session.ping();
+        const session = this.#session?.isAvailable === true ? this.#session : await this.#available(lifetime.signal);
         lifetime.throwIfOver();
-        this.#watch?.stir();
+        this.#watch?.pollSoon();
         // What an attempt has started ends with it.
         const context = caller.contextOf(lifetime.part());
         const { params, node, resource } = context;
         const leftMs = context.remainingMs();
         const remainingMs = Number.isFinite(leftMs) ? leftMs : undefined;
-        setBounded(this.#redactors, resource, context.redact, REMEMBERED_INSTANCES);
+        setBounded(this.#redactors, resource, context.redact, MAX_REDACTORS);
         try {
           const request = { member, arguments: args, contextAt, params, node, resource, announce, remainingMs };
           return await session.call(request, context);
@@ -162,7 +162,7 @@ export class Resident {
       }
     } finally {
       this.#calls -= 1;
-      if (this.#calls === 0) this.#watch?.rest();
+      if (this.#calls === 0) this.#watch?.cancelPoll();
     }
   }
 
@@ -175,7 +175,7 @@ export class Resident {
   #log(level: LogLevel, text: string): void {
     let clean = text;
     for (const redact of this.#redactors.values()) clean = redact(clean);
-    this.#around.log(level, clean);
+    this.#deps.log(level, clean);
   }
 
   async close(): Promise<void> {
@@ -184,7 +184,7 @@ export class Resident {
     this.#changed();
     await this.#starting?.catch(() => undefined);
     await this.#stopSession();
-    this.#around.onClosed?.();
+    this.#deps.onClosed?.();
   }
 
   #changed(): void {
@@ -209,7 +209,7 @@ export class Resident {
     this.#restarts.hasten();
     try {
       while (!this.#closed) {
-        if (this.#session?.answers === true) return this.#session;
+        if (this.#session?.isAvailable === true) return this.#session;
         await Promise.race([this.#change.promise, aborted]);
       }
       throw gone();
@@ -227,14 +227,14 @@ export class Resident {
         return;
       } catch (error) {
         if (!(error instanceof GuestGone && error.late) || starts >= MAXIMUM_LATE_STARTS || this.#closed) throw error;
-        this.#around.onEnded(`${this.#shown} ${error.message}; it is started again.`);
+        this.#deps.onEnded(`${this.#shown} ${error.message}; it is started again.`);
         await sleep(LATE_START_PAUSE_MS);
       }
     }
   }
 
   async #start(): Promise<GuestSession> {
-    this.#starting = this.#around.startTurn(() => this.#startSession());
+    this.#starting = this.#deps.startTurn(() => this.#startSession());
     try {
       return await this.#starting;
     } finally {
@@ -244,11 +244,11 @@ export class Resident {
   }
 
   async #startSession(): Promise<GuestSession> {
-    const program = await this.#around.program(this.#limitMiB);
+    const program = await this.#deps.program(this.#limitMiB);
     if (this.#closed) throw new GuestGone("is being ended");
-    const session = new GuestSession(program, this.#around.folder, {
+    const session = new GuestSession(program, this.#deps.folder, {
       log: (level, text) => this.#log(level, text),
-      turned: () => this.#changed(),
+      onPong: () => this.#changed(),
       ended: (why) => {
         watch?.stop();
         this.#ended(session, why);
@@ -256,9 +256,9 @@ export class Resident {
     });
     const isBusy = (): boolean => this.busy || this.#session !== session;
     // In a debugger, nothing but the heap is limited.
-    const watch = this.#around.debugComments === undefined ? watchGuest(session, this.#limitMiB, isBusy) : undefined;
+    const watch = this.#deps.debugComments === undefined ? watchGuest(session, this.#limitMiB, isBusy) : undefined;
     try {
-      const { debugComments } = this.#around;
+      const { debugComments } = this.#deps;
       const request = {
         name: this.#shown,
         source: this.#source,
@@ -278,8 +278,8 @@ export class Resident {
   }
 
   /** Verifies the guest's response to `load`. */
-  #accept(answer: unknown): void {
-    const loaded = readLoadAnswer(answer);
+  #accept(response: unknown): void {
+    const loaded = readLoadAnswer(response);
     const digest = createHash("sha512").update(this.#source).digest("hex");
     if (loaded?.digest !== digest)
       throw new PluginError("plugin-import", `${this.#shown}: its process has loaded other bytes than it was given.`);
@@ -300,19 +300,19 @@ export class Resident {
     this.#lastEnd = why;
     if (this.#session !== session) return;
     this.#session = undefined;
-    if (!this.#closed) this.#again(why);
+    if (!this.#closed) this.#scheduleRestart(why);
   }
 
-  #again(why: string): void {
+  #scheduleRestart(why: string): void {
     const pauseMs = this.#restarts.ended(this.#waiting > 0);
     const when = pauseMs === 0 ? "at once" : `in ${pauseMs} ms`;
-    this.#around.onEnded(`The process of ${this.#shown} ${oneLine(why, 300)}; it is started again ${when}.`);
+    this.#deps.onEnded(`The process of ${this.#shown} ${oneLine(why, 300)}; it is started again ${when}.`);
   }
 
-  #startAgain(): void {
+  #restart(): void {
     this.#start().catch((error: unknown) => {
       this.#lastEnd = `could not be started: ${errorText(error)}`;
-      if (!this.#closed) this.#again(this.#lastEnd);
+      if (!this.#closed) this.#scheduleRestart(this.#lastEnd);
     });
   }
 
@@ -322,7 +322,7 @@ export class Resident {
       const code = error.code === "plugin-syntax" ? "plugin-syntax" : "plugin-import";
       return new PluginError(code, `${this.#shown} failed while it was loaded: ${error.message}.`);
     }
-    return new PluginError("plugin-import", `${this.#shown} ${errorText(error)}.`, { passing: true, cause: error });
+    return new PluginError("plugin-import", `${this.#shown} ${errorText(error)}.`, { isTransient: true, cause: error });
   }
 }
 
@@ -334,9 +334,9 @@ function changes(): { readonly promise: Promise<void>; readonly resolve: () => v
   return { promise, resolve };
 }
 
-function readLoadAnswer(answer: unknown): LoadAnswer | undefined {
-  if (!isRecord(answer) || typeof answer["digest"] !== "string" || !isRecord(answer["summary"])) return undefined;
-  const { branded, kind, api, spec, functions } = answer["summary"];
+function readLoadAnswer(response: unknown): LoadAnswer | undefined {
+  if (!isRecord(response) || typeof response["digest"] !== "string" || !isRecord(response["summary"])) return undefined;
+  const { branded, kind, api, spec, functions } = response["summary"];
   const names = Array.isArray(functions) ? functions.map(String) : [];
-  return { digest: answer["digest"], summary: { branded: branded === true, kind, api, spec, functions: names } };
+  return { digest: response["digest"], summary: { branded: branded === true, kind, api, spec, functions: names } };
 }

@@ -22,20 +22,20 @@ import { PluginError } from "../plugin-error.ts";
 import { Drain } from "../trust/drain.ts";
 import type { PluginEvent, PluginLogLine, PluginReference, SandboxPolicy, UsedPlugin } from "../types.ts";
 import type { Debugging } from "./debugging.ts";
-import { endLeftovers } from "./leftovers.ts";
-import { patiently } from "./patience.ts";
+import { killLeftovers } from "./leftovers.ts";
+import { retryLateStart } from "./patience.ts";
 import { type Confinement, findDeno, type GuestProgram, guestProgram, NOBODY } from "./program.ts";
 import { Resident } from "./resident.ts";
 import { trustedProgram } from "./trusted-program.ts";
 
-const NOTHING_HOLDS = "there is no Deno for this platform, and requireSandbox is set";
+const NO_SANDBOX = "there is no Deno for this platform, and requireSandbox is set";
 
 export interface RunningPlugin {
   readonly manifest: Manifest;
   readonly resident: Resident;
 }
 
-export interface Residents {
+export interface PluginPool {
   /** Throws PluginError: `plugin-not-found`, or the plugin's own problem. With a lifetime, a start on a busy machine is retried until that ends. */
   load(kind: SandboxedKind, name: string, lifetime?: Lifetime): Promise<RunningPlugin>;
   /** Starts these plugins in the background. A failure is reported when the plugin is called. */
@@ -53,7 +53,7 @@ export interface Residents {
   close(): Promise<void>;
 }
 
-export interface ResidentsOptions extends Omit<LoaderOptions, "evaluate"> {
+export interface PluginPoolOptions extends Omit<LoaderOptions, "evaluate"> {
   /** The empty working directory of the processes. It is created here. */
   readonly folder: string;
   readonly policy: SandboxPolicy;
@@ -65,10 +65,10 @@ export interface ResidentsOptions extends Omit<LoaderOptions, "evaluate"> {
   readonly debugging?: Debugging;
 }
 
-function tellHow(
+function reportConfinement(
   { description, confinement, isRoot }: GuestProgram,
-  log: ResidentsOptions["log"],
-  onEvent: ResidentsOptions["onEvent"],
+  log: PluginPoolOptions["log"],
+  onEvent: PluginPoolOptions["onEvent"],
 ): void {
   log({ level: "info", text: `Plugins run in ${description}: ${confinement}.` });
   if (isRoot !== true) return;
@@ -77,20 +77,20 @@ function tellHow(
 }
 
 /** Starts plugin processes, and reports their confinement. */
-function createStarter({ folder, policy, apis, log, onEvent, debugging }: ResidentsOptions) {
-  mkdirSync(folder, { recursive: true, mode: 0o755 });
-  endLeftovers(folder);
+function createStarter({ folder: directory, policy, apis, log, onEvent, debugging }: PluginPoolOptions) {
+  mkdirSync(directory, { recursive: true, mode: 0o755 });
+  killLeftovers(directory);
   const deno = policy.deno === "none" ? undefined : (policy.deno ?? findDeno());
   const trust: Confinement = deno === undefined ? "not sandboxed" : "sandboxed";
   const startTurn = turns(availableParallelism());
   const uid = policy.uid ?? NOBODY;
   /** A sandbox is required, but unavailable. */
   const refused = deno === undefined && policy.requireSandbox;
-  let held = refused ? NOTHING_HOLDS : deno === undefined ? "Node child processes" : "Deno";
+  let held = refused ? NO_SANDBOX : deno === undefined ? "Node child processes" : "Deno";
   let warned = false;
   const allowed = (shown: string): void => {
     if (deno !== undefined) return;
-    if (refused) throw new PluginError("plugin-sandbox", `${shown} is not started: ${NOTHING_HOLDS}.`);
+    if (refused) throw new PluginError("plugin-sandbox", `${shown} is not started: ${NO_SANDBOX}.`);
     if (warned) return;
     warned = true;
     const text =
@@ -111,7 +111,7 @@ function createStarter({ folder, policy, apis, log, onEvent, debugging }: Reside
       ...given({ debugging }),
     });
     held = found.description;
-    if (!described) tellHow(found, log, onEvent);
+    if (!described) reportConfinement(found, log, onEvent);
     described = true;
     return found;
   };
@@ -119,10 +119,10 @@ function createStarter({ folder, policy, apis, log, onEvent, debugging }: Reside
     if (!fullTrust) allowed(shown);
     const resident = new Resident(shown, text, {
       program: fullTrust ? (heapMiB) => trustedProgram(module, heapMiB, debugging) : program,
-      folder,
+      folder: directory,
       startTurn,
-      log: (level, said) => log({ level, text: said, plugin: shown }),
-      onEnded: (said) => onEvent({ kind: "plugin", code: "plugin-ended", text: said, severity: "error" }),
+      log: (level, output) => log({ level, text: output, plugin: shown }),
+      onEnded: (output) => onEvent({ kind: "plugin", code: "plugin-ended", text: output, severity: "error" }),
       onClosed: () => void all.delete(resident),
       ...given({ apis, debugComments, fullTrust }),
     });
@@ -136,7 +136,12 @@ function createStarter({ folder, policy, apis, log, onEvent, debugging }: Reside
     held,
     ...fullTrustOf(trusted),
   });
-  return { start, trust, confinement, closeAll: () => Promise.all([...all].map((resident) => resident.close())) };
+  return {
+    start,
+    trust,
+    confinement,
+    closeAll: () => Promise.all([...all].map((resident) => resident.close())),
+  };
 }
 
 /** A process without a pid is being restarted. */
@@ -181,7 +186,7 @@ class Running {
 }
 
 /** Starts no process until one is requested. */
-export function openResidents(options: ResidentsOptions): Residents {
+export function openResidents(options: PluginPoolOptions): PluginPool {
   const { start, trust, confinement, closeAll } = createStarter(options);
   /** The plugins that the configuration names. */
   let inUse: ReadonlySet<string> = new Set();
@@ -204,13 +209,18 @@ export function openResidents(options: ResidentsOptions): Residents {
     },
   });
 
-  const loadOnce: Residents["load"] = async (kind, name) => {
+  const loadOnce: PluginPool["load"] = async (kind, name) => {
     const key = nameOf({ kind, name });
     const plugin = referenceOf(kind, name);
     if (!wanted.has(key)) wanted.set(key, { plugin, state: "starting" });
     try {
       const { resident, manifest } = await loadFound(kind, name, key);
-      wanted.set(key, { plugin, state: "running", resident, ...given({ cloneMeta: manifest.cloneMeta }) });
+      wanted.set(key, {
+        plugin,
+        state: "running",
+        resident,
+        ...given({ cloneMeta: manifest.cloneMeta }),
+      });
       return { resident, manifest };
     } catch (error) {
       // A plugin that only a preview named is not a problem of this node.
@@ -227,7 +237,8 @@ export function openResidents(options: ResidentsOptions): Residents {
   };
 
   return {
-    load: (kind, name, lifetime) => ready({ kind, name }) ?? patiently(() => loadOnce(kind, name), lifetime?.signal),
+    load: (kind, name, lifetime) =>
+      ready({ kind, name }) ?? retryLateStart(() => loadOnce(kind, name), lifetime?.signal),
     keepReady(used) {
       inUse = new Set(used.map(nameOf));
       for (const [key, { state }] of wanted) if (state === "refused" && !inUse.has(key)) wanted.delete(key);

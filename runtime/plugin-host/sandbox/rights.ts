@@ -13,14 +13,14 @@ const SETPRIV = "/usr/bin/setpriv";
 /** This executable, also for a user without access to its directory. */
 const OWN_PROGRAM = process.platform === "linux" ? "/proc/self/exe" : process.execPath;
 /** Generous, because a timeout on a busy machine would disable a working method. */
-const TRIAL_TIMEOUT_MS = 120_000;
+const PROBE_TIMEOUT_MS = 120_000;
 
 export interface GuestUser {
   readonly uid: number;
   readonly gid: number;
 }
 
-export interface Rights {
+export interface PrivilegeDrop {
   /** Prefix of the guest's command line. */
   readonly command: readonly string[];
   /** The user for `spawn`, if the prefix does not change it. */
@@ -31,12 +31,12 @@ export interface Rights {
 }
 
 /** Of setpriv in util-linux 2.33 and later. */
-const WITH_HOST = "--pdeathsig=KILL";
+const PARENT_DEATH_SIGNAL = "--pdeathsig=KILL";
 
 /** Tests the options by letting setpriv start itself. */
 async function works(options: readonly string[]): Promise<boolean> {
   try {
-    await run(SETPRIV, [...options, "--", SETPRIV, "--version"], { timeout: TRIAL_TIMEOUT_MS, env: {} });
+    await run(SETPRIV, [...options, "--", SETPRIV, "--version"], { timeout: PROBE_TIMEOUT_MS, env: {} });
     return true;
   } catch {
     return false;
@@ -44,32 +44,32 @@ async function works(options: readonly string[]): Promise<boolean> {
 }
 
 /** Tries the methods, best first. `isPrivileged`: this process is root. */
-async function findRights(user: GuestUser, isPrivileged: boolean): Promise<Rights> {
+async function findPrivilegeDrop(user: GuestUser, isPrivileged: boolean): Promise<PrivilegeDrop> {
   const { uid, gid } = user;
   const drop = isPrivileged ? [`--reuid=${uid}`, `--regid=${gid}`, "--clear-groups", "--bounding-set=-all"] : [];
   const common = [...drop, "--inh-caps=-all", "--no-new-privs"];
   const who = isPrivileged ? `user ${uid}` : "this node's user";
   if (process.platform === "linux" && existsSync(SETPRIV)) {
-    for (const options of [[...common, WITH_HOST], common]) {
+    for (const options of [[...common, PARENT_DEATH_SIGNAL], common]) {
       if (await works(options))
         return { command: [SETPRIV, ...options, "--"], description: isPrivileged ? who : "", isRoot: false };
     }
   }
   if (!isPrivileged) return { command: [], description: "", isRoot: false };
   try {
-    await run(OWN_PROGRAM, ["--version"], { timeout: TRIAL_TIMEOUT_MS, env: {}, cwd: "/", ...user });
+    await run(OWN_PROGRAM, ["--version"], { timeout: PROBE_TIMEOUT_MS, env: {}, cwd: "/", ...user });
     return { command: [], user, description: `${who}, without setpriv`, isRoot: false };
   } catch (error) {
     return { command: [], description: `user root, as it cannot become ${who}: ${errorText(error)}`, isRoot: true };
   }
 }
 
-const found = new Map<string, Promise<Rights>>();
+const found = new Map<string, Promise<PrivilegeDrop>>();
 
-export function guestRights(user: GuestUser): Promise<Rights> {
+export function probePrivilegeDrop(user: GuestUser): Promise<PrivilegeDrop> {
   const isPrivileged = process.getuid?.() === 0;
   const key = `${user.uid} ${user.gid} ${isPrivileged}`;
-  const rights = found.get(key) ?? findRights(user, isPrivileged);
+  const rights = found.get(key) ?? findPrivilegeDrop(user, isPrivileged);
   found.set(key, rights);
   return rights;
 }
@@ -77,7 +77,7 @@ export function guestRights(user: GuestUser): Promise<Rights> {
 let ending: Promise<readonly string[]> | undefined;
 
 /** A command prefix that makes Linux kill a program when this process exits. Empty if setpriv cannot do that. */
-export function endingWithHost(): Promise<readonly string[]> {
-  ending ??= works([WITH_HOST]).then((does) => (does ? [SETPRIV, WITH_HOST, "--"] : []));
+export function dieWithParentPrefix(): Promise<readonly string[]> {
+  ending ??= works([PARENT_DEATH_SIGNAL]).then((does) => (does ? [SETPRIV, PARENT_DEATH_SIGNAL, "--"] : []));
   return ending;
 }

@@ -11,7 +11,7 @@ import type { HostContext } from "../capabilities/context.ts";
 import { forPlugin } from "../capabilities/in-process.ts";
 import { GuestChild } from "./child.ts";
 import { type GuestLine, readGuestLine } from "./guest-lines.ts";
-import { answerQuestion } from "./host-calls.ts";
+import { handleRequest } from "./host-calls.ts";
 import type { GuestSockets } from "./host-method.ts";
 import { activityOf, type GuestActivity, limitOwnTime, type OwnTimeLimit, slowdownOf } from "./own-time.ts";
 import type { GuestProgram } from "./program.ts";
@@ -23,15 +23,15 @@ const START_LIMIT_MS = 60_000;
 /** Likewise, for loading the plugin. This and the next limit grow on a slow machine (`slowdownOf`). */
 const LOAD_LIMIT_MS = 2_000;
 /** Likewise, for answering a ping. A guest that does not is in an endless loop. */
-const TURN_LIMIT_MS = 1_000;
+const PING_TIMEOUT_MS = 1_000;
 /** A call that runs this long triggers a ping. */
 const LONG_CALL_MS = 2_000;
 /** This many cancelled calls that do not return within a second get the guest restarted. Below the limit in calls.ts, at which a stop would block. */
 const MAXIMUM_HUNG_CALLS = 6;
 /** Beyond this many pending requests, reading from the guest pauses. */
-const MAXIMUM_QUESTIONS = 1_024;
+const MAX_PENDING_REQUESTS = 1_024;
 /** The same for their size, as they are held in memory. */
-const MAXIMUM_QUESTION_CHARACTERS = 8 * 1024 * 1024;
+const MAX_PENDING_CHARACTERS = 8 * 1024 * 1024;
 /** UDP sockets; streams are limited in capabilities/limits.ts. */
 const MAXIMUM_SOCKETS = 64;
 /** Per second. Further lines are only counted. */
@@ -73,13 +73,13 @@ export interface SessionListener {
   /** A line of `console`, which belongs to no call. */
   log(level: "debug" | "info" | "warn" | "error", text: string): void;
   /** The guest has answered a ping, and accepts calls again. */
-  turned?(): void;
+  onPong?(): void;
   /** Called once. `why`: a clause, such as "sent a line of more than 1048576 bytes". */
   ended(why: string): void;
 }
 
 /** A call or load that awaits the guest's response. */
-interface Expected {
+interface PendingCall {
   readonly context: HostContext | undefined;
   /** Whether the guest has begun it, or may have. */
   begun: boolean;
@@ -93,37 +93,37 @@ export class GuestSession {
   readonly #listener: SessionListener;
   /** A guest in a debugger may pause indefinitely. */
   readonly #hasLimits: boolean;
-  readonly #expected = new Map<number, Expected>();
+  readonly #pendingCalls = new Map<number, PendingCall>();
   readonly #sockets = new Map<number, { readonly call: number; readonly socket: UdpSocket }>();
   #lastCall = 0;
-  #lastQuestion = 0;
+  #lastRequestId = 0;
   #lastSocket = 0;
   #lastPing = 0;
-  #questions = 0;
-  #questionCharacters = 0;
+  #pendingRequests = 0;
+  #pendingCharacters = 0;
   #over: string | undefined;
   #isLate = false;
   #slowdown = 1;
   /** Cancels the timeout of the pending ping. Undefined if none is pending. */
-  #stopTurnLimit: (() => void) | undefined;
+  #cancelPingTimeout: (() => void) | undefined;
   #stopHangLimit: (() => void) | undefined;
   /** Runs while there are calls. */
   #longCallTimer: NodeJS.Timeout | undefined;
   #logWindow = { startedMs: 0, lines: 0 };
   readonly #stopStartLimit: () => void;
-  #greeted: { resolve(): void; reject(error: Error): void } | undefined;
-  readonly #greeting: Promise<void>;
+  #handshakeResolvers: { resolve(): void; reject(error: Error): void } | undefined;
+  readonly #handshake: Promise<void>;
 
   /** The process runs in an empty working directory. */
-  constructor(program: GuestProgram, folder: string, listener: SessionListener) {
+  constructor(program: GuestProgram, directory: string, listener: SessionListener) {
     this.#listener = listener;
     this.#hasLimits = program.debugging === undefined;
-    this.#greeting = new Promise((resolve, reject) => {
-      this.#greeted = { resolve, reject };
+    this.#handshake = new Promise((resolve, reject) => {
+      this.#handshakeResolvers = { resolve, reject };
     });
-    this.#greeting.catch(() => undefined);
-    this.#child = new GuestChild(program, folder, {
-      line: (text) => this.#take(text),
+    this.#handshake.catch(() => undefined);
+    this.#child = new GuestChild(program, directory, {
+      line: (text) => this.#receive(text),
       ended: (why) => this.#finish(why),
     });
     this.#stopStartLimit = this.#endAfter(START_LIMIT_MS, `did not answer within ${START_LIMIT_MS} ms`);
@@ -134,21 +134,21 @@ export class GuestSession {
   }
 
   /** The guest is alive, and no ping is pending. */
-  get answers(): boolean {
-    return this.#over === undefined && this.#stopTurnLimit === undefined;
+  get isAvailable(): boolean {
+    return this.#over === undefined && this.#cancelPingTimeout === undefined;
   }
 
   get busy(): boolean {
-    return this.#expected.size > 0;
+    return this.#pendingCalls.size > 0;
   }
 
   /** Gives the guest its plugin, once. Rejects with GuestFailure (the plugin's fault) or GuestGone. */
   async load(request: LoadRequest): Promise<unknown> {
-    await this.#greeting;
+    await this.#handshake;
     const limitMs = LOAD_LIMIT_MS * this.#slowdown;
     const stopLimit = this.#endAfter(limitMs, `did not finish loading within ${limitMs} ms`);
     try {
-      return await this.#ask("load", request).answer;
+      return await this.#request("load", request).response;
     } finally {
       stopLimit();
     }
@@ -156,36 +156,36 @@ export class GuestSession {
 
   /** Runs a function of the plugin. Rejects with GuestFailure or GuestGone; the end of its context cancels it. */
   async call(request: CallRequest, context: HostContext): Promise<unknown> {
-    const { id, answer } = this.#ask("call", request, context);
+    const { id, response } = this.#request("call", request, context);
     this.#watchLongCalls();
     const { lifetime } = context;
     lifetime.onEnd(() => this.#cancel(id, lifetime.reason));
     try {
-      return await answer;
+      return await response;
     } finally {
       for (const [number, { call }] of this.#sockets) if (call === id) void this.#closeSocket(number);
     }
   }
 
   /** Kills the guest unless it responds in time. */
-  check(): void {
-    if (this.#stopTurnLimit !== undefined || this.#over !== undefined) return;
+  ping(): void {
+    if (this.#cancelPingTimeout !== undefined || this.#over !== undefined) return;
     this.#lastPing += 1;
-    this.#tell({ method: "ping", params: { serial: this.#lastPing } });
-    const limitMs = TURN_LIMIT_MS * this.#slowdown;
-    this.#stopTurnLimit = this.#endAfter(limitMs, `did not respond for ${limitMs} ms, as in an endless loop`);
+    this.#send({ method: "ping", params: { serial: this.#lastPing } });
+    const limitMs = PING_TIMEOUT_MS * this.#slowdown;
+    this.#cancelPingTimeout = this.#endAfter(limitMs, `did not respond for ${limitMs} ms, as in an endless loop`);
   }
 
   /** Pings whenever a call has lasted a whole interval: its deadline may be minutes away, and other calls wait. */
   #watchLongCalls(): void {
     if (this.#longCallTimer !== undefined) return;
-    let [oldest] = this.#expected.keys();
+    let [oldest] = this.#pendingCalls.keys();
     this.#longCallTimer = setInterval(() => {
-      const [now] = this.#expected.keys();
+      const [now] = this.#pendingCalls.keys();
       if (now === undefined) {
         clearInterval(this.#longCallTimer);
         this.#longCallTimer = undefined;
-      } else if (now === oldest) this.check();
+      } else if (now === oldest) this.ping();
       oldest = now;
     }, LONG_CALL_MS).unref();
   }
@@ -200,12 +200,12 @@ export class GuestSession {
 
   #limit(limitMs: number, over: OwnTimeLimit["over"]): () => void {
     if (!this.#hasLimits) return () => undefined;
-    const look = (): GuestActivity | undefined => {
+    const sample = (): GuestActivity | undefined => {
       // While reading is paused, silence proves nothing.
-      if (!this.#heeded) return { usedMs: 0, rests: false };
+      if (!this.#isReading) return { usedMs: 0, isIdle: false };
       return this.pid === undefined ? undefined : activityOf(this.pid);
     };
-    return limitOwnTime({ limitMs, look, over });
+    return limitOwnTime({ limitMs, sample, over });
   }
 
   /** Kills the guest. `why`: a clause about what it did. */
@@ -217,94 +217,94 @@ export class GuestSession {
     await this.#child.close();
   }
 
-  #ask(
+  #request(
     method: "load" | "call",
     params: LoadRequest | CallRequest,
     context?: HostContext,
-  ): { readonly id: number; readonly answer: Promise<unknown> } {
+  ): { readonly id: number; readonly response: Promise<unknown> } {
     if (this.#over !== undefined)
-      return { id: 0, answer: Promise.reject(new GuestGone(this.#over, { begun: false, late: this.#isLate })) };
+      return { id: 0, response: Promise.reject(new GuestGone(this.#over, { begun: false, late: this.#isLate })) };
     this.#lastCall += 1;
     const id = this.#lastCall;
-    const answer = new Promise((resolve, reject) => {
+    const response = new Promise((resolve, reject) => {
       const begun = !("announce" in params && params.announce === true);
-      this.#expected.set(id, { context, begun, cancelled: false, resolve, reject });
+      this.#pendingCalls.set(id, { context, begun, cancelled: false, resolve, reject });
     });
-    this.#tell({ id, method, params });
-    return { id, answer };
+    this.#send({ id, method, params });
+    return { id, response };
   }
 
-  #tell(message: Readonly<Record<string, unknown>>): void {
+  #send(message: Readonly<Record<string, unknown>>): void {
     this.#child.write(JSON.stringify({ jsonrpc: "2.0", ...message }));
   }
 
   /** Notifies the guest, and pings it. */
   #cancel(id: number, reason: unknown): void {
-    const call = this.#expected.get(id);
+    const call = this.#pendingCalls.get(id);
     if (call === undefined) return;
     call.cancelled = true;
-    this.#tell({ method: "cancel", params: { call: id, reason: errorText(reason) } });
-    this.check();
+    this.#send({ method: "cancel", params: { call: id, reason: errorText(reason) } });
+    this.ping();
     if (!this.#hangs || this.#stopHangLimit !== undefined) return;
     // Many calls may have been cancelled at once, and each gets time to return.
-    this.#stopHangLimit = this.#limit(TURN_LIMIT_MS * this.#slowdown, () => {
+    this.#stopHangLimit = this.#limit(PING_TIMEOUT_MS * this.#slowdown, () => {
       this.#stopHangLimit = undefined;
       if (this.#hangs) this.end(`has ${MAXIMUM_HUNG_CALLS} calls that do not come back after their end`);
     });
   }
 
   get #hangs(): boolean {
-    return [...this.#expected.values()].filter(({ cancelled }) => cancelled).length >= MAXIMUM_HUNG_CALLS;
+    return [...this.#pendingCalls.values()].filter(({ cancelled }) => cancelled).length >= MAXIMUM_HUNG_CALLS;
   }
 
   #finish(why: string): void {
     this.#over = why;
     this.#stopStartLimit();
-    this.#stopTurnLimit?.();
+    this.#cancelPingTimeout?.();
     this.#stopHangLimit?.();
     clearInterval(this.#longCallTimer);
     const late = this.#isLate;
-    this.#greeted?.reject(new GuestGone(why, { late }));
+    this.#handshakeResolvers?.reject(new GuestGone(why, { late }));
     for (const number of [...this.#sockets.keys()]) void this.#closeSocket(number);
-    for (const { reject, begun } of this.#expected.values()) reject(new GuestGone(why, { begun, late }));
-    this.#expected.clear();
+    for (const { reject, begun } of this.#pendingCalls.values()) reject(new GuestGone(why, { begun, late }));
+    this.#pendingCalls.clear();
     this.#listener.ended(why);
   }
 
-  #take(text: string): void {
+  #receive(text: string): void {
     if (this.#over !== undefined) return;
     const line = readGuestLine(text);
     if (line === undefined) {
       this.end("wrote a line that is not a message of a guest");
       return;
     }
-    if (this.#greeted !== undefined) {
+    if (this.#handshakeResolvers !== undefined) {
       if (line.kind !== "ready") {
         this.end("did not begin with the handshake");
         return;
       }
       this.#stopStartLimit();
       this.#slowdown = slowdownOf(this.pid === undefined ? undefined : activityOf(this.pid));
-      this.#greeted.resolve();
-      this.#greeted = undefined;
+      this.#handshakeResolvers.resolve();
+      this.#handshakeResolvers = undefined;
       return;
     }
-    this.#understand(line, text.length);
+    this.#dispatch(line, text.length);
   }
 
-  #understand(line: GuestLine, characters: number): void {
+  #dispatch(line: GuestLine, characters: number): void {
     switch (line.kind) {
       case "ready":
         this.end("began the handshake a second time");
         return;
       case "question":
-        this.#question(line.id, line.method, line.params.call, line.params.arguments, characters);
+        this.#handleRequest(line.id, line.method, line.params.call, line.params.arguments, characters);
         return;
       case "result":
-        this.#answered(line.id)?.resolve(line.result);
+        this.#takePending(line.id)?.resolve(line.result);
         return;
       case "failure":
-        this.#answered(line.id)?.reject(new GuestFailure(line.error.message, line.error.data?.code ?? ""));
+        this.#takePending(line.id)?.reject(new GuestFailure(line.error.message, line.error.data?.code ?? ""));
         return;
       case "log":
         this.#log(line.level, line.text, line.call);
@@ -313,13 +313,13 @@ export class GuestSession {
         this.#datagram(line.call, line.socket, line.bytes, line.address, line.port);
         return;
       case "pong":
-        if (line.serial !== this.#lastPing || this.#stopTurnLimit === undefined) {
+        if (line.serial !== this.#lastPing || this.#cancelPingTimeout === undefined) {
           this.end("answered a ping that was not sent");
           return;
         }
-        this.#stopTurnLimit();
-        this.#stopTurnLimit = undefined;
-        this.#listener.turned?.();
+        this.#cancelPingTimeout();
+        this.#cancelPingTimeout = undefined;
+        this.#listener.onPong?.();
         return;
       case "begun":
         this.#hasBegun(line.call);
@@ -328,62 +328,62 @@ export class GuestSession {
 
   /** This may arrive late for a finished call. */
   #hasBegun(call: number): void {
-    const expected = this.#expected.get(call);
+    const expected = this.#pendingCalls.get(call);
     if (call > this.#lastCall || expected?.begun === true) this.end(`began a call that it could not begin (${call})`);
     else if (expected !== undefined) expected.begun = true;
   }
 
-  #answered(id: number): Expected | undefined {
-    const expected = this.#expected.get(id);
+  #takePending(id: number): PendingCall | undefined {
+    const expected = this.#pendingCalls.get(id);
     if (expected === undefined) this.end(`answered a call that is not under way (${id})`);
-    this.#expected.delete(id);
+    this.#pendingCalls.delete(id);
     return expected;
   }
 
-  #question(id: number, method: string, call: number, args: readonly unknown[], characters: number): void {
-    if (id <= this.#lastQuestion) {
+  #handleRequest(id: number, method: string, call: number, args: readonly unknown[], characters: number): void {
+    if (id <= this.#lastRequestId) {
       this.end(`asked with a number that is not new (${id})`);
       return;
     }
-    this.#lastQuestion = id;
+    this.#lastRequestId = id;
     if (call > this.#lastCall) {
       this.end(`asked for a call that was never made (${call})`);
       return;
     }
-    const context = this.#expected.get(call)?.context;
+    const context = this.#pendingCalls.get(call)?.context;
     if (context === undefined) {
       this.#refuse(id, { code: APPLICATION_ERROR, message: CALL_IS_OVER });
       return;
     }
-    const answer = answerQuestion(method, context, args, this.#socketsOf(call));
-    if (answer === undefined) {
+    const response = handleRequest(method, context, args, this.#socketsOf(call));
+    if (response === undefined) {
       this.end(`asked for ${JSON.stringify(method)}, which there is not`);
       return;
     }
     const count = WAITING_METHODS.has(method) ? 0 : 1;
-    this.#weigh(count, characters);
-    answer
+    this.#countPending(count, characters);
+    response
       .then(
-        (result) => this.#tell({ id, result: result ?? null }),
+        (result) => this.#send({ id, result: result ?? null }),
         (error: unknown) => this.#refuse(id, asWireError(error)),
       )
-      .finally(() => this.#weigh(-count, -characters));
+      .finally(() => this.#countPending(-count, -characters));
   }
 
   /** Counts pending requests, and pauses reading while they are too many or too large. */
-  #weigh(questions: number, characters: number): void {
-    const wasHeard = this.#heeded;
-    this.#questions += questions;
-    this.#questionCharacters += characters;
-    if (this.#heeded !== wasHeard) this.#child.listen(this.#heeded);
+  #countPending(questions: number, characters: number): void {
+    const wasReading = this.#isReading;
+    this.#pendingRequests += questions;
+    this.#pendingCharacters += characters;
+    if (this.#isReading !== wasReading) this.#child.listen(this.#isReading);
   }
 
-  get #heeded(): boolean {
-    return this.#questions < MAXIMUM_QUESTIONS && this.#questionCharacters < MAXIMUM_QUESTION_CHARACTERS;
+  get #isReading(): boolean {
+    return this.#pendingRequests < MAX_PENDING_REQUESTS && this.#pendingCharacters < MAX_PENDING_CHARACTERS;
   }
 
   #refuse(id: number, error: WireError): void {
-    this.#tell({ id, error });
+    this.#send({ id, error });
   }
 
   #socketsOf(call: number): GuestSockets {
@@ -400,7 +400,7 @@ export class GuestSession {
       received: (socket, bytes, address, port) => {
         if (this.#child.congested) return;
         const params = { socket, bytes: Buffer.from(bytes).toString("base64"), address, port };
-        this.#tell({ method: "received", params });
+        this.#send({ method: "received", params });
       },
     };
   }
@@ -429,17 +429,17 @@ export class GuestSession {
     const nowMs = performance.now();
     const window = this.#logWindow;
     if (nowMs - window.startedMs >= LOG_WINDOW_MS) {
-      const lost = window.lines - MAXIMUM_LOG_LINES;
+      const dropped = window.lines - MAXIMUM_LOG_LINES;
       this.#logWindow = { startedMs: nowMs, lines: 0 };
-      if (lost > 0)
+      if (dropped > 0)
         this.#listener.log(
           "warn",
-          `${lost} lines of its log were left out: more than ${MAXIMUM_LOG_LINES} in a second.`,
+          `${dropped} lines of its log were left out: more than ${MAXIMUM_LOG_LINES} in a second.`,
         );
     }
     this.#logWindow.lines += 1;
     if (this.#logWindow.lines > MAXIMUM_LOG_LINES) return;
-    const context = call === undefined ? undefined : this.#expected.get(call)?.context;
+    const context = call === undefined ? undefined : this.#pendingCalls.get(call)?.context;
     const indent = /^ */.exec(text.slice(0, LOG_INDENT_LIMIT))?.[0] ?? "";
     const short = indent + oneLine(text, LOG_TEXT_LIMIT - 1 - indent.length);
     if (context === undefined) this.#listener.log(level, short);

@@ -7,7 +7,7 @@ import { writeModule } from "../package/module-file.ts";
 import { type Debugging, waitForDebugger } from "./debugging.ts";
 import { FULL_TRUST_ARGUMENT, HOST_INPUT_DESCRIPTOR, HOST_OUTPUT_DESCRIPTOR } from "./guest/full-trust.ts";
 import { type GuestProgram, guestSource, heapOptions } from "./program.ts";
-import { endingWithHost } from "./rights.ts";
+import { dieWithParentPrefix } from "./rights.ts";
 
 /** Moves the host's pipes off standard input and output. */
 const REDIRECT = `exec "$@" ${HOST_INPUT_DESCRIPTOR}<&0 ${HOST_OUTPUT_DESCRIPTOR}>&1 </dev/null >&2`;
@@ -21,7 +21,7 @@ export async function trustedProgram(module: string, heapMiB: number, debugging?
   return {
     confinement: "not sandboxed",
     description: "Node.js with full trust",
-    command: ["/bin/sh", "-c", REDIRECT, "sh", ...(await endingWithHost()), ...node, guest, FULL_TRUST_ARGUMENT],
+    command: ["/bin/sh", "-c", REDIRECT, "sh", ...(await dieWithParentPrefix()), ...node, guest, FULL_TRUST_ARGUMENT],
     env: environmentFor({}),
     ...given({ debugging }),
   };

@@ -11,10 +11,10 @@ import { startAs } from "../../os/scheduling-priority.ts";
 const BUBBLEWRAP = "/usr/bin/bwrap";
 const SETPRIV = "/usr/bin/setpriv";
 /** Generous, because a timeout on a busy machine would disable bubblewrap until the next restart. */
-const TRIAL_TIMEOUT_MS = 120_000;
+const PROBE_TIMEOUT_MS = 120_000;
 
 /** A working bubblewrap command, or why there is none. */
-export type Wall =
+export type Bubblewrap =
   | {
       /** Command prefix. The program and its arguments follow. */
       readonly command: readonly string[];
@@ -23,12 +23,12 @@ export type Wall =
     }
   | { readonly problem: string };
 
-const walls = new Map<string, Promise<Wall>>();
+const probed = new Map<string, Promise<Bubblewrap>>();
 
 function run(program: string, args: readonly string[], options: ExecFileOptions): Promise<string> {
   return new Promise((resolve, reject) => {
     startAs("plugin", () =>
-      execFile(program, args, { ...options, encoding: "utf8", timeout: TRIAL_TIMEOUT_MS }, (error, stdout) => {
+      execFile(program, args, { ...options, encoding: "utf8", timeout: PROBE_TIMEOUT_MS }, (error, stdout) => {
         if (error === null) resolve(stdout);
         else reject(error);
       }),
@@ -38,27 +38,31 @@ function run(program: string, args: readonly string[], options: ExecFileOptions)
 
 async function librariesOf(programs: readonly string[]): Promise<string[]> {
   const found = new Set<string>();
-  const said = await run("ldd", programs, {});
-  for (const [, file = ""] of said.matchAll(/(?:^|\s)(\/\S+)/g)) found.add(file);
+  const output = await run("ldd", programs, {});
+  for (const [, file = ""] of output.matchAll(/(?:^|\s)(\/\S+)/g)) found.add(file);
   return [...found].filter((file) => existsSync(file)).sort();
 }
 
 /** The parent directories of these files, outermost first. */
-function foldersOf(files: readonly string[]): string[] {
-  const folders = new Set<string>();
+function parentDirectories(files: readonly string[]): string[] {
+  const directories = new Set<string>();
   for (const file of files) {
-    for (let folder = dirname(file); folder !== "/"; folder = dirname(folder)) folders.add(folder);
+    for (let directory = dirname(file); directory !== "/"; directory = dirname(directory)) directories.add(directory);
   }
-  return [...folders].sort();
+  return [...directories].sort();
 }
 
 /** As root, bubblewrap needs no user namespace, and the child changes its user inside. */
-async function buildWall(executable: string, env: Readonly<Record<string, string>>, uid: number): Promise<Wall> {
+async function buildCommand(
+  executable: string,
+  env: Readonly<Record<string, string>>,
+  uid: number,
+): Promise<Bubblewrap> {
   const root = process.getuid?.() === 0;
   const programs = root ? [executable, SETPRIV] : [executable];
   const libraries = await librariesOf(programs);
   const mounts = [
-    ...foldersOf(libraries).flatMap((folder) => ["--perms", "0755", "--dir", folder]),
+    ...parentDirectories(libraries).flatMap((directory) => ["--perms", "0755", "--dir", directory]),
     ...libraries.flatMap((file) => ["--ro-bind", file, file]),
     // Deno reads /proc/self/exe on the first import of node:crypto, and panics without it.
     ...["--perms", "0755", "--dir", "/proc/self", "--symlink", "/guest", "/proc/self/exe"],
@@ -81,23 +85,31 @@ async function buildWall(executable: string, env: Readonly<Record<string, string
   };
 }
 
-async function tryWall(executable: string, env: Readonly<Record<string, string>>, uid: number): Promise<Wall> {
+async function probeBubblewrap(
+  executable: string,
+  env: Readonly<Record<string, string>>,
+  uid: number,
+): Promise<Bubblewrap> {
   if (process.platform !== "linux" || !existsSync(BUBBLEWRAP)) return { problem: "bubblewrap is not installed" };
   if (process.getuid?.() === 0 && !existsSync(SETPRIV)) return { problem: "setpriv, which it needs, is not installed" };
   try {
-    const wall = await buildWall(executable, env, uid);
-    if ("problem" in wall) return wall;
-    const [command = "", ...args] = wall.command;
-    await run(command, [...args, wall.program, "--version"], { env: {} });
-    return wall;
+    const bubblewrap = await buildCommand(executable, env, uid);
+    if ("problem" in bubblewrap) return bubblewrap;
+    const [command = "", ...args] = bubblewrap.command;
+    await run(command, [...args, bubblewrap.program, "--version"], { env: {} });
+    return bubblewrap;
   } catch (error) {
     return { problem: `bubblewrap does not work here (${errorText(error).slice(0, 300)})` };
   }
 }
 
-export function wallAround(executable: string, env: Readonly<Record<string, string>>, uid: number): Promise<Wall> {
+export function bubblewrapFor(
+  executable: string,
+  env: Readonly<Record<string, string>>,
+  uid: number,
+): Promise<Bubblewrap> {
   const key = `${executable} ${uid}`;
-  const wall = walls.get(key) ?? tryWall(executable, env, uid);
-  walls.set(key, wall);
-  return wall;
+  const bubblewrap = probed.get(key) ?? probeBubblewrap(executable, env, uid);
+  probed.set(key, bubblewrap);
+  return bubblewrap;
 }

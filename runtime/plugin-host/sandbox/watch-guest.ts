@@ -1,7 +1,7 @@
 // Enforces a guest's memory limit from its start, by polling and by a cgroup.
 
 import { type ControlGroup, confine } from "./cgroup.ts";
-import { familyOf, privateBytes } from "./memory.ts";
+import { privateBytes, processTree } from "./memory.ts";
 import { type MemoryWatch, watchMemory } from "./memory-watch.ts";
 import type { GuestSession } from "./session.ts";
 
@@ -16,17 +16,17 @@ export function watchGuest(session: GuestSession, limitMiB: number, busy: () => 
   const watch = watchMemory({
     limitBytes: limitMiB * MEBIBYTE,
     busy,
-    look: () => {
+    sample: () => {
       // The wrapper processes do not grow, and reading them costs half a monitor.
-      const bytes = innermost === undefined ? 0 : privateBytes(familyOf(innermost));
+      const bytes = innermost === undefined ? 0 : privateBytes(processTree(innermost));
       if (bytes > 0) return bytes;
-      const family = familyOf(pid);
+      const tree = processTree(pid);
       // By now the guest has been started.
-      group ??= confine(family, limitMiB);
-      innermost = family.at(-1);
-      return privateBytes(family);
+      group ??= confine(tree, limitMiB);
+      innermost = tree.at(-1);
+      return privateBytes(tree);
     },
-    excess: (bytes) =>
+    onExceeded: (bytes) =>
       session.end(`used ${Math.ceil(bytes / MEBIBYTE)} MiB of memory, more than its memoryLimitMiB of ${limitMiB}`),
   });
   return {

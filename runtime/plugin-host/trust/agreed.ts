@@ -23,27 +23,24 @@ import type { Manifest } from "../catalogue/manifest.ts";
 import { resourcesOf, usedPlugins } from "../catalogue/used.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
-import { patiently } from "../sandbox/patience.ts";
+import { retryLateStart } from "../sandbox/patience.ts";
 import type { Resident } from "../sandbox/resident.ts";
 import type { RunningPlugin } from "../sandbox/residents.ts";
 import type { PluginEvent, PluginLogLine, UsedPlugin } from "../types.ts";
 import { type Baseline, type CandidateOptions, Candidates } from "./candidates.ts";
 import { Drain } from "./drain.ts";
-import { granted, named, refuseOther, shownName } from "./entry.ts";
+import { asPluginError, checkManifestMatches, formatUpdate, granted, shownName, versionLabel } from "./entry.ts";
 import { writeLockFile } from "./lock-file.ts";
 import { KnownVersions } from "./newcomer.ts";
 import type { OwnPlugins } from "./own-plugins.ts";
 import { judgeSignatures } from "./signature.ts";
-import type { PluginOffer, PluginProof, PluginTrust, PluginVerification, PluginWish } from "./types.ts";
+import type { PluginOffer, PluginProof, PluginTrust, PluginVerification, ProofRequest } from "./types.ts";
 import { verifyPlugin } from "./verify.ts";
 
 /** Retry delay for a missing bundle, or a version that failed the comparison. */
 const RETRY_MS = 3_000;
 /** Longer for a fence device, because each comparison reads its BMCs. */
 const RETRY_DEVICE_MS = 60_000;
-
-/** As `systole plugin update` shows them. */
-const SHOWN_DIGEST_CHARACTERS = 23;
 
 export interface AgreedOptions extends CandidateOptions {
   readonly lockFile: string;
@@ -55,7 +52,7 @@ export interface AgreedOptions extends CandidateOptions {
 }
 
 /** The version that runs, or is ready to. */
-interface Present {
+interface ActiveVersion {
   readonly version: PluginVersion;
   readonly source: PluginSource;
   /** With the requested permissions. */
@@ -66,9 +63,9 @@ interface Present {
   readonly resident: Resident | undefined;
 }
 
-interface Agreed {
+interface LockedState {
   locked: LockedPlugin;
-  present: Present | undefined;
+  present: ActiveVersion | undefined;
   problem: PluginError | undefined;
   /** Serializes all work on this plugin. */
   work: Promise<void>;
@@ -79,7 +76,7 @@ interface Agreed {
 
 export class AgreedPlugins implements PluginTrust {
   readonly #options: AgreedOptions;
-  readonly #plugins = new Map<string, Agreed>();
+  readonly #plugins = new Map<string, LockedState>();
   readonly #drain = new Drain();
   /** The plugins in use, by kind and name. */
   readonly #wanted = new Set<string>();
@@ -118,15 +115,15 @@ export class AgreedPlugins implements PluginTrust {
       const key = keyOf(locked.kind, locked.name);
       keys.add(key);
       const known = this.#plugins.get(key);
-      if (known === undefined) this.#plugins.set(key, this.#added(locked, isStarting));
+      if (known === undefined) this.#plugins.set(key, this.#add(locked, isStarting));
       else if (JSON.stringify(known.locked) !== JSON.stringify(locked)) {
         known.locked = locked;
-        this.#tellOther(known);
-        this.#settleSoon(known);
+        this.#warnIfUntested(known);
+        this.#scheduleReconcile(known);
       }
     }
-    for (const [key, agreed] of [...this.#plugins]) if (!keys.has(key)) this.#removed(key, agreed);
-    this.#tellUnreadable(lock.unreadable);
+    for (const [key, agreed] of [...this.#plugins]) if (!keys.has(key)) this.#remove(key, agreed);
+    this.#reportUnreadable(lock.unreadable);
     this.#prune();
     if (keys.size > 0 || lock.unreadable.length > 0)
       writeLockFile(this.#options.lockFile, lockFileText(lock), this.#options.log);
@@ -142,7 +139,7 @@ export class AgreedPlugins implements PluginTrust {
     if (this.#wanted.has(key)) return;
     this.#wanted.add(key);
     const agreed = this.#plugins.get(key);
-    if (agreed?.present !== undefined) this.#settleSoon(agreed);
+    if (agreed?.present !== undefined) this.#scheduleReconcile(agreed);
   }
 
   has({ kind, name }: { readonly kind: string; readonly name: string }): boolean {
@@ -166,7 +163,7 @@ export class AgreedPlugins implements PluginTrust {
     if (agreed === undefined) return Promise.resolve(undefined);
     // A running plugin needs no retries, and so no signal.
     const signal = agreed.present?.resident === undefined ? lifetime?.signal : undefined;
-    return patiently(() => this.#loadOnce(kind, name), signal);
+    return retryLateStart(() => this.#loadOnce(kind, name), signal);
   }
 
   async #loadOnce(kind: PluginKind, name: string): Promise<RunningPlugin | undefined> {
@@ -218,17 +215,17 @@ export class AgreedPlugins implements PluginTrust {
     return this.#candidates.offer(bytes, signatures);
   }
 
-  async prove(wish: PluginWish): Promise<PluginProof> {
-    const { kind, name } = wish;
+  async prove(request: ProofRequest): Promise<PluginProof> {
+    const { kind, name } = request;
     const agreed = this.#plugins.get(keyOf(kind, name));
     const { own } = this.#options;
-    const objection = await own.objection(wish);
+    const objection = await own.objection(request);
     if (objection !== undefined)
       return { good: false, text: `${objection} Give this one another name.`, comparisons: [] };
-    if (agreed === undefined && wish.purpose === "add") {
-      const before = await own.running(wish);
+    if (agreed === undefined && request.purpose === "add") {
+      const before = await own.running(request);
       if (before === undefined) return { good: true, text: "it replaces nothing here.", comparisons: [] };
-      const proof = await this.#candidates.prove(wish, `The ${kind} ${name}`, before);
+      const proof = await this.#candidates.prove(request, `The ${kind} ${name}`, before);
       return { ...proof, text: `it would replace the ${kind} ${name} of the node's own file: ${proof.text}` };
     }
     if (agreed === undefined) {
@@ -237,10 +234,10 @@ export class AgreedPlugins implements PluginTrust {
         `${this.#options.nodeName} has not heard of the ${kind} ${name}, so it has nothing to compare with.`,
       );
     }
-    return this.#candidates.prove(wish, shownName(agreed.locked), await this.#baseline(agreed));
+    return this.#candidates.prove(request, shownName(agreed.locked), await this.#baseline(agreed));
   }
 
-  async #baseline({ locked, present, isNew }: Agreed): Promise<Baseline | undefined> {
+  async #baseline({ locked, present, isNew }: LockedState): Promise<Baseline | undefined> {
     if (present !== undefined) return { manifest: present.granted, resident: present.resident };
     return isNew ? await this.#options.own.running(locked) : undefined;
   }
@@ -251,15 +248,15 @@ export class AgreedPlugins implements PluginTrust {
       nodeName,
       store,
       rules,
-      look: async (shown: string, bytes: Uint8Array) =>
-        this.#candidates.look(await this.#candidates.source(shown, bytes)),
+      readManifest: async (shown: string, bytes: Uint8Array) =>
+        this.#candidates.readManifest(await this.#candidates.source(shown, bytes)),
     };
     const verified = [...this.#plugins.values()].map(({ locked, present, problem }) =>
       verifyPlugin(
         locked,
         {
           sha512: present?.version.sha512,
-          rests: present !== undefined && present.resident === undefined,
+          isIdle: present !== undefined && present.resident === undefined,
           problem: problem?.message,
         },
         tools,
@@ -285,70 +282,74 @@ export class AgreedPlugins implements PluginTrust {
     await this.#drain.close();
   }
 
-  #added(locked: LockedPlugin, isStarting: boolean): Agreed {
+  #add(locked: LockedPlugin, isStarting: boolean): LockedState {
     const isNew = !isStarting || (locked.current.grants === undefined && locked.previous === undefined);
-    const agreed: Agreed = { locked, present: undefined, problem: undefined, work: Promise.resolve(), isNew };
-    this.#settleSoon(agreed);
+    const agreed: LockedState = { locked, present: undefined, problem: undefined, work: Promise.resolve(), isNew };
+    this.#scheduleReconcile(agreed);
     return agreed;
   }
 
-  #tellOther({ locked, present }: Agreed): void {
+  #warnIfUntested({ locked, present }: LockedState): void {
     const { nodeName } = this.#options;
-    const news = this.#known.news(shownName(locked), nodeName, present?.version, locked.current);
-    if (news !== undefined) this.#tell("warning", "plugin-other-bytes", news);
+    const news = this.#known.warningFor(shownName(locked), nodeName, present?.version, locked.current);
+    if (news !== undefined) this.#emit("warning", "plugin-other-bytes", news);
   }
 
-  #removed(key: string, agreed: Agreed): void {
+  #remove(key: string, agreed: LockedState): void {
     this.#plugins.delete(key);
     agreed.work = agreed.work.then(() => this.#end(agreed));
   }
 
-  #settleSoon(agreed: Agreed): void {
+  #scheduleReconcile(agreed: LockedState): void {
     agreed.work = agreed.work
-      .then(() => this.#settle(agreed))
+      .then(() => this.#reconcile(agreed))
       .catch((error: unknown) => {
         agreed.problem = asPluginError(error, agreed.locked);
       });
   }
 
-  async #settle(agreed: Agreed): Promise<void> {
+  async #reconcile(agreed: LockedState): Promise<void> {
     if (this.#closed || this.#plugins.get(keyOf(agreed.locked.kind, agreed.locked.name)) !== agreed) return;
     const { locked } = agreed;
-    const problem = await this.#bringUp(agreed, locked.current);
+    const problem = await this.#tryActivate(agreed, locked.current);
     if (problem === undefined) {
       if (agreed.problem !== undefined)
-        this.#tell("info", "plugin-runs", `${shownName(locked)} runs on ${this.#options.nodeName} as agreed.`);
+        this.#emit("info", "plugin-runs", `${shownName(locked)} runs on ${this.#options.nodeName} as agreed.`);
       agreed.problem = undefined;
       return;
     }
     const news = agreed.problem?.message !== problem.message;
     agreed.problem = problem;
-    if (isPassing(problem)) this.#retrySoon(agreed);
-    const kept = locked.previous !== undefined && (await this.#bringUp(agreed, locked.previous)) === undefined;
+    if (isTransient(problem)) this.#retrySoon(agreed);
+    const kept = locked.previous !== undefined && (await this.#tryActivate(agreed, locked.previous)) === undefined;
     if (!kept) this.#end(agreed);
     if (!news) return;
     if (kept)
-      this.#tell("warning", problem.code, `${problem.message} The version before (${named(locked.previous)}) goes on.`);
+      this.#emit(
+        "warning",
+        problem.code,
+        `${problem.message} The version before (${versionLabel(locked.previous)}) goes on.`,
+      );
     else if (await this.yields(locked))
-      this.#tell("warning", problem.code, `${problem.message} The plugin of this node's own file goes on.`);
-    else this.#tell("error", problem.code, problem.message);
+      this.#emit("warning", problem.code, `${problem.message} The plugin of this node's own file goes on.`);
+    else this.#emit("error", problem.code, problem.message);
   }
 
   /** Resolves to the error if the version cannot be activated. */
-  async #bringUp(agreed: Agreed, version: PluginVersion): Promise<PluginError | undefined> {
+  async #tryActivate(agreed: LockedState, version: PluginVersion): Promise<PluginError | undefined> {
     try {
-      await this.#makePresent(agreed, version);
+      await this.#activate(agreed, version);
       return undefined;
     } catch (error) {
       return asPluginError(error, agreed.locked);
     }
   }
 
-  async #makePresent(agreed: Agreed, version: PluginVersion): Promise<void> {
+  async #activate(agreed: LockedState, version: PluginVersion): Promise<void> {
     const { locked, present } = agreed;
     const shown = shownName(locked);
     if (present === undefined) await this.#options.own.refuseTrusted(locked);
-    const grants = this.#refuseUnwanted(shown, version);
+    const grants = this.#checkPolicy(shown, version);
     const isWanted = this.#wanted.has(keyOf(locked.kind, locked.name));
     if (present?.version.sha512 === version.sha512 && (present.resident !== undefined || !isWanted)) {
       agreed.present = { ...present, version, granted: granted(present.manifest, grants) };
@@ -357,14 +358,20 @@ export class AgreedPlugins implements PluginTrust {
     const source = await this.#candidates.source(shown, await this.#candidates.bytesOf(shown, version));
     const { manifest, resident } = await this.#options.start(source);
     try {
-      refuseOther(shown, locked, version, manifest);
+      checkManifestMatches(shown, locked, version, manifest);
       const running = { manifest: granted(manifest, grants), resident };
       const before = await this.#baseline(agreed);
-      if (before !== undefined && version.unproven !== true) await this.#refuseWorse(locked, before, running);
+      if (before !== undefined && version.unproven !== true) await this.#requireAgreement(locked, before, running);
       if (this.#closed) throw new PluginError("plugin-lock", `${shown}: the node stops.`);
       // It may have come into use meanwhile.
       const kept = this.#wanted.has(keyOf(locked.kind, locked.name));
-      agreed.present = { version, source, manifest, granted: running.manifest, resident: kept ? resident : undefined };
+      agreed.present = {
+        version,
+        source,
+        manifest,
+        granted: running.manifest,
+        resident: kept ? resident : undefined,
+      };
       agreed.isNew = false;
       this.#known.note(version.sha512);
       if (!kept) await resident.close();
@@ -373,16 +380,16 @@ export class AgreedPlugins implements PluginTrust {
       throw error;
     }
     if (present?.resident === undefined) return;
-    this.#tell(
+    this.#emit(
       "info",
       "plugin-updated",
-      `${shown} runs ${newName(present.version, version, this.#options.nodeName)}; no resource was stopped for it.`,
+      `${shown} runs ${formatUpdate(present.version, version, this.#options.nodeName)}; no resource was stopped for it.`,
     );
     this.#drain.add(present.resident);
   }
 
   /** Checks approval, signature and API version, which needs no process. Returns the grants. */
-  #refuseUnwanted(shown: string, version: PluginVersion): PermissionPatterns {
+  #checkPolicy(shown: string, version: PluginVersion): PermissionPatterns {
     if (version.grants === undefined)
       throw new PluginError("plugin-approval", `${shown} does not run: nobody has approved of it.`);
     const { apis } = this.#options;
@@ -390,12 +397,12 @@ export class AgreedPlugins implements PluginTrust {
     const { problem } = judgeSignatures(shown, version.sha512, version.signatures ?? [], this.#options.rules);
     if (problem !== undefined && this.#options.rules.policy === "require") throw problem;
     if (problem !== undefined && !this.#warned.has(version.sha512))
-      this.#tell("warning", "plugin-signature", problem.message);
+      this.#emit("warning", "plugin-signature", problem.message);
     this.#warned.add(version.sha512);
     return version.grants;
   }
 
-  async #refuseWorse({ kind, name }: LockedPlugin, before: Baseline, candidate: RunningPlugin): Promise<void> {
+  async #requireAgreement({ kind, name }: LockedPlugin, before: Baseline, candidate: RunningPlugin): Promise<void> {
     const { good, text } = await this.#candidates.test(before, candidate);
     if (!good)
       throw new PluginError(
@@ -404,29 +411,29 @@ export class AgreedPlugins implements PluginTrust {
       );
   }
 
-  #end(agreed: Agreed): void {
+  #end(agreed: LockedState): void {
     const { present } = agreed;
     agreed.present = undefined;
     if (present?.resident !== undefined) this.#drain.add(present.resident);
   }
 
-  #retrySoon(agreed: Agreed): void {
+  #retrySoon(agreed: LockedState): void {
     clearTimeout(agreed.retry);
     const readsBmcs = agreed.locked.kind === "fence-device" && agreed.problem?.code === "plugin-unproven";
     const retry = (): void => {
-      if (isPassing(agreed.problem)) this.#settleSoon(agreed);
+      if (isTransient(agreed.problem)) this.#scheduleReconcile(agreed);
     };
     agreed.retry = setTimeout(retry, readsBmcs ? RETRY_DEVICE_MS : RETRY_MS).unref();
   }
 
-  #tellUnreadable(properties: readonly string[]): void {
+  #reportUnreadable(properties: readonly string[]): void {
     for (const property of properties) {
       if (this.#unreadable.has(property)) continue;
       const error = new PluginError(
         "plugin-lock",
         `The property ${property} of the CIB is not an entry of the plugin lock, so that plugin does not run.`,
       );
-      this.#tell("error", error.code, error.message);
+      this.#emit("error", error.code, error.message);
     }
     this.#unreadable.clear();
     for (const property of properties) this.#unreadable.add(property);
@@ -446,33 +453,20 @@ export class AgreedPlugins implements PluginTrust {
     }
   }
 
-  #tell(severity: PluginEvent["severity"], code: string, text: string): void {
+  #emit(severity: PluginEvent["severity"], code: string, text: string): void {
     this.#options.onEvent({ kind: "plugin", code, text, severity });
   }
 }
 
-function runningOf(present: Present | undefined): RunningPlugin | undefined {
+function runningOf(present: ActiveVersion | undefined): RunningPlugin | undefined {
   return present?.resident === undefined ? undefined : { manifest: present.granted, resident: present.resident };
 }
 
-/** Adds the digest if the version number is unchanged. */
-function newName(before: PluginVersion, now: PluginVersion, node: string): string {
-  const name = named(now);
-  if (name !== named(before)) return `as ${name} on ${node} now, instead of ${named(before)}`;
-  return `with new content on ${node} now (${name}, ${now.sha512.slice(0, SHOWN_DIGEST_CHARACTERS)}…)`;
-}
-
 /** Whether a retry may succeed without a change of the lock. */
-function isPassing(problem: PluginError | undefined): boolean {
-  return problem?.code === "plugin-missing" || problem?.code === "plugin-unproven" || problem?.passing === true;
+function isTransient(problem: PluginError | undefined): boolean {
+  return problem?.code === "plugin-missing" || problem?.code === "plugin-unproven" || problem?.isTransient === true;
 }
 
 function keyOf(kind: string, name: string): string {
   return `${kind} ${name}`;
-}
-
-function asPluginError(error: unknown, locked: LockedPlugin): PluginError {
-  return error instanceof PluginError
-    ? error
-    : new PluginError("plugin-import", `${shownName(locked)} cannot be started: ${errorText(error)}.`);
 }

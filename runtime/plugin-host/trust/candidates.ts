@@ -13,7 +13,7 @@ import type { KnownVersions } from "./newcomer.ts";
 import type { Probes } from "./probes.ts";
 import { judgeSignatures, type SignatureRules } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
-import type { PluginOffer, PluginProof, PluginWish } from "./types.ts";
+import type { PluginOffer, PluginProof, ProofRequest } from "./types.ts";
 
 export interface CandidateOptions {
   readonly nodeName: string;
@@ -51,7 +51,7 @@ export class Candidates {
   }
 
   /** Reads the manifest in a temporary process. */
-  async look(source: PluginSource): Promise<Manifest> {
+  async readManifest(source: PluginSource): Promise<Manifest> {
     const { manifest, resident } = await this.#options.start(source);
     await resident.close();
     return manifest;
@@ -70,14 +70,14 @@ export class Candidates {
     throw new PluginError(
       "plugin-missing",
       `${shown} does not run on ${nodeName}: the cluster has agreed on the bytes ${version.sha512}, and this node does not have them.`,
-      { passing: true },
+      { isTransient: true },
     );
   }
 
   /** Stores a bundle, and describes it for the operator's approval. */
   async offer(bytes: Uint8Array, signatures: readonly string[]): Promise<PluginOffer> {
     const source = await this.source("The plugin", bytes);
-    const manifest = await this.look(source);
+    const manifest = await this.readManifest(source);
     const stray = strayTimeout(manifest);
     if (stray !== undefined) throw new PluginError("plugin-manifest", stray);
     const { trust } = this.#options;
@@ -102,13 +102,13 @@ export class Candidates {
   }
 
   /** Tests whether the bundle starts here and can replace `before`, which is undefined if no version is usable. */
-  async prove(wish: PluginWish, shown: string, before: Baseline | undefined): Promise<PluginProof> {
-    const { sha512, signatures } = wish;
+  async prove(request: ProofRequest, shown: string, before: Baseline | undefined): Promise<PluginProof> {
+    const { sha512, signatures } = request;
     const { problem } = judgeSignatures(shown, sha512, signatures, this.#options.rules);
     if (problem !== undefined && this.#options.rules.policy === "require") throw problem;
     const candidate = await this.#options.start(await this.source(shown, await this.bytesOf(shown, { sha512 })));
     try {
-      const proof = await this.test(before, candidate, wish);
+      const proof = await this.test(before, candidate, request);
       if (proof.good) this.#known.note(sha512);
       return proof;
     } finally {
@@ -120,7 +120,7 @@ export class Candidates {
   async test(
     before: Baseline | undefined,
     candidate: RunningPlugin,
-    { shadowMs, purpose }: Pick<PluginWish, "shadowMs" | "purpose"> = { shadowMs: 0 },
+    { shadowMs, purpose }: Pick<ProofRequest, "shadowMs" | "purpose"> = { shadowMs: 0 },
   ): Promise<PluginProof> {
     const { probes, nodeName } = this.#options;
     const refusal = probes.refusal(before?.manifest, candidate.manifest);

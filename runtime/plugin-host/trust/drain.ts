@@ -4,10 +4,10 @@ import { poll } from "../../os/poll.ts";
 import type { Resident } from "../sandbox/resident.ts";
 
 /** Minimum delay, so that a caller that has just obtained the process finds it alive. */
-const DRAIN_LEAST_MS = 1_000;
+const MIN_DRAIN_MS = 1_000;
 /** Maximum delay, even if a call is still running. */
-const DRAIN_MOST_MS = 600_000;
-const DRAIN_LOOK_MS = 250;
+const MAX_DRAIN_MS = 600_000;
+const DRAIN_POLL_MS = 250;
 
 export class Drain {
   readonly #ending = new Set<Promise<void>>();
@@ -28,8 +28,8 @@ export class Drain {
   async #end(resident: Resident): Promise<void> {
     const startMs = performance.now();
     const waited = (): number => performance.now() - startMs;
-    const isDrained = () => waited() >= DRAIN_LEAST_MS && !resident.busy;
-    await poll(() => this.#closed || isDrained(), { intervalMs: DRAIN_LOOK_MS, timeoutMs: DRAIN_MOST_MS });
+    const isDrained = () => waited() >= MIN_DRAIN_MS && !resident.busy;
+    await poll(() => this.#closed || isDrained(), { intervalMs: DRAIN_POLL_MS, timeoutMs: MAX_DRAIN_MS });
     await resident.close();
   }
 }

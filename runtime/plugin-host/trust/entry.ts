@@ -9,15 +9,19 @@ import {
   patternsOf,
   permissionChanges,
 } from "../../model/records/plugin-lock.ts";
+import { errorText } from "../../os/errors.ts";
 import { describePermissions } from "../capabilities/grants.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { PluginError } from "../plugin-error.ts";
+
+/** As `systole plugin update` shows them. */
+const SHOWN_DIGEST_CHARACTERS = 23;
 
 export function shownName({ kind, name }: LockedPlugin): string {
   return `Plugin ${isPluginKind(kind) ? referenceOf(kind, name) : name}`;
 }
 
-export function named(version: PluginVersion | undefined): string {
+export function versionLabel(version: PluginVersion | undefined): string {
   return version === undefined ? "none" : (version.version ?? version.source);
 }
 
@@ -35,7 +39,7 @@ export function granted(manifest: Manifest, grants: PermissionPatterns): Manifes
 }
 
 /** Throws PluginError `plugin-lock` if the manifest differs from the lock. */
-export function refuseOther(
+export function checkManifestMatches(
   shown: string,
   { kind, name }: LockedPlugin,
   version: PluginVersion,
@@ -54,4 +58,17 @@ export function refuseOther(
             ? "it asks for other permissions than were agreed on"
             : undefined;
   if (differs !== undefined) throw new PluginError("plugin-lock", `${shown} is refused: ${differs}.`);
+}
+
+/** Adds the digest if the version number is unchanged. */
+export function formatUpdate(before: PluginVersion, now: PluginVersion, node: string): string {
+  const name = versionLabel(now);
+  if (name !== versionLabel(before)) return `as ${name} on ${node} now, instead of ${versionLabel(before)}`;
+  return `with new content on ${node} now (${name}, ${now.sha512.slice(0, SHOWN_DIGEST_CHARACTERS)}…)`;
+}
+
+export function asPluginError(error: unknown, locked: LockedPlugin): PluginError {
+  return error instanceof PluginError
+    ? error
+    : new PluginError("plugin-import", `${shownName(locked)} cannot be started: ${errorText(error)}.`);
 }

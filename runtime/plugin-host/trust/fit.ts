@@ -63,7 +63,7 @@ export function nodeNames(cib: Element): string[] {
 }
 
 /** A message that begins with `who` if this version refuses the parameters. It quotes no value. */
-export function misfit(manifest: Manifest, { parameters }: Use, who: string): string | undefined {
+export function parameterMismatch(manifest: Manifest, { parameters }: Use, who: string): string | undefined {
   try {
     validateParameters(manifest.parameters, resolveSecrets(parameters).given, who);
     return undefined;

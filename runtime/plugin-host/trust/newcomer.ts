@@ -3,18 +3,18 @@
 import type { PluginVersion } from "../../model/records/plugin-lock.ts";
 import { setBounded } from "../bounded-map.ts";
 
-const REMEMBERED = 256;
+const MAX_ENTRIES = 256;
 
 /** The versions that have run or passed a test here. */
 export class KnownVersions {
   readonly #digests = new Map<string, true>();
 
   note(sha512: string): void {
-    setBounded(this.#digests, sha512, true, REMEMBERED);
+    setBounded(this.#digests, sha512, true, MAX_ENTRIES);
   }
 
   /** The warning, if the newly agreed version is unknown here and another one runs. */
-  news(shown: string, node: string, runs: PluginVersion | undefined, agreed: PluginVersion): string | undefined {
+  warningFor(shown: string, node: string, runs: PluginVersion | undefined, agreed: PluginVersion): string | undefined {
     if (runs === undefined || runs.sha512 === agreed.sha512 || this.#digests.has(agreed.sha512)) return undefined;
     if (agreed.unproven === true || agreed.grants === undefined) return undefined;
     return `${shown}: ${node} has other bytes (${runs.sha512}) than the cluster has agreed on (${agreed.sha512}), and was not asked when those were proven. It proves them now, and does not run them before.`;

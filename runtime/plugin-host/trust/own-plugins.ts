@@ -3,7 +3,7 @@
 
 import type { FoundPlugin } from "../catalogue/loader.ts";
 import { PluginError } from "../plugin-error.ts";
-import type { Residents, RunningPlugin } from "../sandbox/residents.ts";
+import type { PluginPool, RunningPlugin } from "../sandbox/residents.ts";
 
 interface Named {
   readonly kind: string;
@@ -12,16 +12,16 @@ interface Named {
 
 /** The usable plugins of `plugins` and `trustedPlugins`. */
 export class OwnPlugins {
-  readonly #residents: Pick<Residents, "configured" | "load">;
+  readonly #pool: Pick<PluginPool, "configured" | "load">;
   readonly #nodeName: string;
 
-  constructor(residents: Pick<Residents, "configured" | "load">, nodeName: string) {
-    this.#residents = residents;
+  constructor(pool: Pick<PluginPool, "configured" | "load">, nodeName: string) {
+    this.#pool = pool;
     this.#nodeName = nodeName;
   }
 
   async find({ kind, name }: Named): Promise<FoundPlugin | undefined> {
-    const all = await this.#residents.configured();
+    const all = await this.#pool.configured();
     return all.find((one) => one.kind === kind && one.name === name && one.problem === undefined);
   }
 
@@ -41,6 +41,6 @@ export class OwnPlugins {
   /** Its process, to compare a successor with. */
   async running(named: Named): Promise<RunningPlugin | undefined> {
     const { kind } = (await this.find(named)) ?? {};
-    return kind === undefined || kind === "transport" ? undefined : await this.#residents.load(kind, named.name);
+    return kind === undefined || kind === "transport" ? undefined : await this.#pool.load(kind, named.name);
   }
 }

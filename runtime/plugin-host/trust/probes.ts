@@ -23,42 +23,42 @@ import type { Manifest } from "../catalogue/manifest.ts";
 import { Lifetime } from "../lifetime.ts";
 import type { RunningPlugin } from "../sandbox/residents.ts";
 import type { ArbiterSetting } from "../types.ts";
-import { configuredUses, misfit, nodeNames, type Use } from "./fit.ts";
-import { BUSY, misfitProof, NOT_READ, proofOf, SEEN } from "./proof.ts";
+import { configuredUses, nodeNames, parameterMismatch, type Use } from "./fit.ts";
+import { BUSY, mismatchProof, NOT_READ, OBSERVED_STATES, proofOf } from "./proof.ts";
 import type { PluginProof, ProbeComparison } from "./types.ts";
 
 /** Resources whose last monitor call is kept. */
-const REMEMBERED = 1_024;
+const MAX_ENTRIES = 1_024;
 /** An observation takes no longer than this, whatever the operation's timeout. */
-const LONGEST_OBSERVATION_MS = 30_000;
+const MAX_OBSERVATION_MS = 30_000;
 /** Between two rounds of a shadow run. */
 const SHADOW_INTERVAL_MS = 1_000;
 /** A resource may change between two observations, so only this many differences in a row count. */
-const LOOKS = 3;
-const LOOK_AGAIN_MS = 100;
+const MAX_ATTEMPTS = 3;
+const RETRY_MS = 100;
 
 /** Bounds one call of a device. */
 const DEVICE_TIMEOUT_MS = 10_000;
 /** No device call of a round begins after this time, because the requesting node waits for a bounded time. */
 const DEVICE_ROUND_MS = 15_000;
 /** Per device and round. */
-const MOST_DEVICE_CALLS = 32;
+const MAX_DEVICE_CALLS = 32;
 /** However long the shadow run is: BMCs are slow, and allow few sessions. */
-const MOST_DEVICE_ROUNDS = 4;
+const MAX_DEVICE_ROUNDS = 4;
 
-type Look =
+type Probe =
   | { readonly kind: "resource-agent"; readonly subject: string; readonly call: AgentCall }
   | { readonly kind: "fence-device"; readonly subject: string; readonly call: DeviceCall };
 
 interface Observation {
-  readonly word: string;
+  readonly result: string;
   readonly reason?: string;
 }
 
 export interface ProbeOptions {
-  readonly around: InstanceSurroundings;
+  readonly deps: InstanceSurroundings;
   /** The queue of the node's own device calls. */
-  readonly inTurn: Bmcs["inTurn"];
+  readonly enqueue: Bmcs["enqueue"];
   readonly arbiter: ArbiterSetting | undefined;
   /** Fires when the plugin host closes. */
   readonly signal: AbortSignal;
@@ -81,30 +81,30 @@ export class Probes {
   noteAgent(call: AgentCall): void {
     const { id, class: standard, provider } = call.resource;
     if (standard === "ocf" && provider === "systole" && call.verb === "monitor")
-      setBounded(this.#monitors, id, call, REMEMBERED);
+      setBounded(this.#monitors, id, call, MAX_ENTRIES);
   }
 
   /** Refuses a version that does not accept the parameters in use. Configured parameters that `present` refuses too are ignored. */
   refusal(present: Manifest | undefined, candidate: Manifest): PluginProof | undefined {
-    const { arbiter, around } = this.#options;
+    const { arbiter, deps } = this.#options;
     const uses = configuredUses(this.#cib, candidate);
     if (candidate.kind === "arbiter" && arbiter?.plugin === candidate.name)
       uses.push({ id: "The arbiter", parameters: arbiter.parameters });
     const configured = uses
-      .filter((use) => present !== undefined && misfit(present, use, "") === undefined)
-      .flatMap((use) => misfit(candidate, use, `${use.id} as configured`) ?? []);
+      .filter((use) => present !== undefined && parameterMismatch(present, use, "") === undefined)
+      .flatMap((use) => parameterMismatch(candidate, use, `${use.id} as configured`) ?? []);
     const started = (candidate.kind === "resource-agent" ? this.#started(candidate.name, uses) : []).flatMap(
-      (use) => misfit(candidate, use, `${use.id} as started on ${around.nodeName}`) ?? [],
+      (use) => parameterMismatch(candidate, use, `${use.id} as started on ${deps.nodeName}`) ?? [],
     );
     const misfits = [...new Set([...configured, ...started])];
-    return misfits.length === 0 ? undefined : misfitProof(misfits);
+    return misfits.length === 0 ? undefined : mismatchProof(misfits);
   }
 
   /** Compares once, or repeatedly until `shadowMs` is over or the versions differ. */
   async compare(present: RunningPlugin, candidate: RunningPlugin, shadowMs = 0): Promise<PluginProof> {
     const endMs = performance.now() + shadowMs;
     const isDevice = present.manifest.kind === "fence-device";
-    const intervalMs = Math.max(SHADOW_INTERVAL_MS, isDevice ? shadowMs / MOST_DEVICE_ROUNDS : 0);
+    const intervalMs = Math.max(SHADOW_INTERVAL_MS, isDevice ? shadowMs / MAX_DEVICE_ROUNDS : 0);
     for (let rounds = 1; ; rounds += 1) {
       const comparisons = await (isDevice ? this.#readDevices(present, candidate) : this.#monitor(present, candidate));
       const over = performance.now() + intervalMs > endMs || this.#options.signal.aborted;
@@ -115,7 +115,7 @@ export class Probes {
 
   /** An agent's start records. Those of resources that were deleted while this node was down are skipped, since nothing monitors them. */
   #started(name: string, configured: readonly Use[]): Use[] {
-    const { states } = this.#options.around;
+    const { states } = this.#options.deps;
     const records = new StartedResources(states);
     const known = new Set([...configured, ...[...this.#monitors.values()].map(({ resource }) => resource)].map(idOf));
     return states.instances().flatMap((id) => {
@@ -128,18 +128,18 @@ export class Probes {
   async #monitor(present: RunningPlugin, candidate: RunningPlugin): Promise<ProbeComparison[]> {
     const { kind, name } = present.manifest;
     if (kind !== "resource-agent") return [];
-    const { nodeName, states } = this.#options.around;
+    const { nodeName, states } = this.#options.deps;
     const here = configuredUses(this.#cib, present.manifest).filter(({ node = nodeName }) => node === nodeName);
     const configured = new Map(here.map(({ id, parameters }) => [id, parameters]));
     const records = new StartedResources(states);
-    const looks = [...this.#monitors.values()].flatMap((last): Look[] => {
+    const probes = [...this.#monitors.values()].flatMap((last): Probe[] => {
       const { id, type } = last.resource;
       if (type !== name) return [];
       // The last monitor of a stopped resource may be older than its parameters.
       const parameters = records.of(id).mayRun ? last.parameters : configured.get(baseId(id));
       return parameters === undefined ? [] : [{ kind, subject: id, call: { ...last, parameters } }];
     });
-    const compared = await Promise.all(looks.map((look) => this.#compareOne(look, present, candidate)));
+    const compared = await Promise.all(probes.map((probe) => this.#compareOne(probe, present, candidate)));
     return compared.sort((a, b) => (a.subject < b.subject ? -1 : 1));
   }
 
@@ -147,13 +147,13 @@ export class Probes {
   async #readDevices(present: RunningPlugin, candidate: RunningPlugin): Promise<ProbeComparison[]> {
     const endMs = performance.now() + DEVICE_ROUND_MS;
     const hasCheck = [present, candidate].some(({ manifest }) => manifest.functions.includes("check"));
-    const devices = deviceLooks(this.#cib, present.manifest.name, this.#options.around.nodeName, hasCheck);
-    const read = async (looks: readonly Look[]): Promise<ProbeComparison[]> => {
+    const devices = deviceProbes(this.#cib, present.manifest.name, this.#options.deps.nodeName, hasCheck);
+    const read = async (probes: readonly Probe[]): Promise<ProbeComparison[]> => {
       const compared: ProbeComparison[] = [];
-      for (const look of looks) {
-        const isDue = compared.length < MOST_DEVICE_CALLS && performance.now() < endMs;
-        const unread = { subject: look.subject, verb: look.call.verb, present: NOT_READ, candidate: NOT_READ };
-        compared.push(isDue ? await this.#compareOne(look, present, candidate, endMs) : { ...unread, agree: true });
+      for (const probe of probes) {
+        const isDue = compared.length < MAX_DEVICE_CALLS && performance.now() < endMs;
+        const unread = { subject: probe.subject, verb: probe.call.verb, present: NOT_READ, candidate: NOT_READ };
+        compared.push(isDue ? await this.#compareOne(probe, present, candidate, endMs) : { ...unread, agree: true });
       }
       return compared;
     };
@@ -161,47 +161,47 @@ export class Probes {
   }
 
   async #compareOne(
-    look: Look,
+    probe: Probe,
     present: RunningPlugin,
     candidate: RunningPlugin,
     endMs = Number.POSITIVE_INFINITY,
   ): Promise<ProbeComparison> {
     const { signal } = this.#options;
-    for (let looks = 1; ; looks += 1) {
-      const first = this.#observe(look, present);
+    for (let probes = 1; ; probes += 1) {
+      const first = this.#observe(probe, present);
       // Not every driver says which BMC it talks to, so the queue alone does not keep the two apart.
-      if (look.kind === "fence-device") await first;
-      const [before, after] = await Promise.all([first, this.#observe(look, candidate)]);
+      if (probe.kind === "fence-device") await first;
+      const [before, after] = await Promise.all([first, this.#observe(probe, candidate)]);
       const agree = agrees(before, after);
-      if (agree || looks >= LOOKS || performance.now() >= endMs || signal.aborted) {
+      if (agree || probes >= MAX_ATTEMPTS || performance.now() >= endMs || signal.aborted) {
         const reason = agree ? undefined : (after.reason ?? before.reason);
-        const words = { present: before.word, candidate: after.word, agree };
-        return { subject: look.subject, verb: look.call.verb, ...words, ...given({ reason }) };
+        const words = { present: before.result, candidate: after.result, agree };
+        return { subject: probe.subject, verb: probe.call.verb, ...words, ...given({ reason }) };
       }
-      await pause(LOOK_AGAIN_MS, signal);
+      await pause(RETRY_MS, signal);
     }
   }
 
-  #plan(look: Look, running: RunningPlugin): CallPlan<AgentOutcome> | CallPlan<DeviceOutcome> {
-    const around = withoutTrace(this.#options.around);
+  #plan(probe: Probe, running: RunningPlugin): CallPlan<AgentOutcome> | CallPlan<DeviceOutcome> {
+    const deps = discardingDeps(this.#options.deps);
     const plugins = { load: async () => running };
-    if (look.kind === "resource-agent") return new AgentCalls(plugins, around).plan(look.call);
+    if (probe.kind === "resource-agent") return new AgentCalls(plugins, deps).plan(probe.call);
     // Queued as a reading, because a `check` that has to be skipped would count as passed.
-    return this.#options.inTurn({ ...look.call, verb: "power" }, planDeviceCall(look.call, plugins, around));
+    return this.#options.enqueue({ ...probe.call, verb: "power" }, planDeviceCall(probe.call, plugins, deps));
   }
 
-  #observe(look: Look, running: RunningPlugin): Promise<Observation> {
-    const timeoutMs = Math.min(Math.max(look.call.timeoutMs, 1), LONGEST_OBSERVATION_MS);
-    const late: Observation = { word: "late", reason: `it did not answer within ${Math.round(timeoutMs)} ms` };
+  #observe(probe: Probe, running: RunningPlugin): Promise<Observation> {
+    const timeoutMs = Math.min(Math.max(probe.call.timeoutMs, 1), MAX_OBSERVATION_MS);
+    const late: Observation = { result: "late", reason: `it did not answer within ${Math.round(timeoutMs)} ms` };
     const perform = (signal: AbortSignal): Promise<Observation> => {
       const aborted = new Promise<Observation>((resolve) => {
         if (signal.aborted) resolve(late);
         signal.addEventListener("abort", () => resolve(late), { once: true });
       });
-      const answer = this.#plan(look, running).perform(Lifetime.until(signal));
+      const response = this.#plan(probe, running).perform(Lifetime.until(signal));
       return Promise.race([
         aborted,
-        answer.then(observationOf, (error: unknown) => ({ word: "error", reason: String(error) })),
+        response.then(observationOf, (error: unknown) => ({ result: "error", reason: String(error) })),
       ]);
     };
     return withDeadline(timeoutMs, perform, this.#options.signal);
@@ -211,7 +211,7 @@ export class Probes {
 const idOf = ({ id }: { readonly id: string }): string => baseId(id);
 
 /** For each device that `self` may use: a power reading per target, and its check. Each node begins with its successor. */
-function deviceLooks(cib: Element, name: string, self: string, hasCheck: boolean): Look[][] {
+function deviceProbes(cib: Element, name: string, self: string, hasCheck: boolean): Probe[][] {
   const nodes = nodeNames(cib);
   const own = nodes.indexOf(self);
   const others = [...nodes.slice(own + 1), ...nodes.slice(0, Math.max(0, own))];
@@ -220,43 +220,43 @@ function deviceLooks(cib: Element, name: string, self: string, hasCheck: boolean
     .map((configured) => {
       const device = deviceOn(configured, self);
       const { id, type, parameters } = device;
-      const look = (subject: string, what: Pick<DeviceCall, "verb" | "target">): Look => ({
+      const probe = (subject: string, what: Pick<DeviceCall, "verb" | "target">): Probe => ({
         kind: "fence-device",
         subject,
         call: { id: 0, device: { id, type, parameters }, ...what, timeoutMs: DEVICE_TIMEOUT_MS, isMonitor: true },
       });
       const powers = others
         .filter((node) => canFence(device, node))
-        .map((node) => look(`${node} through ${id}`, { verb: "power", target: targetName(device, node) }));
-      return hasCheck ? [...powers, look(id, { verb: "check" })] : powers;
+        .map((node) => probe(`${node} through ${id}`, { verb: "power", target: targetName(device, node) }));
+      return hasCheck ? [...powers, probe(id, { verb: "check" })] : powers;
     });
 }
 
 function observationOf(outcome: AgentOutcome | DeviceOutcome): Observation {
   const reason = "reason" in outcome && outcome.reason !== undefined ? { reason: outcome.reason } : {};
-  if (reason.reason === BMC_BUSY) return { word: BUSY };
-  if (outcome.outcome === "state") return { word: outcome.state, ...reason };
-  if (outcome.outcome === "power") return { word: outcome.power };
-  return { word: outcome.outcome === "done" ? "answers" : outcome.outcome, ...reason };
+  if (reason.reason === BMC_BUSY) return { result: BUSY };
+  if (outcome.outcome === "state") return { result: outcome.state, ...reason };
+  if (outcome.outcome === "power") return { result: outcome.power };
+  return { result: outcome.outcome === "done" ? "answers" : outcome.outcome, ...reason };
 }
 
 /** The new version must match every successful observation. Where the current one fails, any result is accepted. */
 function agrees(present: Observation, candidate: Observation): boolean {
-  if (present.word === BUSY) return false;
-  return present.word === candidate.word || !SEEN.has(present.word);
+  if (present.result === BUSY) return false;
+  return present.result === candidate.result || !OBSERVED_STATES.has(present.result);
 }
 
 /** Dependencies that discard all changes. */
-function withoutTrace(around: InstanceSurroundings): InstanceSurroundings {
+function discardingDeps(deps: InstanceSurroundings): InstanceSurroundings {
   const states: StateStore = {
-    of: (instance) => forgetful(around.states.of(instance)),
-    instances: () => around.states.instances(),
+    of: (instance) => copyOnWrite(deps.states.of(instance)),
+    instances: () => deps.states.instances(),
   };
   return {
-    ...around,
+    ...deps,
     states,
     limits: openLimits(() => undefined),
-    ...privateRecords(around),
+    ...privateRecords(deps),
     onAttribute: () => undefined,
     onReport: () => undefined,
     onRecheck: () => undefined,
@@ -264,7 +264,7 @@ function withoutTrace(around: InstanceSurroundings): InstanceSurroundings {
   };
 }
 
-function forgetful(state: InstanceState): InstanceState {
+function copyOnWrite(state: InstanceState): InstanceState {
   const written = new Map<string, string | undefined>();
   return {
     get: (key) => (written.has(key) ? written.get(key) : state.get(key)),

@@ -3,7 +3,7 @@
 import type { PluginProof, ProbeComparison } from "./types.ts";
 
 /** Results of a successful observation. */
-export const SEEN: ReadonlySet<string> = new Set(["running", "promoted", "stopped", "on", "off", "answers"]);
+export const OBSERVED_STATES: ReadonlySet<string> = new Set(["running", "promoted", "stopped", "on", "off", "answers"]);
 /** The BMC was needed for a fence. */
 export const BUSY = "busy";
 /** The time or count limit was reached first. */
@@ -21,7 +21,7 @@ const subjects = (comparisons: readonly ProbeComparison[]): string =>
   listed([...new Set(comparisons.map(({ subject }) => subject))]);
 
 /** `misfits`: sentences, at least one. */
-export function misfitProof(misfits: readonly string[]): PluginProof {
+export function mismatchProof(misfits: readonly string[]): PluginProof {
   const text = `that version does not accept parameters that are in use. ${listed(misfits, " ")} Use a version that accepts them, for example by a default, or correct the configuration and restart what runs.`;
   return { good: false, text, comparisons: [] };
 }
@@ -41,7 +41,7 @@ export function proofOf(comparisons: readonly ProbeComparison[], rounds = 1): Pl
   }
   if (comparisons.length === 0)
     return { good: true, text: "it starts; there is nothing to compare here.", comparisons };
-  const open = comparisons.filter(({ present }) => !SEEN.has(present));
+  const open = comparisons.filter(({ present }) => !OBSERVED_STATES.has(present));
   const often = rounds === 1 ? "" : ` in ${rounds} looks at each`;
   const same = open.length === comparisons.length ? "" : ` and sees what the present one sees${often}`;
   const rest =

@@ -9,7 +9,7 @@ import { MAX_BUNDLE_BYTES } from "../package/limits.ts";
 import { PluginError } from "../plugin-error.ts";
 
 /** The newest unreferenced bundles are kept, in case they return. */
-const KEPT_UNNAMED = 8;
+const KEPT_UNREFERENCED = 8;
 
 export interface BundleStore {
   pathOf(sha512: string): string;
@@ -25,8 +25,8 @@ function fileName(sha512: string): string {
   return `${Buffer.from(sha512.slice("sha512-".length), "base64").toString("hex")}.mjs`;
 }
 
-export function openBundleStore(folder: string): BundleStore {
-  const pathOf = (sha512: string): string => join(folder, fileName(sha512));
+export function openBundleStore(directory: string): BundleStore {
+  const pathOf = (sha512: string): string => join(directory, fileName(sha512));
   return {
     pathOf,
     read(sha512) {
@@ -44,25 +44,25 @@ export function openBundleStore(folder: string): BundleStore {
     write(bytes) {
       const sha512 = digestOf(bytes);
       try {
-        mkdirSync(folder, { recursive: true, mode: 0o700 });
+        mkdirSync(directory, { recursive: true, mode: 0o700 });
         writeFileAtomic(pathOf(sha512), bytes, { mode: 0o600, durable: true, concurrent: true });
       } catch (error) {
-        throw new PluginError("plugin-unreadable", `A bundle cannot be written to ${folder}: ${errorText(error)}.`);
+        throw new PluginError("plugin-unreadable", `A bundle cannot be written to ${directory}: ${errorText(error)}.`);
       }
       return sha512;
     },
     prune(named) {
       const wanted = new Set([...named].map(fileName));
       try {
-        const others = readdirSync(folder)
+        const others = readdirSync(directory)
           .filter((file) => !wanted.has(file))
-          .map((file) => ({ file, changedMs: statSync(join(folder, file)).mtimeMs }))
+          .map((file) => ({ file, changedMs: statSync(join(directory, file)).mtimeMs }))
           .sort((a, b) => b.changedMs - a.changedMs);
-        for (const { file } of others.slice(KEPT_UNNAMED)) rmSync(join(folder, file), { force: true });
+        for (const { file } of others.slice(KEPT_UNREFERENCED)) rmSync(join(directory, file), { force: true });
       } catch (error) {
         // Only disk space is lost, until the next attempt.
         if (systemCode(error) !== "ENOENT")
-          throw new PluginError("plugin-unreadable", `${folder}: ${errorText(error)}.`);
+          throw new PluginError("plugin-unreadable", `${directory}: ${errorText(error)}.`);
       }
     },
   };

@@ -46,7 +46,7 @@ export interface ProbeComparison {
   readonly reason?: string;
 }
 
-export interface PluginWish {
+export interface ProofRequest {
   readonly kind: string;
   readonly name: string;
   readonly sha512: string;
@@ -81,5 +81,5 @@ export interface PluginTrust {
    * Runs a bundle beside the current version and compares their observations, once or for `shadowMs`. Activates nothing. Throws PluginError if it cannot
    * run.
    */
-  prove(wish: PluginWish): Promise<PluginProof>;
+  prove(request: ProofRequest): Promise<PluginProof>;
 }

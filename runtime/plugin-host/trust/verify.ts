@@ -4,35 +4,35 @@ import { type LockedPlugin, type PluginVersion, permissionChanges } from "../../
 import { errorText } from "../../os/errors.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { PluginError } from "../plugin-error.ts";
-import { refuseOther, shownName } from "./entry.ts";
+import { checkManifestMatches, shownName } from "./entry.ts";
 import { judgeSignatures, type SignatureRules } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
 import type { PluginFinding, PluginVerification } from "./types.ts";
 
-export interface VerifyTools {
+export interface VerifyDeps {
   readonly nodeName: string;
   readonly store: BundleStore;
   readonly rules: SignatureRules;
   /** Reads the manifest. Rejects with PluginError, also if the bundle is not closed. */
-  readonly look: (shown: string, bytes: Uint8Array) => Promise<Manifest>;
+  readonly readManifest: (shown: string, bytes: Uint8Array) => Promise<Manifest>;
 }
 
-export interface WhatRuns {
+export interface RunState {
   readonly sha512: string | undefined;
   /** It is ready, but unused on this node. */
-  readonly rests: boolean;
+  readonly isIdle: boolean;
   /** Why the lock's version does not run. */
   readonly problem: string | undefined;
 }
 
 export async function verifyPlugin(
   locked: LockedPlugin,
-  runs: WhatRuns,
-  tools: VerifyTools,
+  runs: RunState,
+  tools: VerifyDeps,
 ): Promise<PluginVerification> {
   const { current, kind, name } = locked;
   const asAgreed = runs.sha512 === current.sha512;
-  const here = runs.rests ? "can run here as agreed, and starts when it is first used" : "runs here as agreed";
+  const here = runs.isIdle ? "can run here as agreed, and starts when it is first used" : "runs here as agreed";
   const text = asAgreed ? here : (runs.problem ?? "does not run here yet");
   const findings = [
     ...(await bytesFindings(locked, tools)),
@@ -43,7 +43,10 @@ export async function verifyPlugin(
   return { kind, name, sha512: current.sha512, good: findings.every(({ good }) => good), findings };
 }
 
-async function bytesFindings(locked: LockedPlugin, { nodeName, store, look }: VerifyTools): Promise<PluginFinding[]> {
+async function bytesFindings(
+  locked: LockedPlugin,
+  { nodeName, store, readManifest: look }: VerifyDeps,
+): Promise<PluginFinding[]> {
   const { current } = locked;
   const bytes = store.read(current.sha512);
   if (bytes === undefined) {
@@ -53,7 +56,7 @@ async function bytesFindings(locked: LockedPlugin, { nodeName, store, look }: Ve
   const here: PluginFinding = { what: "bytes", good: true, text: `${bytes.length} bytes, as agreed` };
   try {
     const manifest = await look(shownName(locked), bytes);
-    refuseOther(shownName(locked), locked, current, manifest);
+    checkManifestMatches(shownName(locked), locked, current, manifest);
     const text = `says of itself what was agreed on (plugin API ${manifest.api}), and imports nothing but what is allowed`;
     return [here, { what: "manifest", good: true, text }];
   } catch (error) {

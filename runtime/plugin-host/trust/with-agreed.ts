@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { API_VERSIONS } from "../catalogue/api-version.ts";
 import type { FoundPlugin } from "../catalogue/loader.ts";
 import { PluginError } from "../plugin-error.ts";
-import type { Residents } from "../sandbox/residents.ts";
+import type { PluginPool } from "../sandbox/residents.ts";
 import type { PluginHostOptions } from "../types.ts";
 import { AgreedPlugins } from "./agreed.ts";
 import { OwnPlugins } from "./own-plugins.ts";
 import type { Probes } from "./probes.ts";
 import { openBundleStore } from "./store.ts";
 
-export function openAgreed(options: PluginHostOptions, residents: Residents, probes: Probes): AgreedPlugins {
+export function openAgreed(options: PluginHostOptions, pool: PluginPool, probes: Probes): AgreedPlugins {
   const { nodeName, stateDirectory, signatures, fetchBundle, log, onEvent } = options;
   return new AgreedPlugins({
     nodeName,
@@ -19,10 +19,10 @@ export function openAgreed(options: PluginHostOptions, residents: Residents, pro
     store: openBundleStore(join(stateDirectory, "plugins", "agreed")),
     apis: options.apis ?? API_VERSIONS,
     rules: signatures ?? { policy: "off", keys: [] },
-    start: residents.start,
+    start: pool.start,
     probes,
-    own: new OwnPlugins(residents, nodeName),
-    trust: residents.trust,
+    own: new OwnPlugins(pool, nodeName),
+    trust: pool.trust,
     fetch: fetchBundle ?? (async () => undefined),
     log,
     onEvent,
@@ -31,26 +31,26 @@ export function openAgreed(options: PluginHostOptions, residents: Residents, pro
 
 /** Locked plugins take priority, because they are the same on every node. See own-plugins.ts for the exceptions. */
 export function withAgreed(
-  residents: Residents,
+  pool: PluginPool,
   agreed: AgreedPlugins,
-): Pick<Residents, "load" | "all" | "keepReady" | "configured" | "status"> {
+): Pick<PluginPool, "load" | "all" | "keepReady" | "configured" | "status"> {
   return {
     load: async (kind, name, lifetime) =>
-      (await agreed.load(kind, name, lifetime)) ?? (await residents.load(kind, name, lifetime)),
-    keepReady: (used) => residents.keepReady(used.filter((one) => !agreed.has(one))),
-    configured: () => residents.configured(),
+      (await agreed.load(kind, name, lifetime)) ?? (await pool.load(kind, name, lifetime)),
+    keepReady: (used) => pool.keepReady(used.filter((one) => !agreed.has(one))),
+    configured: () => pool.configured(),
     status() {
-      const { used, ...held } = residents.status();
+      const { used, ...held } = pool.status();
       const first = agreed.used();
       const others = used.filter(({ plugin }) => !first.some((one) => one.plugin === plugin));
       return { ...held, used: [...first, ...others].sort((a, b) => (a.plugin < b.plugin ? -1 : 1)) };
     },
     async all(wanted = () => true) {
-      const [first, others] = await Promise.all([agreed.all(wanted), residents.all(wanted)]);
+      const [first, others] = await Promise.all([agreed.all(wanted), pool.all(wanted)]);
       const rest = await Promise.all(
         others.map(async (one) => {
           const named = { kind: one.kind ?? "", name: one.name };
-          return agreed.has(named) && !(await agreed.yields(named)) ? outdone(one) : one;
+          return agreed.has(named) && !(await agreed.yields(named)) ? superseded(one) : one;
         }),
       );
       const order = (one: FoundPlugin): string => `${one.kind ?? "~"} ${one.name} ${one.origin}`;
@@ -59,7 +59,7 @@ export function withAgreed(
   };
 }
 
-function outdone({ manifest: _, source: __, ...one }: FoundPlugin): FoundPlugin {
+function superseded({ manifest: _, source: __, ...one }: FoundPlugin): FoundPlugin {
   const text = `${one.file} defines the ${one.kind} ${one.name}, and the cluster has agreed on another one of that name, which counts.`;
   return { ...one, problem: new PluginError("plugin-duplicate", text) };
 }

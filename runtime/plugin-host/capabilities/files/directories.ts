@@ -9,7 +9,16 @@ import type { DirectoryEntry, FileStatus, FileType } from "../../../../sdk/mod.t
 import { systemCode } from "../../../os/errors.ts";
 import { PluginError } from "../../plugin-error.ts";
 import type { PathGrants } from "../grants.ts";
-import { checkedRequest, type Held, hold, holding, ifMissing, noDirectory, pinned, problem } from "./paths.ts";
+import {
+  checkedRequest,
+  fileError,
+  type HeldPath,
+  holdPath,
+  ifMissing,
+  noDirectory,
+  withHeldPath,
+  withPinnedFile,
+} from "./paths.ts";
 
 /** Each entry is matched on the node's main thread. */
 const MAXIMUM_ENTRIES = 10_000;
@@ -29,7 +38,7 @@ async function unlessMissing<Result>(action: string, path: string, work: Promise
   try {
     return await work.catch(ifMissing);
   } catch (error) {
-    throw error instanceof PluginError ? error : problem(action, path, error);
+    throw error instanceof PluginError ? error : fileError(action, path, error);
   }
 }
 
@@ -50,13 +59,13 @@ export async function listDirectory(grants: PathGrants, path: string): Promise<D
     }
     return entries.sort((a, b) => (a.name < b.name ? -1 : 1));
   };
-  return await holding(
-    await hold(grants, { kind: "read", path, scope: "content" }, true),
+  return await withHeldPath(
+    await holdPath(grants, { kind: "read", path, scope: "content" }, true),
     (held) =>
       unlessMissing(
         "list",
         path,
-        pinned(held, (name) => list(name, held.granted)),
+        withPinnedFile(held, (name) => list(name, held.granted)),
       ),
     () => undefined,
   );
@@ -67,7 +76,7 @@ export async function statPath(
   path: string,
   followLinks: boolean,
 ): Promise<FileStatus | undefined> {
-  const examine = async ({ file, granted }: Held): Promise<FileStatus | undefined> => {
+  const inspect = async ({ file, granted }: HeldPath): Promise<FileStatus | undefined> => {
     const status = await lstat(file);
     // The target of a link that the grant does not name needs its own grant.
     if (followLinks && status.isSymbolicLink()) return await statPath(grants, await realpath(file), false);
@@ -76,9 +85,9 @@ export async function statPath(
     const { size: sizeBytes, uid, gid, mtimeMs: modifiedAtMs } = status;
     return { type, sizeBytes, mode: status.mode & ~constants.S_IFMT, uid, gid, modifiedAtMs };
   };
-  return await holding(
-    await hold(grants, { kind: "read", path, scope: "visible" }, followLinks),
-    (held) => unlessMissing("examine", path, examine(held)),
+  return await withHeldPath(
+    await holdPath(grants, { kind: "read", path, scope: "visible" }, followLinks),
+    (held) => unlessMissing("examine", path, inspect(held)),
     () => undefined,
   );
 }
@@ -102,7 +111,7 @@ export async function makeDirectory(
   const parents = recursive ? await missingParents(checkedRequest(grants, { kind: "write", path }).path) : [];
   // Nothing is created unless all of it is granted.
   for (const parent of parents) grants.check({ kind: "write", path: parent });
-  const make = async (held: Held): Promise<void> => {
+  const make = async (held: HeldPath): Promise<void> => {
     try {
       await mkdir(held.file, DIRECTORY_MODE);
     } catch (error) {
@@ -110,22 +119,22 @@ export async function makeDirectory(
       throw error;
     }
     // The mode does not depend on the umask. The setgid bit that a directory inherits stays.
-    await pinned(held, async (name, status) => {
+    await withPinnedFile(held, async (name, status) => {
       if (status.isDirectory() && status.uid === process.geteuid?.()) await chmod(name, (status.mode & 0o2000) | mode);
     });
   };
   for (const one of [...parents, path]) {
-    await holding(
-      await hold(grants, { kind: "write", path: one }, true),
-      (held) => make(held).catch((error: unknown) => Promise.reject(problem("make the directory", one, error))),
+    await withHeldPath(
+      await holdPath(grants, { kind: "write", path: one }, true),
+      (held) => make(held).catch((error: unknown) => Promise.reject(fileError("make the directory", one, error))),
       () => noDirectory("make the directory", one),
     );
   }
 }
 
 export async function removeDirectory(grants: PathGrants, path: string): Promise<void> {
-  await holding(
-    await hold(grants, { kind: "write", path }),
+  await withHeldPath(
+    await holdPath(grants, { kind: "write", path }),
     ({ file }) => unlessMissing("remove", path, rmdir(file)),
     () => undefined,
   );

@@ -8,7 +8,7 @@ import { AgentError } from "../../../../sdk/errors.ts";
 import { FILE_MODE } from "../../../../sdk/grants/modes.ts";
 import { systemCode } from "../../../os/errors.ts";
 import { isTrusted } from "./links.ts";
-import { checkChangeable, checkRegular, type Held, ifMissing, pinned, problem } from "./paths.ts";
+import { checkChangeable, checkRegular, fileError, type HeldPath, ifMissing, withPinnedFile } from "./paths.ts";
 
 /**
  * Errors of a replacement that allow an in-place write: the directory takes no new file (/proc, /sys), the owner cannot be set, or the file is a mount
@@ -55,14 +55,14 @@ export async function createFile(
 }
 
 /** A device, FIFO or socket is never replaced. Returns the status of the existing file. */
-export async function checkReplaceable({ file }: Held, path: string): Promise<Stats | undefined> {
+export async function checkReplaceable({ file }: HeldPath, path: string): Promise<Stats | undefined> {
   const status = await lstat(file).catch(ifMissing);
   if (status !== undefined && !status.isSymbolicLink()) checkRegular(status, path);
   return status;
 }
 
-async function replaceAtomically(held: Held, bytes: Uint8Array, mode: number, creation?: Creation): Promise<void> {
-  const fresh = join(held.folder, `.${held.name.slice(0, NAME_PREFIX_CHARACTERS)}.${randomUUID()}`);
+async function replaceAtomically(held: HeldPath, bytes: Uint8Array, mode: number, creation?: Creation): Promise<void> {
+  const fresh = join(held.directory, `.${held.name.slice(0, NAME_PREFIX_CHARACTERS)}.${randomUUID()}`);
   await createFile(fresh, bytes, mode, creation);
   try {
     await rename(fresh, held.file);
@@ -72,8 +72,8 @@ async function replaceAtomically(held: Held, bytes: Uint8Array, mode: number, cr
   }
 }
 
-async function writeInPlace(held: Held, path: string, bytes: Uint8Array, flags: number): Promise<void> {
-  await pinned(held, async (name, status) => {
+async function writeInPlace(held: HeldPath, path: string, bytes: Uint8Array, flags: number): Promise<void> {
+  await withPinnedFile(held, async (name, status) => {
     checkRegular(status, path);
     checkChangeable(status, path);
     const file = await open(name, constants.O_WRONLY | flags);
@@ -82,7 +82,7 @@ async function writeInPlace(held: Held, path: string, bytes: Uint8Array, flags: 
 }
 
 /** Replaces any file or link by a new file that the node's user owns. */
-export async function replaceFile(held: Held, path: string, bytes: Uint8Array, mode: number): Promise<void> {
+export async function replaceFile(held: HeldPath, path: string, bytes: Uint8Array, mode: number): Promise<void> {
   const before = await checkReplaceable(held, path);
   try {
     await replaceAtomically(held, bytes, mode);
@@ -91,7 +91,7 @@ export async function replaceFile(held: Held, path: string, bytes: Uint8Array, m
     // /proc answers ENOENT for the temporary file, which would pass for a missing file.
     const code = systemCode(error) === "ENOENT" ? "ENOTSUP" : systemCode(error);
     throw new AgentError(
-      problem("write", path, error).code,
+      fileError("write", path, error).code,
       `Cannot replace ${path} by a new file (${code}): check the permissions of its directory, or write in place with { preserve: true }.`,
       { cause: error, systemCode: code },
     );
@@ -99,7 +99,11 @@ export async function replaceFile(held: Held, path: string, bytes: Uint8Array, m
 }
 
 /** Like Linux's fs.protected_regular: any user can plant a file in /tmp to read what is written to it. */
-async function checkOwnerInSharedDirectory({ folder }: Held, { uid }: Stats, path: string): Promise<void> {
+async function checkOwnerInSharedDirectory(
+  { directory: folder }: HeldPath,
+  { uid }: Stats,
+  path: string,
+): Promise<void> {
   if (isTrusted(uid)) return;
   const directory = await stat(folder);
   if ((directory.mode & SHARED_DIRECTORY_BITS) !== SHARED_DIRECTORY_BITS || directory.uid === uid) return;
@@ -111,7 +115,7 @@ async function checkOwnerInSharedDirectory({ folder }: Held, { uid }: Stats, pat
 }
 
 /** An existing file keeps its owner, group and permission bits. It is replaced atomically where that is possible. */
-export async function overwriteFile(held: Held, path: string, bytes: Uint8Array, mode: number): Promise<void> {
+export async function overwriteFile(held: HeldPath, path: string, bytes: Uint8Array, mode: number): Promise<void> {
   const before = await lstat(held.file).catch(ifMissing);
   if (before === undefined) return await replaceAtomically(held, bytes, mode);
   checkRegular(before, path);
@@ -124,7 +128,7 @@ export async function overwriteFile(held: Held, path: string, bytes: Uint8Array,
   }
 }
 
-export async function appendFile(held: Held, path: string, bytes: Uint8Array, mode: number): Promise<void> {
+export async function appendFile(held: HeldPath, path: string, bytes: Uint8Array, mode: number): Promise<void> {
   try {
     await createFile(held.file, bytes, mode, { append: true });
   } catch (error) {

@@ -12,17 +12,17 @@ import { PluginError } from "../../plugin-error.ts";
 import type { PathGrants } from "../grants.ts";
 import { listDirectory, makeDirectory, removeDirectory, statPath } from "./directories.ts";
 import { appendFile, checkReplaceable, createFile, overwriteFile, replaceFile } from "./file-writes.ts";
-import { followed } from "./links.ts";
+import { followTrustedLinks } from "./links.ts";
 import {
   checkChangeable,
   checkRegular,
-  type Held,
-  hold,
-  holding,
+  fileError,
+  type HeldPath,
+  holdPath,
   ifMissing,
   noDirectory,
-  pinned,
-  problem,
+  withHeldPath,
+  withPinnedFile,
 } from "./paths.ts";
 
 export const FILE_LIMIT_BYTES = 1024 * 1024;
@@ -30,18 +30,18 @@ export const FILE_LIMIT_BYTES = 1024 * 1024;
 const FIRST_BYTES = 64 * 1024;
 
 /** Throws if the file is too large or not a regular file. */
-async function wholeFile(file: FileHandle, path: string): Promise<Buffer> {
+async function readWhole(file: FileHandle, path: string): Promise<Buffer> {
   checkRegular(await file.stat(), path);
   let buffer: Buffer = Buffer.allocUnsafe(FIRST_BYTES);
   let size = 0;
   for (let more = 1; more > 0; size += more) {
-    if (size === buffer.length) buffer = larger(buffer, path);
+    if (size === buffer.length) buffer = growBuffer(buffer, path);
     more = (await file.read(buffer, size, buffer.length - size, null)).bytesRead;
   }
   return buffer.subarray(0, size);
 }
 
-function larger(full: Buffer, path: string): Buffer {
+function growBuffer(full: Buffer, path: string): Buffer {
   if (full.length > FILE_LIMIT_BYTES)
     throw new AgentError("generic", `${path} has more than ${FILE_LIMIT_BYTES} bytes.`, { systemCode: "EFBIG" });
   const buffer = Buffer.allocUnsafe(Math.min(full.length * 4, FILE_LIMIT_BYTES + 1));
@@ -53,12 +53,12 @@ function larger(full: Buffer, path: string): Buffer {
  * Network and mount files that the kernel serves from memory. Monitors read them constantly, and the thread pool would cost four times the CPU time.
  * Nothing that can block on a disk or server belongs here.
  */
-const ANSWERED_AT_ONCE = /^\/(proc\/(net\/[^/]+|self\/mountinfo)|sys\/class\/net\/[^/]+\/[^/]+)$/;
+const IN_MEMORY_FILES = /^\/(proc\/(net\/[^/]+|self\/mountinfo)|sys\/class\/net\/[^/]+\/[^/]+)$/;
 
 /** Reads such a file synchronously if the grant names its whole path, in which case links are intended. */
-function readAtOnce(grants: PathGrants, path: string): Buffer | undefined {
+function readInMemoryFile(grants: PathGrants, path: string): Buffer | undefined {
   const plain = plainPath(path);
-  if (!ANSWERED_AT_ONCE.test(plain) || grants.writtenOut({ kind: "read", path: plain }) !== plain) return undefined;
+  if (!IN_MEMORY_FILES.test(plain) || grants.literalPrefix({ kind: "read", path: plain }) !== plain) return undefined;
   grants.check({ kind: "read", path: plain });
   try {
     const text = readFileSync(plain);
@@ -75,29 +75,29 @@ const MAXIMUM_READS = 4;
 
 const readTurn = turns(MAXIMUM_READS);
 
-async function readHeld({ file: name }: Held, path: string): Promise<Buffer | undefined> {
+async function readHeld({ file: name }: HeldPath, path: string): Promise<Buffer | undefined> {
   try {
     const file = await open(name, READ_FLAGS);
     try {
-      return await wholeFile(file, path);
+      return await readWhole(file, path);
     } finally {
       await file.close();
     }
   } catch (error) {
     if (systemCode(error) === "ENOENT") return undefined;
-    throw problem("read", path, error);
+    throw fileError("read", path, error);
   }
 }
 
 async function readFile(grants: PathGrants, path: string): Promise<Buffer | undefined> {
   const read = async (whole: boolean): Promise<Buffer | undefined> =>
-    holding(
-      await hold(grants, { kind: "read", path }, whole),
+    withHeldPath(
+      await holdPath(grants, { kind: "read", path }, whole),
       (held) => readHeld(held, path),
       () => undefined,
     );
   return (
-    readAtOnce(grants, path) ??
+    readInMemoryFile(grants, path) ??
     readTurn(async () => {
       try {
         return await read(false);
@@ -110,33 +110,39 @@ async function readFile(grants: PathGrants, path: string): Promise<Buffer | unde
 }
 
 /** Runs a modification under `permissions.write`. */
-async function changing(
+async function withWritablePath(
   grants: PathGrants,
   action: string,
   path: string,
   whole: boolean,
-  perform: (held: Held) => Promise<void>,
+  perform: (held: HeldPath) => Promise<void>,
 ): Promise<void> {
   try {
-    await holding(await hold(grants, { kind: "write", path }, whole), perform, () => noDirectory(action, path));
+    await withHeldPath(await holdPath(grants, { kind: "write", path }, whole), perform, () =>
+      noDirectory(action, path),
+    );
   } catch (error) {
-    throw error instanceof PluginError ? error : problem(action, path, error);
+    throw error instanceof PluginError ? error : fileError(action, path, error);
   }
 }
 
 /** The target of a trusted link. Below the literal part of a grant it keeps that spelling, by which the grant is matched. */
-async function linkTarget(grants: PathGrants, held: Held): Promise<string> {
-  const target = await followed(held.real);
-  const written = grants.writtenOut({ kind: "write", path: held.granted });
-  const base = await followed(written);
+async function linkTarget(grants: PathGrants, held: HeldPath): Promise<string> {
+  const target = await followTrustedLinks(held.real);
+  const written = grants.literalPrefix({ kind: "write", path: held.granted });
+  const base = await followTrustedLinks(written);
   return target.startsWith(`${base}/`) ? written + target.slice(base.length) : target;
 }
 
 /** Like `withWritablePath`, but also follows a trusted final link if its target is granted. */
-async function writingThrough(grants: PathGrants, path: string, write: (held: Held) => Promise<void>): Promise<void> {
-  const isLink = async ({ file }: Held): Promise<boolean> =>
+async function writeThroughLink(
+  grants: PathGrants,
+  path: string,
+  write: (held: HeldPath) => Promise<void>,
+): Promise<void> {
+  const isLink = async ({ file }: HeldPath): Promise<boolean> =>
     (await lstat(file).catch(ifMissing))?.isSymbolicLink() === true;
-  const writeTarget = async (target: Held): Promise<void> => {
+  const writeTarget = async (target: HeldPath): Promise<void> => {
     if (!(await isLink(target))) return await write(target);
     throw new AgentError(
       "generic",
@@ -144,8 +150,8 @@ async function writingThrough(grants: PathGrants, path: string, write: (held: He
       { systemCode: "ELOOP" },
     );
   };
-  await changing(grants, "write", path, true, async (held) => {
-    if (await isLink(held)) await changing(grants, "write", await linkTarget(grants, held), true, writeTarget);
+  await withWritablePath(grants, "write", path, true, async (held) => {
+    if (await isLink(held)) await withWritablePath(grants, "write", await linkTarget(grants, held), true, writeTarget);
     else await write(held);
   });
 }
@@ -157,15 +163,15 @@ async function writeFile(
   options: WriteOptions = {},
 ): Promise<void> {
   const mode = checkMode(options.mode ?? FILE_MODE, path);
-  const write = async (held: Held): Promise<void> => {
+  const write = async (held: HeldPath): Promise<void> => {
     if (bytes.length > FILE_LIMIT_BYTES) throw tooLarge(path);
     if (options.exclusive === true) await createFile(held.file, bytes, mode);
     else if (options.append === true) await appendFile(held, path, bytes, mode);
     else if (options.preserve === true) await overwriteFile(held, path, bytes, mode);
     else await replaceFile(held, path, bytes, mode);
   };
-  if (options.preserve === true && options.exclusive !== true) await writingThrough(grants, path, write);
-  else await changing(grants, "write", path, true, write);
+  if (options.preserve === true && options.exclusive !== true) await writeThroughLink(grants, path, write);
+  else await withWritablePath(grants, "write", path, true, write);
 }
 
 export function tooLarge(path: string): AgentError {
@@ -175,17 +181,17 @@ export function tooLarge(path: string): AgentError {
 }
 
 async function removeFile(grants: PathGrants, path: string): Promise<void> {
-  const remove = ({ file }: Held): Promise<void> =>
+  const remove = ({ file }: HeldPath): Promise<void> =>
     unlink(file)
       .catch(ifMissing)
-      .catch((error: unknown) => Promise.reject(problem("remove", path, error)));
-  await holding(await hold(grants, { kind: "write", path }), remove, () => undefined);
+      .catch((error: unknown) => Promise.reject(fileError("remove", path, error)));
+  await withHeldPath(await holdPath(grants, { kind: "write", path }), remove, () => undefined);
 }
 
 /** Regular files only: a directory would move files that are not granted, and a link could move to where links are followed. */
 async function renameFile(grants: PathGrants, from: string, to: string): Promise<void> {
-  await changing(grants, "rename", from, false, (source) =>
-    changing(grants, `rename ${from} to`, to, true, async (target) => {
+  await withWritablePath(grants, "rename", from, false, (source) =>
+    withWritablePath(grants, `rename ${from} to`, to, true, async (target) => {
       // Write access must not become read access under another name.
       const isReadable = (path: string): boolean => grants.allows({ kind: "read", path });
       if ([target.granted, target.real].some(isReadable)) grants.check({ kind: "read", path: source.granted });
@@ -200,8 +206,8 @@ async function renameFile(grants: PathGrants, from: string, to: string): Promise
 
 async function changeMode(grants: PathGrants, path: string, mode: number): Promise<void> {
   checkMode(mode, path);
-  await changing(grants, "change the mode of", path, true, (held) =>
-    pinned(held, async (name, status) => {
+  await withWritablePath(grants, "change the mode of", path, true, (held) =>
+    withPinnedFile(held, async (name, status) => {
       // The mode of a directory decides who can replace what is in it.
       if (status.isDirectory()) grants.check({ kind: "write", path: held.granted, scope: "tree" });
       else checkRegular(status, path);

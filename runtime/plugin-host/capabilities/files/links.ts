@@ -4,20 +4,20 @@ import { lstat, readlink } from "node:fs/promises";
 import { join } from "node:path";
 
 /** As many as Linux follows. */
-const MOST_LINKS = 40;
+const MAX_LINKS = 40;
 
 export function isTrusted(uid: number): boolean {
   return uid === 0 || uid === process.geteuid?.();
 }
 
 /** A missing component, or another user's link, stays as written. */
-export async function followed(path: string): Promise<string> {
+export async function followTrustedLinks(path: string): Promise<string> {
   const parts = path.split("/");
   let reached = "/";
   for (let links = 0; parts.length > 0; ) {
     const next = join(reached, parts.shift() ?? "");
     const facts = await lstat(next).catch(() => undefined);
-    if (facts?.isSymbolicLink() !== true || !isTrusted(facts.uid) || links >= MOST_LINKS) {
+    if (facts?.isSymbolicLink() !== true || !isTrusted(facts.uid) || links >= MAX_LINKS) {
       reached = next;
       continue;
     }

@@ -10,12 +10,12 @@ import { plainPath } from "../../../../sdk/grants/spellings.ts";
 import { systemCode } from "../../../os/errors.ts";
 import { PluginError } from "../../plugin-error.ts";
 import type { PathGrants } from "../grants.ts";
-import { followed } from "./links.ts";
+import { followTrustedLinks } from "./links.ts";
 
 const IS_LINUX = process.platform === "linux";
 
 /** Converts a file system error. `action`: a verb. */
-export function problem(action: string, path: string, error: unknown): AgentError {
+export function fileError(action: string, path: string, error: unknown): AgentError {
   if (error instanceof AgentError) return error;
   const code = systemCode(error);
   const kind = code === "EACCES" || code === "EPERM" || code === "EROFS" ? "privileges" : "generic";
@@ -62,10 +62,10 @@ export function checkChangeable(status: Stats, path: string): void {
 const O_PATH = IS_LINUX ? 0o10000000 : 0;
 
 /** A checked path whose directory is held open. */
-export interface Held {
+export interface HeldPath {
   /** A path through the open directory, unaffected by later renames. */
   readonly file: string;
-  readonly folder: string;
+  readonly directory: string;
   readonly name: string;
   /** The path with directory links resolved. */
   readonly real: string;
@@ -82,55 +82,55 @@ export function checkedRequest(grants: PathGrants, request: PathRequest): PathRe
 }
 
 /** Resolves the links in the literal part of the grant. `whole`: including the last component. */
-async function meant(grants: PathGrants, request: PathRequest, whole: boolean): Promise<string> {
+async function intendedPath(grants: PathGrants, request: PathRequest, whole: boolean): Promise<string> {
   const { path } = request;
-  const written = grants.writtenOut(request);
+  const written = grants.literalPrefix(request);
   const part = whole || written !== path ? written : dirname(path);
-  return join(await followed(part), path.slice(part.length));
+  return join(await followTrustedLinks(part), path.slice(part.length));
 }
 
 /**
  * Opens a path's directory and checks its real location. Later operations go through the descriptor, so swapping the directory for a link has no effect.
  * Undefined if the directory is missing. `whole`: see `intendedPath`.
  */
-export async function hold(grants: PathGrants, request: PathRequest, whole = false): Promise<Held | undefined> {
+export async function holdPath(grants: PathGrants, request: PathRequest, whole = false): Promise<HeldPath | undefined> {
   const { path } = request;
   const action = request.kind === "unix" ? "connect to" : request.kind;
   const checked = checkedRequest(grants, request);
-  const plain = whole ? await meant(grants, checked, true) : checked.path;
+  const plain = whole ? await intendedPath(grants, checked, true) : checked.path;
   const name = basename(plain);
-  let folder: FileHandle;
+  let directory: FileHandle;
   try {
-    folder = await open(dirname(plain), constants.O_RDONLY | constants.O_DIRECTORY | O_PATH);
+    directory = await open(dirname(plain), constants.O_RDONLY | constants.O_DIRECTORY | O_PATH);
   } catch (error) {
     if (systemCode(error) === "ENOENT") return undefined;
-    throw problem(action, path, error);
+    throw fileError(action, path, error);
   }
   try {
-    const below = `/proc/self/fd/${folder.fd}`;
+    const below = `/proc/self/fd/${directory.fd}`;
     const real = IS_LINUX ? await readlink(below) : await realpath(dirname(plain));
     const there = join(real, name);
-    const isElsewhere = there !== plain && there !== (await meant(grants, checked, whole));
+    const isElsewhere = there !== plain && there !== (await intendedPath(grants, checked, whole));
     if (isElsewhere) grants.check({ ...request, path: there });
     const held = IS_LINUX ? below : real;
     return {
       file: `${held}/${name || "."}`,
-      folder: held,
+      directory: held,
       name,
       real: there,
       granted: isElsewhere ? there : checked.path,
-      release: () => folder.close(),
+      release: () => directory.close(),
     };
   } catch (error) {
-    await folder.close();
-    throw error instanceof PluginError ? error : problem(action, path, error);
+    await directory.close();
+    throw error instanceof PluginError ? error : fileError(action, path, error);
   }
 }
 
 /** Runs `perform` and releases the directory. `missing` gives the result if the directory does not exist. */
-export async function holding<Result>(
-  held: Held | undefined,
-  perform: (held: Held) => Promise<Result>,
+export async function withHeldPath<Result>(
+  held: HeldPath | undefined,
+  perform: (held: HeldPath) => Promise<Result>,
   missing: () => Result,
 ): Promise<Result> {
   if (held === undefined) return missing();
@@ -143,14 +143,14 @@ export async function holding<Result>(
 
 /** Checks a path that other code will open, as written and as resolved. Returns the resolved path. */
 export async function checkPath(grants: PathGrants, kind: "read" | "write", path: string): Promise<string> {
-  return await holding(
-    await hold(grants, { kind, path }),
+  return await withHeldPath(
+    await holdPath(grants, { kind, path }),
     async (held) => {
       const target = await targetOf(held).catch((error: unknown) => {
-        throw problem(kind, path, error);
+        throw fileError(kind, path, error);
       });
       const plain = plainPath(path);
-      if (target !== plain && target !== (await meant(grants, { kind, path: plain }, true)))
+      if (target !== plain && target !== (await intendedPath(grants, { kind, path: plain }, true)))
         grants.check({ kind, path: target });
       return target;
     },
@@ -159,17 +159,17 @@ export async function checkPath(grants: PathGrants, kind: "read" | "write", path
 }
 
 /** The file need not exist yet, but a dangling link is an error. */
-async function targetOf({ file, folder, name }: Held): Promise<string> {
+async function targetOf({ file, directory, name }: HeldPath): Promise<string> {
   const there = await lstat(file).catch(ifMissing);
-  return there === undefined ? join(await realpath(folder), name) : await realpath(file);
+  return there === undefined ? join(await realpath(directory), name) : await realpath(file);
 }
 
 /**
  * Gives `perform` a name that stays with the inspected file through renames. The file is not opened, since opening a device or FIFO has side effects.
  * Rejects with the system's error, and ELOOP for a symbolic link.
  */
-export async function pinned<Result>(
-  { file }: Held,
+export async function withPinnedFile<Result>(
+  { file }: HeldPath,
   perform: (name: string, status: Stats) => Promise<Result>,
 ): Promise<Result> {
   const handle = IS_LINUX ? await open(file, O_PATH | constants.O_NOFOLLOW) : undefined;

@@ -4,7 +4,7 @@ import { createCipheriv, createDecipheriv } from "node:crypto";
 import { AgentError } from "../../../../sdk/errors.ts";
 import type { Cipher, HostCrypto } from "../../../../sdk/mod.ts";
 
-interface Form {
+interface CipherSpec {
   /** OpenSSL's name. */
   readonly algorithm: string;
   readonly keyBytes: number;
@@ -14,7 +14,7 @@ interface Form {
 
 const same = (key: Uint8Array): Uint8Array => key;
 
-const FORMS: Readonly<Record<Cipher, Form>> = {
+const CIPHERS: Readonly<Record<Cipher, CipherSpec>> = {
   // OpenSSL 3 has single DES only as a legacy cipher. Triple DES with one key is equivalent.
   "des-cbc": {
     algorithm: "des-ede3-cbc",
@@ -29,9 +29,9 @@ const FORMS: Readonly<Record<Cipher, Form>> = {
 
 type Perform = HostCrypto["encrypt"];
 
-function performer(make: typeof createCipheriv | typeof createDecipheriv): Perform {
+function cipherFunction(make: typeof createCipheriv | typeof createDecipheriv): Perform {
   return async (cipher, key, iv, bytes) => {
-    const { algorithm, keyBytes, ivBytes, key: asWanted } = FORMS[cipher];
+    const { algorithm, keyBytes, ivBytes, key: asWanted } = CIPHERS[cipher];
     if (key.length !== keyBytes || iv.length !== ivBytes)
       throw new AgentError("generic", `${cipher} takes a key of ${keyBytes} and an iv of ${ivBytes} bytes.`);
     try {
@@ -45,4 +45,7 @@ function performer(make: typeof createCipheriv | typeof createDecipheriv): Perfo
   };
 }
 
-export const hostCrypto: HostCrypto = { encrypt: performer(createCipheriv), decrypt: performer(createDecipheriv) };
+export const hostCrypto: HostCrypto = {
+  encrypt: cipherFunction(createCipheriv),
+  decrypt: cipherFunction(createDecipheriv),
+};

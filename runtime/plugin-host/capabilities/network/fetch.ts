@@ -43,7 +43,12 @@ function plainHeaders(headers: Readonly<Record<string, string | string[] | undef
 }
 
 /** A dispatcher for one request. It connects to the checked address, and applies the TLS options. */
-function ownAgent({ Agent, buildConnector }: Http, url: URL, tls: TlsOptions | undefined, grants: Grants): Dispatcher {
+function createAgent(
+  { Agent, buildConnector }: Http,
+  url: URL,
+  tls: TlsOptions | undefined,
+  grants: Grants,
+): Dispatcher {
   const port = url.port === "" ? (DEFAULT_PORTS[url.protocol] ?? 0) : Number(url.port);
   const lookup: LookupFunction = (hostname, options, done) => {
     resolveGranted(hostname, port, grants).then(
@@ -81,7 +86,7 @@ function isAddress(url: URL): boolean {
 }
 
 /** See `Fetch` in sdk/context.ts for the errors. The caller has checked the URL against the grants. */
-export async function fetchWhole(
+export async function fetchBuffered(
   address: string,
   options: FetchOptions,
   signal: AbortSignal,
@@ -89,7 +94,7 @@ export async function fetchWhole(
 ): Promise<FetchResult> {
   const loaded = await warmFetch();
   const url = new URL(address);
-  const own = isAddress(url) && options.tls === undefined ? undefined : ownAgent(loaded, url, options.tls, grants);
+  const own = isAddress(url) && options.tls === undefined ? undefined : createAgent(loaded, url, options.tls, grants);
   const dispatcher = own ?? plain;
   const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
   const ask = async (limited: AbortSignal): Promise<FetchResult> => {

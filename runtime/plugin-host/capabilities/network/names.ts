@@ -13,14 +13,14 @@ export interface ResolvedAddress {
 }
 
 /** Loopback, link-local, multicast and unspecified addresses. One list per family, because ::ffff:0:0/96 would match all of IPv4. */
-const NEAR = { 4: new BlockList(), 6: new BlockList() } as const;
+const RESTRICTED = { 4: new BlockList(), 6: new BlockList() } as const;
 for (const [network, bits] of [
   ["0.0.0.0", 8],
   ["127.0.0.0", 8],
   ["169.254.0.0", 16],
   ["224.0.0.0", 3],
 ] as const) {
-  NEAR[4].addSubnet(network, bits, "ipv4");
+  RESTRICTED[4].addSubnet(network, bits, "ipv4");
 }
 for (const [network, bits] of [
   ["::", 127],
@@ -29,15 +29,15 @@ for (const [network, bits] of [
   ["64:ff9b::", 96],
   ["::ffff:0:0", 96],
 ] as const) {
-  NEAR[6].addSubnet(network, bits, "ipv6");
+  RESTRICTED[6].addSubnet(network, bits, "ipv6");
 }
 
 function isLocalhost(name: string): boolean {
   return /^(.+\.)?localhost\.?$/i.test(name);
 }
 
-function isNear({ address, family }: ResolvedAddress): boolean {
-  return NEAR[family].check(address, family === 6 ? "ipv6" : "ipv4");
+function isRestricted({ address, family }: ResolvedAddress): boolean {
+  return RESTRICTED[family].check(address, family === 6 ? "ipv6" : "ipv4");
 }
 
 /** Resolves a granted host. Rejects with AgentError `generic` (unknown name), or PluginError `permission-denied` if it has only restricted addresses. */
@@ -60,9 +60,9 @@ export async function resolveGranted(
     });
   }
   const addresses = found.map(({ address, family }): ResolvedAddress => ({ address, family: family === 6 ? 6 : 4 }));
-  if (isLocalhost(bare)) return addresses.filter(isNear);
-  const far = addresses.filter((address) => !isNear(address));
-  if (far.length > 0) return far;
+  if (isLocalhost(bare)) return addresses.filter(isRestricted);
+  const unrestricted = addresses.filter((address) => !isRestricted(address));
+  if (unrestricted.length > 0) return unrestricted;
   const granted = addresses.slice(0, 1);
   for (const { address } of granted) grants.check({ kind: "net", address, port, protocol });
   return granted;

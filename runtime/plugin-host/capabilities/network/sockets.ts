@@ -5,7 +5,7 @@ import { connect, type NetConnectOpts, type Socket } from "node:net";
 import { connect as connectTls, type TLSSocket } from "node:tls";
 import { AgentError, type TlsOptions } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/objects.ts";
-import { hold, holding, noDirectory, pinned } from "../files/paths.ts";
+import { holdPath, noDirectory, withHeldPath, withPinnedFile } from "../files/paths.ts";
 import type { Grants, PathGrants } from "../grants.ts";
 import { resolveGranted } from "./names.ts";
 import { isReservedSocket } from "./reserved-sockets.ts";
@@ -45,10 +45,10 @@ export async function dialTcp(grants: Grants, host: string, port: number, signal
 
 /** Checks the path, and connects to the very socket that was checked. Rejects with the system's error, or a denial. */
 export async function dialUnix(grants: PathGrants, path: string, signal: AbortSignal): Promise<Socket> {
-  return await holding(
-    await hold(grants, { kind: "unix", path }, true),
+  return await withHeldPath(
+    await holdPath(grants, { kind: "unix", path }, true),
     (held) =>
-      pinned(held, async (name, status) => {
+      withPinnedFile(held, async (name, status) => {
         if (await isReservedSocket(status))
           throw new AgentError(
             "privileges",

@@ -5,17 +5,25 @@ import { type ConnectionOptions, checkServerIdentity, type TLSSocket } from "nod
 import { AgentError, type TlsOptions, type TlsSession } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/objects.ts";
 
-type Proofs = Pick<
+type AuthOptions = Pick<
   ConnectionOptions,
   "ca" | "cert" | "key" | "passphrase" | "rejectUnauthorized" | "checkServerIdentity"
 >;
 
 /** Authentication options. A pinned certificate is accepted whoever signed it. */
-export function tlsConnection({ ca, cert, key, passphrase, pinSha256, verify, serverName }: TlsOptions = {}): Proofs {
-  const proofs: Proofs = given({ ca, cert, key, passphrase });
-  if (pinSha256 !== undefined || verify === false) proofs.rejectUnauthorized = false;
-  if (serverName !== undefined) proofs.checkServerIdentity = (_, shown) => checkServerIdentity(serverName, shown);
-  return proofs;
+export function tlsConnection({
+  ca,
+  cert,
+  key,
+  passphrase,
+  pinSha256,
+  verify,
+  serverName,
+}: TlsOptions = {}): AuthOptions {
+  const auth: AuthOptions = given({ ca, cert, key, passphrase });
+  if (pinSha256 !== undefined || verify === false) auth.rejectUnauthorized = false;
+  if (serverName !== undefined) auth.checkServerIdentity = (_, shown) => checkServerIdentity(serverName, shown);
+  return auth;
 }
 
 /** SNI carries names only, no addresses. */

@@ -6,10 +6,10 @@ import type { UdpGroup, UdpLocal } from "../../../../sdk/mod.ts";
 import { systemCode } from "../../../os/errors.ts";
 
 /** Stands for the broadcast address of the interface. */
-const EVERYONE = "255.255.255.255";
-const LOOK_AGAIN_MS = 2_000;
+const BROADCAST = "255.255.255.255";
+const POLL_INTERVAL_MS = 2_000;
 
-export interface Reach {
+export interface MulticastRoute {
   /** The real destination for this address. Undefined while the interface is down. */
   target(address: string): string | undefined;
   close(): void;
@@ -35,17 +35,17 @@ function isMulticast(address: string): boolean {
 }
 
 /** A socket setting that depends on an interface. */
-interface Wish {
+interface InterfaceSetting {
   readonly device: string;
   /** Idempotent. Throws the system's error. */
-  take(network: Network): void;
+  apply(network: Network): void;
   /** The interface is gone. Another one may appear under its name. */
-  lose(): void;
+  reset(): void;
 }
 
-function membership(socket: Socket, { address: group, device }: UdpGroup): Wish {
+function membership(socket: Socket, { address: group, device }: UdpGroup): InterfaceSetting {
   let on: string | undefined;
-  const lose = (): void => {
+  const reset = (): void => {
     try {
       if (on !== undefined) socket.dropMembership(group, on);
     } catch {
@@ -53,8 +53,8 @@ function membership(socket: Socket, { address: group, device }: UdpGroup): Wish 
     }
     on = undefined;
   };
-  const take = ({ address }: Network): void => {
-    if (on !== address) lose();
+  const apply = ({ address }: Network): void => {
+    if (on !== address) reset();
     on = address;
     try {
       socket.addMembership(group, address);
@@ -63,48 +63,48 @@ function membership(socket: Socket, { address: group, device }: UdpGroup): Wish 
       if (systemCode(error) !== "EADDRINUSE") throw error;
     }
   };
-  return { device, take, lose };
+  return { device, apply, reset };
 }
 
 /** Applies the socket's broadcast and multicast settings, and keeps them applied. */
-export function openReach(
+export function setUpMulticast(
   socket: Socket,
   { groups = [], device, hops = 1 }: UdpLocal,
   warn: (text: string) => void,
-): Reach {
+): MulticastRoute {
   let own: Network | undefined;
-  const wishes = groups.map((group) => membership(socket, group));
+  const requests = groups.map((group) => membership(socket, group));
   if (device !== undefined) {
-    const take = (network: Network): void => {
+    const apply = (network: Network): void => {
       socket.setBroadcast(true);
       socket.setMulticastInterface(network.address);
       socket.setMulticastTTL(hops);
       own = network;
     };
-    const lose = (): void => {
+    const reset = (): void => {
       own = undefined;
     };
-    wishes.push({ device, take, lose });
+    requests.push({ device, apply, reset });
   }
   let timer: NodeJS.Timeout | undefined;
-  const told = new Set<string>();
-  const look = (): void => {
+  const warned = new Set<string>();
+  const check = (): void => {
     const problems = new Map<string, string | undefined>();
-    for (const wish of wishes) problems.set(wish.device, attempt(wish) ?? problems.get(wish.device));
+    for (const request of requests) problems.set(request.device, attempt(request) ?? problems.get(request.device));
     for (const [name, problem] of problems) {
-      if (problem === undefined) told.delete(name);
-      else if (!told.has(name)) {
-        told.add(name);
+      if (problem === undefined) warned.delete(name);
+      else if (!warned.has(name)) {
+        warned.add(name);
         warn(problem);
       }
     }
-    if (wishes.length > 0) timer = setTimeout(look, LOOK_AGAIN_MS).unref();
+    if (requests.length > 0) timer = setTimeout(check, POLL_INTERVAL_MS).unref();
   };
-  look();
+  check();
   return {
     target(address) {
       if (device === undefined) return address;
-      if (address === EVERYONE) return own?.broadcast;
+      if (address === BROADCAST) return own?.broadcast;
       return own === undefined && isMulticast(address) ? undefined : address;
     },
     close: () => clearTimeout(timer),
@@ -112,15 +112,15 @@ export function openReach(
 }
 
 /** Applies a setting. Returns a warning if that fails. */
-function attempt({ device, take, lose }: Wish): string | undefined {
+function attempt({ device, apply, reset }: InterfaceSetting): string | undefined {
   const later = "Broadcast and multicast begin there as soon as it works.";
   const network = networkOf(device);
   if (network === undefined) {
-    lose();
+    reset();
     return `The network interface ${device} has no IPv4 address or no cable. ${later} \`ip address\` shows it.`;
   }
   try {
-    take(network);
+    apply(network);
     return undefined;
   } catch (error) {
     return `The network interface ${device} takes no multicast (${error instanceof Error ? error.message : String(error)}). ${later}`;

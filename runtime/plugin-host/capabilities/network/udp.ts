@@ -8,17 +8,17 @@ import { systemCode } from "../../../os/errors.ts";
 import type { Grants } from "../grants.ts";
 import { plainBytes } from "../plain-bytes.ts";
 import { resolveGranted } from "./names.ts";
-import { openReach, type Reach } from "./udp-reach.ts";
+import { type MulticastRoute, setUpMulticast } from "./udp-reach.ts";
 
 /** Destinations whose grant is cached. Further ones are checked each time. */
-const REMEMBERED_DESTINATIONS = 1_024;
+const MAX_CACHED_DESTINATIONS = 1_024;
 /** For a burst of large messages while this thread is busy. The system caps it. */
 const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024;
 /** An unreachable network fails each datagram; one line in this time is enough. */
 const WARN_INTERVAL_MS = 10_000;
 
 /** `send` does no DNS lookup: names go through `resolve`, which checks the result. */
-const asItIs: NonNullable<SocketOptions["lookup"]> = (address, _options, done) => {
+const noLookup: NonNullable<SocketOptions["lookup"]> = (address, _options, done) => {
   const family = isIP(address);
   done(family === 0 ? new Error(`${address} is not an IP address`) : null, address, family);
 };
@@ -70,7 +70,7 @@ export function grantedUdp(grants: Grants, signal: AbortSignal, warn: (text: str
       grants.check({ kind: "net", address: host, port, protocol: "udp" });
       const addresses = (await resolveGranted(host, port, grants, "udp")).map(({ address }) => address);
       signal.throwIfAborted();
-      for (const address of addresses) if (resolved.size < REMEMBERED_DESTINATIONS) resolved.add(`${address} ${port}`);
+      for (const address of addresses) if (resolved.size < MAX_CACHED_DESTINATIONS) resolved.add(`${address} ${port}`);
       return addresses;
     },
     async bind(local, receive) {
@@ -80,7 +80,7 @@ export function grantedUdp(grants: Grants, signal: AbortSignal, warn: (text: str
       grants.check({ kind: "net", address, port, protocol: "udp" });
       for (const group of local.groups ?? [])
         grants.check({ kind: "net", address: group.address, port, protocol: "udp" });
-      const socket = createSocket({ type: family === 6 ? "udp6" : "udp4", lookup: asItIs });
+      const socket = createSocket({ type: family === 6 ? "udp6" : "udp4", lookup: noLookup });
       try {
         await bindSocket(socket, address, port);
       } catch (error) {
@@ -97,7 +97,11 @@ export function grantedUdp(grants: Grants, signal: AbortSignal, warn: (text: str
       } catch {
         // Keeps the system's default.
       }
-      return openSocket(socket, { grants, resolved, signal, warn, reach: openReach(socket, local, warn) }, receive);
+      return openSocket(
+        socket,
+        { grants, resolved, signal, warn, reach: setUpMulticast(socket, local, warn) },
+        receive,
+      );
     },
   };
 }
@@ -107,7 +111,7 @@ interface SocketParts {
   readonly resolved: ReadonlySet<string>;
   readonly signal: AbortSignal;
   readonly warn: (text: string) => void;
-  readonly reach: Reach;
+  readonly reach: MulticastRoute;
 }
 
 function openSocket(
@@ -138,7 +142,7 @@ function openSocket(
     } catch {
       return false;
     }
-    if (granted.size < REMEMBERED_DESTINATIONS) granted.add(destination);
+    if (granted.size < MAX_CACHED_DESTINATIONS) granted.add(destination);
     return true;
   };
   socket.on("error", onError);

@@ -3,7 +3,7 @@
 import { AgentError } from "../../../../sdk/errors.ts";
 
 /** Binds a host method to one call. The request is sent before the bound function returns. */
-export type Ask = (method: string) => (...args: unknown[]) => Promise<unknown>;
+export type BindMethod = (method: string) => (...args: unknown[]) => Promise<unknown>;
 
 export function toBase64(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("base64");

@@ -2,13 +2,13 @@
 
 import type { HostCrypto, UdpSocket } from "../../../../sdk/mod.ts";
 import type { CallRequest } from "../wire.ts";
-import { type Ask, fromBase64, numberIn, toBase64 } from "./answers.ts";
+import { type BindMethod, fromBase64, numberIn, toBase64 } from "./answers.ts";
 import { filesOf, httpOf, programOf, socketsOf } from "./streams.ts";
 
 export interface HostLink {
-  ask(call: number, method: string, args: readonly unknown[]): Promise<unknown>;
+  request(call: number, method: string, args: readonly unknown[]): Promise<unknown>;
   /** Sends a notification. `soon`: batched with other lines of this turn. */
-  tell(method: string, params: Readonly<Record<string, unknown>>, when?: "now" | "soon"): void;
+  notify(method: string, params: Readonly<Record<string, unknown>>, when?: "now" | "soon"): void;
   /** Receives a socket's datagrams until its call ends. */
   listen(call: number, socket: number, receive: Receive): void;
   forget(socket: number): void;
@@ -16,22 +16,22 @@ export interface HostLink {
 
 export type Receive = (bytes: Uint8Array, address: string, port: number) => void;
 
-function udpOf(ask: Ask, link: HostLink, call: number) {
+function udpOf(callHost: BindMethod, link: HostLink, call: number) {
   return {
-    resolve: ask("udp.resolve"),
+    resolve: callHost("udp.resolve"),
     async bind(local: unknown, receive: Receive): Promise<UdpSocket> {
-      const answer = await ask("udp.bind")(local);
-      const socket = numberIn(answer, "socket");
+      const response = await callHost("udp.bind")(local);
+      const socket = numberIn(response, "socket");
       link.listen(call, socket, receive);
       let closed: Promise<void> | undefined;
       return {
-        port: numberIn(answer, "port"),
+        port: numberIn(response, "port"),
         send(bytes, address, port) {
           if (closed !== undefined) return;
-          link.tell("udp.send", { call, socket, bytes: toBase64(bytes), address, port }, "soon");
+          link.notify("udp.send", { call, socket, bytes: toBase64(bytes), address, port }, "soon");
         },
         close() {
-          closed ??= ask("udp.close")(socket).then(() => link.forget(socket));
+          closed ??= callHost("udp.close")(socket).then(() => link.forget(socket));
           return closed;
         },
       };
@@ -39,11 +39,11 @@ function udpOf(ask: Ask, link: HostLink, call: number) {
   };
 }
 
-function cryptoOf(ask: Ask): HostCrypto {
+function cryptoOf(callHost: BindMethod): HostCrypto {
   const perform =
     (method: string): HostCrypto["encrypt"] =>
     async (cipher, key, iv, bytes) =>
-      fromBase64(await ask(method)(cipher, toBase64(key), toBase64(iv), toBase64(bytes)));
+      fromBase64(await callHost(method)(cipher, toBase64(key), toBase64(iv), toBase64(bytes)));
   return { encrypt: perform("crypto.encrypt"), decrypt: perform("crypto.decrypt") };
 }
 
@@ -67,16 +67,16 @@ export function guestContext(
   link: HostLink,
   signal: AbortSignal,
 ): Readonly<Record<string, unknown>> {
-  const ask: Ask =
+  const callHost: BindMethod =
     (method) =>
     async (...args) => {
       signal.throwIfAborted();
-      const answer = await link.ask(call, method, args);
+      const response = await link.request(call, method, args);
       signal.throwIfAborted();
-      return answer ?? undefined;
+      return response ?? undefined;
     };
   const endsMs = performance.now() + (request.remainingMs ?? Number.POSITIVE_INFINITY);
-  const at = (level: string) => (text: unknown) => link.tell("log", { call, level, text: String(text) });
+  const at = (level: string) => (text: unknown) => link.notify("log", { call, level, text: String(text) });
   return {
     params: Object.freeze({ ...request.params }),
     node: request.node,
@@ -88,28 +88,36 @@ export function guestContext(
       signal.throwIfAborted();
       await sleep(ms, signal);
     },
-    crypto: cryptoOf(ask),
-    state: { get: ask("state.get"), set: ask("state.set"), remove: ask("state.remove") },
+    crypto: cryptoOf(callHost),
+    state: { get: callHost("state.get"), set: callHost("state.set"), remove: callHost("state.remove") },
     // Every capability exists here. The host denies undeclared ones, and names the missing manifest line.
-    run: ask("run"),
-    spawn: programOf(ask, "spawn"),
-    shell: programOf(ask, "shell"),
+    run: callHost("run"),
+    spawn: programOf(callHost, "spawn"),
+    shell: programOf(callHost, "shell"),
     daemon: {
-      start: ask("daemon.start"),
-      adopt: ask("daemon.adopt"),
-      signal: ask("daemon.signal"),
-      stop: ask("daemon.stop"),
+      start: callHost("daemon.start"),
+      adopt: callHost("daemon.adopt"),
+      signal: callHost("daemon.signal"),
+      stop: callHost("daemon.stop"),
     },
-    fetch: ask("fetch"),
-    udp: udpOf(ask, link, call),
-    ...socketsOf(ask),
-    http: httpOf(ask),
-    fs: filesOf(ask),
-    cluster: { nodes: ask("cluster.nodes"), instances: ask("cluster.instances") },
-    attributes: { get: ask("attributes.get"), set: ask("attributes.set"), remove: ask("attributes.remove") },
-    processes: { bootId: ask("processes.bootId"), find: ask("processes.find"), kill: ask("processes.kill") },
-    record: { get: ask("record.get"), replace: ask("record.replace") },
-    schedule: { intervalMs: ask("schedule.intervalMs"), recheck: ask("schedule.recheck") },
-    promotionScore: ask("promotionScore"),
+    fetch: callHost("fetch"),
+    udp: udpOf(callHost, link, call),
+    ...socketsOf(callHost),
+    http: httpOf(callHost),
+    fs: filesOf(callHost),
+    cluster: { nodes: callHost("cluster.nodes"), instances: callHost("cluster.instances") },
+    attributes: {
+      get: callHost("attributes.get"),
+      set: callHost("attributes.set"),
+      remove: callHost("attributes.remove"),
+    },
+    processes: {
+      bootId: callHost("processes.bootId"),
+      find: callHost("processes.find"),
+      kill: callHost("processes.kill"),
+    },
+    record: { get: callHost("record.get"), replace: callHost("record.replace") },
+    schedule: { intervalMs: callHost("schedule.intervalMs"), recheck: callHost("schedule.recheck") },
+    promotionScore: callHost("promotionScore"),
   };
 }

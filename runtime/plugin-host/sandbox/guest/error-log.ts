@@ -10,7 +10,7 @@ const MAX_POSITIONS = 10;
 /** Bounds the cache that suppresses repeated failures. */
 const MAX_REMEMBERED = 1_000;
 
-interface Described {
+interface ErrorDescription {
   /** `TypeError: x is not a function`. */
   readonly summary: string;
   /** The innermost position in the plugin's own files, else in a library. */
@@ -26,7 +26,7 @@ function summaryOf(error: unknown): string {
   return text.slice(0, MAX_SUMMARY_CHARACTERS).replace(/\r?\n/g, " ");
 }
 
-function describe(error: unknown, stacks: Stacks): Described {
+function describe(error: unknown, stacks: Stacks): ErrorDescription {
   const chain = [error];
   for (let last = error; last instanceof Error && last.cause !== undefined && chain.length <= MAX_CAUSES; ) {
     last = last.cause;
@@ -99,7 +99,7 @@ export class ErrorLog {
   }
 
   /** Reading what a plugin threw may throw again. */
-  #describe(error: unknown): Described {
+  #describe(error: unknown): ErrorDescription {
     try {
       return describe(error, this.#stacks);
     } catch {

@@ -72,7 +72,7 @@ async function importModulesOf(source: string): Promise<object> {
 }
 
 /** Call it before the module `source` is loaded. */
-export async function sealGlobals(source: string, console: object): Promise<void> {
+export async function lockDownGlobals(source: string, console: object): Promise<void> {
   const needed = await importModulesOf(source);
   const kept = new Set([...KEPT, ...(source.includes("node:async_hooks") ? WEB_GLOBALS : [])]);
   // Deno initialises many kept globals on first access, and needs the removed ones for that.

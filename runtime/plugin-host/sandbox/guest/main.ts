@@ -21,7 +21,7 @@ import { guestContext, type HostLink, type Receive } from "./context.ts";
 import { ErrorLog } from "./error-log.ts";
 import { hasFullTrust } from "./full-trust.ts";
 import { hostError } from "./host-error.ts";
-import { sealGlobals } from "./lockdown.ts";
+import { lockDownGlobals } from "./lockdown.ts";
 import { openPipe } from "./pipe.ts";
 import { Stacks } from "./stack.ts";
 
@@ -41,7 +41,7 @@ const pipe = openPipe();
 const importModule = (address: string): Promise<unknown> => import(address);
 
 const waiting = new Map<number, Waiting>();
-let lastQuestion = 0;
+let lastRequestId = 0;
 /** Calls in flight, by the host's id. */
 const calls = new Map<number, AbortController>();
 const sockets = new Map<number, { readonly call: number; readonly receive: Receive }>();
@@ -72,15 +72,15 @@ function send(message: Readonly<Record<string, unknown>>, when: "now" | "soon" =
 }
 
 const link: HostLink = {
-  ask(call, method, args) {
-    lastQuestion += 1;
-    const id = lastQuestion;
+  request(call, method, args) {
+    lastRequestId += 1;
+    const id = lastRequestId;
     return new Promise((resolve, reject) => {
       send({ id, method, params: { call, arguments: args } }, "soon");
       waiting.set(id, { call, resolve, reject });
     });
   },
-  tell(method, params, when) {
+  notify(method, params, when) {
     const { text } = params;
     // An author may log the stack of an error.
     const isLog = method === "log" && typeof text === "string";
@@ -98,7 +98,7 @@ const MAX_LOG_CHARACTERS = 16_384;
 /** Writes to the log, one entry for each line. Without `call`, the text belongs to no call. */
 function log(level: Level, text: string, call?: number): void {
   const lines = stacks.translate(text).slice(0, MAX_LOG_CHARACTERS).split("\n");
-  for (const line of lines) link.tell("log", { call, level, text: line });
+  for (const line of lines) link.notify("log", { call, level, text: line });
 }
 
 function errorText(error: unknown): string {
@@ -141,7 +141,7 @@ async function load(id: number, request: LoadRequest): Promise<void> {
     stacks = new Stacks(script, map);
     errors = new ErrorLog(stacks, log);
     if (hasFullTrust) Object.assign(console, createConsole({ ...(await import("node:util")), write: log }));
-    else await sealGlobals(code, createConsole({ ...(await formattersFor(code)), write: log }));
+    else await lockDownGlobals(code, createConsole({ ...(await formattersFor(code)), write: log }));
     const module = await importModule(address);
     const exported = isRecord(module) ? module["default"] : undefined;
     const summary = summarize(exported, request.kinds, request.apis);
@@ -194,19 +194,19 @@ async function performCall(id: number, request: CallRequest): Promise<void> {
 function cancel(call: number, reason: string): void {
   const error = new Error(reason);
   calls.get(call)?.abort(error);
-  for (const [id, question] of waiting) {
-    if (question.call !== call) continue;
+  for (const [id, pending] of waiting) {
+    if (pending.call !== call) continue;
     waiting.delete(id);
-    question.reject(error);
+    pending.reject(error);
   }
 }
 
-function answered(id: number, message: Record<string, unknown>): void {
-  const question = waiting.get(id);
-  if (question === undefined) return;
+function handleResponse(id: number, message: Record<string, unknown>): void {
+  const pending = waiting.get(id);
+  if (pending === undefined) return;
   waiting.delete(id);
   const { error } = message;
-  question.resolve(isRecord(error) ? rejectWithStack(error) : message["result"]);
+  pending.resolve(isRecord(error) ? rejectWithStack(error) : message["result"]);
 }
 
 /**
@@ -219,7 +219,7 @@ async function rejectWithStack(error: Record<string, unknown>): Promise<never> {
   throw hostError(error);
 }
 
-function told(method: unknown, params: Record<string, unknown>): void {
+function handleNotification(method: unknown, params: Record<string, unknown>): void {
   if (method === "cancel") {
     cancel(Number(params["call"]), String(params["reason"]));
     return;
@@ -239,11 +239,11 @@ function onLine(line: string): void {
   const message: Record<string, unknown> = JSON.parse(line);
   const { id, method } = message;
   if (method === undefined) {
-    answered(Number(id), message);
+    handleResponse(Number(id), message);
     return;
   }
   if (typeof id !== "number") {
-    told(method, isRecord(message["params"]) ? message["params"] : {});
+    handleNotification(method, isRecord(message["params"]) ? message["params"] : {});
     return;
   }
   if (method === "load") void load(id, loadRequest(message["params"]));

@@ -31,7 +31,7 @@ const TURNS_TO_WAIT = 6;
 /** A batch of this size is flushed at once. */
 const COLLECTED_CHARACTERS = 64 * 1024;
 
-function collector(write: (text: string) => void): Pick<Pipe, "write" | "writeSoon"> {
+function batchWriter(write: (text: string) => void): Pick<Pipe, "write" | "writeSoon"> {
   let collected = "";
   const flush = (): void => {
     const text = collected;
@@ -55,7 +55,7 @@ function collector(write: (text: string) => void): Pick<Pipe, "write" | "writeSo
   };
 }
 
-function lineCutter(onLine: (line: string) => void): (bytes: Uint8Array) => void {
+function lineSplitter(onLine: (line: string) => void): (bytes: Uint8Array) => void {
   const decoder = new TextDecoder();
   let pieces: string[] = [];
   return (bytes) => {
@@ -78,12 +78,12 @@ function denoPipe(deno: DenoNamespace): Pipe {
   const encoder = new TextEncoder();
   return {
     runtime: `deno ${deno.version.deno}`,
-    ...collector((text) => {
+    ...batchWriter((text) => {
       let bytes = encoder.encode(text);
       while (bytes.length > 0) bytes = bytes.subarray(write(bytes));
     }),
     async read(onLine) {
-      const cut = lineCutter(onLine);
+      const cut = lineSplitter(onLine);
       const buffer = new Uint8Array(CHUNK_BYTES);
       for (;;) {
         const size = await read(buffer);
@@ -102,9 +102,9 @@ function nodePipe(): Pipe {
   const exit = process.exit.bind(process);
   return {
     runtime: `node ${versions.node}`,
-    ...collector((text) => void write(text)),
+    ...batchWriter((text) => void write(text)),
     async read(onLine) {
-      const cut = lineCutter(onLine);
+      const cut = lineSplitter(onLine);
       for await (const chunk of stdin) if (chunk instanceof Uint8Array) cut(chunk);
     },
     exit: () => exit(0),

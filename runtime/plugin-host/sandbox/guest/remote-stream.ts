@@ -3,7 +3,7 @@
 import { AgentError } from "../../../../sdk/errors.ts";
 import type { ByteReader, ByteWriter } from "../../../../sdk/mod.ts";
 import { PIECE_BYTES } from "../wire.ts";
-import { type Ask, fromBase64, toBase64 } from "./answers.ts";
+import { type BindMethod, fromBase64, toBase64 } from "./answers.ts";
 
 /** Pending requests per writer. The host buffers their bytes. */
 const WINDOW = 4;
@@ -23,10 +23,10 @@ export class RemoteReader implements ByteReader {
   #isEnded = false;
 
   /** `onEnd` is called at the end of the stream. */
-  constructor(ask: Ask, id: number, part: "output" | "errors", onEnd?: () => void) {
+  constructor(callHost: BindMethod, id: number, part: "output" | "errors", onEnd?: () => void) {
     this.#next = async () => {
       if (this.#isEnded) return undefined;
-      const bytes = await ask("stream.read")(id, part);
+      const bytes = await callHost("stream.read")(id, part);
       if (bytes !== undefined) return fromBase64(bytes);
       this.#isEnded = true;
       onEnd?.();
@@ -56,13 +56,13 @@ export class RemoteReader implements ByteReader {
 
 /** Keeps the order of writes, whether or not they are awaited. */
 export class RemoteWriter implements ByteWriter {
-  readonly #ask: Ask;
+  readonly #request: BindMethod;
   readonly #id: number;
   readonly #queue: (() => void)[] = [];
   #unanswered = 0;
 
-  constructor(ask: Ask, id: number) {
-    this.#ask = ask;
+  constructor(callHost: BindMethod, id: number) {
+    this.#request = callHost;
     this.#id = id;
   }
 
@@ -71,13 +71,13 @@ export class RemoteWriter implements ByteWriter {
     const pieces: Promise<unknown>[] = [];
     for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
       const piece = bytes.subarray(at, at + PIECE_BYTES);
-      pieces.push(this.inOrder(() => this.#ask("stream.write")(this.#id, toBase64(piece))));
+      pieces.push(this.inOrder(() => this.#request("stream.write")(this.#id, toBase64(piece))));
     }
     await Promise.all(pieces);
   };
 
   readonly end = async (): Promise<void> => {
-    await this.inOrder(() => this.#ask("stream.end")(this.#id));
+    await this.inOrder(() => this.#request("stream.end")(this.#id));
   };
 
   /** Sends a request after all that was written before it. */

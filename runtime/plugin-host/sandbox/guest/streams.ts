@@ -3,7 +3,7 @@
 import type { HeaderPairs, HttpRequestOptions } from "../../../../sdk/mod.ts";
 import { isRecord } from "../../../kernel/objects.ts";
 import { PIECE_BYTES } from "../wire.ts";
-import { type Ask, fromBase64, numberIn, toBase64 } from "./answers.ts";
+import { type BindMethod, fromBase64, numberIn, toBase64 } from "./answers.ts";
 import { checkBytes, RemoteReader, RemoteWriter } from "./remote-stream.ts";
 
 /** Fits one message in base64. */
@@ -16,59 +16,59 @@ function newHandle(): number {
   return lastHandle;
 }
 
-function members(answer: unknown): Readonly<Record<string, unknown>> {
-  return isRecord(answer) ? answer : {};
+function members(response: unknown): Readonly<Record<string, unknown>> {
+  return isRecord(response) ? response : {};
 }
 
 /** Closes a handle once. It never rejects: at the end of its call the host has closed it anyway. */
-function closer(ask: Ask, id: number): () => Promise<void> {
+function closer(callHost: BindMethod, id: number): () => Promise<void> {
   const ignore = (): void => undefined;
   let closed: Promise<void> | undefined;
   return () => {
-    closed ??= ask("stream.close")(id).then(ignore, ignore);
+    closed ??= callHost("stream.close")(id).then(ignore, ignore);
     return closed;
   };
 }
 
-export function filesOf(ask: Ask) {
+export function filesOf(callHost: BindMethod) {
   return {
-    readText: ask("fs.readText"),
+    readText: callHost("fs.readText"),
     async readBytes(path: unknown) {
-      const bytes = await ask("fs.readBytes")(path);
+      const bytes = await callHost("fs.readBytes")(path);
       return bytes === undefined ? undefined : fromBase64(bytes);
     },
-    list: ask("fs.list"),
-    stat: ask("fs.stat"),
-    writeText: ask("fs.writeText"),
+    list: callHost("fs.list"),
+    stat: callHost("fs.stat"),
+    writeText: callHost("fs.writeText"),
     async writeBytes(path: unknown, bytes: unknown, options?: unknown) {
       checkBytes(bytes);
       const upload = bytes.length > UPLOAD_PIECE_BYTES ? newHandle() : undefined;
       let at = 0;
       for (; bytes.length - at > UPLOAD_PIECE_BYTES; at += UPLOAD_PIECE_BYTES)
-        await ask("fs.upload")(upload, path, toBase64(bytes.subarray(at, at + UPLOAD_PIECE_BYTES)), at === 0);
-      await ask("fs.writeBytes")(path, toBase64(bytes.subarray(at)), options, upload);
+        await callHost("fs.upload")(upload, path, toBase64(bytes.subarray(at, at + UPLOAD_PIECE_BYTES)), at === 0);
+      await callHost("fs.writeBytes")(path, toBase64(bytes.subarray(at)), options, upload);
     },
-    remove: ask("fs.remove"),
-    makeDirectory: ask("fs.makeDirectory"),
-    removeDirectory: ask("fs.removeDirectory"),
-    rename: ask("fs.rename"),
-    chmod: ask("fs.chmod"),
+    remove: callHost("fs.remove"),
+    makeDirectory: callHost("fs.makeDirectory"),
+    removeDirectory: callHost("fs.removeDirectory"),
+    rename: callHost("fs.rename"),
+    chmod: callHost("fs.chmod"),
   };
 }
 
-export function programOf(ask: Ask, method: "spawn" | "shell") {
+export function programOf(callHost: BindMethod, method: "spawn" | "shell") {
   return async (...args: unknown[]) => {
     const id = newHandle();
-    const pid = numberIn(await ask(method)(id, ...args), "pid");
-    const stdin = new RemoteWriter(ask, id);
-    const [stdout, stderr] = [new RemoteReader(ask, id, "output"), new RemoteReader(ask, id, "errors")];
+    const pid = numberIn(await callHost(method)(id, ...args), "pid");
+    const stdin = new RemoteWriter(callHost, id);
+    const [stdout, stderr] = [new RemoteReader(callHost, id, "output"), new RemoteReader(callHost, id, "errors")];
     let hasExited = false;
-    const exited = ask("subprocess.wait")(id, pid);
+    const exited = callHost("subprocess.wait")(id, pid);
     const release = async (): Promise<void> => {
       hasExited = true;
       // The host bounds what is left of an ended program's output.
       await Promise.all([stdout, stderr].map((reader) => reader.readAhead(Number.POSITIVE_INFINITY)));
-      await closer(ask, id)();
+      await closer(callHost, id)();
     };
     exited.then(release, () => undefined);
     return {
@@ -80,28 +80,28 @@ export function programOf(ask: Ask, method: "spawn" | "shell") {
       stdout: { read: stdout.read },
       stderr: { read: stderr.read },
       wait: () => exited,
-      kill: async (signal?: unknown) => (hasExited ? undefined : await ask("subprocess.kill")(id, pid, signal)),
+      kill: async (signal?: unknown) => (hasExited ? undefined : await callHost("subprocess.kill")(id, pid, signal)),
     };
   };
 }
 
-function connectionOf(ask: Ask, id: number, answer: unknown) {
-  const release = closer(ask, id);
+function connectionOf(callHost: BindMethod, id: number, response: unknown) {
+  const release = closer(callHost, id);
   const open = new Set(["input", "output"]);
   const onEnd = (direction: string): void => {
     if (open.delete(direction) && open.size === 0) void release();
   };
-  const reader = new RemoteReader(ask, id, "output", () => onEnd("output"));
-  const writer = new RemoteWriter(ask, id);
+  const reader = new RemoteReader(callHost, id, "output", () => onEnd("output"));
+  const writer = new RemoteWriter(callHost, id);
   return {
-    ...members(answer),
+    ...members(response),
     read: reader.read,
     write: writer.write,
     async end() {
       if (open.has("input")) await writer.end();
       onEnd("input");
     },
-    startTls: (options?: unknown) => writer.inOrder(() => ask("connection.startTls")(id, options)),
+    startTls: (options?: unknown) => writer.inOrder(() => callHost("connection.startTls")(id, options)),
     close() {
       open.clear();
       reader.close();
@@ -110,16 +110,16 @@ function connectionOf(ask: Ask, id: number, answer: unknown) {
   };
 }
 
-export function socketsOf(ask: Ask) {
+export function socketsOf(callHost: BindMethod) {
   const connect = (method: string) => async (target: unknown) => {
     const id = newHandle();
-    const answer = await ask(method)(id, target);
-    return answer === undefined ? undefined : connectionOf(ask, id, answer);
+    const response = await callHost(method)(id, target);
+    return response === undefined ? undefined : connectionOf(callHost, id, response);
   };
   const listen = async (local: unknown) => {
     const id = newHandle();
-    const bound = members(await ask("tcp.listen")(id, local));
-    const release = closer(ask, id);
+    const bound = members(await callHost("tcp.listen")(id, local));
+    const release = closer(callHost, id);
     let isClosed = false;
     return {
       ...bound,
@@ -154,13 +154,13 @@ function withLength(headers: HeaderPairs, body: HttpRequestOptions["body"]): Hea
   return isDeclared ? headers : [...headers, ["Content-Length", `${body.length}`]];
 }
 
-export function httpOf(ask: Ask) {
+export function httpOf(callHost: BindMethod) {
   return {
     async request(url: unknown, { body, signal, headers = [], ...options }: HttpRequestOptions = {}) {
       signal?.throwIfAborted();
       if (typeof body === "string") checkBytes(body);
       const id = newHandle();
-      const closeHandle = closer(ask, id);
+      const closeHandle = closer(callHost, id);
       /** A local abort reason takes priority over the host's resulting error. */
       let failure: { readonly reason: unknown } | undefined;
       const release = (): Promise<void> => {
@@ -179,16 +179,16 @@ export function httpOf(ask: Ask) {
       signal?.addEventListener("abort", onAbort);
       const inline = body instanceof Uint8Array && body.length <= PIECE_BYTES ? toBase64(body) : undefined;
       const isStreamed = body !== undefined && inline === undefined;
-      const answer = ask("http.request")(
+      const response = callHost("http.request")(
         id,
         url,
         { ...options, headers: withLength(headers, body) },
         isStreamed || inline,
       );
-      if (isStreamed) sendBody(new RemoteWriter(ask, id), body).catch(abort);
-      const head = members(await answer.catch(fail));
+      if (isStreamed) sendBody(new RemoteWriter(callHost, id), body).catch(abort);
+      const head = members(await response.catch(fail));
       if (failure !== undefined) throw failure.reason;
-      const reader = new RemoteReader(ask, id, "output", () => void release());
+      const reader = new RemoteReader(callHost, id, "output", () => void release());
       void reader.readAhead(PIECE_BYTES);
       let isClosed = false;
       return {

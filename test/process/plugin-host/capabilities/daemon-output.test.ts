@@ -14,7 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { cutOutput, openOutput } from "../../../../runtime/plugin-host/capabilities/daemon-output.ts";
+import { openOutput, truncateOutput } from "../../../../runtime/plugin-host/capabilities/daemon-output.ts";
 import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemons.ts";
 import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
 import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
@@ -33,7 +33,7 @@ function longFile(name: string, mebibytes: number): string {
 
 test("a file of the host is cut to its end", () => {
   const path = longFile("own", 2);
-  assert.ok((cutOutput({ path, pid: 0, named: false }) ?? MEBIBYTE) < MEBIBYTE / 8);
+  assert.ok((truncateOutput({ path, pid: 0, named: false }) ?? MEBIBYTE) < MEBIBYTE / 8);
   const text = readFileSync(path, "utf8");
   assert.match(text, /^\[Systole cut this file: it had grown to 2 MiB\. This is its end\.\]\nx{1023}\n/);
   assert.ok(text.endsWith("\nlast words\n"));
@@ -42,14 +42,14 @@ test("a file of the host is cut to its end", () => {
 test("a file that the operator chose is cut when the disk is nearly full", () => {
   const path = longFile("named", 65);
   const printed = { path, pid: 0, named: true };
-  assert.ok((cutOutput(printed, () => 0.5) ?? 0) > 65 * MEBIBYTE);
-  assert.ok((cutOutput(printed, () => 0.05) ?? MEBIBYTE) < MEBIBYTE);
+  assert.ok((truncateOutput(printed, () => 0.5) ?? 0) > 65 * MEBIBYTE);
+  assert.ok((truncateOutput(printed, () => 0.05) ?? MEBIBYTE) < MEBIBYTE);
 });
 
 test("what is not a file of its own is left alone", () => {
-  assert.equal(cutOutput({ path: "/dev/null", pid: 0, named: true }), undefined);
+  assert.equal(truncateOutput({ path: "/dev/null", pid: 0, named: true }), undefined);
   const path = longFile("other", 2);
-  assert.equal(cutOutput({ path, file: "1:1", pid: process.pid, named: false }), undefined);
+  assert.equal(truncateOutput({ path, file: "1:1", pid: process.pid, named: false }), undefined);
   assert.ok(statSync(path).size > 2 * MEBIBYTE);
 });
 

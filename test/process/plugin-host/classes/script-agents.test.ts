@@ -111,7 +111,7 @@ test("what runs is stopped as it was started, in the node's next life, too", asy
     ...callOf("kept", "stop", changed),
     resource: { id: "r-kept", class: "ocf", provider: "systole", type: "dummy" },
   };
-  assert.ok(next.answers(other), "also when another agent is configured by now");
+  assert.ok(next.serves(other), "also when another agent is configured by now");
   await call(next, callOf("kept", "monitor", changed));
   await call(next, other);
   await call(next, callOf("kept", "stop", changed));
@@ -121,7 +121,7 @@ test("what runs is stopped as it was started, in the node's next life, too", asy
     "stop 1",
     "stop 2",
   ]);
-  assert.ok(!next.answers(other));
+  assert.ok(!next.serves(other));
 });
 
 test("a probe finds what was started with other parameters, and names them", async () => {

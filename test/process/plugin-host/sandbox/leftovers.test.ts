@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { endLeftovers } from "../../../../runtime/plugin-host/sandbox/leftovers.ts";
+import { killLeftovers } from "../../../../runtime/plugin-host/sandbox/leftovers.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-leftovers-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -23,7 +23,7 @@ test("guests of an earlier life are ended; who else stands there, and guests of 
   const others = [start(folder), start("/", "--max-old-space-size=64")];
   await Promise.all([guest, ...others].map((child) => once(child.stdout, "data")));
   const ended = once(guest, "exit");
-  endLeftovers(folder);
+  killLeftovers(folder);
   assert.deepEqual(await ended, [null, "SIGKILL"]);
   for (const other of others) {
     assert.equal(other.exitCode ?? other.signalCode, null);

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { familyOf } from "../../../../runtime/plugin-host/sandbox/memory.ts";
+import { processTree } from "../../../../runtime/plugin-host/sandbox/memory.ts";
 import { eventually } from "../../../eventually.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-orphan-"));
@@ -40,7 +40,7 @@ for (const wall of ["wall", "no wall"]) {
     });
     const [said] = await once(host.stdout, "data");
     assert.equal(String(said), "state\n");
-    const guests = familyOf(host.pid ?? 0).slice(1);
+    const guests = processTree(host.pid ?? 0).slice(1);
     assert.ok(guests.length > 0);
     host.kill("SIGKILL");
     await once(host, "exit");

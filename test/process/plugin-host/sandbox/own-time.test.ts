@@ -15,7 +15,7 @@ function looksOf(activity: (look: number) => GuestActivity | undefined): [looks:
     const over = (why: string): void => {
       ended = why;
     };
-    limitOwnTime({ limitMs: 1_000, look: () => activity(looks++), over });
+    limitOwnTime({ limitMs: 1_000, sample: () => activity(looks++), over });
     while (ended === undefined) mock.timers.tick(100);
     return [looks, ended];
   } finally {
@@ -25,25 +25,25 @@ function looksOf(activity: (look: number) => GuestActivity | undefined): [looks:
 
 test("a guest that computes, or that rests, has its time", () => {
   assert.deepEqual(
-    looksOf((look) => ({ usedMs: look * 100, rests: false })),
+    looksOf((look) => ({ usedMs: look * 100, isIdle: false })),
     [11, "had its time"],
   );
   assert.deepEqual(
-    looksOf(() => ({ usedMs: 5, rests: true })),
+    looksOf(() => ({ usedMs: 5, isIdle: true })),
     [10, "had its time"],
   );
 });
 
 test("a guest that waits for a processor has as much time as it gets", () => {
   assert.deepEqual(
-    looksOf((look) => ({ usedMs: look * 10, rests: false })),
+    looksOf((look) => ({ usedMs: look * 10, isIdle: false })),
     [101, "had its time"],
   );
 });
 
 test("a guest that gets nothing is given up in the end, and not blamed", () => {
   assert.deepEqual(
-    looksOf(() => ({ usedMs: 7, rests: false })),
+    looksOf(() => ({ usedMs: 7, isIdle: false })),
     [600, "busy machine"],
   );
 });
@@ -62,11 +62,11 @@ test("a real process: asleep it rests, in a loop it uses the processor", {
   try {
     const { pid = 0 } = loop;
     await new Promise((resolve) => loop.stdout.once("data", resolve));
-    await eventually(() => activityOf(pid)?.rests === true, "the process sleeps");
+    await eventually(() => activityOf(pid)?.isIdle === true, "the process sleeps");
     const before = activityOf(pid)?.usedMs ?? 0;
     loop.stdin.write("now");
     await eventually(() => (activityOf(pid)?.usedMs ?? 0) >= before + 50, "the process uses CPU time");
-    assert.equal(activityOf(pid)?.rests, false);
+    assert.equal(activityOf(pid)?.isIdle, false);
   } finally {
     loop.kill("SIGKILL");
   }

@@ -8,7 +8,7 @@ import { after } from "node:test";
 import { createInstance } from "../../../../runtime/plugin-host/calls/instance.ts";
 import type { PluginUse } from "../../../../runtime/plugin-host/capabilities/audit.ts";
 import type { PluginWish } from "../../../../runtime/plugin-host/capabilities/call-trace.ts";
-import { openSurroundings } from "../../../../runtime/plugin-host/host.ts";
+import { openInstanceDeps } from "../../../../runtime/plugin-host/host.ts";
 import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import { openResidents } from "../../../../runtime/plugin-host/sandbox/residents.ts";
 import type { ByteReader, Context, Permissions } from "../../../../sdk/mod.ts";
@@ -67,7 +67,7 @@ export function sandboxedPlugin(permissions: Permissions) {
   const scenarios: Scenario<unknown>[] = [];
   const [uses, trace]: [PluginUse[], PluginWish[]] = [[], []];
   const quiet = { log: () => undefined, onEvent: () => undefined };
-  const { around, daemons } = openSurroundings(
+  const { around, daemons } = openInstanceDeps(
     { nodeName: "n1", childEnvironment: {}, onAttribute: () => undefined, ...quiet },
     folder,
   );

@@ -12,7 +12,7 @@ import { addPluginEdits, updatePluginEdits } from "../../../../runtime/model/edi
 import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
 import { bundlePackage } from "../../../../runtime/plugin-host/package/bundler.ts";
 import { openPackage } from "../../../../runtime/plugin-host/package/source.ts";
-import type { PluginWish } from "../../../../runtime/plugin-host/trust/types.ts";
+import type { ProofRequest } from "../../../../runtime/plugin-host/trust/types.ts";
 import type { PluginEvent, PluginHostOptions } from "../../../../runtime/plugin-host/types.ts";
 import type { AgentCall } from "../../../../runtime/services/calls.ts";
 import { eventually } from "../../../eventually.ts";
@@ -112,7 +112,7 @@ function start(t: TestContext, options: Partial<PluginHostOptions> = {}) {
       change(edits(cib, kind, name, isApproved ? { ...version, grants: version.permissions } : version));
       await host.list();
     },
-    async prove(text: string, more: Partial<PluginWish> = {}) {
+    async prove(text: string, more: Partial<ProofRequest> = {}) {
       const { kind, name, version } = await offer(text);
       return await host.trust.prove({ kind, name, sha512: version.sha512, signatures: [], shadowMs: 0, ...more });
     },

@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CallWatch } from "../../../../runtime/plugin-host/calls/watch.ts";
+import { CallRecorder } from "../../../../runtime/plugin-host/calls/watch.ts";
 
 const web = { subject: "web", plugin: "ocf:systole:shop" };
 const deed = { resource: "web", name: "run", args: ["shopctl", ["status"]], tookMs: 2 };
 
 test("a call is told with its deeds, their results and denials, to who asks for this plugin", async () => {
-  const watch = new CallWatch();
+  const watch = new CallRecorder();
   await watch.follow("resource-agent", "monitor", web, Promise.resolve({ outcome: "done" }));
   const { last, calls } = await watch.after("resource-agent", "shop");
   assert.deepEqual(calls, [], "nobody had asked yet");
@@ -17,8 +17,8 @@ test("a call is told with its deeds, their results and denials, to who asks for 
   const other = { subject: "db", plugin: "ocf:heartbeat:shop" };
   await watch.follow("resource-agent", "start", other, Promise.resolve({ outcome: "done" }));
   const call = Promise.resolve().then(() => {
-    watch.wish({ ...deed, result: { code: 0 } });
-    watch.wish({ ...deed, failure: { denied: true, text: "no" } });
+    watch.addCapabilityCall({ ...deed, result: { code: 0 } });
+    watch.addCapabilityCall({ ...deed, failure: { denied: true, text: "no" } });
     return { outcome: "state", state: "failed", reason: "dark" };
   });
   await watch.follow("resource-agent", "monitor", web, call);
@@ -33,10 +33,10 @@ test("a call is told with its deeds, their results and denials, to who asks for 
 });
 
 test("long texts and endless deeds are cut", async () => {
-  const watch = new CallWatch();
+  const watch = new CallRecorder();
   const { last } = await watch.after("resource-agent", "shop");
   const call = Promise.resolve().then(() => {
-    for (let count = 0; count < 1_000; count += 1) watch.wish({ ...deed, result: "x".repeat(100_000) });
+    for (let count = 0; count < 1_000; count += 1) watch.addCapabilityCall({ ...deed, result: "x".repeat(100_000) });
     return { outcome: "done" };
   });
   await watch.follow("resource-agent", "start", web, call);
@@ -46,12 +46,12 @@ test("long texts and endless deeds are cut", async () => {
 });
 
 test("a call has the lines of its resource and of its plugin's console, in the order of its deeds", async () => {
-  const watch = new CallWatch();
+  const watch = new CallRecorder();
   const { last } = await watch.after("resource-agent", "shop");
   const plugin = "Plugin ocf:systole:shop";
   watch.log({ level: "info", text: "loaded", plugin });
   const call = Promise.resolve().then(() => {
-    watch.wish(deed);
+    watch.addCapabilityCall(deed);
     watch.log({ level: "warn", text: "logged", plugin: "agents/shop", resource: "web" });
     watch.log({ level: "info", text: "printed", plugin });
     watch.log({ level: "info", text: "of another plugin", plugin: "Plugin ocf:systole:db" });

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
 import * as Type from "typebox";
-import { boundedPattern, EndlessPattern } from "../../../../runtime/plugin-host/catalogue/bounded-pattern.ts";
+import { boundedPattern, StepLimitExceeded } from "../../../../runtime/plugin-host/catalogue/bounded-pattern.ts";
 import { readParameters } from "../../../../runtime/plugin-host/catalogue/parameters.ts";
 import { runs } from "../../../runs.ts";
 
@@ -92,7 +92,7 @@ test("what takes JavaScript for ever has an answer", () => {
   for (const pattern of ["^(a+)+$", "^(a|a)*$", "^(a*)*$", "^(a|aa)+$", "(.*a){12}$"])
     assert.equal(boundedPattern(pattern)(long), false, pattern);
   assert.equal(boundedPattern("^(a+)+b$")(long), true);
-  assert.throws(() => boundedPattern("^(?:(?:.?){9000}){9000}c$")(long), EndlessPattern);
+  assert.throws(() => boundedPattern("^(?:(?:.?){9000}){9000}c$")(long), StepLimitExceeded);
 });
 
 test("nothing that judges a parameter or a wish looks at a clock", () => {

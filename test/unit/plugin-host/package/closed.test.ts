@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { isKnownClosed, knowReleased, refuseOpenBundle } from "../../../../runtime/plugin-host/package/closed.ts";
+import { isKnownClosed, markClosed, refuseOpenBundle } from "../../../../runtime/plugin-host/package/closed.ts";
 import { checkClosed } from "../../../../runtime/plugin-host/package/closed-check.ts";
 import { MAX_BUNDLE_BYTES } from "../../../../runtime/plugin-host/package/limits.ts";
 
@@ -95,7 +95,7 @@ test("the release's own plugins are closed", {
 test("therefore a node does not parse them again, and nothing else is let through by that", () => {
   const bytes = Buffer.from('import "./released.mjs";');
   assert.throws(() => refuseOpenBundle(bytes, "x"), { code: "plugin-closed" });
-  knowReleased(bytes);
+  markClosed(bytes);
   refuseOpenBundle(bytes, "x");
   assert.throws(() => refuseOpenBundle(Buffer.from('import "./released.mjs"; '), "x"), { code: "plugin-closed" });
 });

@@ -3,27 +3,27 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
-  BUSY_LOOK_MS,
-  type MemoryWatched,
-  QUIET_LOOK_MS,
+  BUSY_POLL_MS,
+  IDLE_POLL_MS,
+  type MemoryWatchOptions,
   watchMemory,
 } from "../../../../runtime/plugin-host/sandbox/memory-watch.ts";
 
 const MIB = 1024 * 1024;
 
 /** A guest whose memory the test decides on. */
-class Guest implements MemoryWatched {
+class Guest implements MemoryWatchOptions {
   bytes = 30 * MIB;
   working = false;
   looks = 0;
   excesses: number[] = [];
   readonly limitBytes = 128 * MIB;
-  readonly look = (): number => {
+  readonly sample = (): number => {
     this.looks += 1;
     return this.bytes;
   };
   readonly busy = (): boolean => this.working;
-  readonly excess = (bytes: number): void => void this.excesses.push(bytes);
+  readonly onExceeded = (bytes: number): void => void this.excesses.push(bytes);
 }
 
 test("a guest that rests is looked at seldom, one that works or grows often", (t) => {
@@ -39,19 +39,19 @@ test("a guest that rests is looked at seldom, one that works or grows often", (t
     return guest.looks - before;
   };
   looksIn(1_000);
-  assert.equal(looksIn(10_000), 10_000 / QUIET_LOOK_MS);
+  assert.equal(looksIn(10_000), 10_000 / IDLE_POLL_MS);
   guest.working = true;
-  watch.stir();
-  assert.equal(looksIn(BUSY_LOOK_MS), 1);
-  assert.equal(looksIn(1_000), 1_000 / BUSY_LOOK_MS);
+  watch.pollSoon();
+  assert.equal(looksIn(BUSY_POLL_MS), 1);
+  assert.equal(looksIn(1_000), 1_000 / BUSY_POLL_MS);
   guest.working = false;
-  looksIn(BUSY_LOOK_MS + QUIET_LOOK_MS);
-  assert.equal(looksIn(5_000), 5_000 / QUIET_LOOK_MS);
+  looksIn(BUSY_POLL_MS + IDLE_POLL_MS);
+  assert.equal(looksIn(5_000), 5_000 / IDLE_POLL_MS);
   // Out of its rest, by 1 MiB in 10 ms.
   const often = looksIn(1_000, () => {
     guest.bytes += 0.5 * MIB;
   });
-  assert.ok(often >= (1_000 - QUIET_LOOK_MS) / BUSY_LOOK_MS, `${often} looks`);
+  assert.ok(often >= (1_000 - IDLE_POLL_MS) / BUSY_POLL_MS, `${often} looks`);
   guest.bytes = 129 * MIB;
   looksIn(2_000);
   assert.deepEqual(guest.excesses, [129 * MIB]);
@@ -67,9 +67,9 @@ test("all watches look at the same moments, and a stopped one no more", (t) => {
     t.mock.timers.tick(37);
     const look = (): number => {
       moments[index]?.add(Date.now());
-      return guest.look();
+      return guest.sample();
     };
-    return watchMemory({ look, limitBytes: guest.limitBytes, busy: guest.busy, excess: guest.excess });
+    return watchMemory({ sample: look, limitBytes: guest.limitBytes, busy: guest.busy, onExceeded: guest.onExceeded });
   });
   t.mock.timers.tick(2_000);
   for (const set of moments) set.clear();
@@ -78,7 +78,7 @@ test("all watches look at the same moments, and a stopped one no more", (t) => {
   assert.deepEqual(moments[0], moments[2]);
   for (const watch of watches) {
     watch.stop();
-    watch.stir();
+    watch.pollSoon();
   }
   for (const set of moments) set.clear();
   t.mock.timers.tick(5_000);
@@ -94,9 +94,9 @@ test("short calls cost no look, and put off none", (t) => {
   const watch = watchMemory(guest);
   for (let ms = 0; ms < 11_000; ms += 10) {
     if (ms === 1_000) guest.looks = 0;
-    watch.stir();
+    watch.pollSoon();
     t.mock.timers.tick(10);
-    watch.rest();
+    watch.cancelPoll();
   }
-  assert.equal(guest.looks, 10_000 / QUIET_LOOK_MS);
+  assert.equal(guest.looks, 10_000 / IDLE_POLL_MS);
 });

@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { PluginError } from "../../../../runtime/plugin-host/plugin-error.ts";
-import { patiently } from "../../../../runtime/plugin-host/sandbox/patience.ts";
+import { retryLateStart } from "../../../../runtime/plugin-host/sandbox/patience.ts";
 import { GuestGone } from "../../../../runtime/plugin-host/sandbox/session.ts";
 
 const late = new PluginError("plugin-import", "x was late.", { cause: new GuestGone("late", { late: true }) });
-const dead = new PluginError("plugin-import", "x died.", { passing: true, cause: new GuestGone("dead") });
+const dead = new PluginError("plugin-import", "x died.", { isTransient: true, cause: new GuestGone("dead") });
 
 /** Loads that fail so, one after the other, and then work. */
 function loads(...errors: Error[]): { load: () => Promise<string>; left: Error[] } {
@@ -24,7 +24,7 @@ test("what was late is tried again; what failed is not", async () => {
   try {
     const { signal } = new AbortController();
     let loaded: string | undefined;
-    const loading = patiently(loads(late, late).load, signal).then((text) => {
+    const loading = retryLateStart(loads(late, late).load, signal).then((text) => {
       loaded = text;
     });
     while (loaded === undefined) {
@@ -32,8 +32,8 @@ test("what was late is tried again; what failed is not", async () => {
       mock.timers.tick(500);
     }
     await loading;
-    await assert.rejects(patiently(loads(dead).load, signal), dead);
-    await assert.rejects(patiently(loads(late).load), late, "who has no end does not wait");
+    await assert.rejects(retryLateStart(loads(dead).load, signal), dead);
+    await assert.rejects(retryLateStart(loads(late).load), late, "who has no end does not wait");
   } finally {
     mock.timers.reset();
   }
@@ -41,8 +41,8 @@ test("what was late is tried again; what failed is not", async () => {
 
 test("the end of the call ends the waiting, also for a load that never comes back", async () => {
   const call = new AbortController();
-  const never = patiently(() => new Promise(() => {}), call.signal);
-  const again = patiently(() => Promise.reject(late), call.signal);
+  const never = retryLateStart(() => new Promise(() => {}), call.signal);
+  const again = retryLateStart(() => Promise.reject(late), call.signal);
   await new Promise((resolve) => setImmediate(resolve));
   call.abort(new Error("its time is over"));
   await assert.rejects(never, /its time is over/);

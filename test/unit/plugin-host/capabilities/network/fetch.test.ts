@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, test } from "node:test";
-import { fetchWhole } from "../../../../../runtime/plugin-host/capabilities/network/fetch.ts";
+import { fetchBuffered } from "../../../../../runtime/plugin-host/capabilities/network/fetch.ts";
 
 const never = new AbortController().signal;
 /** Whatever is asked for. */
@@ -38,7 +38,7 @@ after(() => {
 });
 
 test("the whole answer comes back as plain data", async () => {
-  const { status, headers, text } = await fetchWhole(
+  const { status, headers, text } = await fetchBuffered(
     `${base}/a?b=c`,
     { method: "PUT", body: "on", headers: { "x-login": "me" } },
     never,
@@ -49,26 +49,26 @@ test("the whole answer comes back as plain data", async () => {
 });
 
 test("a redirect is an answer, not a way around the grant", async () => {
-  const { status, headers } = await fetchWhole(`${base}/elsewhere`, {}, never, everything);
+  const { status, headers } = await fetchBuffered(`${base}/elsewhere`, {}, never, everything);
   assert.deepEqual([status, headers["location"]], [302, "/secret"]);
   assert.equal(seen.at(-1), "GET /elsewhere");
 });
 
 test("unreachable, silent, too large, aborted: each says so", async () => {
-  await assert.rejects(fetchWhole("http://127.0.0.1:1/", {}, never, everything), {
+  await assert.rejects(fetchBuffered("http://127.0.0.1:1/", {}, never, everything), {
     code: "generic",
     message: "http://127.0.0.1:1/ cannot be reached (ECONNREFUSED).",
   });
-  await assert.rejects(fetchWhole(`${base}/silent`, { timeoutMs: 20 }, never, everything), {
+  await assert.rejects(fetchBuffered(`${base}/silent`, { timeoutMs: 20 }, never, everything), {
     code: "generic",
     message: /\/silent did not answer within 20 ms/,
   });
-  await assert.rejects(fetchWhole(`${base}/large`, {}, never, everything), {
+  await assert.rejects(fetchBuffered(`${base}/large`, {}, never, everything), {
     code: "generic",
     message: /more than 1048576 bytes/,
   });
   const controller = new AbortController();
-  const asked = fetchWhole(`${base}/silent`, {}, controller.signal, everything);
+  const asked = fetchBuffered(`${base}/silent`, {}, controller.signal, everything);
   setImmediate(() => controller.abort(new Error("enough")));
   await assert.rejects(asked, { message: "enough" });
 });
