@@ -160,7 +160,7 @@ export class AgentCalls {
       return {
         outcome: "error",
         code: "not-installed",
-        reason: `${resource.id}: this release runs agents of class ocf only, not ${agentName(call.resource)}. \`systole plugin list\` shows what there is.`,
+        reason: `${resource.id}: this node cannot run ${agentName(call.resource)}. \`systole plugin list\` shows the available plugins.`,
       };
     }
     const started = this.#started.of(resource.id);

@@ -129,7 +129,7 @@ class Call<Outcome> {
   #abandon(outcome: Outcome, why: string): void {
     this.#hung.add(this.plan.subject);
     this.#resolve(outcome, new Error(why));
-    const text = `${this.#name} was aborted and answered, but the plugin has not come back: it does not obey ctx.signal.`;
+    const text = `${this.#name} was aborted, but the plugin has not returned: it ignores ctx.signal.`;
     this.#hangTimer = setTimeout(() => this.#hung.onHang(this.plan.subject, text), HANG_REPORT_MS).unref();
   }
 

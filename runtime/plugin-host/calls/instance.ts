@@ -121,7 +121,7 @@ function throttleDenials(notify: (text: string, code: PluginError["code"]) => vo
       startedMs = nowMs;
       count = 0;
       if (dropped > 0)
-        notify(`${dropped} further denials before this one were not told, as there were too many.`, code);
+        notify(`${dropped} further denials before this one were not reported, as there were too many.`, code);
     }
     count += 1;
     if (count <= MAXIMUM_DENIALS) notify(message, code);

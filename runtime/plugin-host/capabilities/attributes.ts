@@ -35,7 +35,7 @@ export function grantedAttributes(
   const checked = (name: string): string => {
     named(name);
     if (RESERVED_NAMES.test(name))
-      throw new AgentError("privileges", `The attribute ${name} steers the cluster itself; no plugin may set it.`);
+      throw new AgentError("privileges", `The attribute ${name} controls the cluster itself; no plugin may set it.`);
     grants.check({ kind: "attributes", name });
     limits.countName(name);
     return name;

@@ -11,7 +11,7 @@ export type Guard = <Arguments extends readonly unknown[], Result>(
 
 /** Throws where there is no CIB, as in a transport. */
 export function viewOrRefuse(view: ClusterView | undefined): ClusterView {
-  if (view === undefined) throw new AgentError("unimplemented", "Nothing is known of the cluster here.");
+  if (view === undefined) throw new AgentError("unimplemented", "Cluster information is not available here.");
   return view;
 }
 

@@ -141,7 +141,7 @@ async function withMark(state: InstanceState, known: DaemonRecord): Promise<Daem
 
 async function formatExit(record: DaemonRecord, exits: Exits, instance: string, redact: Redact): Promise<string> {
   const ending = exits.get(instance);
-  const unseen = "in a way that nobody saw";
+  const unseen = "with an unknown exit status";
   const how =
     ending?.pid === record.identity.pid ? await Promise.race([ending.how, wait(EXIT_EVENT_DELAY_MS, unseen)]) : unseen;
   const output = lastOutput(record.logFile, redact);

@@ -56,7 +56,7 @@ export function createGrants(
     throw error;
   };
   const allows = (request: GrantRequest): boolean => findGrant(permissions, request, values) !== undefined;
-  const withheld = "and whoever approved of the plugin withheld it.";
+  const withheld = "and the operator who approved the plugin withheld it.";
   return {
     checkKind(kind, example = "...") {
       if (permissions[kind] !== undefined) return;

@@ -10,7 +10,7 @@ const RATE_LIMITS = {
   state: { most: 200, what: "changes of ctx.state" },
   record: { most: 50, what: "changes of ctx.record" },
   // Enough for a monitor that runs ten times a second and reads a few attributes of each node.
-  cluster: { most: 5_000, what: "looks at the cluster" },
+  cluster: { most: 5_000, what: "cluster queries" },
 } as const;
 const WINDOW_MS = 10_000;
 
@@ -82,7 +82,7 @@ function limitsOf(
   const acquire = (kind: Concurrent): (() => void) => {
     const { most, what } = CONCURRENCY_LIMITS[kind];
     const count = active.get(kind) ?? 0;
-    if (count >= most) refuse(kind, `has ${most} ${what} under way, so no further one is begun.`);
+    if (count >= most) refuse(kind, `has ${most} ${what} in progress, which is the limit.`);
     active.set(kind, count + 1);
     return () => void active.set(kind, (active.get(kind) ?? 1) - 1);
   };

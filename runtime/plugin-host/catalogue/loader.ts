@@ -117,7 +117,7 @@ async function loadBundled(kind: PluginKind, name: string, file: string, options
     if (manifest.kind !== kind || manifest.name !== name) {
       throw new PluginError(
         "plugin-manifest",
-        `${shown} defines the ${manifest.kind} ${manifest.name}; its file's name and folder say otherwise.`,
+        `${shown} defines the ${manifest.kind} ${manifest.name}; its path says otherwise.`,
       );
     }
     return { ...found, trust: trustOf(kind, trust), source, manifest };

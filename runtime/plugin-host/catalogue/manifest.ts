@@ -70,7 +70,7 @@ function functionProblem(
     if (spec[group] === undefined && there.length === 0) continue;
     if (!isRecord(spec[group])) return `${group} must be an object with ${names.join(" and ")}`;
     const missing = names.find((name) => !there.includes(name));
-    if (missing !== undefined) return `${group}.${missing} must be a function; half a ${group} is none`;
+    if (missing !== undefined) return `${group}.${missing} must be a function; ${group} needs all of its functions`;
   }
   return undefined;
 }

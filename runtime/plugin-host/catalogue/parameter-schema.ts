@@ -50,7 +50,7 @@ function optionsOf(schema: Plain, where: string): Record<string, unknown> {
   for (const [name, value] of Object.entries(schema)) {
     if (FORM.has(name)) continue;
     const wanted = Object.hasOwn(OPTIONS, name) ? OPTIONS[name] : undefined;
-    if (wanted === undefined) throw new SchemaProblem(`${where} has ${name}, which no builder of the SDK makes`);
+    if (wanted === undefined) throw new SchemaProblem(`${where} has ${name}, which the SDK does not support`);
     if (wanted !== "any" && typeof value !== wanted) throw new SchemaProblem(`${where}.${name} must be a ${wanted}`);
     options[name] = value;
   }
@@ -107,7 +107,7 @@ function objectSchema(schema: Plain, where: string, depth: number): Type.TObject
   if (!isRecord(properties) || !Array.isArray(required) || Object.keys(properties).length > MAXIMUM_PROPERTIES)
     throw new SchemaProblem(`${where} must have up to ${MAXIMUM_PROPERTIES} properties`);
   const rebuilt = Object.entries(properties).map(([name, member]): [string, Type.TSchema] => {
-    if (name === "__proto__") throw new SchemaProblem(`${where} has a parameter of a name that cannot be`);
+    if (name === "__proto__") throw new SchemaProblem(`${where} has a parameter with a reserved name`);
     const one = property(member, `${where}.${name}`, depth + 1);
     return [name, required.includes(name) ? one : Type.Optional(one)];
   });

@@ -32,18 +32,18 @@ export async function allowedProgram(
 ): Promise<string> {
   const { subject, path, settings } = wanted;
   const refuse = (what: string): AgentError => new AgentError("privileges", `${subject}: the program ${path} ${what}`);
-  if (!isAbsolute(path)) throw refuse(`is no absolute path. ${text}`);
+  if (!isAbsolute(path)) throw refuse(`is not an absolute path. ${text}`);
   const real = await realPath(path);
   if (real === undefined)
     throw new AgentError("not-installed", `${subject}: there is no program ${path} on this node.`);
   const allowed = await Promise.all(directories.map(realPath));
   if (!allowed.some((directory) => directory !== undefined && real.startsWith(directory + sep)))
-    throw refuse(`is in none of the folders that are allowed. ${text}`);
+    throw refuse(`is not in an allowed directory. ${text}`);
   const file = await stat(real);
   if (!file.isFile() || (file.mode & ANYBODY_MAY_EXECUTE) === 0)
-    throw refuse("is no file that can be executed. Make it executable (chmod 755).");
+    throw refuse("is not an executable file. Make it executable (chmod 755).");
   if ((file.mode & ANYBODY_MAY_WRITE) !== 0)
-    throw refuse("can be changed by everybody, so it is not run. Take that right away (chmod o-w).");
+    throw refuse("is world-writable, so it is not run. Remove that permission (chmod o-w).");
   const [steering] = steeringVariables(settings);
   if (steering !== undefined) {
     const name = steering.slice(0, steering.indexOf("="));

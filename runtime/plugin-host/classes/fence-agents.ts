@@ -154,5 +154,5 @@ function formatFailure(
     soundsSecret(name) && value !== "" ? [value] : [],
   );
   const output = oneLine(redact(stderr.trim() || stdout.trim(), [...secrets, ...referred]), 300);
-  return `${type} failed at "${action}" with exit code ${code}${output === "" ? " and said nothing" : `: ${output}`}`;
+  return `${type} failed at "${action}" with exit code ${code}${output === "" ? " and no output" : `: ${output}`}`;
 }

@@ -13,8 +13,7 @@ export const NOT_RUNNING = 7;
 /** Translates the verb. Throws AgentError if it is unsupported, or the service name is invalid. */
 export function verbFor({ resource, verb }: AgentCall, verbs: Partial<Record<AgentVerb, string>>): string {
   const action = verbs[verb];
-  if (action === undefined)
-    throw new AgentError("unimplemented", `${resource.id}: a service of the system cannot "${verb}".`);
+  if (action === undefined) throw new AgentError("unimplemented", `${resource.id}: a system service cannot "${verb}".`);
   const problem = serviceNameProblem({ class: resource.class, type: resource.type });
   if (problem !== undefined) throw new AgentError("not-configured", `${resource.id}: ${problem}`);
   return action;

@@ -44,6 +44,6 @@ function refusal(name: string, result: number): AgentError {
     );
   return new AgentError(
     "generic",
-    `Corosync does not answer on this machine (${name}: error ${result}). Start it anew: systemctl restart corosync`,
+    `Corosync does not answer on this machine (${name}: error ${result}). Restart it: systemctl restart corosync`,
   );
 }

@@ -64,7 +64,7 @@ function groupName(group: string): Uint8Array {
 
 /** Two processes on one node would each get the other's messages. `first`: the group's first event. */
 function refuseSecond(group: string, self: CorosyncProcess, first: CorosyncEvent): void {
-  if (first.type === "lost") throw new AgentError("generic", `Nobody can join a group: ${first.reason}.`);
+  if (first.type === "lost") throw new AgentError("generic", `Cannot join the Corosync group: ${first.reason}.`);
   const other =
     first.type === "members" && first.members.find(({ node, pid }) => node === self.node && pid !== self.pid);
   if (other)

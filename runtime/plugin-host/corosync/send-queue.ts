@@ -27,7 +27,7 @@ export class SendQueue {
       this.#lost += 1;
       if (this.#lost === 1)
         this.#warn(
-          `Corosync takes no messages, so the oldest of ${MAX_QUEUED} that wait are lost. Is its network overloaded?`,
+          `Corosync accepts no messages, so the oldest of ${MAX_QUEUED} queued ones are dropped. Is its network overloaded?`,
         );
     }
     this.#timer ??= setTimeout(this.#flush, PAUSE_MS);

@@ -175,6 +175,6 @@ function buildFailure({ shown }: PackageSource, error: unknown): PluginError {
   }
   return new PluginError(
     "plugin-outside",
-    `Plugin ${shown} does not compile${place}: there is no ${missing} in its own folder, and nothing is taken from elsewhere.`,
+    `Plugin ${shown} does not compile${place}: there is no ${missing} in its own directory, and nothing is taken from elsewhere.`,
   );
 }

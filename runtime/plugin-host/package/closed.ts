@@ -89,7 +89,7 @@ class Search {
   problemIn(node: Tree): string | undefined {
     const found = this.#problemOf(node);
     if (found !== undefined) return `${found} (line ${lineOf(node, this.#text)})`;
-    if (this.#depth >= MAX_DEPTH) return "is nested too deeply to be looked at";
+    if (this.#depth >= MAX_DEPTH) return "is nested too deeply to be checked";
     const declares = declaresRequire(node);
     this.#depth += 1;
     if (declares) this.#ownRequire += 1;

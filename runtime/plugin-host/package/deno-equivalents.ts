@@ -41,7 +41,7 @@ export function jsrEquivalent(specifier: string): string {
   const [, scope, name = ""] = /^jsr:\/?@([^/]+)\/([^/@]+)/.exec(specifier) ?? [];
   if (scope === "std" && Object.hasOwn(PACKAGES, name)) return `Use ${PACKAGES[name]} instead`;
   const full = `@${scope}/${name}`;
-  return `Install it into the plugin's folder with \`npx jsr add ${full}\`, and import "${full}"`;
+  return `Install it into the plugin's directory with \`npx jsr add ${full}\`, and import "${full}"`;
 }
 
 /** A clause that begins with the line, or undefined. A file that tests for Deno before it uses it is portable, and passes. */

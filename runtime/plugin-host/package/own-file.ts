@@ -34,14 +34,14 @@ export function readOwnFile(
   // The real location counts, not that of a link.
   const real = realpathSync(path);
   if (real !== directory && !real.startsWith(`${directory}${sep}`)) {
-    return refuse(`it takes in ${real}, which is outside of its folder ${directory}.`);
+    return refuse(`it imports ${real}, which is outside of its directory ${directory}.`);
   }
   const inside = relative(directory, real);
   const loader = LOADERS[extname(real)];
   const type = attributes["type"];
   if (loader === undefined || (type !== undefined && !(type === "json" && loader === "json"))) {
     const as = type === undefined ? "" : ` as ${type}`;
-    return refuse(`it takes in ${inside}${as}; it can be made only of TypeScript, JavaScript and JSON.`);
+    return refuse(`it imports ${inside}${as}; it can be made only of TypeScript, JavaScript and JSON.`);
   }
   const facts = statSync(real);
   if (!facts.isFile() || facts.size > MAX_INPUT_BYTES) {

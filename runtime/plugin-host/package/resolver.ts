@@ -81,7 +81,7 @@ export class Resolver {
     const isAddress = /^[A-Za-z][A-Za-z0-9+.-]*:/.test(path);
     if (this.#isOptional(args)) return isAddress ? this.#missing(path) : await this.#resolveOptional(args, build);
     if (!isAddress) return undefined;
-    const advice = path.startsWith("jsr:") ? jsrEquivalent(path) : "Put the module into the plugin's own folder";
+    const advice = path.startsWith("jsr:") ? jsrEquivalent(path) : "Put the module into the plugin's own directory";
     return this.#refuse("plugin-closed", `${this.#shown(importer)} loads ${path}. ${advice}.`);
   }
 
@@ -137,7 +137,7 @@ export class Resolver {
     if (version === undefined || !fitsRange(version, range)) {
       const has = version === undefined ? `no ${name}` : `${name} ${version}`;
       const install = `npm install "${name}${range === undefined ? "" : `@${range}`}"`;
-      return this.#refuse("plugin-outside", `${loads}, but its folder has ${has}. Run there: ${install}.`);
+      return this.#refuse("plugin-outside", `${loads}, but its directory has ${has}. Run there: ${install}.`);
     }
     const { path, sideEffects, errors } = await defaultLookup(bare, args, build);
     return errors.length > 0 ? { errors } : { path, sideEffects };

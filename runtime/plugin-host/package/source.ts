@@ -66,7 +66,7 @@ function openPath(spec: string, path: string): PackageSource | Promise<PackageSo
   if (!CODE.test(path)) {
     throw new PluginError(
       "plugin-package",
-      `Plugin ${spec} is refused: it is neither a folder, a tarball (.tgz) nor a file of TypeScript or JavaScript.`,
+      `Plugin ${spec} is refused: it is neither a directory, a tarball (.tgz) nor a file of TypeScript or JavaScript.`,
     );
   }
   const file = realpathSync(path);

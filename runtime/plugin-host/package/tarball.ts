@@ -79,7 +79,7 @@ function checkedEntry({ name: path, type }: TarHeader, body: Uint8Array, file: s
   const shown = JSON.stringify(path);
   const parts = path.split("/").filter((part) => part !== "" && part !== ".");
   if (path.startsWith("/")) throw refusal(file, `the entry ${shown} has an absolute path`);
-  if (parts.includes("..")) throw refusal(file, `the entry ${shown} leads out of its folder`);
+  if (parts.includes("..")) throw refusal(file, `the entry ${shown} leads out of its directory`);
   // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what is looked for.
   if (/[\\\x00-\x1f\x7f]/.test(path) || path.length > TARBALL_LIMITS.pathCharacters) {
     throw refusal(file, `the entry ${shown.slice(0, 80)} has a name that no package needs`);
@@ -87,7 +87,7 @@ function checkedEntry({ name: path, type }: TarHeader, body: Uint8Array, file: s
   if (type === "link" || type === "symlink")
     throw refusal(file, `the entry ${shown} is a link, and links can lead anywhere`);
   if (type === "directory") return { path: parts.join("/"), bytes: undefined };
-  if (type !== "file") throw refusal(file, `the entry ${shown} is neither a file nor a folder`);
+  if (type !== "file") throw refusal(file, `the entry ${shown} is neither a file nor a directory`);
   if (parts.length === 0) throw refusal(file, "an entry has no name");
   return { path: parts.join("/"), bytes: body };
 }
@@ -97,7 +97,8 @@ function refuseFilesAsDirectories(entries: ReadonlyMap<string, Entry>, file: str
   for (const path of entries.keys()) {
     for (let at = path.lastIndexOf("/"); at > 0; at = path.lastIndexOf("/", at - 1)) {
       const above = entries.get(path.slice(0, at));
-      if (above?.bytes !== undefined) throw refusal(file, `${JSON.stringify(above.path)} is a file and a folder in it`);
+      if (above?.bytes !== undefined)
+        throw refusal(file, `${JSON.stringify(above.path)} is a file and a directory in it`);
     }
   }
 }

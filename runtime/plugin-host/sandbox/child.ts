@@ -106,7 +106,7 @@ export class GuestChild {
     this.#outgoing = "";
     if (this.#over || this.#child.stdin === null || outgoing === "") return;
     this.#child.stdin.write(outgoing);
-    if (this.#child.stdin.writableLength > OUTPUT_QUEUE_LIMIT_BYTES) this.kill("did not read what it was told");
+    if (this.#child.stdin.writableLength > OUTPUT_QUEUE_LIMIT_BYTES) this.kill("did not read its input");
   }
 
   /** Whether droppable messages should be dropped. */
@@ -158,7 +158,7 @@ export class GuestChild {
     const output = oneLine(this.#stderr.toString("utf8"), 300);
     // The kernel's CPU limit for real-time processes. Under bubblewrap, the signal arrives as an exit code.
     const exceededCpuLimit = signal === "SIGXCPU" || code === 128 + constants.signals.SIGXCPU;
-    if (exceededCpuLimit) this.#killReason ??= "computed without any pause, as in an endless loop";
+    if (exceededCpuLimit) this.#killReason ??= "exceeded its CPU time limit, as in an endless loop";
     // V8 may detect that before the node does.
     if (this.#stderr.includes("<--- Last few GCs --->"))
       this.#killReason ??= "ran out of memory: it used more than its memoryLimitMiB";

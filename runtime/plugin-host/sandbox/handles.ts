@@ -55,7 +55,7 @@ export class Handles {
       handle.upload !== undefined &&
       [...this.#open.values()].filter(({ upload }) => upload).length >= MAXIMUM_UPLOADS
     )
-      throw tooMany(`${MAXIMUM_UPLOADS} large writes under way. Await each write`);
+      throw tooMany(`${MAXIMUM_UPLOADS} large writes in progress. Await each write`);
     this.#open.set(id, handle);
   }
 

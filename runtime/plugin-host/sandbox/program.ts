@@ -114,7 +114,7 @@ export async function guestProgram(deno: string | undefined, limits: GuestLimits
   const bubblewrap =
     limits.wall && debugging === undefined
       ? await bubblewrapFor(executable, env, limits.uid)
-      : { problem: "it is switched off" };
+      : { problem: "it is disabled" };
   const heap = heapOptions(limits.heapMiB);
   const inspect = debugging === undefined ? [] : [await waitForDebugger()];
   // With --quiet, Deno does not print the debugger's address.
@@ -136,7 +136,7 @@ export async function guestProgram(deno: string | undefined, limits: GuestLimits
   const who = rights.description === "" ? "" : `, ${rights.description}`;
   return {
     confinement,
-    description: `${what}${who} (no second wall: ${bubblewrap.problem})`,
+    description: `${what}${who} (without bubblewrap: ${bubblewrap.problem})`,
     executable,
     command: [first, ...rest],
     ...given({ user: rights.user, debugging }),

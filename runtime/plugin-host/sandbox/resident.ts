@@ -127,7 +127,7 @@ export class Resident {
       await this.close();
       throw this.#asPluginError(error);
     }
-    if (this.#manifest === undefined) throw new PluginError("plugin-import", `${this.#shown} said nothing of itself.`);
+    if (this.#manifest === undefined) throw new PluginError("plugin-import", `${this.#shown} returned no manifest.`);
     return this.#manifest;
   }
 

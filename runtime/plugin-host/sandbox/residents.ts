@@ -94,7 +94,7 @@ function createStarter({ folder: directory, policy, apis, log, onEvent, debuggin
     if (warned) return;
     warned = true;
     const text =
-      "Plugins are not sandboxed on this node: there is no Deno for this platform, so they run in Node processes, which nothing holds back.";
+      "Plugins are not sandboxed on this node: there is no Deno for this platform, so they run in unconfined Node.js processes.";
     onEvent({ kind: "plugin", code: "not-sandboxed", text, severity: "warning" });
   };
   /** Includes processes that are only being evaluated. */

@@ -231,7 +231,7 @@ export class AgreedPlugins implements PluginTrust {
     if (agreed === undefined) {
       throw new PluginError(
         "plugin-missing",
-        `${this.#options.nodeName} has not heard of the ${kind} ${name}, so it has nothing to compare with.`,
+        `${this.#options.nodeName} does not know the ${kind} ${name}, so it has nothing to compare with.`,
       );
     }
     return this.#candidates.prove(request, shownName(agreed.locked), await this.#baseline(agreed));
@@ -328,7 +328,7 @@ export class AgreedPlugins implements PluginTrust {
       this.#emit(
         "warning",
         problem.code,
-        `${problem.message} The version before (${versionLabel(locked.previous)}) goes on.`,
+        `${problem.message} The previous version (${versionLabel(locked.previous)}) goes on.`,
       );
     else if (await this.yields(locked))
       this.#emit("warning", problem.code, `${problem.message} The plugin of this node's own file goes on.`);
@@ -391,7 +391,7 @@ export class AgreedPlugins implements PluginTrust {
   /** Checks approval, signature and API version, which needs no process. Returns the grants. */
   #checkPolicy(shown: string, version: PluginVersion): PermissionPatterns {
     if (version.grants === undefined)
-      throw new PluginError("plugin-approval", `${shown} does not run: nobody has approved of it.`);
+      throw new PluginError("plugin-approval", `${shown} does not run: it has not been approved.`);
     const { apis } = this.#options;
     if (!isRunnableApi(version.api, apis)) throw new PluginError("plugin-api", apiProblem(shown, version.api, apis));
     const { problem } = judgeSignatures(shown, version.sha512, version.signatures ?? [], this.#options.rules);

@@ -9,7 +9,7 @@ export function writeLockFile(file: string, text: string, log: (line: PluginLogL
   try {
     writeFileAtomic(file, text, { mode: 0o600 });
   } catch (error) {
-    const why = `${file} could not be written: ${errorText(error)}. What counts stands in the CIB.`;
+    const why = `${file} could not be written: ${errorText(error)}. It is only a copy of the lock in the CIB.`;
     log({ level: "warn", text: why });
   }
 }

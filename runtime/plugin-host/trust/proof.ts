@@ -42,7 +42,7 @@ export function proofOf(comparisons: readonly ProbeComparison[], rounds = 1): Pl
   if (comparisons.length === 0)
     return { good: true, text: "it starts; there is nothing to compare here.", comparisons };
   const open = comparisons.filter(({ present }) => !OBSERVED_STATES.has(present));
-  const often = rounds === 1 ? "" : ` in ${rounds} looks at each`;
+  const often = rounds === 1 ? "" : ` in ${rounds} rounds`;
   const same = open.length === comparisons.length ? "" : ` and sees what the present one sees${often}`;
   const rest =
     open.length === 0 ? "" : ` Not compared: ${subjects(open)}, for lack of a reading by the present version.`;

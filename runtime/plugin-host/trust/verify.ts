@@ -57,7 +57,7 @@ async function bytesFindings(
   try {
     const manifest = await look(shownName(locked), bytes);
     checkManifestMatches(shownName(locked), locked, current, manifest);
-    const text = `says of itself what was agreed on (plugin API ${manifest.api}), and imports nothing but what is allowed`;
+    const text = `has the agreed manifest (plugin API ${manifest.api}), and imports nothing but what is allowed`;
     return [here, { what: "manifest", good: true, text }];
   } catch (error) {
     return [here, { what: "manifest", good: false, text: errorText(error) }];
@@ -71,7 +71,7 @@ function signatureFinding(locked: LockedPlugin, rules: SignatureRules): PluginFi
 }
 
 function approvalFinding({ grants, permissions }: PluginVersion): PluginFinding {
-  if (grants === undefined) return { what: "approval", good: false, text: "nobody has approved of it" };
+  if (grants === undefined) return { what: "approval", good: false, text: "it has not been approved" };
   const withheld = permissionChanges(permissions, grants).filter(({ change }) => change === "removed");
   const list = withheld.map(({ kind, pattern }) => `${kind} ${pattern}`).join(", ");
   return {

@@ -60,6 +60,6 @@ export function withAgreed(
 }
 
 function superseded({ manifest: _, source: __, ...one }: FoundPlugin): FoundPlugin {
-  const text = `${one.file} defines the ${one.kind} ${one.name}, and the cluster has agreed on another one of that name, which counts.`;
+  const text = `${one.file} defines the ${one.kind} ${one.name}, and the cluster has agreed on another one of that name, which takes priority.`;
   return { ...one, problem: new PluginError("plugin-duplicate", text) };
 }

@@ -30,7 +30,7 @@ export function fileError(action: string, path: string, error: unknown): AgentEr
 }
 
 export function noDirectory(action: string, path: string): never {
-  throw new AgentError("generic", `Cannot ${action} ${path}: its folder does not exist.`, { systemCode: "ENOENT" });
+  throw new AgentError("generic", `Cannot ${action} ${path}: its directory does not exist.`, { systemCode: "ENOENT" });
 }
 
 /** For `catch`: a missing file is undefined. */

@@ -40,7 +40,7 @@ export async function dialTcp(grants: Grants, host: string, port: number, signal
       failure ??= error;
     }
   }
-  throw failure ?? new AgentError("generic", `The name ${host} leads nowhere.`, { systemCode: "ENOTFOUND" });
+  throw failure ?? new AgentError("generic", `The name ${host} has no address.`, { systemCode: "ENOTFOUND" });
 }
 
 /** Checks the path, and connects to the very socket that was checked. Rejects with the system's error, or a denial. */

@@ -117,12 +117,12 @@ function attempt({ device, apply, reset }: InterfaceSetting): string | undefined
   const network = networkOf(device);
   if (network === undefined) {
     reset();
-    return `The network interface ${device} has no IPv4 address or no cable. ${later} \`ip address\` shows it.`;
+    return `The network interface ${device} has no IPv4 address or no carrier. ${later} \`ip address\` shows it.`;
   }
   try {
     apply(network);
     return undefined;
   } catch (error) {
-    return `The network interface ${device} takes no multicast (${error instanceof Error ? error.message : String(error)}). ${later}`;
+    return `The network interface ${device} does not support multicast (${error instanceof Error ? error.message : String(error)}). ${later}`;
   }
 }

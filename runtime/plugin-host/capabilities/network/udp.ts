@@ -132,7 +132,7 @@ function openSocket(
     errors += 1;
     if (performance.now() - warnedAtMs < WARN_INTERVAL_MS) return;
     warnedAtMs = performance.now();
-    warn(`UDP socket error, the ${errors}. so far; datagrams are being lost: ${error.message}`);
+    warn(`UDP socket error (${errors} so far); datagrams are being lost: ${error.message}`);
   };
   const allowed = (address: string, port: number): boolean => {
     const destination = `${address} ${port}`;
