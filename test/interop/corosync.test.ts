@@ -35,7 +35,7 @@ const LOSSES: readonly Loss[] = [
     what: "the corosync daemon dies alone",
     lose: (_, lab, { name }) => lab.signalDaemon(name, "KILL"),
     mend: (lab, { name }) => lab.startDaemon(name),
-    refusal: /Corosync does not answer on this machine .*Start it anew: systemctl restart corosync/,
+    refusal: /Corosync does not answer on this machine .*Restart it: systemctl restart corosync/,
   },
   {
     what: "the corosync daemon hangs",

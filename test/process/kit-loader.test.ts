@@ -64,7 +64,7 @@ test("a global that the sandbox lacks is a finding with its position", () => {
 test("a plugin that a node refuses fails with the node's message", () => {
   const outside = project({ "marker.ts": agent({ top: 'import "../outside.mjs";' }), "../outside.mjs": "" });
   for (const { status, said } of [outside.conform(), outside.test(...HOOK), outside.test()]) {
-    assert.match(said, /outside\.mjs, which is outside of its folder/);
+    assert.match(said, /outside\.mjs, which is outside of its directory/);
     assert.notEqual(status, 0);
   }
   assert.match(project({ "marker.ts": agent({ more: "memoryLimitMiB: 1" }) }).test().said, /memoryLimitMiB must be/);

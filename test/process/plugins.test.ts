@@ -121,7 +121,7 @@ test("a plugin is added, fetched by the other nodes, updated, watched, refused a
   const watched = await run(0, home, "update", "./third.ts", "--canary", "--for", "2500ms", "--yes");
   assert.match(
     watched.out,
-    /Watched beside the present one for 2\.5 s: it starts and sees what the present one sees in [23] looks at each\./,
+    /Watched beside the present one for 2\.5 s: it starts and sees what the present one sees in [23] rounds\./,
   );
   await runsEverywhere(field, "third");
 

@@ -335,19 +335,19 @@ export class GuestSession {
 
   #takePending(id: number): PendingCall | undefined {
     const expected = this.#pendingCalls.get(id);
-    if (expected === undefined) this.end(`answered a call that is not in progress (${id})`);
+    if (expected === undefined) this.end(`answered a call that is not under way (${id})`);
     this.#pendingCalls.delete(id);
     return expected;
   }
 
   #handleRequest(id: number, method: string, call: number, args: readonly unknown[], characters: number): void {
     if (id <= this.#lastRequestId) {
-      this.end(`reused a request id (${id})`);
+      this.end(`asked with a number that is not new (${id})`);
       return;
     }
     this.#lastRequestId = id;
     if (call > this.#lastCall) {
-      this.end(`sent a request for a call that was never made (${call})`);
+      this.end(`asked for a call that was never made (${call})`);
       return;
     }
     const context = this.#pendingCalls.get(call)?.context;
@@ -357,7 +357,7 @@ export class GuestSession {
     }
     const response = handleRequest(method, context, args, this.#socketsOf(call));
     if (response === undefined) {
-      this.end(`called the unknown method ${JSON.stringify(method)}`);
+      this.end(`asked for ${JSON.stringify(method)}, which there is not`);
       return;
     }
     const count = WAITING_METHODS.has(method) ? 0 : 1;

@@ -58,7 +58,7 @@ test("there is no clock, no chance, no network and no file but its own", async (
     ['export default await fetch("http://127.0.0.1/");', /fetch is not defined/],
     ['import { readFileSync } from "node:fs"; export default readFileSync;', /"node:fs" cannot be imported/],
     ['export default await import("/etc/passwd");', /"\/etc\/passwd" cannot be imported/],
-    ['import other from "../outside.ts"; export default other;', /outside of its folder/],
+    ['import other from "../outside.ts"; export default other;', /outside of its directory/],
     ["export default import.meta.url;", /uses import\.meta/],
   ];
   write("outside.ts", "export default 1;");

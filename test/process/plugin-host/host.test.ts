@@ -158,7 +158,7 @@ test("an aborted call is answered at once as unknown, and hung calls have names 
       .splice(0)
       .map(({ text }) => text)
       .join(),
-    /calls that do not come back/,
+    /calls that do not return/,
   );
   host.abort("resource-agent", 987_654, "an unknown id is nothing");
 });

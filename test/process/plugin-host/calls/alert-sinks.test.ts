@@ -151,14 +151,10 @@ const REFUSED: readonly (readonly [string, Given, RegExp])[] = [
   [
     "a relative path",
     { path: "programs/alert.sh" },
-    /is no absolute path\. Programs for alerts come from .*plugins are written systole:NAME\./,
+    /is not an absolute path\. Programs for alerts come from .*plugins are written systole:NAME\./,
   ],
   ["a program that is missing", { path: "/nowhere/alert.sh" }, /there is no program \/nowhere\/alert\.sh on this node/],
-  [
-    "a program elsewhere",
-    { path: "/bin/sh" },
-    /the program \/bin\/sh is in none of the folders that are allowed\. .*alertFolders/,
-  ],
+  ["a program elsewhere", { path: "/bin/sh" }, /the program \/bin\/sh is not in an allowed directory\. .*alertFolders/],
 ];
 
 for (const [what, given, reason] of REFUSED) {
@@ -259,8 +255,8 @@ test("a program that fails or is late says so; one that is in the way of its own
   const late = await call({ path: program("late.sh", "sleep 60"), timeoutMs: 200 });
   assert.equal(late.outcome, "timeout");
   for (const [name, mode, reason] of [
-    ["plain.sh", 0o644, /no file that can be executed/],
-    ["open.sh", 0o777, /can be changed by everybody/],
+    ["plain.sh", 0o644, /not an executable file/],
+    ["open.sh", 0o777, /is world-writable/],
   ] as const) {
     const outcome = await call({ path: program(name, "true", mode), check: true });
     assert.equal(outcome.outcome, "refused");

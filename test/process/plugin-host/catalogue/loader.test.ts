@@ -197,7 +197,7 @@ test("a bad manifest names the member", () => {
   assert.equal(problem({ reload: 1 }), "a.ts: reload must be a function.");
   assert.equal(
     problem({ promotion: { promote: f } }),
-    "a.ts: promotion.demote must be a function; half a promotion is none.",
+    "a.ts: promotion.demote must be a function; promotion needs all of its functions.",
   );
   assert.equal(
     problem({ timeouts: { start: "soon" } }),

@@ -118,6 +118,6 @@ test("the entry of a folder: exports, main, its own name, mod, index", async () 
   );
   await assert.rejects(folder("g", { "package.json": "[1]" }), /package\.json of plugin \.\/g is not an object/);
   await assert.rejects(folder("h", { "package.json": "{" }), /package\.json of plugin \.\/h cannot be read/);
-  await assert.rejects(openPackage("./a/package.json", scratch), /neither a folder, a tarball \(\.tgz\) nor a file/);
+  await assert.rejects(openPackage("./a/package.json", scratch), /neither a directory, a tarball \(\.tgz\) nor a file/);
   await assert.rejects(openPackage("./nowhere", scratch), /there is no such file/);
 });

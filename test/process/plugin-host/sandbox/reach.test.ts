@@ -227,5 +227,5 @@ test("DES as OpenSSL has it", LIMIT, async () => {
 test("attributes: a granted one is set and taken back; one that steers the cluster is not", LIMIT, async () => {
   assert.equal(await said("attribute", {}), "state");
   assert.deepEqual(attributes, ["seen-r=yes", "seen-r=null"]);
-  assert.match(await said("steer", {}), /The attribute terminate steers the cluster itself/);
+  assert.match(await said("steer", {}), /The attribute terminate controls the cluster itself/);
 });

@@ -67,12 +67,12 @@ export function sandboxedPlugin(permissions: Permissions) {
   const scenarios: Scenario<unknown>[] = [];
   const [uses, trace]: [PluginUse[], PluginWish[]] = [[], []];
   const quiet = { log: () => undefined, onEvent: () => undefined };
-  const { around, daemons } = openInstanceDeps(
+  const { deps, daemons } = openInstanceDeps(
     { nodeName: "n1", childEnvironment: {}, onAttribute: () => undefined, ...quiet },
     folder,
   );
   const heard = {
-    ...around,
+    ...deps,
     onUse: (use: PluginUse) => void uses.push(use),
     onWish: (wish: PluginWish) => void trace.push(wish),
   };

@@ -231,7 +231,7 @@ test("a version that sees something else does not take over; the one before goes
   assert.equal(await whichRuns(node), "first");
   await eventually(async () => node.events.some(({ code }) => code === "plugin-unproven"), "it is told");
   const event = node.events.find(({ code }) => code === "plugin-unproven");
-  assert.match(event?.text ?? "", /was not updated on n1: .* The version before \(first\.ts\) goes on\.$/);
+  assert.match(event?.text ?? "", /was not updated on n1: .* The previous version \(first\.ts\) goes on\.$/);
   const [verified] = await node.host.trust.verify();
   assert.equal(verified?.good, false);
 });
@@ -290,7 +290,7 @@ test("a shadow watches for its time and leaves no trace", async (t) => {
     signatures: [],
     shadowMs: 1_500,
   });
-  assert.equal(proof.text, "it starts and sees what the present one sees in 2 looks at each.");
+  assert.equal(proof.text, "it starts and sees what the present one sees in 2 rounds.");
   assert.ok(!existsSync(join(folder, `node-${made - 2}`, "plugins", "state", "lamp1.json")));
   assert.equal(await whichRuns(node), "first");
 });
@@ -369,7 +369,7 @@ test("without approval it does not run; with less than it asks for, it is denied
   await node.change(addPluginEdits(node.cib, "resource-agent", "lamp", waiting));
   assert.match(
     JSON.stringify(await node.monitor()),
-    /does not run: nobody has approved of it\. Look at what it asks for/,
+    /does not run: it has not been approved\. Look at what it asks for/,
   );
   await node.change(approvePluginEdits(node.cib, "lamp", {}));
   const denied = await node.monitor();

@@ -295,12 +295,12 @@ test("what the manifest asks for and the operator withheld is told apart from wh
   assert.throws(() => grants.check(run("arping", "a")), {
     code: "permission-withheld",
     message:
-      'agents/x (for r1) may not run arping a: its manifest asks for permissions.run "arping *", and whoever approved of the plugin withheld it. If the plugin should do this, grant it with `systole plugin approve NAME`.',
+      'agents/x (for r1) may not run arping a: its manifest asks for permissions.run "arping *", and the operator who approved the plugin withheld it. If the plugin should do this, grant it with `systole plugin approve NAME`.',
   });
   assert.throws(() => grants.checkKind("net"), {
     code: "permission-withheld",
     message:
-      "agents/x (for r1) may not use net: its manifest asks for permissions.net, and whoever approved of the plugin withheld it. If the plugin should do this, grant it with `systole plugin approve NAME`.",
+      "agents/x (for r1) may not use net: its manifest asks for permissions.net, and the operator who approved the plugin withheld it. If the plugin should do this, grant it with `systole plugin approve NAME`.",
   });
   assert.throws(() => grants.check(run("sh")), { code: "permission-denied" });
   assert.deepEqual(heard, ["permission-denied", "permission-withheld", "permission-withheld", "permission-denied"]);

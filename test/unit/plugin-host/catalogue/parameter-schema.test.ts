@@ -41,7 +41,7 @@ test("what the SDK builds comes out as it went in, and reads the same values", (
 test("what no builder of the SDK makes is refused by its place", () => {
   assert.equal(
     problemOf({ a: { type: "string", $ref: "#" } }),
-    "parameters.a has $ref, which no builder of the SDK makes",
+    "parameters.a has $ref, which the SDK does not support",
   );
   assert.equal(problemOf({ a: { type: "null" } }), "parameters.a has no type that parameters can have");
   assert.equal(problemOf({ a: { type: "string", minLength: "1" } }), "parameters.a.minLength must be a number");
@@ -56,7 +56,7 @@ test("what no builder of the SDK makes is refused by its place", () => {
   for (let depth = 0; depth < 50; depth += 1) deep = { type: "array", items: deep };
   assert.match(problemOf({ a: deep }), /is not a schema$/);
   const polluting: unknown = JSON.parse('{"type":"object","properties":{"__proto__":{"type":"string"}}}');
-  assert.throws(() => rebuildParameters(polluting), /a name that cannot be/);
+  assert.throws(() => rebuildParameters(polluting), /a reserved name/);
 });
 
 test("a pattern keeps this process busy for a bounded time", () => {

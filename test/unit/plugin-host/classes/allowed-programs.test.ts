@@ -32,13 +32,13 @@ test("others are refused, with the reason and what to do", async () => {
   symlinkSync(program("elsewhere/tell.sh"), join(root, "here/out.sh"));
   const file = program("here/tell.sh");
   const cases: readonly (readonly [string, string, RegExp])[] = [
-    ["tell.sh", "privileges", /^ops: the program tell.sh is no absolute path. They lie here./],
+    ["tell.sh", "privileges", /^ops: the program tell.sh is not an absolute path. They lie here./],
     [join(root, "here/none.sh"), "not-installed", /there is no program/],
-    [join(root, "elsewhere/tell.sh"), "privileges", /in none of the folders that are allowed. They lie here./],
-    [join(root, "here/out.sh"), "privileges", /in none of the folders/],
-    [join(root, "here/../elsewhere/tell.sh"), "privileges", /in none of the folders/],
-    [program("here-too/tell.sh"), "privileges", /in none of the folders/],
-    [join(root, "here"), "privileges", /in none of the folders/],
+    [join(root, "elsewhere/tell.sh"), "privileges", /not in an allowed directory. They lie here./],
+    [join(root, "here/out.sh"), "privileges", /not in an allowed directory/],
+    [join(root, "here/../elsewhere/tell.sh"), "privileges", /not in an allowed directory/],
+    [program("here-too/tell.sh"), "privileges", /not in an allowed directory/],
+    [join(root, "here"), "privileges", /not in an allowed directory/],
     [program("here/plain.sh", 0o644), "privileges", /chmod 755/],
     [program("here/open.sh", 0o757), "privileges", /chmod o-w/],
   ];

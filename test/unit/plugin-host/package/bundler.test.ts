@@ -93,12 +93,12 @@ test("inputs from outside of the package are refused by name, also behind a link
   const folder = folderOf({ "index.ts": 'import a from "./linked.ts"; export default a;' });
   symlinkSync(join(outside, "secret.ts"), join(folder, "linked.ts"));
   await assert.rejects(bundle(folder), (error: unknown) => {
-    assert.match(String(error), new RegExp(`takes in ${join(outside, "secret.ts")}, which is outside of its folder`));
+    assert.match(String(error), new RegExp(`imports ${join(outside, "secret.ts")}, which is outside of its directory`));
     return true;
   });
   const linkedFolder = folderOf({ "index.ts": 'import a from "other"; export default a;', "node_modules/x": "" });
   symlinkSync(join(outside, "other"), join(linkedFolder, "node_modules", "other"));
-  await assert.rejects(bundle(linkedFolder), /takes in .*other\/index\.js, which is outside/);
+  await assert.rejects(bundle(linkedFolder), /imports .*other\/index\.js, which is outside/);
   assert.match(
     await refusal(`import a from "${join(outside, "secret.ts")}"; export default a;`),
     /^plugin-outside: .*secret\.ts/,
@@ -116,11 +116,11 @@ test("dependencies come from the package's own folder only", async () => {
   writeFileSync(join(folder, "index.ts"), 'import { hash } from "dependency"; export default hash;');
   await assert.rejects(
     bundle(folder),
-    /takes in .*nested\/node_modules\/dependency\/it\.cjs, which is outside of its folder/,
+    /imports .*nested\/node_modules\/dependency\/it\.cjs, which is outside of its directory/,
   );
   assert.match(
     await refusal('import a from "nowhere-at-all"; export default a;'),
-    /^plugin-outside: .*there is no nowhere-at-all in its own folder/,
+    /^plugin-outside: .*there is no nowhere-at-all in its own directory/,
   );
 });
 
@@ -133,15 +133,15 @@ test("text, binary and other files are refused, by ending and by attribute", asy
   const key = { "cluster.key": "secret", "key.json": "1" };
   assert.match(
     await refusal('import a from "./cluster.key"; export default a;', key),
-    /^plugin-outside: .* takes in cluster\.key; it can be made only of/,
+    /^plugin-outside: .* imports cluster\.key; it can be made only of/,
   );
   assert.match(
     await refusal('import a from "./cluster.key" with { type: "text" }; export default a;', key),
-    /takes in cluster\.key/,
+    /imports cluster\.key/,
   );
   assert.match(
     await refusal('import a from "./key.json" with { type: "text" }; export default a;', key),
-    /takes in key\.json as text/,
+    /imports key\.json as text/,
   );
   await bundle(
     folderOf({ "index.ts": 'import a from "./key.json" with { type: "json" }; export default a;', "key.json": "1" }),

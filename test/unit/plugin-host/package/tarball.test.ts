@@ -57,16 +57,16 @@ test("files and folders, long names of both forms", async () => {
 
 const BAD: Readonly<Record<string, readonly [TarEntry, RegExp]>> = {
   "an absolute path": [{ path: "/etc/passwd", text: "x" }, /"\/etc\/passwd" has an absolute path/],
-  "a way out": [{ path: "package/../../x", text: "x" }, /"package\/\.\.\/\.\.\/x" leads out of its folder/],
+  "a way out": [{ path: "package/../../x", text: "x" }, /"package\/\.\.\/\.\.\/x" leads out of its directory/],
   "a way out that comes back": [{ path: "package/../x", text: "x" }, /leads out/],
   "a symbolic link": [{ path: "package/x", type: "2", link: "/etc/passwd" }, /"package\/x" is a link/],
   "a hard link": [{ path: "package/x", type: "1", link: "package/package.json" }, /"package\/x" is a link/],
-  "a device": [{ path: "package/x", type: "3" }, /neither a file nor a folder/],
-  "a pipe": [{ path: "package/x", type: "6" }, /neither a file nor a folder/],
+  "a device": [{ path: "package/x", type: "3" }, /neither a file nor a directory/],
+  "a pipe": [{ path: "package/x", type: "6" }, /neither a file nor a directory/],
   "a name with control characters": [{ path: "package/a\u001b[2J", text: "x" }, /a name that no package needs/],
   "a name with backslashes": [{ path: "package\\..\\x", text: "x" }, /a name that no package needs/],
   "a file twice": [GOOD, /"package\/package.json" twice/],
-  "a file in a file": [{ path: "package/package.json/x", text: "x" }, /is a file and a folder in it/],
+  "a file in a file": [{ path: "package/package.json/x", text: "x" }, /is a file and a directory in it/],
   "a size that leads out": [{ path: "x", type: "x", text: "19 size=9999999999\n" }, /./],
 };
 

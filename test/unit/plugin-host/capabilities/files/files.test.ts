@@ -112,7 +112,10 @@ test("too large, no folder: each says so", async () => {
   writeFileSync(inOpen("large"), Buffer.alloc(1024 * 1024 + 1));
   await assert.rejects(files.readText(inOpen("large")), { code: "generic", message: /more than 1048576 bytes/ });
   await assert.rejects(files.writeText(inOpen("x"), "x".repeat(1024 * 1024 + 1)), { code: "generic" });
-  await assert.rejects(files.writeText(inOpen("none/x"), "x"), { code: "generic", message: /folder does not exist/ });
+  await assert.rejects(files.writeText(inOpen("none/x"), "x"), {
+    code: "generic",
+    message: /directory does not exist/,
+  });
 });
 
 test("a file of the largest size is read whole", async () => {

@@ -40,7 +40,7 @@ test("while an interface is missing, nothing goes out, and one line says so", as
   const sender = await udp.bind({ address: ANY, port: 0, device: "none7" }, () => undefined);
   for (const address of [GROUP, "255.255.255.255"]) sender.send(new Uint8Array(1), address, 9);
   assert.equal(warnings.length, 1);
-  assert.match(String(warnings), /^The network interface none7 has no IPv4 address or no cable\./);
+  assert.match(String(warnings), /^The network interface none7 has no IPv4 address or no carrier\./);
   await sender.close();
 });
 
