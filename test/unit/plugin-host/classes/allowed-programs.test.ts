@@ -18,7 +18,7 @@ function program(path: string, mode = 0o755): string {
   return file;
 }
 
-const allowed = { folders: [join(root, "here"), join(root, "missing")], text: "They lie here." };
+const allowed = { directories: [join(root, "here"), join(root, "missing")], text: "They lie here." };
 const ask = (path: string, settings = {}) => allowedProgram({ subject: "ops", path, settings }, allowed);
 
 test("a program in an allowed folder, or below it, may run, also by a link to it", async () => {
