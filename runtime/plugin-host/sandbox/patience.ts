@@ -1,10 +1,22 @@
 // Retries a plugin start that failed because the machine was busy, until the call's deadline. A refusal would mean that the plugin is not installed.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { PluginError } from "../plugin-error.ts";
 import { GuestGone } from "./session.ts";
 
 const PAUSE_MS = 500;
+
+/** Resolves early if the signal fires. */
+function pause(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", end);
+      resolve();
+    };
+    const timer = setTimeout(end, PAUSE_MS);
+    signal.addEventListener("abort", end, { once: true });
+  });
+}
 
 /** Rejects with the signal's reason as soon as it fires. */
 async function unlessAborted<Result>(work: Promise<Result>, signal: AbortSignal): Promise<Result> {
@@ -33,7 +45,7 @@ export async function retryLateStart<Result>(load: () => Promise<Result>, signal
       return await unlessAborted(load(), signal);
     } catch (error) {
       if (signal.aborted || !isLate(error)) throw error;
-      await sleep(PAUSE_MS, undefined, { signal }).catch(() => undefined);
+      await pause(signal);
       if (signal.aborted) throw error;
     }
   }
