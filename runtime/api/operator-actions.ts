@@ -10,10 +10,9 @@ import type { ApiHandlers } from "./server.ts";
 /** `node` is this node's name. */
 export function operatorHandlers(host: NodeHost, node: string, check: ChangeCheck, refuseWhenStopping: () => void) {
   return {
-    "cib-change": async ({ change, force }, { user }) => {
+    "cib-change": async ({ change, force }, { user, isLegacy }) => {
       refuseWhenStopping();
-      const isForced = force ?? true;
-      const refusal = isForced ? undefined : await check.refusal(change);
+      const refusal = (force ?? isLegacy) ? undefined : await check.refusal(change);
       if (refusal !== undefined) return refusal;
       // The check may have taken seconds.
       refuseWhenStopping();

@@ -36,7 +36,7 @@ type OwnMethod = "subscribe" | "look-only";
 export type ApiHandlers = {
   readonly [Method in Exclude<ApiMethod, OwnMethod>]: (
     params: ApiParams<Method>,
-    caller: Caller,
+    caller: Caller & { readonly isLegacy?: boolean },
   ) => ApiResult<Method> | Promise<ApiResult<Method>>;
 };
 
@@ -316,7 +316,10 @@ class Client implements EventListener, SlotHolder {
   }
 
   #handle<Method extends Exclude<ApiMethod, OwnMethod>>(method: Method, params: unknown, caller: Caller): unknown {
-    return this.#options.handlers[method](validateParams(method, params), caller);
+    return this.#options.handlers[method](validateParams(method, params), {
+      ...caller,
+      isLegacy: this.#level.isLegacy,
+    });
   }
 
   #dropToReadOnly(caller: Caller): ApiResult<"look-only"> {

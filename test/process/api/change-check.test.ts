@@ -1,0 +1,47 @@
+// A real node checks agents in `cib-change`, unless the request is forced or comes from a released client.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect } from "node:net";
+import { createInterface } from "node:readline";
+import { test } from "node:test";
+import { parseXml } from "../../../runtime/compat/xml.ts";
+import { configuration, dummy, Field } from "../field.ts";
+
+function createWithTypo(id: string) {
+  const parameters = `<instance_attributes id="${id}-i"><nvpair id="${id}-p" name="typo" value="1"/></instance_attributes>`;
+  const element = parseXml(
+    `<primitive id="${id}" class="ocf" provider="systole" type="dummy">${parameters}</primitive>`,
+  );
+  const parent = [{ name: "configuration" }, { name: "resources" }];
+  return { id, edits: [{ edit: "put", parent, element } as const], who: "ann", why: "test" };
+}
+
+test("a resource that cannot run needs force, or a client that cannot say it", async (t) => {
+  const field = await Field.create(t);
+  const [one, two, three] = field.nodes;
+  assert.ok(one && two && three);
+  for (const node of field.nodes) field.start(node);
+  await field.together(one, two, three);
+  await field.give(one, configuration(field, { resources: dummy("app") }));
+  const client = field.client(one);
+  const change = createWithTypo("forced");
+
+  const refusal = await client.call("cib-change", { change });
+  assert.equal(refusal.outcome === "refused" && refusal.code, "unknown-parameter");
+  const done = await client.call("cib-change", { change, force: true });
+  assert.equal(done.outcome, "done");
+
+  const path = [{ name: "configuration" }, { name: "resources" }, { name: "primitive", id: "forced" }];
+  const deletion = { ...change, id: "deletion", edits: [{ edit: "delete", path } as const] };
+  assert.equal((await client.call("cib-change", { change: deletion })).outcome, "done");
+  assert.deepEqual(await client.call("cib-change", { change }), done, "a repeated id gets its first outcome");
+
+  const socket = connect(one.socketPath);
+  t.after(() => socket.destroy());
+  const lines = createInterface({ input: socket });
+  await once(lines, "line");
+  socket.write(`${JSON.stringify({ id: 1, method: "cib-change", params: { change: createWithTypo("released") } })}\n`);
+  const [reply] = await once(lines, "line");
+  assert.equal(JSON.parse(reply).result.outcome, "done");
+});
