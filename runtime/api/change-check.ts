@@ -2,18 +2,14 @@
 // Only new problems count, so a broken resource can always be stopped, moved or deleted.
 
 import { applyEdits } from "../kernel/cib/edits.ts";
-import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit } from "../kernel/messages.ts";
+import { AGENT_SECTIONS, agentFingerprints } from "../model/cib/agent-fingerprints.ts";
 import type { Problem } from "../model/validate/problem.ts";
 import { isBlocking } from "../protocol/control/change-check.ts";
 import { BOUNDS } from "../protocol/peer/kernel.ts";
 
-const SECTIONS = ["resources", "alerts"];
-/** Elements that name an agent. */
-const AGENT_USERS = new Set(["primitive", "template", "bundle", "alert"]);
-/** The only meta attributes that can make a resource unable to run (use-check.ts). */
-const CHECKED_META = new Set(["remote-node", "clone-max"]);
 /** Far more than clients can have pending. */
 const MAX_ADMITTED_IDS = 4_096;
 const MAX_REPORTED_PROBLEMS = 10;
@@ -62,8 +58,8 @@ export class ChangeCheck {
     // The coordinator refuses invalid edits.
     const after = edited.ok ? childNamed(edited.cib, "configuration") : undefined;
     if (before === undefined || after === undefined) return [];
-    const existingIds = fingerprints(before, after);
-    if ([...fingerprints(after, before)].every(([id, print]) => existingIds.get(id) === print)) return [];
+    const existingIds = agentFingerprints(before, after);
+    if ([...agentFingerprints(after, before)].every(([id, print]) => existingIds.get(id) === print)) return [];
     const scope = { isTargeted: !edits.some(({ edit }) => edit === "replace-configuration"), existingIds };
     const blocking = (await this.#deps.findProblems(after)).filter((problem) => isBlocking(problem, scope));
     return blocking.length === 0 ? [] : introduced(blocking, await this.#deps.findProblems(before));
@@ -73,30 +69,7 @@ export class ChangeCheck {
 function mayAffectAgents(edit: CibEdit): boolean {
   if (edit.edit === "replace-configuration") return true;
   const [top, section] = edit.edit === "put" ? [...edit.parent, edit.element] : edit.path;
-  return top?.name === "configuration" && (section === undefined || SECTIONS.includes(section.name));
-}
-
-/** By id, a text of all that decides whether an agent can run. Skips the subtrees that both configurations share. */
-function fingerprints(configuration: Element, other: Element): Map<string, string> {
-  const prints = new Map<string, string>();
-  const visit = (element: Element, clone: unknown): void => {
-    if (AGENT_USERS.has(element.name))
-      prints.set(element.attributes["id"] ?? "", JSON.stringify([clone, checkedPart(element)]));
-    const isClone = element.name === "clone" || element.name === "master";
-    const inner = isClone ? childrenNamed(element, "meta_attributes").flatMap(checkedPart) : clone;
-    for (const child of element.children) visit(child, inner);
-  };
-  for (const section of SECTIONS) {
-    const shared = new Set(childNamed(other, section)?.children);
-    for (const child of childNamed(configuration, section)?.children ?? []) if (!shared.has(child)) visit(child, null);
-  }
-  return prints;
-}
-
-function checkedPart({ name, attributes, children }: Element): unknown[] {
-  if (name === "op") return [attributes["name"]];
-  if (name !== "meta_attributes") return [attributes, ...children.flatMap(checkedPart)];
-  return children.filter((pair) => CHECKED_META.has(pair.attributes["name"] ?? "")).flatMap(checkedPart);
+  return top?.name === "configuration" && (section === undefined || AGENT_SECTIONS.includes(section.name));
 }
 
 /** The problems that did not exist before. Paths are ignored, because they change when a resource joins a group or a clone. */

@@ -1,4 +1,4 @@
-# Asks the node what a tool of Pacemaker is to print: "cluster-tool" of the control API (runtime/protocol/control/schema.ts). ask.ts does the same where there is
+# Forwards a call of one of Pacemaker's tools to the node: "cluster-tool" of the control API (runtime/protocol/control/schema.ts). ask.ts does the same where there is
 # no Perl.
 #
 # It loads no module, not even "strict": the module Socket alone takes eight times as long as everything else. So all texts go as bytes in

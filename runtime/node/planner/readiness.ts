@@ -19,9 +19,9 @@ import { digestAhead } from "./digests.ts";
 import type { Planner } from "./planner.ts";
 
 /** The cluster is quiet once nothing has changed for this long. */
-export const LOOK_AFTER_MS = 2_000;
+const QUIET_MS = 2_000;
 
-export interface ReadinessParts {
+export interface ReadinessDeps {
   readonly self: NodeId;
   readonly machine: Pick<NodeMachine, "cib" | "standing">;
   readonly planner: Pick<Planner, "plan" | "stopThread">;
@@ -30,23 +30,23 @@ export interface ReadinessParts {
 }
 
 export class Readiness {
-  readonly #parts: ReadinessParts;
+  readonly #deps: ReadinessDeps;
   /** Set from a change until the preparation after it has finished. */
   #cancel: (() => void) | undefined;
   #isStopped = false;
   /** The resources section that was last planned for. */
   #rehearsed: Element | undefined;
 
-  constructor(parts: ReadinessParts) {
-    this.#parts = parts;
+  constructor(deps: ReadinessDeps) {
+    this.#deps = deps;
   }
 
   /** Call when the CIB changes, as it does with each view. */
   changed(): void {
-    const { machine, timers, onBug } = this.#parts;
+    const { machine, timers, onBug } = this.#deps;
     if (this.#cancel !== undefined || this.#isStopped) return;
     const { cib } = machine;
-    this.#cancel = timers.after(LOOK_AFTER_MS, () => void this.#look(cib).catch(onBug));
+    this.#cancel = timers.after(QUIET_MS, () => void this.#prepare(cib).catch(onBug));
   }
 
   stop(): void {
@@ -54,8 +54,8 @@ export class Readiness {
     this.#cancel?.();
   }
 
-  async #look(before: Element): Promise<void> {
-    const { machine } = this.#parts;
+  async #prepare(before: Element): Promise<void> {
+    const { machine } = this.#deps;
     await digestAhead(machine.cib);
     const { cib, standing } = machine;
     if (cib === before && standing?.established === true && !this.#isStopped) await this.#rehearse(cib, standing);
@@ -66,15 +66,15 @@ export class Readiness {
   }
 
   async #rehearse(cib: Element, { view, coordinator }: Standing): Promise<void> {
-    const { self, planner } = this.#parts;
+    const { self, planner } = this.#deps;
     if (view.members.length === 1) return;
-    const heir = coordinatorOf({ ...view, members: view.members.filter(({ id }) => id !== coordinator) });
-    if (self !== coordinator && self !== heir) {
+    const successor = coordinatorOf({ ...view, members: view.members.filter(({ id }) => id !== coordinator) });
+    if (self !== coordinator && self !== successor) {
       this.#rehearsed = undefined;
       await planner.stopThread();
     } else if (resourcesOf(cib) !== this.#rehearsed) {
       this.#rehearsed = resourcesOf(cib);
-      const path = nodeStatePath(`${self === heir ? coordinator : heir}`);
+      const path = nodeStatePath(`${self === successor ? coordinator : successor}`);
       const lost = applyEdits(cib, [
         { edit: "set", path, attributes: { in_ccm: "false", crmd: "offline", join: "down" } },
       ]);

@@ -63,7 +63,7 @@ interface Registration {
   readonly node: number;
   readonly variables: readonly string[];
   /** The node's own process still runs. */
-  readonly lives: boolean;
+  readonly alive: boolean;
 }
 
 function registrations(directory = registryDirectory()): Registration[] {
@@ -72,7 +72,7 @@ function registrations(directory = registryDirectory()): Registration[] {
     try {
       const read: unknown = JSON.parse(readFileSync(join(directory, name), "utf8"));
       if (!registration.Check(read) || read.identity.bootId !== bootId()) return [];
-      return [{ node: Number(name), variables: read.variables, lives: isAlive(read.identity) }];
+      return [{ node: Number(name), variables: read.variables, alive: isAlive(read.identity) }];
     } catch {
       // It is being written, or was just removed.
       return [];
@@ -103,7 +103,7 @@ function pruneRegistry(directory: string): void {
   const known = registrations(directory);
   if (known.length <= KEPT_FILES) return;
   const inUse = new Set(allPids().map((pid) => nodeOf(markOf(pid) ?? 0)));
-  for (const { node, lives: alive } of known)
+  for (const { node, alive } of known)
     if (!alive && !inUse.has(node)) rmSync(join(directory, `${node}`), { force: true });
 }
 

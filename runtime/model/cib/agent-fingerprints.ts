@@ -1,0 +1,32 @@
+// Fingerprints of resources and alerts, which change only if the change could affect whether their agent can run.
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+
+export const AGENT_SECTIONS = ["resources", "alerts"];
+/** Elements that name an agent. */
+const AGENT_USERS = new Set(["primitive", "template", "bundle", "alert"]);
+/** The only meta attributes that can make a resource unable to run (use-check.ts). */
+const CHECKED_META = new Set(["remote-node", "clone-max"]);
+
+/** By id. Skips the subtrees that both configurations share. */
+export function agentFingerprints(configuration: Element, other: Element): Map<string, string> {
+  const prints = new Map<string, string>();
+  const visit = (element: Element, clone: unknown): void => {
+    if (AGENT_USERS.has(element.name))
+      prints.set(element.attributes["id"] ?? "", JSON.stringify([clone, checkedPart(element)]));
+    const isClone = element.name === "clone" || element.name === "master";
+    const inner = isClone ? childrenNamed(element, "meta_attributes").flatMap(checkedPart) : clone;
+    for (const child of element.children) visit(child, inner);
+  };
+  for (const section of AGENT_SECTIONS) {
+    const shared = new Set(childNamed(other, section)?.children);
+    for (const child of childNamed(configuration, section)?.children ?? []) if (!shared.has(child)) visit(child, null);
+  }
+  return prints;
+}
+
+function checkedPart({ name, attributes, children }: Element): unknown[] {
+  if (name === "op") return [attributes["name"]];
+  if (name !== "meta_attributes") return [attributes, ...children.flatMap(checkedPart)];
+  return children.filter((pair) => CHECKED_META.has(pair.attributes["name"] ?? "")).flatMap(checkedPart);
+}
