@@ -1,24 +1,24 @@
-// How people name an agent, and how the CIB does: `nginx` is class="ocf" provider="systole" type="nginx".
+// Converts between short agent names and CIB attributes: `nginx` is class="ocf" provider="systole" type="nginx".
 
 import { isFenceAgent } from "./plugin-kinds.ts";
 
 /** `class`, `provider` and `type`. */
 export type AgentAttributes = Readonly<Record<string, string>>;
 
-/** Services of the machine: only each node knows which it has. */
+/** System services. Only a node knows which ones it has installed. */
 const OF_MACHINE = /^(systemd|lsb|service):(.+)$/;
 const OF_OTHERS = /^ocf:(?!systole:)([^:]+):([^:]+)$/;
 
 /** One file name, which is neither a path, an option of systemctl nor a pattern for several units. */
 const SERVICE_NAME = /^[\w@][\w@:.\\-]{0,254}$/;
 
-/** Why the type of an `lsb`, `systemd` or `service` resource names no service; undefined when it does, and for other classes. */
+/** The error for an invalid service name in an `lsb`, `systemd` or `service` resource; undefined if it is valid, and for other classes. */
 export function serviceNameProblem({ class: kind, type }: Partial<AgentAttributes>): string | undefined {
   if (type === undefined || !OF_MACHINE.test(`${kind}:x`) || SERVICE_NAME.test(type)) return undefined;
   return `${JSON.stringify(type.slice(0, 80))} is not the name of a service. Give the name of an init script or a unit, such as "postfix", without a directory or a leading "-".`;
 }
 
-/** What `nginx`, `ocf:heartbeat:IPaddr2` and `systemd:postfix` are in the CIB. */
+/** Parses a resource agent name: `nginx`, `ocf:heartbeat:IPaddr2`, `systemd:postfix`. */
 export function agentNamed(word: string): AgentAttributes {
   const [, kind, service] = OF_MACHINE.exec(word) ?? [];
   if (kind !== undefined && service !== undefined) return { class: kind, type: service };
@@ -26,13 +26,13 @@ export function agentNamed(word: string): AgentAttributes {
   return { class: "ocf", provider, type };
 }
 
-/** What `pdu`, `fence_ipmilan` and `watchdog` are in the CIB. */
+/** Parses a fence agent name: `pdu`, `fence_ipmilan`, `watchdog`. */
 export function deviceNamed(word: string): AgentAttributes {
   const name = word.replace(/^(stonith:)?(systole:)?/, "");
   return { class: "stonith", type: isFenceAgent(name) ? name : `systole:${name}` };
 }
 
-/** The shortest name that means it; undefined where people have no name for it. */
+/** The shortest name that parses back to these attributes, if there is one. */
 export function shortName({ class: kind, provider, type = "" }: AgentAttributes): string | undefined {
   const name =
     kind === "stonith" || provider === "systole"

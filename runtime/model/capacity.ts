@@ -1,5 +1,5 @@
-// How many resources a running cluster takes. The status has a history of each resource on each node, and is part of the CIB. If it outgrew what a CIB
-// may hold, results could not be written down any more: so the resources are refused before.
+// Limits the number of resources in a running cluster. The CIB holds a history for each resource on each node. If it outgrew its size limit, results could no
+// longer be recorded, so excess resources are rejected up front.
 
 import { childNamed, type Element, element } from "../kernel/cib/element.ts";
 import { bytesOf, MAX_CIB_BYTES } from "../kernel/cib/size.ts";
@@ -8,14 +8,14 @@ import { propertiesOf } from "./cib/properties.ts";
 import { primitivesIn } from "./cib/resources.ts";
 import type { Problem } from "./validate/problem.ts";
 
-/** The most that was measured: docs/performance.md. */
+/** The largest size measured: docs/performance.md. */
 const MAX_PRIMITIVES = 10_000;
-/** Of a probe or a start on one node, and of a monitor. */
+/** A probe or start on one node, plus a monitor. */
 const HISTORY_BYTES = 700;
 /** Resources times nodes. */
 const LARGE_FROM = 1_200;
 
-/** Why the cluster cannot take the resources that a change adds; undefined when it can. What is there already may stay. */
+/** The error if a change adds more resources than fit. Existing resources are always accepted. */
 export function overCapacity(next: Element, previous: Element, nodes: number): string | undefined {
   const configuration = childNamed(next, "configuration");
   const resources = childNamed(configuration, "resources");
@@ -30,7 +30,7 @@ export function overCapacity(next: Element, previous: Element, nodes: number): s
   return `This change leads to ${count} resources. A cluster of ${nodes} nodes can run ${most} like these. Put the others into a second cluster.`;
 }
 
-/** The same for a file. It is a warning: a plan can be made of it, and a cluster may have it already. */
+/** The capacity check for a file. Only a warning: the file can be simulated, and a cluster may already run it. */
 export function capacityProblems(cib: Element): Problem[] {
   const text = overCapacity(cib, element("cib"), Math.max(2, nodesIn(cib)));
   const path = "/cib/configuration/resources";
@@ -41,13 +41,13 @@ function nodesIn(cib: Element): number {
   return childNamed(childNamed(cib, "configuration"), "nodes")?.children.length ?? 0;
 }
 
-/** Whether a plan takes so long that other work should not wait for it. */
+/** True if scheduling takes too long to block other work. */
 export function isLarge(cib: Element): boolean {
   const configuration = childNamed(cib, "configuration");
   return primitivesIn(childNamed(configuration, "resources")).length * nodesIn(cib) >= LARGE_FROM;
 }
 
-/** Otherwise only a plan could say how many histories there will be. */
+/** Otherwise only the scheduler could predict the number of histories. */
 function probesEverywhere(cib: Element): boolean {
   if (!propertiesOf(cib, lastWritten(cib)).startupProbes) return false;
   const constraints = childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];

@@ -1,4 +1,4 @@
-// What agents declare about being cloned (`cloneMeta` and `exclusive` of the SDK), compared with a configuration.
+// Checks clones against their agents' requirements (`cloneMeta` and `exclusive` in the SDK).
 
 import type { Exclusive } from "../../sdk/mod.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
@@ -29,12 +29,12 @@ export const clonedIn = cachedPerConfiguration((configuration): ReadonlyMap<stri
 
 function isSameValue(wanted: string, value: string | undefined): boolean {
   const truth = parseBoolean(wanted);
-  // 1 and 0 are booleans too, but a number that was asked for is meant as one.
+  // 1 and 0 also parse as booleans, but a required number is compared as a number.
   if (truth === undefined || /^\d+$/.test(wanted)) return value === wanted;
   return parseBoolean(value) === truth;
 }
 
-/** What the clone lacks, with the command that sets it; undefined if it has all. */
+/** Describes the clone's missing meta attributes, with the command that sets them. */
 export function cloneMetaProblem({ clone, primitive }: Cloned, needed: CloneMeta = {}): string | undefined {
   const missing = Object.entries(needed).filter(([name, value]) => !isSameValue(value, clone.meta.get(name)));
   if (missing.length === 0) return undefined;
@@ -43,7 +43,7 @@ export function cloneMetaProblem({ clone, primitive }: Cloned, needed: CloneMeta
   return `${clone.id} lacks ${pairs.join(" and ")}, which ${agentOf(primitive)} needs to work correctly. Run "${command}".`;
 }
 
-/** The same for all clones. `needs`: by CLASS:PROVIDER:TYPE. */
+/** `needs` is keyed by CLASS:PROVIDER:TYPE. */
 export function cloneMetaProblems(configuration: Configuration, needs: ReadonlyMap<string, CloneMeta>): string[] {
   if (needs.size === 0) return [];
   const cloned = [...clonedIn(configuration).values()];
@@ -51,8 +51,7 @@ export function cloneMetaProblems(configuration: Configuration, needs: ReadonlyM
 }
 
 /**
- * Why the clone must not have several instances; undefined if it has one, or may have more. Without `clone-max` it has several even in a
- * cluster of one node: nodes can be added.
+ * The error if an exclusive agent could run as several instances. Without `clone-max` that includes a one-node cluster, since nodes can be added.
  * @param parameters with their defaults; one map for each node where rules make them differ
  */
 export function exclusiveProblem(

@@ -1,6 +1,5 @@
-// What can be said with `systole constraint add`, each form with an example and what it means.
+// The syntax of `systole constraint add`, by example, for help and usage errors.
 
-/** All forms, for the help and for whoever has typed another one. */
 export const FORMS: readonly (readonly [form: string, meaning: string])[] = [
   ["web with db", "web runs where db runs"],
   ["web apart-from db", "web never runs where db runs"],

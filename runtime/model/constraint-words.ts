@@ -1,9 +1,8 @@
-// Constraints in words: the same that `systole constraint add` takes, as far as they go.
+// Formats constraints in the syntax of `systole constraint add`, as far as it can express them.
 
 import { childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { conditionText } from "./values/rule-syntax.ts";
 
-/** The words between the names. */
 export const VERBS = [
   "with",
   "apart-from",
@@ -18,12 +17,10 @@ export const VERBS = [
 ] as const;
 export type Verb = (typeof VERBS)[number];
 
-/** Whether an element is a constraint. */
 export function isConstraint({ name }: Element): boolean {
   return /^rsc_(location|colocation|order|ticket)$/.test(name);
 }
 
-/** What a constraint says. */
 export function constraintText(constraint: Element): string {
   switch (constraint.name) {
     case "rsc_location":
@@ -77,7 +74,7 @@ function placeText(score: string): (where: string) => string {
   return (where) => `prefers ${where} ${score.replace("+", "")}`;
 }
 
-/** The nodes of a rule that keeps a resource away from all others. */
+/** The allowed nodes of a rule that bans all others. */
 function onlyNodes(rule: Element): string[] | undefined {
   const { score = "", "boolean-op": operator = "and", role } = rule.attributes;
   const isOnly =

@@ -1,5 +1,5 @@
-// A reload that failed while the service kept running. The history has it as done, so that the scheduler neither recovers the service nor reloads
-// it again. The error is the entry's exit reason, and a part of the instance's report until a later reload or start succeeds.
+// A reload that failed while the service kept running. The history records it as successful, so that the scheduler neither recovers the service nor reloads it
+// again. The error is the entry's exit reason, and part of the instance's report until a later reload or start succeeds.
 
 import { childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { oneLine } from "./one-line.ts";
@@ -28,7 +28,7 @@ export interface FailedReload {
   readonly resource: string;
   readonly node: string;
   readonly reason: string;
-  /** Tells one attempt from the next. */
+  /** Distinguishes attempts. */
   readonly transitionKey: string;
 }
 

@@ -1,14 +1,13 @@
-// Whom a <fencing-level> is for. Levels that name their target in the same way make up one topology, and one topology counts for a node.
-// Source of the rules: Pacemaker's fencer, which looks for the node's own name first and takes the first other topology that fits.
+// Matches <fencing-level> elements to nodes. Levels with the same target specification form one topology, and one topology applies to a node.
+// Source of the rules: Pacemaker's fencer, which tries the node's name first, then the first other topology that matches.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { readPattern } from "./values/pattern.ts";
 import { sameText } from "./values/text.ts";
 
-/** Attributes of a level that say whom it is for. */
 const TARGETS = ["target", "target-pattern", "target-attribute", "target-value"] as const;
 
-/** The topologies that fit a node, as the levels they consist of. Only the first counts. */
+/** The matching topologies, each as its levels. Only the first applies. */
 export function topologiesFor(
   levels: readonly Element[],
   node: string,

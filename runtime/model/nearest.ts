@@ -1,12 +1,12 @@
-// "Did you mean …?": which known name is closest to one that does not exist.
+// "Did you mean …?" suggestions, by edit distance.
 
-/** Candidates beyond this are not looked at: a hint is not worth a pause. */
+/** Bounds the time spent on a suggestion. */
 const MAX_CANDIDATES = 5_000;
 
-/** Longer names than this are compared by their beginning only. */
+/** Longer names are compared by this prefix. */
 const MAX_COMPARED = 64;
 
-/** The candidate that differs least, when it differs by little enough to be meant; the first one of equals. */
+/** The closest candidate within the allowed distance; the first on a tie. */
 export function nearest(name: string, candidates: readonly string[]): string | undefined {
   const wanted = name.toLowerCase().slice(0, MAX_COMPARED);
   let best: { name: string; distance: number } | undefined;
@@ -21,13 +21,12 @@ export function nearest(name: string, candidates: readonly string[]): string | u
   return best?.name;
 }
 
-/** ` Did you mean "web"?`, or nothing. */
 export function didYouMean(name: string, candidates: readonly string[]): string {
   const near = nearest(name, candidates);
   return near === undefined ? "" : ` Did you mean "${near}"?`;
 }
 
-/** Insertions, deletions, replacements and swaps of neighbours that lead from one text to the other. */
+/** Optimal string alignment distance: insertions, deletions, substitutions and adjacent transpositions. */
 function editDistance(one: string, other: string): number {
   let before: number[] = [];
   let previous = Array.from({ length: other.length + 1 }, (_, j) => j);

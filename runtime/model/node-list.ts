@@ -9,7 +9,7 @@ const MAX_LINKS = 8;
 
 const closed = { additionalProperties: false } as const;
 
-/** Of clusters, nodes and plugins. */
+/** The pattern for names of clusters, nodes and plugins. */
 export const NAME = "^[A-Za-z0-9]([A-Za-z0-9._-]{0,62}[A-Za-z0-9])?$";
 
 export const nodeEntrySchema = Type.Object(
@@ -55,7 +55,7 @@ export function isSameList(a: readonly NodeEntry[], b: readonly NodeEntry[]): bo
   return a.length === b.length && a.every((node) => isSameEntry(node, entryOf(b, node.id)));
 }
 
-/** Whether two entries cannot stand in one list: they share the id, the name or an endpoint. */
+/** True if two entries share the id, the name or an endpoint. */
 export function collide(a: NodeEntry, b: NodeEntry): boolean {
   if (a.id === b.id || a.name === b.name) return true;
   return a.links.some((one) => b.links.some((other) => one.port === other.port && one.address === other.address));

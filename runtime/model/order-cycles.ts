@@ -1,12 +1,12 @@
-// Cycles among start orders and among stop orders. The scheduler leaves the actions of a cycle out of its plan, and that shows only when
-// they are all due: at the next failover. Linear in the size of the graph, and without recursion.
+// Detects cycles among start orderings and among stop orderings. The scheduler drops the actions of a cycle, which shows only when all are due: at the next
+// failover. Linear in the size of the graph, and not recursive.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { type Edge, orderGraph, type Vertex } from "./order-graph.ts";
 import { eachInSteps, ITEMS_A_STEP, type Steps } from "./steps.ts";
 
 export interface OrderCycle {
-  /** The last order that is part of it. */
+  /** The last ordering in the cycle. */
   readonly order: Element;
   /** The actions, and the orders and groups that put them in a cycle. */
   readonly text: string;
@@ -73,7 +73,7 @@ function cycleText(cycle: readonly Edge[], verb: string): string {
   return `${chain} (${shortened(sources).join(", ")}). Each waits for the one before it, so none of them can ${verb} when all have to, as in a failover.`;
 }
 
-/** One cycle for each tangle of orders. `orders`: those of the configuration, unless given. */
+/** One cycle for each strongly connected component. */
 export function* orderCycles(
   configuration: Element,
   orders: readonly Element[] = childrenNamed(childNamed(configuration, "constraints"), "rsc_order"),
@@ -85,7 +85,7 @@ export function* orderCycles(
     const component = components.get(edge.from);
     if (edge.source.name === "rsc_order" && component === components.get(edge.to)) lastEdges.set(component, edge);
   });
-  // Symmetrical orders make the same cycle of starts and of stops.
+  // Symmetrical orderings form the same cycle of starts and of stops.
   const closing = new Map<Element, Edge>();
   for (const edge of lastEdges.values())
     if (!closing.has(edge.source) || !edge.from.isStop) closing.set(edge.source, edge);
@@ -95,15 +95,13 @@ export function* orderCycles(
   }));
 }
 
-/** For a cycle that is configured. */
 export function cycleWarning({ text }: OrderCycle): string {
   return `Orders form a cycle: ${text} Remove one of these orders.`;
 }
 
-/** Asked for with every status. */
+/** Cached, because every status needs it. */
 const known = new WeakMap<Element, readonly string[]>();
 
-/** A warning for each cycle of a <configuration>. */
 export function* cycleWarnings(configuration: Element): Steps<readonly string[]> {
   const warnings = known.get(configuration) ?? (yield* orderCycles(configuration)).map(cycleWarning);
   known.set(configuration, warnings);

@@ -1,7 +1,7 @@
-// The start and stop orders of a configuration as a graph, for finding cycles before they block a transition.
+// Builds a graph of a configuration's start and stop orderings, for cycle detection.
 //
-// It has only edges that the scheduler is sure to have when all resources start, or all stop (scheduler/constraints/order.ts). Left out:
-// orders between a start and a stop, "any one of this set", and orders that name the member of a clone.
+// It has only the edges that the scheduler is sure to create when all resources start, or all stop (scheduler/constraints/order.ts). It omits orderings between
+// a start and a stop, sets with require-all=false, and orderings on a clone's member.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { makeResolver } from "./cib/attribute-sets.ts";
@@ -11,7 +11,7 @@ import { eachInSteps, type Steps } from "./steps.ts";
 import { isTrue, parseBoolean } from "./values/text.ts";
 
 export interface Vertex {
-  /** Such as `db` or `promote of db`. None for the end of a group, and for the junction between the sides of an order. */
+  /** Such as `db` or `promote of db`. Undefined for the end of a group, and for the junction between the sides of an ordering. */
   readonly name: string | undefined;
   readonly isStop: boolean;
   readonly edges: Edge[];
@@ -20,7 +20,7 @@ export interface Vertex {
 export interface Edge {
   readonly from: Vertex;
   readonly to: Vertex;
-  /** The order or the group that demands it. */
+  /** The ordering or group that creates it. */
   readonly source: Element;
 }
 
@@ -28,11 +28,10 @@ export interface Edge {
 interface Span {
   readonly begin: Vertex;
   readonly end: Vertex;
-  /** The same action of the group around it. */
+  /** The same action of the enclosing group. */
   readonly outer?: Span;
 }
 
-/** The resources on one side of an order. */
 interface Side {
   readonly ids: readonly string[];
   readonly action: string;
@@ -49,7 +48,6 @@ const isStop = (action: string): boolean => action === "stop" || action === "dem
 const inverted = ({ ids, action }: Side): Side => ({ ids, action: INVERSE.get(action) ?? "" });
 const idOf = ({ attributes }: Element): string => attributes["id"] ?? "";
 
-/** Whether it has promote and demote actions. */
 export function canBePromoted({ config, meta }: ConfiguredResource): boolean {
   if (config.name !== "bundle")
     return config.name === "master" || (config.name === "clone" && isTrue(meta.get("promotable")));
@@ -62,7 +60,7 @@ class Builder {
   readonly #configuration: Configuration;
   /** By the id of a resource or of a member of its group. */
   readonly #topResources = new Map<string, Element>();
-  /** What tags and templates stand for. */
+  /** The members of tags, and the users of templates. */
   readonly #lists = new Map<string, string[]>();
   /** By action and id. */
   readonly #spans = new Map<string, Span>();
@@ -128,11 +126,11 @@ class Builder {
     return { ids: names.flatMap((name) => this.#lists.get(name) ?? name), action };
   }
 
-  /** All of one side before all of the other. The junction keeps the number of edges linear. */
+  /** Orders all of one side before all of the other. The junction keeps the number of edges linear. */
   #join(order: Element, first: Side, next: Side): void {
     if (isStop(first.action) !== isStop(next.action)) return;
     const before = new Set(this.#spansOf(first));
-    // A group before its own member only repeats what the group does.
+    // Ordering a group before its own member is redundant.
     const after = this.#spansOf(next).filter((span) => span.outer === undefined || !before.has(span.outer));
     const junction: Vertex = { name: undefined, isStop: isStop(first.action), edges: [] };
     for (const { end } of before) this.#link(end, junction, order);
@@ -194,7 +192,7 @@ class Builder {
   }
 }
 
-/** The edges that these orders make among the resources of a <configuration>, with those inside the resources that they name. */
+/** The edges of these orderings, and those inside the resources that they name. */
 export function* orderGraph(configuration: Element, orders: readonly Element[]): Steps<readonly Edge[]> {
   if (orders.length === 0) return [];
   const builder = new Builder(configuration);

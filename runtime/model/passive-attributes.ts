@@ -1,4 +1,4 @@
-// Transient attributes in which agents report and talk to one another. They change all the time, and no plan depends on them unless a rule or a
+// Identifies passive transient attributes: those in which agents report and exchange state. They change constantly, and affect scheduling only if a rule or
 // colocation names them.
 
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
@@ -32,13 +32,13 @@ function isPassive({ attributes: { name = "" } }: Element, cib: Element): boolea
   return PREFIXES.some((prefix) => name.startsWith(prefix)) && !isReferredTo(name.toLowerCase(), cib);
 }
 
-/** Whether a <node_state> has such an attribute that the configuration of `cib` does not name. */
+/** True if a <node_state> has passive attributes that the configuration does not name. */
 export function hasPassiveAttributes(state: Element, cib: Element): boolean {
   const sets = childNamed(state, "transient_attributes")?.children ?? [];
   return sets.some((set) => set.children.some((pair) => isPassive(pair, cib)));
 }
 
-/** The <node_state> without them, and without the sets that are empty then. */
+/** Removes those attributes, and the sets that become empty. */
 export function withoutPassiveAttributes(state: Element, cib: Element): Element {
   const pruned = (part: Element): Element[] => {
     if (part.name === "nvpair") return isPassive(part, cib) ? [] : [part];

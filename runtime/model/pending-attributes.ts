@@ -21,7 +21,7 @@ export interface PendingAttribute {
   readonly source?: string;
 }
 
-/** Ends by itself: an attribute that is still missing after its dampening and a margin is no longer pending. */
+/** An attribute that is still missing after its dampening and a margin is no longer pending. */
 export function pendingAttributes(cib: Element, moment: Moment): PendingAttribute[] {
   const configuration = configurationAt(cib, moment);
   const names = attributesInRules(configuration);
@@ -90,7 +90,7 @@ const sourcesIn = cachedPerConfiguration((configuration: Configuration): Readonl
   return new Map(sources.map((source) => [source.id, source]));
 });
 
-/** A probe that has found it running counts as a start. */
+/** A probe that found the resource running counts as a start. */
 function hasStartedSince(history: Element, epochMs: number): boolean {
   return history.children.some(({ attributes }) => {
     const isActive = attributes["operation"] !== "stop" && ["0", "8"].includes(attributes["rc-code"] ?? "");

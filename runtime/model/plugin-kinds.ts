@@ -1,23 +1,22 @@
-// The kinds of plugin. A new kind is a row here; what lists the kinds (the API, the commands, the lock, the loader) follows from it.
-// Besides the row a kind has a contract in sdk/, a kit in sdk/testing/ and a template.
+// The table of plugin kinds, from which the API, the commands, the lock and the loader derive theirs.
+// A new kind also needs a contract in sdk/, a conformance kit in sdk/testing/ and a template.
 
 import type { PluginKind } from "../../sdk/mod.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import { WATCHDOG } from "./watchdog.ts";
 
-/** How a kind is looked after. */
 interface KindRow {
-  /** Of the release's plugins, below plugins/. */
+  /** The directory of the bundled plugins, below plugins/. */
   readonly folder: string;
-  /** What can stand before a plugin's name where somebody names it; the first is what we write. */
+  /** Accepted prefixes of a plugin reference; the first is canonical. */
   readonly prefixes: readonly [string, ...string[]];
-  /** What the status calls a call of it; transports are not called. */
+  /** The label of its calls in the status; transports are not called. */
   readonly call?: string;
-  /** Functions that it must and can have; of a group all or none. */
+  /** Required and optional functions. A group is implemented entirely or not at all. */
   readonly required: readonly string[];
   readonly optional: readonly string[];
   readonly groups: Readonly<Record<string, readonly string[]>>;
-  /** What its permissions can name in braces besides its parameters. */
+  /** Placeholders that its permissions may use besides its parameters. */
   readonly placeholders: readonly string[];
   /** The name of the plugin that an element of the CIB uses; undefined if it uses none of this kind. */
   readonly usedBy: (element: Element) => string | undefined;
@@ -25,12 +24,11 @@ interface KindRow {
 
 const PREFIX = "systole:";
 
-/** What follows `systole:`; undefined where nothing does. */
 function ownName(text: string | undefined): string | undefined {
   return text?.startsWith(PREFIX) === true ? text.slice(PREFIX.length) : undefined;
 }
 
-/** The rows, in the order in which kinds are shown. */
+/** In display order. */
 export const KINDS = {
   "resource-agent": {
     folder: "agents",
@@ -72,7 +70,7 @@ export const KINDS = {
     optional: [],
     groups: {},
     placeholders: ["node", "resource"],
-    // The nodes' configuration names it.
+    // Arbiters are configured in the node's configuration file.
     usedBy: () => undefined,
   },
   transport: {
@@ -86,10 +84,9 @@ export const KINDS = {
   },
 } as const satisfies Record<PluginKind, KindRow>;
 
-/** Kinds that run in processes of their own. Transports come with the release and run inside the node. */
+/** Kinds that run in their own processes. Transports are bundled, and run inside the node. */
 export type SandboxedKind = Exclude<PluginKind, "transport">;
 
-/** Whether something is the name of a kind. */
 export function isPluginKind(value: unknown): value is PluginKind {
   return typeof value === "string" && Object.hasOwn(KINDS, value);
 }
@@ -98,12 +95,12 @@ export const PLUGIN_KINDS: readonly PluginKind[] = Object.keys(KINDS).filter(isP
 
 export const SANDBOXED_KINDS: readonly SandboxedKind[] = PLUGIN_KINDS.filter((kind) => kind !== "transport");
 
-/** What a plugin is called: `ocf:systole:dummy`, `stonith:systole:dummy`, `systole:webhook`; a transport by its name. */
+/** The canonical reference: `ocf:systole:dummy`, `stonith:systole:dummy`, `systole:webhook`; a transport's bare name. */
 export function referenceOf(kind: PluginKind, name: string): string {
   return `${KINDS[kind].prefixes[0]}${name}`;
 }
 
-/** Whether that is the type of a fence agent of others, which is a program that is installed on the nodes. */
+/** True for an external fence agent, which is a program installed on the nodes. */
 export function isFenceAgent(type: string): boolean {
   return /^fence_[A-Za-z0-9_-]+$/.test(type);
 }

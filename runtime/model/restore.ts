@@ -1,4 +1,4 @@
-// The store that `systole restore` makes of a backup. The configuration and its history are the backup's; the safety state is as new as can be known.
+// Builds the store for `systole restore`: the backup's configuration and history, with the newest known safety state.
 
 import { type Element, withChildren } from "../kernel/cib/element.ts";
 import { History } from "../kernel/cib/history.ts";
@@ -22,15 +22,15 @@ export function restoredSnapshot(
   const position = { ...backup.position, promisedMembers: [], intact: true, empty: false };
   if (present === undefined || isEmptyCluster(present.cib) || compareLogs(present.position, backup.position) < 0)
     return withChange({ ...backup, position }, forNewCluster(backup.cib, present?.cib, nodes));
-  // Of several restored nodes, the one whose store was the newest must win: a node that was fenced does not know of its own mark.
+  // Among restored nodes, the one with the newest store must win: a fenced node does not know its own cut-off record.
   const { adoptedPrimary, promisedPrimary } = present.position;
   const ranked = { ...backup, position: { ...position, adoptedPrimary, promisedPrimary } };
   return withChange(ranked, keepSafetyState(backup.cib, present.cib).cib);
 }
 
-/** Only what a new cluster may take from a backup, and the restrictions that an older store has on its nodes. */
+/** Keeps only the records that a new cluster may take from a backup, and an older store's restrictions on its nodes. */
 function forNewCluster(backup: Element, older: Element | undefined, nodes: NodeList): Element {
-  // The configuration file says who the nodes are. A roster that says the same stays, and with it the ids that must not be used again.
+  // The configuration file defines the nodes. A matching roster is kept, and with it the ids that must not be reused.
   const roster = rosterOf(backup);
   const isSettled = roster !== undefined && roster.unstarted.length + roster.outdated.length === 0;
   const hasSameNodes = isSettled && isSameList(roster.nodes, nodes);
@@ -47,8 +47,8 @@ function forNewCluster(backup: Element, older: Element | undefined, nodes: NodeL
 }
 
 /**
- * What differs from the backup is one more change in the history. No primary view has made it, so it has the number 0 and is never taken for the
- * entry of that index in another node's log.
+ * Appends the difference from the backup to the history. No primary view made it, so it has primary number 0 and is never mistaken for the entry at that
+ * index in another node's log.
  */
 function withChange(snapshot: LogSnapshot, changed: Element): LogSnapshot {
   if (changed === snapshot.cib) return snapshot;

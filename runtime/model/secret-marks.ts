@@ -1,12 +1,11 @@
-// Finds the passwords that are marked inside a text: `--password x`, `DB_PASSWORD='x y'`, `?token=x`, `mysql://user:x@host`.
+// Finds and redacts passwords embedded in text: `--password x`, `DB_PASSWORD='x y'`, `?token=x`, `mysql://user:x@host`.
 //
-// A text does not say which syntax it has. Where the end of a password is in doubt, the longest reading is masked, and every reading
-// counts as a secret. The time is linear: what is read as a password is not read again, and no pattern is retried along a word.
+// The text's syntax is unknown. If the end of a password is ambiguous, the longest reading is masked, and every reading counts as a secret. Runs in linear
+// time: a matched password is not scanned again, and no pattern is retried within a word.
 
-/** What stands in the place of a secret. */
 export const BLOT = "******";
 
-/** The characters to mask, and what a program may take for the password. */
+/** The range to mask, and the values that a program might read as the password. */
 interface Found {
   readonly start: number;
   readonly end: number;
@@ -19,7 +18,7 @@ const MARK = /pass|pwd|secret|token|credential|(?:api|auth|access|private)[_-]?k
 const PASSWORD = /pass(?:w(?:or)?d|phrase)$/i;
 const SEPARATOR = /(\\?["'])?(\s*)(?:([=:])\s*)?/y;
 const ELSEWHERE = /["']?(?:file:|env:|(\/))/y;
-/** A quote that opens before the name: `'DB_PASSWORD=x y'`. It is looked for in a bounded piece. */
+/** A quote that opens before the name: `'DB_PASSWORD=x y'`. Searched within a bounded window. */
 const QUOTE_BEFORE = /(["'])[\w.=-]*$/;
 const LONGEST_NAME = 64;
 const NEXT_PAIR = /[\w.-]{1,64}=/y;
@@ -31,17 +30,17 @@ function matchAt(pattern: RegExp, text: string, at: number): RegExpExecArray | n
   return pattern.exec(text);
 }
 
-/** A configured value without its marked passwords. A quoted one may have several lines. */
+/** Redacts a configured value. A quoted password may span lines. */
 export function valueWithoutMarked(value: string): string {
   return masked(masked(value, logins), markedValues);
 }
 
-/** A message or a log without its marked passwords. A quote that was cut off masks no more than its line. */
+/** Redacts a message or log line by line, so that an unclosed quote masks only its own line. */
 export function withoutMarked(text: string): string {
   return text.split("\n").map(valueWithoutMarked).join("\n");
 }
 
-/** The marked passwords of a value, as they are written and as a program gets them. */
+/** The passwords embedded in a value, both as written and as a program receives them. */
 export function markedIn(value: string): string[] {
   const found = [...logins(value), ...markedValues(masked(value, logins)), ...markedValues(value)];
   return [...new Set(found.flatMap(({ readings }) => readings))].filter((one) => one !== "" && !one.includes(BLOT));
@@ -57,7 +56,7 @@ function masked(text: string, find: (text: string) => Iterable<Found>): string {
   return result + text.slice(copied);
 }
 
-/** `user:password` in URLs. People leave `@` and `/` in a password unescaped. */
+/** `user:password` in URLs. Users often leave `@` and `/` in a password unescaped. */
 function* logins(text: string): Generator<Found> {
   for (const { index } of text.matchAll(/:\/\//g)) {
     const start = index + "://".length;
@@ -106,7 +105,7 @@ function* markedValues(text: string): Generator<Found> {
   }
 }
 
-/** Says which quote is open at a position, as a shell sees it. Positions must not decrease. */
+/** Returns the shell quote that is open at a position. Positions must not decrease. */
 function quoteTracker(text: string): (position: number) => string | undefined {
   let quote: string | undefined;
   let at = 0;
@@ -129,7 +128,7 @@ function marks(name: string, sign: string | undefined, hasBlank: boolean): boole
   return MARK.test(last.join("-"));
 }
 
-/** What the text before a value says about its end. */
+/** The context that determines where a value ends. */
 interface Syntax {
   /** The quote around both name and value. */
   readonly openQuote: string | undefined;

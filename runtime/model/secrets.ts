@@ -1,7 +1,7 @@
-// A CIB without its secrets, for people who may only look, and for reports: what is left still explains itself, and can be planned with.
+// Redacts secrets from a CIB, for read-only users and reports. The result can still be scheduled and explained.
 //
-// A parameter is a secret when its agent says so, or when its name sounds like one. The digests of operations are made from the parameters, and
-// whoever has a digest can try passwords until one fits, so they go, too.
+// A parameter is secret if its agent declares it so, or if its name suggests it. Operation digests are derived from the parameters and would allow offline
+// guessing, so they are redacted too.
 
 import { childNamed, type Element, withAttributes, withChildren } from "../kernel/cib/element.ts";
 import { baseId } from "./cib/resources.ts";
@@ -10,21 +10,20 @@ import { BLOT, markedIn, valueWithoutMarked, withoutMarked } from "./secret-mark
 export { BLOT, withoutMarked };
 
 const NAME = /pass|community|secret|token|credential|key|kg$/i;
-/** A secret that lies on each node, and not here. */
+/** A reference to a secret that is stored on each node. */
 const REFERENCE = /^secret:(?:file:|env:|\/)/;
 
-/** Shorter values, and these words, stand in texts that have no secret: `passive=true`. */
+/** Shorter values, and these keywords, also occur in harmless text: `passive=true`. */
 const SHORTEST_SECRET = 4;
 const TRUTH = /^(?:true|false|none)$/i;
-/** Web hooks have their key in the path. */
+/** Webhooks carry their key in the path. */
 const ADDRESS = /^(\w+:\/\/)(?:[^\s/@]*@)?([^\s/?#]+)[/?#](.+)$/;
 
-/** Whether a parameter of that name holds a secret, as far as a name can say it. */
 export function soundsSecret(name: string): boolean {
   return NAME.test(name);
 }
 
-/** Whether a secret can be told from ordinary words, so that it is redacted wherever it stands. */
+/** True if a secret is unlike ordinary words, so that it can be redacted wherever it occurs. */
 export function isDistinctive(secret: string): boolean {
   return secret.length >= SHORTEST_SECRET && !TRUTH.test(secret);
 }
@@ -33,25 +32,25 @@ function isSecret(name: string, value: string, names: ReadonlySet<string>): bool
   return value !== "" && !REFERENCE.test(value) && (names.has(name) || soundsSecret(name));
 }
 
-/** The passwords that are marked in a value, and the value itself if it is one. `names`: of the parameters that agents call secret. */
+/** The passwords embedded in a value, and the value itself if it is secret. `names`: the parameters that agents declare secret. */
 export function secretsInParameter(name: string, value: string, names: ReadonlySet<string>): string[] {
   return isSecret(name, value, names) ? [value, ...markedIn(value)] : markedIn(value);
 }
 
-/** The password and the path of the address to which an alert goes. */
+/** The password and the path of an alert recipient's URL. */
 export function secretsInRecipient(value: string): string[] {
   const path = ADDRESS.exec(value)?.[3];
   return [...markedIn(value), ...(path === undefined ? [] : [path])];
 }
 
-/** Takes the secrets out of CIBs that have one configuration. Those who look on ask again and again, so it remembers what it has done. */
+/** Redacts CIBs that share one configuration. Read-only clients poll, so results are cached. */
 export interface Blotter {
-  /** What was taken out of the configuration. */
+  /** The secrets removed from the configuration. */
   readonly secrets: readonly string[];
   readonly shown: (cib: Element) => Element;
 }
 
-/** `names`: of the parameters that agents call secret. `cleanText` redacts exit reasons. */
+/** `names`: the parameters that agents declare secret. `cleanText` redacts exit reasons. */
 export function createBlotter(configuration: Element, names: ReadonlySet<string>, cleanText = withoutMarked): Blotter {
   const found = new Set<string>();
   const blotted = withoutValues(configuration, names, found);
@@ -72,7 +71,7 @@ export function createBlotter(configuration: Element, names: ReadonlySet<string>
 
 const ABOVE_HISTORIES: ReadonlySet<string> = new Set(["cib", "status", "node_state", "lrm", "lrm_resources"]);
 
-/** Adds to `found` what it takes out. Of pairs, only instance attributes: neither options nor properties are secrets. */
+/** Adds the removed secrets to `found`. Among nvpairs, only instance attributes can be secret. */
 function withoutValues(top: Element, names: ReadonlySet<string>, found: Set<string>): Element {
   const value = (name: string, text: string): string => {
     if (!isSecret(name, text, names)) return valueWithoutMarked(text);
@@ -97,7 +96,7 @@ function withoutValues(top: Element, names: ReadonlySet<string>, found: Set<stri
   return blot(top, false, false);
 }
 
-/** By id of a primitive: which of its parameters are no longer there. Where it takes parameters from elsewhere, all that are gone anywhere. */
+/** The redacted parameter names by primitive id. A primitive with a template or reference gets all redacted names. */
 function changedResources(before: Element, after: Element): ReadonlyMap<string, ReadonlySet<string>> {
   const [old, now] = [before, after].map((configuration) => childNamed(configuration, "resources"));
   const everywhere = changedNames(old, now);
@@ -125,7 +124,7 @@ function primitivesIn(each: Element): string[] {
   return [...own, ...each.children.flatMap(primitivesIn)];
 }
 
-/** The digest without secrets stays where it was made without all that is gone; the scheduler compares that one (`secretsRemoved`). */
+/** Keeps the secure digest if it excludes all redacted parameters; the scheduler then compares that one (`secretsRemoved`). */
 function withoutDigests(
   top: Element,
   changed: ReadonlyMap<string, ReadonlySet<string>>,

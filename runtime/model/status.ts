@@ -1,5 +1,5 @@
-// How the cluster is, from the CIB and this node's standing: one pure function, so that the same document gives the same answer
-// on every node, in the terminal, in the API and in tests.
+// Computes the cluster status from the CIB and this node's quorum state. It is a pure function, so the same input gives the same result on every node, in the
+// CLI, in the API and in tests.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { Standing } from "../kernel/messages.ts";
@@ -36,18 +36,17 @@ import type { ZoneOffset } from "./values/iso8601.ts";
 import { INFINITY, parseScore } from "./values/score.ts";
 import { isTrue } from "./values/text.ts";
 
-/** What the CIB does not say. */
+/** Inputs that are not in the CIB. */
 export interface StatusExtras {
-  /** Now, for date rules and for failures that expire. Without it, rules count as of the last change. */
+  /** The current time, for date rules and failure expiry. Without it, rules are evaluated as of the last change. */
   readonly epochMs?: number;
   readonly zoneMinutes?: ZoneOffset;
   readonly cluster?: string;
-  /** Name of the node that answers. */
   readonly localNode?: string;
-  /** The nodes of the daemons' configuration, where they are known. */
+  /** The nodes in the daemon's configuration file, if known. */
   readonly nodes?: readonly { readonly id: number; readonly name: string }[];
   readonly acceptsLoss?: boolean;
-  /** As the node that answers sees it. */
+  /** As seen by the local node. */
   readonly arbiter?: ClusterStatus["quorum"]["arbiter"];
   readonly events?: readonly StatusEvent[];
   readonly fencingHistory?: readonly FencingRecord[];
@@ -61,12 +60,12 @@ export interface StatusExtras {
   readonly changedAt?: Readonly<Record<string, number>>;
 }
 
-/** Computes the status. Without a standing (a file, for instance), quorum is what the CIB says. */
+/** Without a quorum state (for a file, say), quorum is taken from the CIB. */
 export function clusterStatus(cib: Element, standing?: Standing, extras: StatusExtras = {}): ClusterStatus {
   return atOnce(statusSteps(cib, standing, extras));
 }
 
-/** The same. The first status of thousands of resources takes long. */
+/** The interruptible form: the first status of thousands of resources takes long. */
 export function* statusSteps(cib: Element, standing: Standing | undefined, extras: StatusExtras): Steps<ClusterStatus> {
   const inVain = yield* saidInVain(childNamed(cib, "configuration") ?? cib);
   const cycles = yield* cycleWarnings(childNamed(cib, "configuration") ?? cib);
@@ -149,7 +148,7 @@ function* readHistories(
   return histories;
 }
 
-/** A node that has left cleanly is not fenced for what was active there, if nothing of that is managed. */
+/** A node that left cleanly is not fenced if all resources active there are unmanaged. */
 function withLeftRunning(
   node: NodeFacts,
   histories: readonly ResourceOnNode[],
@@ -170,8 +169,8 @@ function withLeftRunning(
 }
 
 /**
- * A node that is off runs nothing, so its history does not count. But one that went away while something was active there, and
- * was not fenced since (that would have emptied its history), may still be running it.
+ * Drops the histories of offline nodes. A node that went away with active resources and has not been fenced since (which would have cleared its history)
+ * may still run them, and becomes unclean.
  */
 function settle(
   nodes: readonly NodeFacts[],
@@ -193,7 +192,7 @@ function settle(
   return { nodes: settled, histories: histories.filter(({ node }) => !off.has(node) || suspects.has(node)) };
 }
 
-/** Nobody knows whether what was active on an unclean node still is. */
+/** Marks the resources on unclean nodes, whose state is unknown. */
 function withUncleanMarks(
   histories: readonly ResourceOnNode[],
   nodes: readonly NodeStatus[],
@@ -235,7 +234,7 @@ function quorumStatus(
   return { quorate, primary: quorate, established: true, votes, expectedVotes: members.length, reason, acceptsLoss };
 }
 
-/** Remote nodes, guest nodes (VMs), and the nodes inside of a bundle's containers, by name. */
+/** Remote nodes, guest nodes (VMs) and bundle nodes, by name. */
 function connections(configured: Configured, histories: readonly ResourceOnNode[]): Map<string, Connection> {
   const found = new Map(configured.connections);
   for (const { base, agent } of histories) {
@@ -326,7 +325,7 @@ function remoteStatus(
 
 const FAIL_COUNT = /^fail-count-(.+?)(?:#(.+)_(\d+))?$/;
 
-/** Fail counts of all operations of a resource on a node, added up. */
+/** Sums the fail counts of a resource's operations on each node. */
 function failuresOf(nodes: readonly NodeFacts[], configured: Configured): Failure[] {
   const found = new Map<string, Failure>();
   for (const node of nodes) {

@@ -1,12 +1,11 @@
-// Long work that says where it may be interrupted. A node does it in turns with its other work (os/turns.ts); everybody else does it at once.
+// Cooperative scheduling of long computations, as generators. A node interleaves them with other work (os/turns.ts); other callers run them to completion.
 
-/** Yields wherever other work may come in between. */
+/** Yields wherever other work may run. */
 export type Steps<Result> = Generator<void, Result, void>;
 
-/** Resources, histories or processes in one step: a millisecond or a few. */
+/** Resources, histories or processes per step: a few milliseconds at most. */
 export const ITEMS_A_STEP = 200;
 
-/** Without any interruption. */
 export function atOnce<Result>(steps: Steps<Result>): Result {
   for (;;) {
     const step = steps.next();
@@ -14,7 +13,6 @@ export function atOnce<Result>(steps: Steps<Result>): Result {
   }
 }
 
-/** Does something with each item. */
 export function* eachInSteps<Item>(items: Iterable<Item>, work: (item: Item) => void): Steps<void> {
   let count = 0;
   for (const item of items) {

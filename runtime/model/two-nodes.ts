@@ -11,14 +11,14 @@ const NO_FAILOVER =
 export const TWO_NODE_REMEDY =
   'Set "quorum": { "twoNode": true } in the configuration file of both nodes, or an arbiter (docs/quorum.md).';
 
-/** What two nodes do when one is lost, and how to get failover. `remedy`: for a cluster whose votes are configured elsewhere. */
+/** Explains what happens when one of two nodes is lost, and how to get failover. `remedy`: for a cluster whose votes are configured elsewhere. */
 export function noFailoverText(hasTieBreaker: boolean, remedy = TWO_NODE_REMEDY): string {
   if (!hasTieBreaker) return `${NO_FAILOVER} ${remedy}`;
   return `With the tie breaker, only the node with the lowest id goes on alone. If that node is lost, nothing fails over. ${remedy} Remove the tie breaker then.`;
 }
 
 /**
- * Whether nothing decides between two nodes. `autoTieBreaker` does not count: it survives the loss of only one of them.
+ * True for two nodes without twoNode, arbiter or quorum device. `autoTieBreaker` does not count: it survives the loss of only one of them.
  * `engine`: the votes of the backend's cluster engine, if it has one.
  */
 export function lacksFailover(
@@ -42,7 +42,7 @@ export function twoNodesProblem({ autoTieBreaker }: { readonly autoTieBreaker: b
   return warning(noFailoverText(autoTieBreaker));
 }
 
-/** For a file, which says nothing of the quorum settings. `isOurs`: a cluster of Systole wrote it, and has given this advice already. */
+/** For a file, which has no quorum settings. `isOurs`: a Systole cluster wrote it, and has given this advice already. */
 export function quorumProblemsOfFile(configuration: Element, isOurs: boolean): Problem[] {
   const nodes = childrenNamed(childNamed(configuration, "nodes"), "node");
   const members = nodes.filter(({ attributes }) => attributes["type"] !== "remote").length;

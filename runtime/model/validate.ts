@@ -1,9 +1,9 @@
-// Is this a CIB that the cluster can run with? Asked before anything is taken from outside; the answer is all of its faults,
-// each with element, id, place, cause and what to do. One fault of severity "error" refuses the document whole.
+// Validates a CIB before it is accepted from outside. It reports all problems, each with element, id, path, cause and remedy. One error rejects the whole
+// document.
 //
-//   survey (grammar, values, ids) -> references -> rules -> options        all of them linear in the size of the document
+//   survey (grammar, values, ids) -> references -> rules -> options        each linear in the size of the document
 //
-// The configuration is checked; the status section belongs to the cluster itself and is only bounded by the reader.
+// The status section belongs to the cluster and is not validated; the reader only bounds its size.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { didYouMean } from "./nearest.ts";
@@ -19,10 +19,9 @@ import { foundNamed, invalidValueText, type Survey, surveyConfiguration } from "
 
 export type { Problem } from "./validate/problem.ts";
 
-/** Sections that Pacemaker's schemas want even when they are empty. */
+/** Sections that Pacemaker's schemas require even when they are empty. */
 const EXPECTED_SECTIONS = ["crm_config", "nodes", "resources", "constraints"];
 
-/** All faults of a whole CIB document; none when it is empty of them. */
 export function validateCib(cib: Element): Problem[] {
   const problems = new Problems();
   const place: Place = { parent: undefined, name: cib.name.slice(0, 80), id: undefined };
@@ -71,10 +70,7 @@ export function validateCib(cib: Element): Problem[] {
   return problems.list();
 }
 
-/**
- * All faults of a <configuration>. What the previous one had already does not refuse a change: such a fault becomes a warning,
- * so that a cluster that was taken over with a fault in it can still be changed.
- */
+/** Errors that `previous` already had become warnings, so that a cluster imported with errors can still be changed. */
 export function validateConfiguration(next: Element, previous?: Element): Problem[] {
   const found = problemsOf(next);
   if (previous === undefined || !found.some((problem) => problem.severity === "error")) return found;
@@ -87,8 +83,8 @@ export function validateConfiguration(next: Element, previous?: Element): Proble
 }
 
 /**
- * Makes a check of one configuration after the other, for a cluster that runs: gives all errors of the next one that the previous one
- * did not have, and no warnings. A change costs by what it changes, as long as there are no errors (see validate/known-good.ts).
+ * Creates the validator for a running cluster's successive configurations. It returns only new errors, and no warnings. While there are none, its cost is
+ * proportional to the change (see validate/incremental.ts).
  */
 export function createConfigurationCheck(): (next: Element, previous: Element | undefined) => Problem[] {
   const known = new KnownGood();
@@ -144,10 +140,9 @@ function check(configuration: Element, above: Place, problems: Problems): Survey
   return survey;
 }
 
-/** Long enough for every sentence of ours; a value that somebody has pasted may be longer. */
+/** Enough for every message, unless it quotes a very long value. */
 const MAX_PROBLEM_CHARACTERS = 4_096;
 
-/** One problem as a line: element, id, place, text. */
 export function problemText(problem: Problem): string {
   const id = problem.id === undefined ? "" : ` id="${problem.id}"`;
   return oneLine(`<${problem.element}${id}> (${problem.path}): ${problem.text}`, MAX_PROBLEM_CHARACTERS);

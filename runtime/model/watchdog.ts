@@ -1,4 +1,4 @@
-// What a CIB says of watchdogs: whether nodes are fenced by their own, after how long a lost one counts as off, and of which nodes that holds.
+// Reads the watchdog fencing configuration: whether it is enabled, the timeout after which a lost node counts as fenced, and which nodes have promised a reset.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../kernel/messages.ts";
@@ -10,31 +10,30 @@ import { fenceDevicesOf, hasServicesIn, isDisabled, readParameters } from "./cib
 import { nodeRecord, nodeRecordEdits, WATCHDOG_PROMISE } from "./records/node-records.ts";
 import { sameText } from "./values/text.ts";
 
-/** The type of the fence device that stands for the watchdogs of all nodes. */
+/** The type of the fence device that represents the watchdogs of all nodes. */
 export const WATCHDOG = "systole:watchdog";
-/** The id of the device where only the property is set, as in Pacemaker. */
+/** The device id if only the property is set, as in Pacemaker. */
 export const IMPLICIT_WATCHDOG = "watchdog";
 const DEFAULT_MS = 15_000;
 
 /** With these, a node without quorum stops its services by itself. */
 const STOPPING_POLICIES = ["stop", "fence"];
 
-/** How watchdogs are used. */
 export interface WatchdogUse {
   readonly totalMs: number;
-  /** The shared disk with a slot for each node, where there is one. */
+  /** The shared SBD disk, if any. */
   readonly disk?: string;
-  /** Why they cannot be used with this configuration, in a sentence. */
+  /** Why this configuration cannot use watchdogs. */
   readonly objection?: string;
 }
 
-/** Whether there is anything that could run besides fence devices. */
+/** True if there is a primitive other than a fence device. */
 export function hasServices(cib: Element): boolean {
   // The class of a resource does not depend on the time.
   return hasServicesIn(configurationAt(cib, momentAt(0)));
 }
 
-/** Undefined where nobody counts on watchdogs. */
+/** Undefined if watchdog fencing is not configured. */
 export function watchdogUse(cib: Element, moment: Moment = lastWritten(cib)): WatchdogUse | undefined {
   return useIn(configurationAt(cib, moment));
 }
@@ -56,14 +55,13 @@ function nodeOf(cib: Element, id: string): Element | undefined {
   return childNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node", id);
 }
 
-/** What a node has promised. */
+/** A node's promise that its watchdog resets it within `totalMs`. */
 export interface WatchdogPromise {
   readonly totalMs: number;
-  /** The shared disk on which it also obeys a message, and only that where it does not hear the others. */
+  /** The SBD disk on which it also obeys a fence message, and only that while the other nodes are unreachable. */
   readonly disk?: string;
 }
 
-/** What the node with this id has promised; undefined when it has promised nothing. */
 export function promiseOfNode(cib: Element, id: string): WatchdogPromise | undefined {
   const text = nodeRecord(cib, id, WATCHDOG_PROMISE) ?? "";
   const totalMs = Number.parseInt(text, 10);
@@ -71,7 +69,6 @@ export function promiseOfNode(cib: Element, id: string): WatchdogPromise | undef
   return totalMs > 0 ? { totalMs, ...given({ disk }) } : undefined;
 }
 
-/** The same, by the name of the node. */
 export function promiseByName(cib: Element, name: string): WatchdogPromise | undefined {
   const nodes = childNamed(childNamed(cib, "configuration"), "nodes");
   const node = childrenNamed(nodes, "node").find(({ attributes: { uname = "" } }) => sameText(uname, name));
@@ -82,15 +79,15 @@ export function isSamePromise(one: WatchdogPromise | undefined, other: WatchdogP
   return one?.totalMs === other?.totalMs && one?.disk === other?.disk;
 }
 
-/** Requests with this in their id are those of a node about its own promise. */
+/** Marks the ids of a node's requests about its own promise. */
 export const OWN_REQUEST = ":watchdog:";
 
-/** Why a node cannot be fenced by its watchdog, for those who have only its name. */
+/** Explains that a node cannot be fenced by its watchdog. */
 export function unarmedWords(name: string): string {
   return `${name} has no watchdog that would reset it, or had none when it was last here. "systole status" on ${name} says why.`;
 }
 
-/** The edits that make this the promise of a node; none where the node is not in the CIB. */
+/** Records or removes a node's promise. No edits if the node is not in the CIB. */
 export function promiseEdits(cib: Element, id: string, promise: WatchdogPromise | undefined): readonly CibEdit[] {
   if (promise === undefined) return nodeRecordEdits(cib, id, WATCHDOG_PROMISE, undefined);
   if (nodeOf(cib, id) === undefined) return [];

@@ -1,5 +1,4 @@
-// Makes a configuration, as it stands in the CIB, of what a file says. The same functions do it that the commands use, so a resource of a file is like
-// one of `systole resource create`, and a constraint like one of `systole constraint add`.
+// Builds CIB elements from a configuration file. It shares its builders with `resource create` and `constraint add`, so both give the same result.
 
 import {
   childNamed,
@@ -37,21 +36,21 @@ import {
 import { type LostSecret, withKeptSecrets } from "./kept-secrets.ts";
 import { madeId, settle } from "./settle.ts";
 
-/** How often something is looked at when the file does not say it; as the commands have it. */
+/** Default monitor intervals, as in the commands. */
 const MONITOR = { resource: "10s", "fence-device": "5min" } as const;
 
-/** What an agent says of itself. Of one that nobody knows, nothing is known. */
+/** Agent metadata; empty for an unknown agent. */
 export interface KnownAgent {
-  /** How long operations may take. */
+  /** Advised timeouts, by operation. */
   readonly timeouts: Readonly<Record<string, string>>;
   readonly parameters?: readonly { readonly name: string; readonly type: string }[];
   readonly cloneMeta?: CloneMeta;
-  /** The timeouts in op_defaults, which beat the agent's. */
+  /** Timeouts from op_defaults, which override the advised ones. */
   readonly defaultTimeout?: DefaultTimeout;
 }
 export type Agents = (agent: AgentAttributes) => KnownAgent;
 
-/** The agents under the op_defaults that are among these sections. */
+/** Adds the op_defaults of these sections to each agent's metadata. */
 export function underOperationDefaults(agents: Agents, sections: readonly Element[]): Agents {
   const sets = sections.flatMap(({ name, children }) => (name === "op_defaults" ? children : []));
   const defaultTimeout = defaultTimeouts(element("configuration", {}, [element("op_defaults", {}, sets)]));
@@ -62,7 +61,6 @@ type Pairs = readonly (readonly [string, string])[];
 
 const pairsOf = (values: Values = {}): Pairs => Object.entries(values).map(([name, value]) => [name, `${value}`]);
 
-/** The element that a part of the file stands for. */
 export function elementOf(part: Part, agents: Agents, around?: Collection["kind"]): Element {
   if (part.kind === "element") return rawElement(part, agents, part.name);
   if (part.kind === "alert") return alert(part, agents);
@@ -82,7 +80,7 @@ function service(part: Service, agents: Agents, around: Collection["kind"] | und
   const usual = operationsOf(wish, madeId).map((one) => underDefaults(one, agent, defaultTimeout));
   const more = part.more.map((one) => inner(one, agents, id));
   const said = part.operations?.map((one) => operation(id, one));
-  // Those with options of their own stand there as elements.
+  // Operations with nested options are given as raw elements.
   const operations = said ?? (more.some(({ name }) => name === "operations") ? [] : usual);
   return element("primitive", { id, ...agent, description }, [
     ...pairSet("instance_attributes", `${id}-instance_attributes`, pairsOf(part.parameters), madeId),
@@ -112,7 +110,7 @@ function collection(part: Collection, agents: Agents): Element {
 
 function alert(part: Alert, agents: Agents): Element {
   const { id, description, to = [], about = [], failuresOnly = false } = part;
-  // A program is named with its directory, so a bare word can only be a plugin.
+  // A program path contains a directory, so a bare name is a plugin.
   const path = /[/:]/.test(part.path) ? part.path : `systole:${part.path}`;
   const meta = { ...(failuresOnly && { [FAILURES_ONLY]: true }), ...part.meta };
   const kinds = about.map((kind) => element(`select_${kind}`));
@@ -125,19 +123,18 @@ function alert(part: Alert, agents: Agents): Element {
   ]);
 }
 
-/** The meta attributes that the agents within a clone need. Raw elements say exactly what is to be in the CIB, and add nothing. */
+/** The meta attributes that a clone's agents require. Raw elements are taken literally and add none. */
 function neededMeta(part: Part, agents: Agents): Pairs {
   if (part.kind === "element") return [];
   if ("members" in part) return part.members.flatMap((member) => neededMeta(member, agents));
   return part.kind === "resource" ? Object.entries(agents(agentNamed(part.agent)).cloneMeta ?? {}) : [];
 }
 
-/** What stands in something that has an id. */
 function inner(part: Part, agents: Agents, owner: string): Element {
   return part.kind === "element" ? rawElement(part, agents, owner) : elementOf(part, agents);
 }
 
-/** What needs an id, and is given none, gets one that tells where it stands. */
+/** Generates missing ids from the owner's id. */
 function rawElement({ name, attributes, children }: RawElement, agents: Agents, owner: string): Element {
   const said = Object.fromEntries(pairsOf(attributes));
   const { id, name: label = name } = said;
@@ -169,8 +166,8 @@ function nodeElements({ nodes = {} }: ClusterDocument, cib: Element): Element[] 
 }
 
 /**
- * The constraint that a sentence says, in a CIB with the resources and nodes that it names.
- * @throws FileFault
+ * Parses a constraint, resolving its resources and nodes in `cib`.
+ * @throws ConfigFileError
  */
 export function sentenceElement(said: string, cib: Element): Element {
   const found = constraintOf(cib, said);
@@ -178,7 +175,7 @@ export function sentenceElement(said: string, cib: Element): Element {
   return withMadeIds(found);
 }
 
-/** The constraints, each of which sees those before it: two of them may contradict each other. */
+/** Each constraint is checked against the earlier ones, which it may contradict. */
 function constraintElements({ constraints }: ClusterDocument, agents: Agents, around: readonly Element[]): Element[] {
   const made: Element[] = [];
   for (const said of constraints) {
@@ -199,8 +196,8 @@ function withMadeIds({ name, attributes, children }: Element): Element {
 }
 
 /**
- * The <configuration> that the file says, in the place of the one that runs.
- * @throws FileFault
+ * The <configuration> that results from applying the file to the running one.
+ * @throws ConfigFileError
  */
 export function configurationOf(
   document: ClusterDocument,
@@ -233,7 +230,7 @@ export function configurationOf(
   return { ...settle(complete, running), lost };
 }
 
-/** A warning if the default leaves operations without a timeout less time than their agents advise. */
+/** Warns if the default timeout is shorter than an agent advises. */
 export function shortDefaultWarnings(cib: Element, agents: Agents): string[] {
   const primitives = [...resourcePlaces(cib).values()].flatMap(({ element: primitive }) => {
     if (primitive.name !== "primitive") return [];

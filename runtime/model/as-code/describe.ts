@@ -1,5 +1,5 @@
-// Says a configuration in the words of a file. Every word is tried: the element that it makes must be the one that is there. What no word makes is said
-// as an element, so nothing is lost.
+// Exports a configuration as a `ClusterDocument`. Each high-level form is built again and compared with the original element; if they differ, the raw element
+// is exported, so nothing is lost.
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import {
@@ -38,10 +38,10 @@ type Pairs = Readonly<Record<string, string>>;
 const RESOURCES = ["configuration", "resources"];
 const CONSTRAINTS = ["configuration", "constraints"];
 const ALERTS = ["configuration", "alerts"];
-/** The set of properties that has precedence by its id. */
+/** The property set that takes precedence by its id. */
 const BOOTSTRAP = "cib-bootstrap-options";
 
-/** As people write it: 5 and true without quotes, where that says the same. */
+/** Converts numbers and booleans to unquoted literals where that is lossless. */
 function literalOf(text: string): Value {
   if (text === "true" || text === "false") return text === "true";
   return /^-?\d{1,15}$/.test(text) && `${Number(text)}` === text ? Number(text) : text;
@@ -51,7 +51,7 @@ function withoutComments(children: readonly Element[]): Element[] {
   return children.filter((child) => commentText(child) === undefined);
 }
 
-/** A set of options that is said as an object, and its pairs. */
+/** An attribute set that is exported as an object. */
 interface WordedSet {
   readonly set: Element | undefined;
   readonly pairs: Pairs;
@@ -62,14 +62,14 @@ const NO_SET: WordedSet = { set: undefined, pairs: {} };
 const isResource = ({ name }: Element): boolean => RESOURCE_ELEMENTS.some((one) => one === name);
 const hasMembers = (values: object): boolean => Object.keys(values).length > 0;
 
-/** Elements whose ids people do not read. */
+/** Elements whose ids are omitted from the export. */
 const NAMELESS = new Set([
   ...["nvpair", "instance_attributes", "meta_attributes", "utilization", "cluster_property_set", "op"],
   ...["rule", "expression", "date_expression", "rsc_expression", "op_expression", "duration", "date_spec"],
   "resource_set",
 ]);
 
-/** In the type that the agent takes, so that the file compiles. */
+/** Uses the agent's parameter types, so that the file compiles. */
 function parameterValues(pairs: Pairs, agent: KnownAgent): Values {
   const entries = Object.entries(pairs).map(([name, text]): [string, Value] => {
     const type = agent.parameters?.find((one) => one.name === name)?.type;
@@ -82,7 +82,7 @@ function valuesOf(pairs: Pairs): Values {
   return Object.fromEntries(Object.entries(pairs).map(([name, text]) => [name, literalOf(text)]));
 }
 
-/** Monitor and timeouts, as far as they are not what the agent suggests. */
+/** The monitor interval, and the timeouts that differ from the agent's advice. */
 function operationWords(
   primitive: Element,
   { timeouts, defaultTimeout }: KnownAgent,
@@ -94,7 +94,7 @@ function operationWords(
   const own = operations.flatMap((operation): [string, string][] => {
     const { name = "", timeout } = operation.attributes;
     const isAdvised = timeout === (timeouts[name] ?? (name === "monitor" ? "20s" : undefined));
-    // A timeout of the user may equal the advice. It still has to beat a default.
+    // An explicit timeout that equals the advice must still override a default.
     const isImplied =
       isAdvised && adviceOf(operation) !== undefined && defaultTimeout?.(primitive.attributes, operation) === undefined;
     return timeout === undefined || isImplied ? [] : [[name, timeout]];
@@ -103,14 +103,14 @@ function operationWords(
   return { monitor: first?.["interval"] ?? false, ...said };
 }
 
-/** An id is only told where something refers to it. */
+/** Keeps the id only if it is referenced. */
 function operationValues({ attributes: { id = "", ...attributes } }: Element, wanted: ReadonlySet<string>): Values {
   return valuesOf(wanted.has(id) ? { id, ...attributes } : attributes);
 }
 
 class Describer {
   readonly #agents: Agents;
-  /** Ids that something refers to. Words have no ids, so these stand in elements. */
+  /** Referenced ids. High-level forms have no ids, so these elements are exported raw. */
   readonly #wanted: ReadonlySet<string>;
 
   constructor(configuration: Element, agents: Agents) {
@@ -129,7 +129,7 @@ class Describer {
     return this.#referencedIn(element).length > 0;
   }
 
-  /** The first set of this name, if an object can say it and `known` has all its names. */
+  /** The first set of this name, if an object can represent it and `known` has all its keys. */
   #firstPairs(owner: Element | undefined, name: string, known?: object): WordedSet {
     const set = childNamed(owner, name);
     if (set === undefined || !isPlain(set) || this.#isReferenced(set)) return NO_SET;
@@ -161,7 +161,7 @@ class Describer {
     return keepsIds && keepsSecrets && sameElement(settledElement(made, element, above), element);
   }
 
-  /** Operations are said in words, else by their attributes, else as elements. */
+  /** Candidate forms, best first: operations as options, as attributes, as raw elements. */
   #services(primitive: Element): Service[] {
     const { id = "", description } = primitive.attributes;
     const agent = shortName(primitive.attributes);
@@ -254,7 +254,7 @@ class Describer {
     return this.#makes(part, element, ALERTS) ? part : this.raw(element, ALERTS);
   }
 
-  /** Each as a sentence, where reading that sentence after the earlier constraints makes this very constraint. */
+  /** Exports a constraint as text if parsing that text after the earlier constraints reproduces it. */
   constraints(configuration: Element): (string | Part)[] {
     const others = configuration.children.filter(({ name }) => name !== "constraints");
     const all = withoutComments(childNamed(configuration, "constraints")?.children ?? []);
@@ -278,11 +278,11 @@ class Describer {
     });
   }
 
-  /** A section of options: what has words, and the section with the rest. */
+  /** Splits an options section into plain values and the remainder. */
   options(section: Element, known: object): { readonly values: Values; readonly rest: Element } {
     const sets = withoutComments(section.children);
     const [first] = sets;
-    // The words make the set BOOTSTRAP, which must not overtake another one.
+    // Plain values become the set BOOTSTRAP, which must not gain precedence over another set.
     const mayLead = section.name !== "crm_config" || sets.length === 1 || first?.attributes["id"] === BOOTSTRAP;
     const { set, pairs } =
       first !== undefined && mayLead && !hasKeptSecret(first) ? this.#firstPairs(section, first.name, known) : NO_SET;
@@ -290,7 +290,7 @@ class Describer {
     return { values: valuesOf(pairs), rest: { ...section, children: sets.filter((one) => one !== worded) } };
   }
 
-  /** As it stands there. Ids that nobody refers to are left out where that says the same. A secret is found again by its ids. */
+  /** Omits unreferenced ids where that is lossless. Secrets keep theirs, by which they are restored. */
   raw(element: Element, above: readonly string[]): RawElement {
     const short = this.#element(element, (id) => this.#wanted.has(id) || id === BOOTSTRAP);
     return this.#makes(short, element, above) ? short : this.#element(element, () => true);
@@ -308,7 +308,7 @@ class Describer {
   }
 }
 
-/** The first plain set of a node. Its other sets stay in the cluster, as the node itself does. */
+/** A node's first plain set. Its other sets stay in the cluster, like the node itself. */
 function nodeValues(node: Element, name: string): Values {
   const values = new Map<string, string | undefined>();
   for (const { attributes } of childrenNamed(childrenNamed(node, name).find(isPlain), "nvpair")) {
@@ -331,7 +331,6 @@ function nodeWords(nodes: Element): NonNullable<ClusterDocument["nodes"]> {
 
 const WORDED = new Set(["crm_config", "nodes", "resources", "constraints", "rsc_defaults", "alerts"]);
 
-/** A cluster's configuration in the words of a file. */
 export function describeConfiguration(cib: Element, agents: Agents): ClusterDocument {
   const intent = intentOf(childNamed(cib, "configuration") ?? newElement("configuration"));
   const { configuration } = withoutSecrets(intent, agents);

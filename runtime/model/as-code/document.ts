@@ -1,5 +1,5 @@
-// What a configuration in TypeScript comes to when it has been read: plain data, in the words of runtime/config/mod.ts. Anybody may have written it,
-// perhaps without a compiler, so it is checked here, and what is wrong is said with its place in the file.
+// Schema and validation of an evaluated configuration file (see runtime/config/mod.ts). The file may never have been type-checked, so errors are reported here,
+// with their source position.
 
 import Type, { type Static } from "typebox";
 import { Compile } from "typebox/schema";
@@ -7,7 +7,7 @@ import { isRecord } from "../../kernel/objects.ts";
 import { ALERT_KINDS } from "../edits/alert.ts";
 import { didYouMean } from "../nearest.ts";
 
-/** Something in the file cannot be. `at`: line and column of the module that was read, for who knows which file they are from. */
+/** `at` is the line and column in the evaluated module; the caller maps it to a source file. */
 export class FileFault extends Error {
   override readonly name = "FileFault";
   readonly at: string | undefined;
@@ -20,7 +20,7 @@ export class FileFault extends Error {
 
 const closed = { additionalProperties: false } as const;
 const values = Type.Record(Type.String(), Type.Union([Type.String(), Type.Number(), Type.Boolean()]));
-/** Parts within parts are looked at one by one. */
+/** Nested parts are validated one by one. */
 const parts = Type.Array(Type.Unknown());
 
 const common = {
@@ -96,17 +96,14 @@ export type Collection = Omit<Static<typeof collectionSchema>, "more" | "members
   readonly more: readonly Part[];
   readonly members: readonly Part[];
 };
-/** An element as it stands in the CIB. */
 export type RawElement = Omit<Static<typeof elementSchema>, "children"> & { readonly children: readonly Part[] };
-/** Who is notified of events. */
 export type Alert = Omit<Static<typeof alertSchema>, "more"> & { readonly more: readonly Part[] };
 export type Part = Service | Collection | RawElement | Alert;
 
 type Cluster = Static<typeof clusterSchema>;
-/** All that a file says. */
 export interface ClusterDocument extends Pick<Cluster, "properties" | "defaults" | "nodes"> {
   readonly resources: readonly Part[];
-  /** Sentences, and elements where there is no sentence. */
+  /** Text, or raw elements for constraints that have no text form. */
   readonly constraints: readonly (string | Part)[];
   readonly alerts?: readonly Part[];
   readonly more: readonly Part[];
@@ -121,8 +118,8 @@ const checkCluster = Compile(clusterSchema);
 const NOT_A_CLUSTER = "The file exports no cluster. Write: export default cluster({ ... })";
 
 /**
- * What a file exports by default.
- * @throws FileFault
+ * Validates a file's default export.
+ * @throws ConfigFileError
  */
 export function readDocument(exported: unknown): ClusterDocument {
   if (!isRecord(exported) || exported["kind"] !== "cluster") throw new FileFault(NOT_A_CLUSTER);
@@ -156,7 +153,7 @@ function readPart(part: unknown): Part {
   throw faultOf(who, part, collectionSchema, checkCollection);
 }
 
-/** The first thing that is wrong, as the author would see it. */
+/** Describes the first schema violation. */
 function faultOf(
   who: string,
   said: Readonly<Record<string, unknown>>,

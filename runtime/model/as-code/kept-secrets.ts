@@ -1,5 +1,5 @@
-// An exported file has `secret:kept` in the place of each value with a password. Applying the file takes the value from the element that it came from.
-// That element is never found by its position: sets and recipients can be deleted and reordered.
+// Replaces secrets with `secret:kept` on export, and restores them from the running configuration on apply.
+// The original element is never matched by position, because sets and recipients can be deleted and reordered.
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
@@ -10,7 +10,7 @@ import { parseIntervalMs } from "../values/duration.ts";
 import { isMade } from "./settle.ts";
 import { isPlain, OPTION_SETS } from "./state.ts";
 
-/** Stands for a value that the cluster has and the file does not show. */
+/** Placeholder for a value that stays in the cluster. */
 export const KEPT_SECRET = "secret:kept";
 
 type Parameters = readonly { readonly name: string; readonly type: string }[] | undefined;
@@ -33,7 +33,7 @@ function secretsIn({ name: kind, attributes }: Element, parameters: Parameters, 
   return (inAlerts ? secretsInRecipient(value) : markedIn(value)).map((part) => (isDistinctive(part) ? part : value));
 }
 
-/** A configuration with `secret:kept` for each value that is or contains a secret, and those secrets. */
+/** Replaces each value that is or contains a secret with `secret:kept`, and returns those secrets too. */
 export function withoutSecrets(
   configuration: Element,
   agents: ParametersOf,
@@ -50,16 +50,15 @@ export function withoutSecrets(
   return { configuration: hide(configuration, undefined, false), secrets };
 }
 
-/** Whether `secret:kept` stands in this element or below it. */
 export function hasKeptSecret({ attributes, children }: Element): boolean {
   return attributes["value"] === KEPT_SECRET || children.some(hasKeptSecret);
 }
 
-/** A pair or a secret recipient, with the keys by which it is found again. */
+/** An nvpair or secret recipient, with its lookup keys. */
 interface Slot {
   readonly element: Element;
   readonly owner: Element;
-  /** By its id, by the id of its parent, and by where it applies. The first two are absent without such an id. */
+  /** Its id, its parent's id, and its scope. The first two are omitted if the id is generated. */
   readonly keys: readonly string[];
 }
 
@@ -105,14 +104,14 @@ function byKey(slots: readonly Slot[]): ReadonlyMap<string, readonly Element[]> 
   return found;
 }
 
-/** A `secret:kept` for which the cluster has no value, or no single one. */
+/** A `secret:kept` that matches no running value, or more than one. */
 export interface LostSecret {
   readonly resource: string;
   readonly parameter: string;
   readonly isAmbiguous: boolean;
 }
 
-/** An element of a file, with the running value for each `secret:kept` whose origin is certain. */
+/** Restores the running value for each unambiguous `secret:kept`. */
 export function withKeptSecrets(
   wanted: Element,
   running: Element,
@@ -120,7 +119,7 @@ export function withKeptSecrets(
   if (!hasKeptSecret(wanted)) return { element: wanted, lost: [] };
   const slots = slotsIn(wanted);
   const kept = slots.filter(({ element }) => element.attributes["value"] === KEPT_SECRET);
-  // A recipient that the file spells out is not the one that it hides.
+  // A recipient that the file lists in plain text cannot be the hidden one.
   const isSpelledOut = ({ element: { name, attributes }, owner }: Slot): boolean =>
     name === "recipient" &&
     attributes["value"] !== KEPT_SECRET &&
@@ -137,7 +136,7 @@ export function withKeptSecrets(
     const [key = ""] = keys;
     const [origin, ...others] = origins.get(key) ?? [];
     const value = origin?.attributes["value"];
-    // Of a node's attributes, a file always has the first of each name.
+    // For node attributes, a file always has the first of each name.
     const isAmbiguous =
       value !== undefined && owner.name !== "node" && (others.length > 0 || claims.get(key)?.length !== 1);
     const { id = "the cluster", uname: resource = id } = owner.attributes;

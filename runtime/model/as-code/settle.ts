@@ -1,6 +1,5 @@
-// Puts a configuration from a file in the place of the one that runs. The file says what matters, and nothing else becomes different: ids that nobody
-// has chosen, an order without a meaning and comments stay as they are in the cluster. So does what is no business of the file: nodes, and state
-// (state.ts).
+// Reconciles a configuration from a file with the running one, changing as little as possible. Generated ids, insignificant order and comments are kept, as are
+// nodes and runtime state (state.ts).
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
@@ -10,21 +9,20 @@ import { idMaker, resourcePlaces } from "../edits/plan.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import { applicable, isMove, isPlain, isWritable, OPTION_SETS, stateOf } from "./state.ts";
 
-/** Stands before an id that the program has made. No id that people choose can begin so. */
+/** Prefix of generated ids. A valid user id cannot start with it. */
 const MADE = "\u0001";
 
-/** An id that can be another one. */
+/** Marks an id as generated, and therefore replaceable. */
 export function madeId(wanted: string): string {
   return `${MADE}${wanted.replaceAll(MADE, "")}`;
 }
 
-/** Whether nobody has chosen this id. */
 export const isMade = (id: string | undefined): boolean => id === undefined || id.startsWith(MADE);
 
-/** Here it does not matter what stands first. */
+/** Elements whose child order is insignificant. */
 const UNORDERED = new Set([...OPTION_SETS, "operations", "configuration", "crm_config", "constraints", "nodes"]);
 
-/** Meta attributes that commands switch. A file may set them; if it does not, they stay. */
+/** Meta attributes that commands toggle. They are kept unless the file sets them. */
 const SWITCHES = /^(target-role|is-managed|maintenance)$/;
 
 /** An empty section, or one of empty sets. */
@@ -34,21 +32,21 @@ function saysNothing(element: Element, isSection: boolean): boolean {
   return canBeEmpty && isPlain(element) && element.children.every((child) => saysNothing(child, false));
 }
 
-/** What an order of two resources says, whether it is written out or not. */
+/** The attributes of an ordering, with defaults filled in. */
 function orderWords({ first, then, ...others }: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
   const { "first-action": action = "start", "then-action": next = action, kind = "Mandatory", ...rest } = others;
   const { symmetrical = "true", ...more } = rest;
   return { ...more, first: `${first}`, last: `${then}`, action, next, kind, symmetrical };
 }
 
-/** What a rule says besides its terms, whether it is written out or not. Within another rule, a score means nothing. */
+/** The attributes of a rule, with defaults filled in. The score of a nested rule has no effect. */
 function ruleWords({ attributes, children }: Element, isNested: boolean): string {
   const { role, score, "score-attribute": attribute, "boolean-op": operator = "and", "id-ref": other } = attributes;
   const effect = isNested ? [] : [role?.replace("Master", "Promoted"), score, attribute];
   return JSON.stringify([other, children.length > 1 ? operator : "", effect]);
 }
 
-/** An operation keeps its id, unless its timeout changes and the id would say wrongly whether that is the agent's advice (advised-timeouts.ts). */
+/** An operation keeps its id, unless its timeout changes and the id would then misreport it as advised or not (advised-timeouts.ts). */
 function operationAttributes(wanted: Element, running: Element): Readonly<Record<string, string>> {
   const { id, timeout } = running.attributes;
   const advice = adviceOf(wanted);
@@ -58,7 +56,7 @@ function operationAttributes(wanted: Element, running: Element): Readonly<Record
   return next.attributes["timeout"] === timeout || adviceOf(next) === advice ? next.attributes : wanted.attributes;
 }
 
-/** By what an element without an id of its own is found again: first all of it, then less. */
+/** Keys for matching an element without a user id: an exact key, then a looser one. */
 function marksOf(element: Element): readonly [string, string] {
   const { name, attributes, children } = element;
   const twice = (mark: string): readonly [string, string] => [mark, mark];
@@ -78,13 +76,13 @@ function marksOf(element: Element): readonly [string, string] {
   return [words(said, hasMore ? constraintText(element) : (said["score"] ?? "")), words(said, "")];
 }
 
-/** One child of the new configuration, and what it was. */
+/** A child of the new configuration and its running counterpart. */
 interface Pair {
   readonly wanted: Element;
   readonly running: Element | undefined;
 }
 
-/** The children in the order that they are to have. `kept`: what remains of running children that the file does not name. */
+/** Orders the children. `kept`: the remainders of running children that the file omits. */
 function arranged(
   parent: string,
   made: readonly (readonly [Element, Element | undefined])[],
@@ -98,7 +96,7 @@ function arranged(
   if (UNORDERED.has(parent))
     return all.sort((a, b) => Math.sign(placeOf(a[1]) - placeOf(b[1]) || 0)).map(([child]) => child);
   if (parent === "resources") return all.map(([child]) => child);
-  // Among those of one name, the first counts more. Which name comes first says nothing.
+  // Order sets the precedence among elements of one name, but is insignificant between names.
   const waiting = [...made.map(([child]) => child)];
   const next = (name: string): Element[] => {
     const at = waiting.findIndex((child) => child.name === name);
@@ -107,7 +105,7 @@ function arranged(
   return [...before.flatMap((child) => kept.get(child) ?? next(child.name)), ...waiting];
 }
 
-/** Puts comments back before what they stood before. */
+/** Reinserts each comment before the element that it preceded. */
 function withComments(
   children: readonly Element[],
   origins: ReadonlyMap<Element, Element>,
@@ -128,7 +126,7 @@ function withComments(
 }
 
 class Settling {
-  /** Resources may go from one group to another. */
+  /** Resources can move between groups. */
   readonly #resources = new Map<string, Element>();
 
   readonly #state: ReadonlySet<Element>;
@@ -165,7 +163,7 @@ class Settling {
     return { name: wanted.name, attributes, children };
   }
 
-  /** What remains of a running element that the file does not name; undefined when it goes. `above`: the names of what it stands in. */
+  /** The part to keep of a running element that the file omits, if any. `above`: the names of its ancestors. */
   #remainder(child: Element, above: readonly string[]): Element | undefined {
     if (above.includes("nodes") || this.#state.has(child) || saysNothing(child, above.length === 1)) return child;
     if (child.name === "nvpair") {
@@ -193,7 +191,7 @@ class Settling {
     return { ...(own !== undefined && { id: own }), ...said, ...foreign };
   }
 
-  /** Each child with what it was. Those with an id of their own come first. */
+  /** Matches each child with its running counterpart, by user id first. */
   #pairs(wanted: readonly Element[], running: readonly Element[]): Pair[] {
     const free = new Set(running);
     const found = new Map<Element, Element>();
@@ -202,7 +200,7 @@ class Settling {
       found.set(child, old);
       free.delete(old);
     };
-    // A reference, such as <resource_ref>, may be there twice with one id.
+    // A reference, such as <resource_ref>, may occur twice with one id.
     const byId = grouped(running, (child) => `${child.name} ${child.attributes["id"]}`);
     for (const child of wanted) {
       const key = `${child.name} ${child.attributes["id"]}`;
@@ -233,7 +231,7 @@ function grouped(elements: readonly Element[], keyOf: (element: Element) => stri
   return groups;
 }
 
-/** A set that holds only state, and can take the options of this one too. The cluster's own sets cannot. */
+/** Finds a set that holds only state and can take these options too. Systole's internal sets do not qualify. */
 function homeOf(set: Element, free: Iterable<Element>): Element | undefined {
   if (!OPTION_SETS.has(set.name) || !isPlain(set)) return undefined;
   const isHome = (old: Element): boolean =>
@@ -243,7 +241,7 @@ function homeOf(set: Element, free: Iterable<Element>): Element | undefined {
   return [...free].find(isHome);
 }
 
-/** Gives an id to what has none yet. */
+/** Replaces generated ids with unique final ones. */
 function named(configuration: Element): Element {
   const chosen = (element: Element): Element => ({
     ...element,
@@ -259,12 +257,12 @@ function named(configuration: Element): Element {
   return name(configuration);
 }
 
-/** One element in the place of the one that runs. `above`: the names of what it stands in, from <configuration> on. */
+/** Reconciles a single element. `above`: the names of its ancestors, from <configuration> down. */
 export function settledElement(wanted: Element, running: Element, above: readonly string[]): Element {
   return new Settling(running, new Set()).settle({ wanted, running }, above);
 }
 
-/** A move goes with its resource. */
+/** Drops the move constraints of deleted resources. */
 function withoutIdleMoves(configuration: Element, running: Element): Element {
   const has = (one: Element, id = ""): boolean =>
     resourcePlaces({ name: "cib", attributes: {}, children: [one] }).has(id);
@@ -279,7 +277,7 @@ function withoutIdleMoves(configuration: Element, running: Element): Element {
   return withChildren(configuration, sections);
 }
 
-/** The configuration as the cluster is to have it, and the values of the file that belong to agents. */
+/** The new configuration, and the file's values that were ignored because agents own them. */
 export function settle(
   file: Element,
   running: Element,

@@ -1,5 +1,5 @@
-// The parts of a running configuration that are state rather than intent: what agents and the cluster write, and what commands switch for a while.
-// An export leaves them out, and applying a file leaves them as they are.
+// Separates runtime state from intent in a configuration. State is written by agents, by the cluster, or temporarily by commands. An export omits it, and
+// applying a file preserves it.
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import { childNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
@@ -8,7 +8,6 @@ import { isAgentName, isAgentWritten, referencedIds } from "../records/agent-wri
 import { HOLD } from "../records/cluster-stop.ts";
 import { safetyKindOf } from "../records/safety-state.ts";
 
-/** Elements that hold nvpairs. */
 export const OPTION_SETS: ReadonlySet<string> = new Set([
   "instance_attributes",
   "meta_attributes",
@@ -20,27 +19,26 @@ const CLUSTER_STATE =
   /^(systole-.+|dc-version|cluster-infrastructure|have-watchdog|last-lrm-refresh|maintenance-mode)$/;
 const SECTIONS_WITH_STATE = ["crm_config", "nodes", "resources"];
 
-/** Whether it is from `resource move`, here or under Pacemaker, or remembers for `cluster start` where a service ran. */
+/** True for constraints from `resource move` (Systole's or Pacemaker's), and for those that record placement for `cluster start`. */
 export function isMove({ name, attributes: { id = "" } }: Element): boolean {
   return name === "rsc_location" && (/^cli-(prefer|ban)-/.test(id) || id.startsWith(`${HOLD}-`));
 }
 
-/** Whether it is the set of options by which `cluster stop` holds all services. */
+/** True for the property set with which `cluster stop` keeps all resources stopped. */
 function isHold({ name, attributes }: Element): boolean {
   return name === "cluster_property_set" && attributes["id"] === HOLD;
 }
 
-/** Whether commands and agents write into this set: it has no rule, and is not borrowed. */
+/** Commands and agents write only to sets without a rule or an id-ref. */
 export function isWritable({ attributes, children }: Element): boolean {
   return attributes["id-ref"] === undefined && children.every(({ name }) => name !== "rule");
 }
 
-/** Whether a set of options holds always, and has no precedence of its own. */
+/** True for an unconditional set without a score. */
 export function isPlain(set: Element): boolean {
   return isWritable(set) && set.attributes["score"] === undefined;
 }
 
-/** A writable set, with the section and the element that it stands in. */
 interface PlacedSet {
   readonly section: string;
   readonly owner: Element;
@@ -62,7 +60,7 @@ type PairTest = (pair: Element, place: PlacedSet) => boolean;
 
 const nameOf = (pair: Element): string => pair.attributes["name"] ?? "";
 
-/** Recognises the values of agents, also in a file. A name that an agent has written for one node is the agent's on all nodes. */
+/** Recognises agent-written values, also in a file. A name that an agent wrote for one node is agent-owned on all nodes. */
 function agentValuesOf(running: Element): PairTest {
   const keyOf = (pair: Element, { section, owner, set }: PlacedSet): string =>
     JSON.stringify([section, section === "resources" ? owner.attributes["id"] : "", set.name, nameOf(pair)]);
@@ -86,7 +84,7 @@ const isClusterState: PairTest = (pair, place) => {
   return name === "standby" || name === "maintenance" || safetyKindOf("node", name) !== undefined;
 };
 
-/** The pairs that pass a test, and the plain sets that say nothing without them. What another element refers to has to be in a file; nodes stay in any case. */
+/** The pairs that pass a test, and the plain sets that are empty without them. Referenced elements must stay in a file, except below <nodes>. */
 function select(configuration: Element, referenced: ReadonlySet<string>, test: PairTest): Set<Element> {
   const found = new Set<Element>();
   for (const place of writableSets(configuration)) {
@@ -131,7 +129,7 @@ function withPropertyNames(configuration: Element, rename: (name: string) => str
   );
 }
 
-/** What a file is to say of a running <configuration>. Properties that `cluster stop` has set aside have their own names. */
+/** The part of a running <configuration> to export. Properties saved by `cluster stop` get their original names back. */
 export function intentOf(running: Element): Element {
   const intent = without(running, stateOf(running));
   const held = heldNames(running);
@@ -144,10 +142,9 @@ function heldNames(running: Element): string[] {
   return (hold?.children ?? []).map(nameOf).filter((name) => !CLUSTER_STATE.test(name));
 }
 
-/** The part of a file's <configuration> that may be applied. */
 export interface Applicable {
   readonly configuration: Element;
-  /** The values of agents in the file, which earlier releases have exported: `db-data-status of n1`. */
+  /** Agent-owned values that earlier releases exported, such as `db-data-status of n1`. */
   readonly ignored: readonly string[];
 }
 

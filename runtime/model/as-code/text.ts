@@ -1,11 +1,11 @@
-// Writes a configuration as a TypeScript file, in the form that usual formatters give it.
+// Prints a configuration as a TypeScript file, in the style of common formatters.
 
 import type { Alert, ClusterDocument, Collection, Part, RawElement, Service } from "./document.ts";
 
 const WIDTH = 110;
 const INDENT = "  ";
 
-/** Code: a text, or something with brackets around it, which stands on one line if it fits. */
+/** Text, or a bracketed list that is printed on one line if it fits. */
 type Code = string | Brackets;
 interface Brackets {
   readonly open: string;
@@ -19,7 +19,7 @@ function onOneLine(code: Code): string {
   return `${code.open}${space}${code.items.map(onOneLine).join(", ")}${space}${code.close}`;
 }
 
-/** `used`: what stands on the line already, and behind it. */
+/** `used`: the columns taken by other text on the line. */
 function print(code: Code, margin: string, used: number): string {
   const line = onOneLine(code);
   if (typeof code === "string" || code.items.length === 0 || margin.length + used + line.length <= WIDTH) return line;
@@ -39,10 +39,9 @@ function print(code: Code, margin: string, used: number): string {
   return `${open}\n${lines.join("")}${margin}${close}`;
 }
 
-/** Before the last argument, only what needs no line of its own. */
 const isShort = (code: Code): boolean => typeof code === "string" || code.items.length === 0;
 
-/** What ends a line, is invisible, or reorders the text around it in an editor. */
+/** Control characters, line separators, and invisible or bidirectional formatting characters. */
 const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 function escapeInvisible(text: string): string {
@@ -65,7 +64,6 @@ const list = (items: readonly Code[]): Code => ({ open: "[", items, close: "]" }
 const call = (name: string, items: readonly Code[]): Code => ({ open: `${name}(`, items, close: ")" });
 const isEmpty = (code: Code): boolean => typeof code === "object" && code.items.length === 0;
 
-/** An object of data. */
 function data(value: unknown): Code {
   if (Array.isArray(value)) return list(value.map(data));
   if (typeof value === "string") return literal(value);
@@ -73,7 +71,7 @@ function data(value: unknown): Code {
   return { open: "{", items: Object.entries(value).map(([name, member]) => labelled(name, data(member))), close: "}" };
 }
 
-/** An object of code, without what is empty. */
+/** An object literal without its empty members. */
 function members(entries: Readonly<Record<string, Code | undefined>>): Code {
   const items = Object.entries(entries).flatMap(([name, code]) =>
     code === undefined || isEmpty(code) ? [] : [labelled(name, code)],
@@ -81,7 +79,7 @@ function members(entries: Readonly<Record<string, Code | undefined>>): Code {
   return { open: "{", items, close: "}" };
 }
 
-/** Arguments up to the last one that says something. */
+/** Drops trailing empty arguments. */
 function withoutEmptyEnd(items: readonly Code[]): readonly Code[] {
   const last = items.findLastIndex((item) => !isEmpty(item));
   return items.slice(0, last + 1);
@@ -90,7 +88,7 @@ function withoutEmptyEnd(items: readonly Code[]): readonly Code[] {
 const WORDS = { "fence-device": "fenceDevice" } as const;
 
 class Writer {
-  /** The functions that the file needs. */
+  /** The functions to import. */
   readonly used = new Set(["cluster"]);
 
   part(part: Part): Code {
@@ -106,7 +104,7 @@ class Writer {
     const options = members({
       ...(monitor !== undefined && { monitor: data(monitor) }),
       timeouts: data(timeouts),
-      // None is also something to say.
+      // An empty list differs from the default operations.
       ...(operations !== undefined && { operations: operations.length === 0 ? "[]" : data(operations) }),
       utilization: data(utilization),
       ...this.#common(part, meta),
@@ -147,7 +145,7 @@ class Writer {
   }
 }
 
-/** The file. `opening`: comments for its first lines. */
+/** `opening`: comment lines for the top of the file. */
 export function fileText(document: ClusterDocument, opening: readonly string[]): string {
   const writer = new Writer();
   const { properties = {}, defaults = {}, nodes = {}, resources, constraints, alerts = [], more } = document;

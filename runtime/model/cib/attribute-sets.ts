@@ -5,13 +5,13 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { type RuleInput, ruleHolds } from "../values/rule.ts";
 import { parseScore } from "../values/score.ts";
 
-/** Follows id-ref; undefined when the reference leads nowhere. */
+/** Follows id-ref; undefined for a dangling reference. */
 export type Resolver = RuleInput["resolve"];
 
 /** The set of cluster properties that wins over all others, whatever their scores. */
 const BOOTSTRAP_SET = "cib-bootstrap-options";
 
-/** An index of all ids is built when the first reference is met. */
+/** Builds its index of ids lazily. */
 export function makeResolver(root: Element): Resolver {
   let index: Map<string, Element> | undefined;
   return (element) => {
@@ -24,7 +24,7 @@ export function makeResolver(root: Element): Resolver {
     const target = index.get(`${element.name} ${reference}`);
     const name = element.attributes["name"];
     if (target === undefined || name === undefined || element.name !== "nvpair") return target;
-    // A pair may lend its value to another name.
+    // A referencing nvpair may override the name.
     return { ...target, attributes: { ...target.attributes, name } };
   };
 }
@@ -50,7 +50,7 @@ function rankOf(set: Element): number {
 
 const NO_SETS: readonly Element[] = [];
 
-/** The sets of one kind below an owner, by precedence: the highest score first, and of equal scores the one that stands last. */
+/** An owner's sets of one kind by precedence: highest score first, then last in document order. */
 function setsByPrecedence(owner: Element, kind: string, resolve: Resolver): readonly Element[] {
   let sets: Element[] | undefined;
   for (const child of owner.children) {
@@ -102,7 +102,7 @@ export function valuesOf(owner: Element | undefined, kind: string, input: RuleIn
   return values;
 }
 
-/** The value that withdraws what was set before it. */
+/** "#default" unsets an earlier value. */
 export function isDefault(value: string): boolean {
   return value.toLowerCase() === "#default";
 }
@@ -116,8 +116,8 @@ export function hasRules(owner: Element, kind: string, resolve: Resolver): boole
 }
 
 /**
- * A pair as it is written: the first of that name in a set without a rule. For state that every node of every release must read
- * alike, whatever its clock says (votes). Options are read with `readSets`.
+ * The first pair of that name in a set without a rule. For state that all nodes and releases must read identically, regardless of their clocks (votes).
+ * Read options with `readSets`.
  */
 export function literalValue(owner: Element | undefined, kind: string, name: string): string | undefined {
   for (const set of owner?.children ?? []) {

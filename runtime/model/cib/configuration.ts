@@ -13,11 +13,11 @@ import type { Moment } from "./moment.ts";
 export interface Configuration {
   /** The <configuration> element. */
   readonly element: Element;
-  /** For `readSets`. Its time is one at which the date rules of attribute sets give the same results as at the moment asked for. */
+  /** For `readSets`. Its time gives the same date rule results as the requested moment. */
   readonly input: RuleInput;
 }
 
-/** What does not depend on the time. */
+/** The time-independent part. */
 interface Parsed {
   readonly schema: string | undefined;
   readonly element: Element;
@@ -45,7 +45,7 @@ function parse(cib: Element): Parsed {
 }
 
 function datesOf(configuration: Element, resolve: Resolver): Element[] {
-  // Rules of constraints are the scheduler's business, unless an attribute set refers to one.
+  // Constraint rules are left to the scheduler, unless an attribute set references one.
   const sections = configuration.children.filter(({ name }) => name !== "constraints");
   const found = new Set(sections.flatMap(({ children }) => children.flatMap(variableParts)));
   for (const part of found) {
@@ -84,7 +84,7 @@ export function configurationAt(cib: Element, { nowEpochSeconds, zoneMinutes }: 
   return reading;
 }
 
-/** The next second at which `configurationAt` may give another answer for this CIB; undefined when it never will. */
+/** The next second at which the result of `configurationAt` may change, if any. */
 export function nextRuleChange(cib: Element, { nowEpochSeconds, zoneMinutes }: Moment): number | undefined {
   const { dates, resolve } = parse(cib);
   let next: number | undefined;
@@ -93,7 +93,7 @@ export function nextRuleChange(cib: Element, { nowEpochSeconds, zoneMinutes }: M
   };
   for (const date of dates) {
     dateHolds(date, { nowEpochSeconds, zoneMinutes, resolve, changesAt });
-    // A calendar pattern does not say when it changes, so it is polled at its resolution.
+    // A date_spec has no computed next change, so it is polled at its resolution.
     const pattern = childNamed(date, "date_spec");
     const step = pattern?.attributes["seconds"] === undefined ? 60 : 1;
     if (pattern !== undefined) changesAt((Math.floor(nowEpochSeconds / step) + 1) * step);
@@ -101,7 +101,7 @@ export function nextRuleChange(cib: Element, { nowEpochSeconds, zoneMinutes }: M
   return next;
 }
 
-/** Remembers the result of `derive` for as long as the configuration has the same meaning. */
+/** Memoizes `derive` for each `Configuration`. */
 export function cachedPerConfiguration<T>(derive: (configuration: Configuration) => T): (of: Configuration) => T {
   const known = new WeakMap<Configuration, { readonly value: T }>();
   return (configuration) => {

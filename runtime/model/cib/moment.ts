@@ -4,7 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { parseInstant, type ZoneOffset } from "../values/iso8601.ts";
 import type { RuleInput } from "../values/rule.ts";
 
-/** An instant, with the time zone of dates that name none. */
+/** An instant, and the default time zone for dates without one. */
 export type Moment = Pick<RuleInput, "nowEpochSeconds" | "zoneMinutes">;
 
 export function momentAt(epochMs: number, zoneMinutes: ZoneOffset = 0): Moment {
@@ -14,7 +14,7 @@ export function momentAt(epochMs: number, zoneMinutes: ZoneOffset = 0): Moment {
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 const LAST_WRITTEN = /^\w{3} (\w{3}) +(\d{1,2}) (\d\d:\d\d:\d\d) (\d{4})$/;
 
-/** When the configuration was last changed: the best time that a caller without a clock has. */
+/** The time of the last configuration change, for callers without a clock. */
 export function lastWritten(cib: Element): Moment {
   const [, month = "", day = "", time, year] = LAST_WRITTEN.exec(cib.attributes["cib-last-written"] ?? "") ?? [];
   const date = [year, `${MONTHS.indexOf(month) + 1}`.padStart(2, "0"), day.padStart(2, "0")].join("-");

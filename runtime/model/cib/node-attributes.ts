@@ -1,4 +1,4 @@
-// Node attributes: permanent ones from the configuration, transient ones from the status, and those that rules get built in.
+// Node attributes: permanent (configuration), transient (status) and built-in.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { sameText } from "../values/text.ts";
@@ -22,13 +22,12 @@ export function nodeAttributes(configuration: Configuration, id: string, nodeSta
   return values;
 }
 
-/** The permanent attributes of the node with this name. */
 export function permanentAttributes(configuration: Configuration, name: string): Map<string, string> {
   const node = nodesOf(configuration).find(({ attributes }) => sameText(attributes["uname"], name));
   return valuesOf(node, "instance_attributes", configuration.input);
 }
 
-/** What a rule sees of the cluster node with this name: its attributes, with #uname and the other built-in ones. */
+/** A cluster node's attributes for rule evaluation, including built-in ones such as #uname. */
 function ruleAttributes(cib: Element, moment: Moment, name: string): ReadonlyMap<string, string> {
   const configuration = configurationAt(cib, moment);
   const node = nodesOf(configuration).find(({ attributes }) => sameText(attributes["uname"], name));

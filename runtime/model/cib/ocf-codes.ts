@@ -1,4 +1,4 @@
-// The exit codes of resource agents in words. Source of the codes: OCF Resource Agent API 1.1, "Exit Status Codes".
+// Names of OCF exit codes. Source: OCF Resource Agent API 1.1, "Exit Status Codes".
 
 const TEXTS: Readonly<Record<number, string>> = {
   0: "ok",

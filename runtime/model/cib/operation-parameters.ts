@@ -5,7 +5,7 @@ import { configurationAt } from "./configuration.ts";
 import { lastWritten } from "./moment.ts";
 import { baseId, isResource, primitivesIn, primitivesOf, readResource } from "./resources.ts";
 
-/** The names of the parameters that any <op> of a resource sets, whatever its rules say. */
+/** The parameter names that any <op> of a resource sets, ignoring rules. */
 export function operationParameterNames(cib: Element, resource: string): ReadonlySet<string> {
   const configuration = configurationAt(cib, lastWritten(cib));
   const resolved = (part: Element): Element => configuration.input.resolve(part) ?? part;

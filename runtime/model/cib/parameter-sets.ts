@@ -1,4 +1,4 @@
-// The parameters of a resource for display: those that always hold, apart from those that depend on the node or the time.
+// Resource parameters for display, split into unconditional and rule-based ones.
 
 import { childNamed, childrenNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import type { RuleInput } from "../values/rule.ts";
@@ -7,7 +7,6 @@ import { valuesOf } from "./attribute-sets.ts";
 type Values = Readonly<Record<string, string>>;
 
 export interface ParameterSets {
-  /** Those that hold on every node and at all times. */
   readonly parameters: Values;
   /** Sets with a rule, by their id. */
   readonly conditionalParameters: Readonly<Record<string, Values>>;

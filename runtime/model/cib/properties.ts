@@ -13,7 +13,7 @@ import type { Moment } from "./moment.ts";
 export type NoQuorumPolicy = "stop" | "freeze" | "ignore" | "demote" | "fence";
 
 export interface Properties {
-  /** The effective pairs, under the names with which they are written. */
+  /** The effective pairs, under their configured names. */
   readonly values: ReadonlyMap<string, string>;
   readonly startupProbes: boolean;
   readonly fencingEnabled: boolean;
@@ -48,13 +48,13 @@ export interface Properties {
   readonly fenceReaction: "stop" | "panic";
   /** 0: never. */
   readonly recheckIntervalMs: number;
-  /** How long a cluster that starts waits for nodes that were not seen yet. */
+  /** How long a starting cluster waits for unseen nodes. */
   readonly deadtimeMs: number;
   /** How long a node that shuts down waits for its resources to move. */
   readonly shutdownEscalationMs: number;
 }
 
-/** The names of one property; the first that is set counts. */
+/** The aliases of each property; the first one that is set wins. */
 const ALIASES: readonly (readonly string[])[] = [
   ["fencing-enabled", "stonith-enabled"],
   ["fencing-action", "stonith-action"],
@@ -106,7 +106,6 @@ class Reader {
   }
 }
 
-/** The cluster properties in effect at that moment. */
 export function propertiesOf(cib: Element, moment: Moment): Properties {
   return propertiesIn(configurationAt(cib, moment));
 }

@@ -1,4 +1,4 @@
-// Configured resources: templates, inheritance of meta attributes and parameters, and the walk over primitives.
+// Configured resources: templates, inheritance of meta attributes and parameters, and traversal of primitives.
 
 import { childNamed, childrenNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import { inheritedOperations } from "../operations.ts";
@@ -6,7 +6,7 @@ import type { RuleInput } from "../values/rule.ts";
 import { hasRules, isDefault, type Resolver, readSets } from "./attribute-sets.ts";
 import { type Configuration, cachedPerConfiguration, variableParts } from "./configuration.ts";
 
-/** The id of a resource without the number of a clone's instance. */
+/** Strips the clone instance number. */
 export function baseId(resource: string): string {
   return resource.replace(/:\d+$/, "");
 }
@@ -59,8 +59,8 @@ function foreignReference(part: Element, scope: Element): string | undefined {
 }
 
 /**
- * A resource (with its template) without the sets that refer to a set or a rule outside of it. Pacemaker 3 ignores those, and the
- * parameters of a running resource must not change with who manages it.
+ * Removes the sets that reference a set or rule outside the resource and its template. Pacemaker 3 ignores them, and a running resource's parameters must
+ * not change when Systole takes over.
  */
 export function withoutForeignSets(resource: Element, onIgnored?: (reference: string) => void): Element {
   const filtered = (owner: Element): Element => {
@@ -78,7 +78,7 @@ export function withoutForeignSets(resource: Element, onIgnored?: (reference: st
   return withChildren(bare, children);
 }
 
-/** What inheritance needs of a resource. The scheduler's resources have this shape too. */
+/** The fields that inheritance needs. The scheduler's resources have them too. */
 export interface Lineage {
   /** Merged with its template, and without foreign sets. */
   readonly config: Element;
@@ -91,7 +91,7 @@ function addMissing(meta: Map<string, string>, from: ReadonlyMap<string, string>
 }
 
 /**
- * Adds the meta attributes of a resource to `meta`: its own, its ancestors', the defaults, and what its parent came to.
+ * Adds a resource's meta attributes to `meta`: its own, its ancestors', the defaults, then its parent's effective ones.
  * @param input with the class, provider and type of the resource
  */
 export function readMeta(
@@ -149,7 +149,7 @@ function templateOf(configuration: Configuration, { attributes }: Element): Elem
   return id === undefined ? undefined : templatesOf(configuration).get(id);
 }
 
-/** Reads a child of <resources> with everything in it. */
+/** Reads a child of <resources> recursively. */
 export function readResource(
   configuration: Configuration,
   written: Element,
@@ -181,7 +181,6 @@ export function agentOf({ config }: Lineage): string {
   return [resourceClass, provider, type].filter((part) => part !== undefined).join(":");
 }
 
-/** Whether target-role keeps it stopped. */
 export function isDisabled({ meta }: Lineage): boolean {
   return meta.get("target-role")?.toLowerCase() === "stopped";
 }

@@ -1,8 +1,7 @@
-// Timeouts that an agent advises, and how they give way to a default timeout of the operator.
+// Agent-advised timeouts, which yield to the operator's default timeout.
 //
-// In a CIB, the timeout of an <op> beats op_defaults, for every release and for Pacemaker. So an advised timeout is written only while
-// no default applies. The id of the operation records the advice (`web-stop-advised-90s`): commands that change the defaults
-// recognise such a timeout by it, and can write it again.
+// In a CIB, the timeout of an <op> overrides op_defaults, for every release and for Pacemaker. So an advised timeout is written only while no default applies.
+// The operation's id records the advice (`web-stop-advised-90s`), so commands that change the defaults can recognise and restore it.
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
@@ -13,7 +12,7 @@ import { resourcePlaces, stepTo } from "./plan.ts";
 
 type Attributes = Readonly<Record<string, string>>;
 
-/** A number follows where the id was taken. */
+/** A numeric suffix follows if the id was taken. */
 const ADVICE = /-advised-([\w.]+)(?:-\d+)?$/;
 
 /** The id of an operation with that advised timeout; without one, an id that records no advice. */
@@ -23,7 +22,7 @@ export function advisedId(id: string, timeout: string | undefined): string {
   return `${plain}-advised-${/^[\w.]+$/.test(timeout) ? timeout : `${parseIntervalMs(timeout)}ms`}`;
 }
 
-/** The advised timeout of an operation, unless somebody has given it another one. */
+/** The advised timeout of an operation, unless it has been overridden. */
 export function adviceOf({ attributes: { id = "", timeout } }: Element): string | undefined {
   const advice = ADVICE.exec(id)?.[1];
   if (advice === undefined || parseIntervalMs(advice) === 0) return undefined;
@@ -64,10 +63,10 @@ export function underDefaults(operation: Element, agent: Attributes, defaults: D
   return timeout === operation.attributes["timeout"] ? operation : withAttributes(operation, { timeout });
 }
 
-/** Warnings are cut off after this many operations. */
+/** Maximum number of operations named in a warning. */
 const MAX_NAMED = 5;
 
-/** A warning if the default leaves operations of these primitives less time than their agents advise. */
+/** Warns if the default timeout is shorter than an agent advises. */
 export function shortDefaultNotes(
   primitives: readonly Element[],
   defaults: DefaultTimeout,
@@ -88,7 +87,7 @@ export function shortDefaultNotes(
   ];
 }
 
-/** Makes all advised timeouts follow the defaults that this CIB has. */
+/** Updates all advised timeouts to match the CIB's op_defaults. */
 export function followDefaultsEdits(cib: Element): { readonly edits: CibEdit[]; readonly notes: string[] } {
   const defaults = defaultTimeouts(childNamed(cib, "configuration"));
   const places = [...resourcePlaces(cib).values()].filter(({ element }) => element.name === "primitive");

@@ -1,4 +1,4 @@
-// `alert …`: who is told of what happens in the cluster.
+// Edits for the `alert` commands.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
@@ -11,26 +11,24 @@ import { type EditResult, idMaker, plan, type Refused, stepTo } from "./plan.ts"
 
 const ALERTS: CibPath = [{ name: "configuration" }, { name: "alerts" }];
 
-/** What can be told, as the command line calls it, and the elements for it. */
+/** Event kinds, as named on the command line and in the <select_*> elements. */
 export const ALERT_KINDS = ["nodes", "fencing", "resources", "attributes"] as const;
 export type AlertKind = (typeof ALERT_KINDS)[number];
 
 /** The meta attribute of an alert or a recipient that filters out everything but failures. Pacemaker ignores it. */
 export const FAILURES_ONLY = "failures-only";
 
-/** A new alert. */
 export interface NewAlert {
   readonly id: string;
   /** systole:NAME, or a program. */
   readonly path: string;
   readonly recipients: readonly string[];
   readonly params: readonly (readonly [name: string, value: string])[];
-  /** Without any: all but attributes. */
+  /** Empty means all except attributes. */
   readonly kinds: readonly AlertKind[];
   readonly failuresOnly?: boolean;
 }
 
-/** The alerts of a configuration. */
 export function alertsOf(cib: Element): readonly Element[] {
   return childrenNamed(childNamed(childNamed(cib, "configuration"), "alerts"), "alert");
 }
@@ -40,7 +38,6 @@ export function isFailuresOnly(alert: Element): boolean {
   return isTrue(readOption(metaHome({ element: alert, path: [...ALERTS, stepTo(alert)] }), FAILURES_ONLY));
 }
 
-/** The alert of that id. */
 export function findAlert(cib: Element, id: string): Element | Refused {
   const alerts = alertsOf(cib);
   const found = alerts.find(({ attributes }) => attributes["id"] === id);
@@ -51,7 +48,6 @@ export function findAlert(cib: Element, id: string): Element | Refused {
   return { refused: `There is no alert "${id}".${hint === "" ? list : hint}` };
 }
 
-/** Adds an alert. */
 export function addAlert(cib: Element, wish: NewAlert): EditResult {
   const { id, path, recipients, params, kinds, failuresOnly } = wish;
   const refusal = refusedId(cib, id, "alert");
@@ -81,7 +77,6 @@ export function addAlert(cib: Element, wish: NewAlert): EditResult {
   return plan([{ edit: "put", parent: ALERTS, element: made }], `The alert "${id}" is added.`, [next]);
 }
 
-/** Removes an alert. */
 export function removeAlert(cib: Element, id: string): EditResult {
   const found = findAlert(cib, id);
   if ("refused" in found) return found;

@@ -1,4 +1,4 @@
-// Verbs about nodes and the cluster: standby, maintenance, permanent node attributes, cluster properties.
+// Edits for nodes and the cluster: standby, maintenance, permanent node attributes, cluster properties.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
@@ -28,7 +28,7 @@ function nodeHome(node: NodePlace, kind: NodePairs = "attribute"): OptionHome {
   return { owner: node.element, path, set: "utilization", newSetId: `${newSetId}-utilization` };
 }
 
-/** What is set of a node: attributes for rules, and capacities, which resources use up. */
+/** Node attributes, or utilization capacities. */
 export type NodePairs = "attribute" | "capacity";
 
 function propertyHome(cib: Element): OptionHome {
@@ -53,17 +53,15 @@ function nodeFlag(
   return plan(edits, `${node.name} is now ${words[wanted ? 0 : 1]}.`, notes);
 }
 
-/** Moves everything off a node and keeps it empty. */
 export function standbyEdits(cib: Element, node: string): EditResult {
   return nodeFlag(cib, node, "standby", true, ["in standby: what runs there moves away", "online"]);
 }
 
-/** Lets a node run resources again. */
 export function onlineEdits(cib: Element, node: string): EditResult {
   return nodeFlag(cib, node, "standby", false, ["in standby", "online: it may run resources"]);
 }
 
-/** Why a node stays in maintenance whatever the configuration says: `stop --keep-services` sets a transient attribute. */
+/** Explains why a node stays in maintenance despite the configuration: `stop --keep-services` sets a transient attribute. */
 function transientMaintenance(cib: Element, { id, name }: NodePlace): string | undefined {
   const state = childNamed(childNamed(cib, "status"), "node_state", id);
   const sets = childrenNamed(childNamed(state, "transient_attributes"), "instance_attributes");
@@ -106,7 +104,6 @@ export function maintenanceEdits(cib: Element, wanted: boolean, node?: string): 
   return plan(edits, `The cluster is now ${words}.`, notes);
 }
 
-/** The permanent attributes of a node, or its capacities. */
 export function nodePairs(node: NodePlace, kind: NodePairs): Record<string, string> {
   return readOptions(nodeHome(node, kind));
 }
@@ -138,15 +135,14 @@ export function nodeAttributeEdits(
   };
 }
 
-/** The cluster properties that are set. */
 export function clusterProperties(cib: Element): Record<string, string> {
   return readOptions(propertyHome(cib));
 }
 
-/** Sets (a string) or deletes (undefined) a cluster property. One that nobody knows is refused unless `anyName`. */
+/** Sets or deletes (undefined) a cluster property. Unknown names are rejected unless `anyName` is set. */
 export function propertyEdits(cib: Element, name: string, value: string | undefined, anyName = false): EditResult {
   const home = propertyHome(cib);
-  // Under another of its names it would go on overriding this one.
+  // An alias that is set would keep overriding this name.
   const names = propertyNames(name).filter((alias) => alias === name || readOption(home, alias) !== undefined);
   const notes = competingSets(cib, home, propertyNames(name));
   if (value === undefined) {

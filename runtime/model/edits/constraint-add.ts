@@ -1,5 +1,5 @@
-// `constraint add`: a sentence such as `web with db` becomes a constraint. What was said before of the same resources and nodes is
-// replaced: two constraints that contradict each other help nobody.
+// `constraint add`: parses text such as `web with db` into a constraint. It replaces an existing constraint on the same resources and nodes, so that the two
+// cannot contradict each other.
 
 import { childNamed, type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
@@ -41,7 +41,7 @@ interface Sentence {
   readonly rest: readonly string[];
 }
 
-/** The constraint that a sentence says. Its ids tell what it says, and may be taken. */
+/** Parses a constraint. Its ids are derived from the text and may already be taken. */
 export function constraintOf(cib: Element, text: string): Element | Refused {
   const parsed = parse(text.trim().split(/\s+/));
   if ("refused" in parsed) return parsed;
@@ -53,7 +53,7 @@ export function constraintOf(cib: Element, text: string): Element | Refused {
   if (who.action !== undefined) return unclear(words);
   if (verb === "with-ticket") return withTicket(sentence);
   if (verb === "with" || verb === "apart-from") return colocation(cib, sentence);
-  // Spaces within the quoted values of a rule count.
+  // Whitespace within a rule's quoted values is significant.
   const textAfter = (count: number): string => text.replace(new RegExp(`^(\\s*\\S+){${count}}`), "");
   const verbEnd = words.length - rest.length;
   if (verb === "rule") return locationByRule(id, who.promoted, textAfter(verbEnd));
@@ -61,7 +61,6 @@ export function constraintOf(cib: Element, text: string): Element | Refused {
   return verb === "only-on" ? unclear(words) : locationWhere(id, who.promoted, verb, textAfter(verbEnd + 2));
 }
 
-/** Adds what the words say. */
 export function addConstraint(cib: Element, words: readonly string[], ownId?: string): EditResult {
   const made = constraintOf(cib, words.join(" "));
   if ("refused" in made) return made;
@@ -73,7 +72,7 @@ export function addConstraint(cib: Element, words: readonly string[], ownId?: st
     return plan([], `That is so already: ${text} (${old.attributes["id"]}).`);
   }
   const wanted = ownId ?? made.attributes["id"] ?? "";
-  // Its name says what it is: one that says something else gets another name.
+  // The id describes the constraint, so a changed constraint gets a new id.
   const isSame = old?.attributes["id"] === wanted;
   const fresh = idMaker(cib);
   const id = isSame ? wanted : fresh(wanted);
@@ -91,7 +90,6 @@ function constraintsOf(cib: Element): readonly Element[] {
   return childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];
 }
 
-/** With unused ids for everything in it. */
 function withFreshIds(parent: Element, fresh: (wanted: string) => string): Element {
   const renamed = (child: Element): Element => withAttributes(child, { id: fresh(child.attributes["id"] ?? "") });
   return withChildren(
@@ -100,7 +98,7 @@ function withFreshIds(parent: Element, fresh: (wanted: string) => string): Eleme
   );
 }
 
-/** The party at the start of the words, and the words after it. */
+/** Parses the leading operand, and returns the remaining tokens too. */
 function partyOf(words: readonly string[]): readonly [Party, readonly string[]] {
   const [first = "", second = "", third = ""] = words;
   if (first === "promoted") return [{ id: second, promoted: true }, words.slice(2)];
@@ -123,13 +121,12 @@ function unclear(words: readonly string[], hint = ""): Refused {
   };
 }
 
-/** The clone that has this resource inside. */
 function cloneAround(cib: Element, id: string): string | undefined {
   const parents = resourcePlaces(cib).get(id)?.parents;
   return parents?.find(({ name }) => name === "clone" || name === "master")?.attributes["id"];
 }
 
-/** The id that a constraint must use for a resource or tag. One that names the member of a clone is ignored while that member has no history. */
+/** The id that a constraint must use for a resource or tag. A constraint on a clone's member is ignored while that member has no history. */
 function constrainedId(cib: Element, id: string): string | Refused {
   const place = findResource(cib, id);
   if ("refused" in place) return tagsOf(cib).has(id) ? id : place;
@@ -148,7 +145,6 @@ function cloneNotes(cib: Element, words: readonly string[], { attributes }: Elem
 
 const LOSS_POLICIES = ["stop", "demote", "fence", "freeze"];
 
-/** A resource, and the ticket that it needs. */
 function withTicket({ words, who, verb, rest }: Sentence): Element | Refused {
   const [ticket = "", policy, ...more] = rest;
   if (more.length > 0 || (policy !== undefined && !LOSS_POLICIES.includes(policy))) return unclear(words);
@@ -161,7 +157,6 @@ function withTicket({ words, who, verb, rest }: Sentence): Element | Refused {
   });
 }
 
-/** The id of the second resource of a sentence. */
 function otherId(cib: Element, who: Party, other: Party): string | Refused {
   const id = constrainedId(cib, other.id);
   if (id !== who.id) return id;
@@ -199,7 +194,6 @@ function order(cib: Element, { words, who, verb, rest }: Sentence): Element | Re
   return orderOf(stepOf(first), stepOf(next), option === "symmetrical=true", constraintsOf(cib));
 }
 
-/** A resource, and nodes. */
 function onNodes(cib: Element, { words, who, verb, rest }: Sentence): Element | Refused {
   const isWish = verb === "prefers" || verb === "avoids";
   const score = isWish && rest.length > 1 ? rest[rest.length - 1] : undefined;
@@ -221,7 +215,7 @@ function onNodes(cib: Element, { words, who, verb, rest }: Sentence): Element | 
   return element("rsc_location", { id: `${who.id}-${verb}-${node}`, rsc: who.id, role, node, score: own });
 }
 
-/** What a constraint is about: two with the same are one. */
+/** The identity of a constraint: a new one replaces an existing one with the same key. */
 function keyOf(cib: Element, constraint: Element): string | undefined {
   const { name, attributes, children } = constraint;
   const { id = "", score, kind, symmetrical, "loss-policy": loss, ...others } = attributes;
@@ -233,7 +227,7 @@ function keyOf(cib: Element, constraint: Element): string | undefined {
   const key = (...more: readonly unknown[]): string => JSON.stringify([name, about, more]);
   if (constraintText(constraint).startsWith(`${attributes["rsc"]} only-on `)) return key("only-on");
   const [rule] = children;
-  // Those with sets or several rules, and those of "resource move", stand for themselves.
+  // Constraints with sets or several rules, and those from "resource move", are never replaced.
   if (/^cli-(prefer|ban)-/.test(id) || children.length > 1 || (rule !== undefined && rule.name !== "rule"))
     return undefined;
   if (rule !== undefined) return key(rule.attributes["role"], conditionText(rule));

@@ -10,12 +10,12 @@ import { canBePromoted } from "../order-graph.ts";
 import { atOnce } from "../steps.ts";
 import { findAnyNode, type Refused, resourcePlaces } from "./plan.ts";
 
-/** Why a constraint cannot be added in the place of `replaced`. */
+/** The error if a constraint cannot be added in place of `replaced`. */
 export function objectionTo(cib: Element, made: Element, replaced: Element | undefined): Refused | undefined {
   return made.name === "rsc_order" ? (unpromotable(cib, made) ?? closedCycle(cib, made, replaced)) : undefined;
 }
 
-/** An order with an action that never happens orders nothing. */
+/** An ordering on a promote or demote that never happens has no effect. */
 function unpromotable(cib: Element, { attributes }: Element): Refused | undefined {
   for (const side of ["first", "then"]) {
     const id = attributes[side] ?? "";

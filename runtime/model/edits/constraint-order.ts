@@ -1,4 +1,4 @@
-// Order constraints from their text: `db before web`, `stop of web before stop of db symmetrical=false`.
+// Builds ordering constraints: `db before web`, `stop of web before stop of db symmetrical=false`.
 
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { constraintText } from "../constraint-words.ts";
@@ -9,13 +9,12 @@ import type { Refused } from "./plan.ts";
 export const ACTIONS = ["demote", "stop", "start", "promote"] as const;
 export type Action = (typeof ACTIONS)[number];
 
-/** One side of an order. */
 export interface Step {
   readonly id: string;
   readonly action: Action;
 }
 
-/** Two actions, by their places in ACTIONS. The inverse of a place is LAST minus that place. */
+/** Two actions, as indexes into ACTIONS. The inverse action has the index LAST minus that index. */
 type Edge = readonly [first: number, next: number];
 const SEQUENCE: readonly string[] = ACTIONS;
 const LAST = ACTIONS.length - 1;
@@ -28,19 +27,18 @@ function edgeOf({ attributes }: Element): Edge {
 
 const isDown = (place: number): boolean => place < ACTIONS.indexOf("start");
 
-/** Orders of the same two resources replace each other only if this is equal: a stop order stands beside a start order. */
+/** Orderings of the same two resources replace each other only within a phase: a stop ordering coexists with a start ordering. */
 export function phaseOf(order: Element): string {
   return edgeOf(order).map(isDown).join();
 }
 
-/** What an order demands from `resource` to the other one. */
+/** The edges that an ordering creates from `resource` to the other resource. */
 function edgesFrom(order: Element, resource: string | undefined): Edge[] {
   const [first, next] = edgeOf(order);
   if (order.attributes["first"] === resource) return [[first, next]];
   return isTrue(order.attributes["symmetrical"] ?? "true") ? [[LAST - next, LAST - first]] : [];
 }
 
-/** Whether two orders of the same two resources make each wait for the other. */
 function formCycle(one: Element, other: Element): boolean {
   const ends = [one.attributes["first"], one.attributes["then"]];
   return ends.some((resource, at) =>
@@ -50,7 +48,7 @@ function formCycle(one: Element, other: Element): boolean {
   );
 }
 
-/** The order, unless it contradicts one of `others`. */
+/** Builds the ordering, unless it forms a cycle with one of `others`. */
 export function orderOf(
   first: Step,
   next: Step,

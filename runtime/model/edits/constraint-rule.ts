@@ -8,10 +8,10 @@ import { SCORE } from "../validate/values.ts";
 import { type Condition, parseCondition } from "../values/rule-syntax.ts";
 import type { Refused } from "./plan.ts";
 
-/** The attributes of a <rule> that say what follows from it. */
+/** The <rule> attributes that define its effect. */
 type Effect = Readonly<Partial<Record<"role" | "score" | "score-attribute", string>>>;
 
-/** A preference that other reasons can outweigh. */
+/** A finite score, which other preferences can outweigh. */
 export const USUAL_SCORE = "100";
 
 const ROLES: ReadonlyMap<string, string> = new Map([
@@ -28,7 +28,7 @@ function invalid(fault: string): Refused {
   return { refused: `The rule is not valid. ${fault}`, code: "rule" };
 }
 
-/** `inf` and `-infinity` too. */
+/** Also accepts `inf` and `-infinity`. */
 function scoreOf(word: string): string | undefined {
   const score = word.replace(/inf(inity)?$/i, "INFINITY");
   return SCORE.accepts(score) ? score : undefined;
@@ -87,7 +87,7 @@ function location(resource: string, effect: Effect, { operator, terms }: Conditi
   return element("rsc_location", { id, rsc: resource }, [withIds(rule, `${id}-rule`)]);
 }
 
-/** What the first term is about, for the id. */
+/** The first term's attribute, for use in the id. */
 function subjectOf([first]: readonly Element[]): string {
   if (first?.name === "rule") return subjectOf(first.children);
   return first?.attributes["attribute"]?.replace(/^#/, "").slice(0, 40) ?? "date";

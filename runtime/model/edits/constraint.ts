@@ -6,7 +6,6 @@ import { didYouMean } from "../nearest.ts";
 import { constraintOf } from "./constraint-add.ts";
 import { type EditResult, plan, stepTo } from "./plan.ts";
 
-/** What a constraint is called by people. */
 const WORDS: Readonly<Record<string, string>> = {
   rsc_location: "location",
   rsc_colocation: "colocation",
@@ -14,11 +13,11 @@ const WORDS: Readonly<Record<string, string>> = {
   rsc_ticket: "ticket constraint",
 };
 
-/** Deletes a constraint. `said` is its id, or the words that `constraint list` has for it; a score may be left out. */
+/** Deletes a constraint by its id, or by its text in `constraint list`, in which the score is optional. */
 export function removeConstraint(cib: Element, said: string): EditResult {
   const constraints = childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];
   const named = (name: string): Element[] => constraints.filter((one) => namesOf(one).includes(name));
-  // What `constraint add` was given may be listed in other words: a rule as pcs writes it, the member of a clone.
+  // The text given to `constraint add` may be listed differently: a rule in pcs syntax, a clone's member.
   const added = constraintOf(cib, said);
   const meant = named(said).length > 0 || "refused" in added ? named(said) : named(constraintText(added));
   const [found] = meant;

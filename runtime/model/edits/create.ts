@@ -1,4 +1,4 @@
-// `resource create`: a new resource with its parameters, operations and meta attributes, in its group or clone, and where it may run.
+// `resource create`: builds a primitive, its group or clone, and its location constraints.
 
 import { childNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
@@ -16,10 +16,9 @@ import { type EditResult, findAnyNode, findResource, idMaker, plan, type Refused
 
 type Pair = readonly [name: string, value: string];
 
-/** What is to be made. */
 export interface NewResource {
   readonly id: string;
-  /** `class`, `provider` and `type`, as they stand in the CIB. */
+  /** `class`, `provider` and `type`. */
   readonly agent: Readonly<Record<string, string>>;
   readonly params: readonly Pair[];
   readonly meta: readonly Pair[];
@@ -27,20 +26,20 @@ export interface NewResource {
   readonly monitor?: string;
   /** The timeouts that the agent advises. */
   readonly timeouts: Readonly<Record<string, string>>;
-  /** What differs from the usual operations. */
+  /** Overrides of the default operations. */
   readonly operations?: readonly OperationSpec[];
   readonly clone?: "clone" | "promotable";
-  /** What the agent needs of a clone; `meta` overrides it. */
+  /** Clone meta attributes that the agent requires; `meta` overrides them. */
   readonly cloneMeta?: CloneMeta;
   readonly group?: GroupPlace;
   readonly disabled?: boolean;
   /** The only nodes where it may run, the preferred one first; empty for all. */
   readonly on: readonly string[];
-  /** Also meta attributes that nobody knows. */
+  /** Accept unknown meta attributes. */
   readonly anyName?: boolean;
 }
 
-/** Where in a group something goes: before or after a member, or at the end. */
+/** A position in a group: before or after a member, or at the end. */
 export interface GroupPlace {
   readonly id: string;
   readonly before?: string;
@@ -49,13 +48,12 @@ export interface GroupPlace {
 
 const RESOURCES: CibPath = [{ name: "configuration" }, { name: "resources" }];
 const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
-/** What a preferred node has ahead of the others. */
+/** The score of the preferred node. */
 const PREFERENCE = "100";
-/** Meta attributes that say something of the clone, not of what is cloned. */
+/** Meta attributes that belong on the clone, not on its child. */
 const OF_CLONES =
   /^(clone-(max|min|node-max)|(promoted|master)-(max|node-max)|globally-unique|interleave|notify|ordered|promotable)$/;
 
-/** Makes a resource. */
 export function createEdits(cib: Element, wish: NewResource): EditResult {
   const refusal = refusedId(cib, wish.id) ?? refusedPairs(wish);
   if (refusal !== undefined) return refusal;
@@ -86,7 +84,7 @@ export function createEdits(cib: Element, wish: NewResource): EditResult {
   ]);
 }
 
-/** Why something new cannot be called so. */
+/** The error if `id` is invalid or taken. */
 export function refusedId(cib: Element, id: string, what = "resource"): Refused | undefined {
   if (!ID.accepts(id)) return { refused: `A ${what} cannot be called "${id}": its name is ${ID.wanted}.`, code: "id" };
   if (resourcePlaces(cib).has(id)) return { refused: `There is a resource "${id}" already.`, code: "exists" };
@@ -124,7 +122,7 @@ function primitiveOf(wish: NewResource, operations: readonly Element[], fresh: (
   ]);
 }
 
-/** A set of name-value pairs; none where there are no pairs. `fresh` makes its ids, of which `wanted` is the first. */
+/** Builds an attribute set, or nothing if there are no pairs. `fresh` makes ids unique. */
 export function pairSet(
   name: string,
   wanted: string,
@@ -143,7 +141,7 @@ interface WantedOperations extends Pick<NewResource, "id" | "agent" | "monitor" 
   readonly advised?: Readonly<Record<string, string>>;
 }
 
-/** Start and stop with the time that the agent needs; a monitor for each role, because one of them would miss the other. */
+/** The default operations. A promotable clone gets a monitor for each role, since a monitor covers only one. */
 export function operationsOf(wish: WantedOperations, fresh: (wanted: string) => string): Element[] {
   const { id, monitor, timeouts, advised = {}, clone } = wish;
   const operation = (name: string, interval: string, role?: string): Element => {
@@ -153,7 +151,7 @@ export function operationsOf(wish: WantedOperations, fresh: (wanted: string) => 
   };
   const others = Object.keys({ ...advised, ...timeouts }).filter((name) => name !== "monitor");
   const operations = others.map((name) => operation(name, "0s"));
-  // Nodes are watchdogs themselves, and look at them by themselves.
+  // Each node monitors its own watchdog.
   if (monitor === undefined || wish.agent["type"] === WATCHDOG) return operations;
   const add = (interval: string, role?: string): void => void operations.push(operation("monitor", interval, role));
   if (clone !== "promotable") add(monitor);
@@ -165,7 +163,7 @@ export function operationsOf(wish: WantedOperations, fresh: (wanted: string) => 
   return operations;
 }
 
-/** Of what an agent suggests, what the cluster will call. */
+/** The advised timeouts of the operations that the cluster will run. */
 export function calledTimeouts(
   timeouts: Readonly<Record<string, string>>,
   clone: NewResource["clone"],
@@ -175,10 +173,9 @@ export function calledTimeouts(
   return Object.fromEntries(Object.entries(timeouts).filter(([name]) => called.includes(name)));
 }
 
-/** The new element in its place, and what the place is called. */
 interface Placed {
   readonly edits: readonly CibEdit[];
-  /** The id of what runs as a whole: the clone, the new group, or the resource. Absent in a group that was there before. */
+  /** The id of the new top-level resource. Undefined when joining an existing group. */
   readonly whole: string | undefined;
   readonly where: string;
   readonly notes: readonly string[];
@@ -230,7 +227,7 @@ function findGroup(cib: Element, id: string): Refused {
   return "refused" in found ? found : { refused: `"${id}" is no group.`, code: "not-a-group" };
 }
 
-/** Puts members into a group that is there: before or after another one, or at the end. */
+/** Inserts members into an existing group. */
 export function joinGroup(
   cib: Element,
   { id, before, after }: GroupPlace,
@@ -254,7 +251,7 @@ export function joinGroup(
   return { edits: [{ edit: "put", parent: path.slice(0, -1), element: withChildren(group, children) }] };
 }
 
-/** Keeps a resource on some nodes, and has it prefer the first. */
+/** Restricts a resource to some nodes, with a preference for the first. */
 function boundTo(
   cib: Element,
   whole: string | undefined,
@@ -284,7 +281,7 @@ function put(made: Element): CibEdit {
   return { edit: "put", parent: CONSTRAINTS, element: made };
 }
 
-/** The constraint that keeps a resource away from all nodes but these, also from those that join later. */
+/** A constraint that bans a resource from all other nodes, including future ones. */
 export function onlyOn(resource: string, nodes: readonly string[], fresh: (wanted: string) => string): Element {
   const id = fresh(`${resource}-only-on-${nodes.join("-")}`);
   const expressions = nodes.map((value) =>

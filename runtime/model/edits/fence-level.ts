@@ -1,4 +1,4 @@
-// `fence level`: which devices are tried first for a node. All devices of one level must switch it off.
+// `fence level`: edits the fencing topology. Levels are tried in order, and all devices of a level must succeed.
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
@@ -8,16 +8,15 @@ import { type EditResult, findAnyNode, freshId, plan, type Refused, resourcePlac
 
 const TOPOLOGY: CibPath = [{ name: "configuration" }, { name: "fencing-topology" }];
 
-/** One level. */
 export interface Level {
   readonly id: string;
-  /** A node, or in words which ones. */
+  /** A node name, or a description of the matching nodes. */
   readonly target: string;
   readonly level: number;
   readonly devices: readonly string[];
 }
 
-/** All levels, by node and number. */
+/** All levels, sorted by target and number. */
 export function levelsOf(cib: Element): Level[] {
   const levels = (childNamed(childNamed(cib, "configuration"), "fencing-topology")?.children ?? []).map((one) => {
     const { id = "", target, index, devices = "" } = one.attributes;
@@ -28,7 +27,7 @@ export function levelsOf(cib: Element): Level[] {
   return levels.sort((a, b) => (a.target === b.target ? a.level - b.level : a.target < b.target ? -1 : 1));
 }
 
-/** Why that is no fence device; undefined when it is one. */
+/** The error if `id` is not a fence device. */
 export function refusedDevice(cib: Element, id: string): Refused | undefined {
   const places = resourcePlaces(cib);
   const found = places.get(id);
@@ -41,7 +40,6 @@ export function refusedDevice(cib: Element, id: string): Refused | undefined {
   return { refused: `${said}${didYouMean(id, devices) || list}` };
 }
 
-/** Adds a level. */
 export function addLevelEdits(cib: Element, nodeName: string, level: string, devices: readonly string[]): EditResult {
   const node = findAnyNode(cib, nodeName);
   if ("refused" in node) return node;
@@ -67,7 +65,6 @@ export function addLevelEdits(cib: Element, nodeName: string, level: string, dev
   return plan([{ edit: "put", parent: TOPOLOGY, element: made }], `${text} now.`);
 }
 
-/** Removes a level. */
 export function removeLevelEdits(cib: Element, nodeName: string, level: string): EditResult {
   const node = findAnyNode(cib, nodeName);
   const name = "refused" in node ? nodeName : node.name;

@@ -1,4 +1,4 @@
-// `resource update --meta` and `defaults`: meta attributes of one resource, and what holds for those that say nothing themselves.
+// `resource update --meta` and `defaults`: edits meta attributes, resource defaults and operation defaults.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
@@ -9,19 +9,16 @@ import { followDefaultsEdits } from "./advised-timeouts.ts";
 import { deleteOption, type OptionHome, readOption, readOptions, refusedOption, setOption } from "./options.ts";
 import { type EditResult, findResource, plan, type ResourcePlace } from "./plan.ts";
 
-/** Whose defaults are meant. */
 export type DefaultsOf = "resources" | "operations";
 
 const SECTIONS: Readonly<Record<DefaultsOf, string>> = { resources: "rsc_defaults", operations: "op_defaults" };
 const KNOWN = { resources: RESOURCE_META, operations: OPERATION_META } as const;
 
-/** Where the meta attributes of a resource stand. */
 export function metaHome({ element, path }: Pick<ResourcePlace, "element" | "path">): OptionHome {
   const id = element.attributes["id"] ?? "";
   return { owner: element, path, set: "meta_attributes", newSetId: `${id}-meta_attributes` };
 }
 
-/** Where the defaults of all resources stand, or those of all operations. */
 export function defaultsHome(cib: Element, of: DefaultsOf = "resources"): OptionHome {
   const name = SECTIONS[of];
   const path: CibPath = [{ name: "configuration" }, { name }];
@@ -40,7 +37,7 @@ export function metaEdits(
   const done: string[] = [];
   let now = cib;
   for (const [name, value] of pairs) {
-    // Each pair sees what the one before it has made: two of them may need the same new set.
+    // Apply the pairs one by one: two of them may need the same new set.
     const place = findResource(now, id);
     if ("refused" in place) return place;
     const home = metaHome(place);
@@ -62,7 +59,6 @@ export function metaEdits(
   return plan(edits, `${done.join(", ")}.`);
 }
 
-/** The defaults that are set. */
 export function defaultsThatAreSet(cib: Element, of: DefaultsOf): Record<string, string> {
   return readOptions(defaultsHome(cib, of));
 }

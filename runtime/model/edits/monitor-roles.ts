@@ -1,4 +1,4 @@
-// Which monitors a resource needs when it becomes promotable, and when it is so no longer. One that is for another role never runs.
+// Adjusts a resource's monitors when it becomes promotable or stops being so. A monitor for another role never runs.
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { parseIntervalMs } from "../values/duration.ts";
@@ -8,7 +8,7 @@ const isPromoted = ({ attributes }: Element): boolean => /^(promoted|master)$/i.
 const isUnpromoted = ({ attributes }: Element): boolean => /^(unpromoted|slave)$/i.test(attributes["role"] ?? "");
 const isMonitor = ({ attributes }: Element): boolean => attributes["name"] === "monitor";
 
-/** With a monitor for the promoted role: one that names no role does not look there. */
+/** Adds a monitor for the promoted role, which a monitor without a role does not cover. */
 export function watchedPromoted(primitive: Element, fresh: (wanted: string) => string): Element {
   return withOperations(primitive, (operations) => {
     const monitors = operations.filter(isMonitor);
@@ -22,7 +22,7 @@ export function watchedPromoted(primitive: Element, fresh: (wanted: string) => s
   });
 }
 
-/** With monitors for a resource that has no roles. */
+/** Removes the roles from the monitors. */
 export function watchedPlainly(primitive: Element): Element {
   return withOperations(primitive, (operations) => {
     const monitors = operations.filter(isMonitor);

@@ -1,5 +1,4 @@
-// `resource move` and `resource clear`: location constraints whose ids begin with cli-prefer- or cli-ban-, as Pacemaker's
-// crm_resource makes and clears them.
+// `resource move` and `resource clear`: location constraints with cli-prefer- and cli-ban- ids, compatible with Pacemaker's crm_resource.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
@@ -11,15 +10,14 @@ import { clusterStatus } from "../status.ts";
 import { isTrue } from "../values/text.ts";
 import { type EditResult, findAnyNode, findResource, plan } from "./plan.ts";
 
-/** Where to, and for how long. */
 export interface MoveOptions {
-  /** The node it shall run on. Without it, it shall leave the node where it is. */
+  /** The target node. Without it, the resource is banned from its current node. */
   readonly to?: string;
-  /** The node it shall not run on, instead of `to`. */
+  /** The node to ban, instead of `to`. */
   readonly from?: string;
-  /** Of a promotable clone: its promoted instance. */
+  /** Move the promoted instance of a promotable clone. */
   readonly promoted?: boolean;
-  /** The constraint ends then: an instant in ISO 8601. Without it, it stays until cleared. */
+  /** Expiry time in ISO 8601. Without it, the constraint stays until cleared. */
   readonly until?: string;
 }
 
@@ -33,7 +31,7 @@ function ownConstraints(cib: Element, id: string): readonly Element[] {
   });
 }
 
-/** The node of a constraint made here, with or without an end. */
+/** The node of a move constraint, with or without an expiry rule. */
 function nodeOf(location: Element): string | undefined {
   const expression = childNamed(childNamed(location, "rule"), "expression");
   return location.attributes["node"] ?? expression?.attributes["value"];
@@ -43,7 +41,6 @@ function deletion(location: Element): CibEdit {
   return { edit: "delete", path: [...CONSTRAINTS, { name: location.name, id: location.attributes["id"] ?? "" }] };
 }
 
-/** Moves a resource to a node, or away from where it is. */
 export function moveEdits(cib: Element, id: string, options: MoveOptions): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
@@ -81,7 +78,7 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
   );
 }
 
-/** Why nothing can move to a node now, and what changes that; undefined when it takes resources. */
+/** Explains why a node cannot take resources now, and how to change that; undefined if it can. */
 function waitFor(cib: Element, name: string): string | undefined {
   const node = clusterStatus(cib).nodes.find((one) => one.name === name);
   if (node === undefined) return undefined;
@@ -98,7 +95,6 @@ function waitFor(cib: Element, name: string): string | undefined {
   return node.standby ? `${name} is in standby, ${effect}: "${leave}" ends that.` : undefined;
 }
 
-/** Whether standby is set in the configuration, and not only until the node restarts. */
 function standsByItself(cib: Element, name: string): boolean {
   return isTrue(permanentAttributes(configurationAt(cib, lastWritten(cib)), name).get("standby"));
 }
@@ -135,7 +131,7 @@ function constraint(resource: string, node: string, score: string, options: Move
   return element("rsc_location", { id, rsc: resource }, [rule]);
 }
 
-/** The one node where it is active; without exactly one, the person must say which is meant. */
+/** The single node on which the resource is active. Refused unless there is exactly one. */
 export function onlyNodeOf(cib: Element, id: string, promoted: boolean): { name: string } | { refused: string } {
   const status = findStatus(clusterStatus(cib).resources, id);
   const nodes = new Set(activeNodes(status, promoted));
@@ -147,7 +143,7 @@ export function onlyNodeOf(cib: Element, id: string, promoted: boolean): { name:
   };
 }
 
-/** The resource of that id, however deep it stands. */
+/** Finds a resource at any depth. */
 export function findStatus(resources: readonly ResourceStatus[], id: string): ResourceStatus | undefined {
   for (const resource of resources) {
     const found = resource.id === id ? resource : findStatus(resource.members, id);
@@ -167,7 +163,7 @@ function activeNodes(resource: ResourceStatus | undefined, promoted: boolean): s
   ];
 }
 
-/** Takes back what moves have left behind; on one node only, when that is given. */
+/** Deletes a resource's move constraints, optionally for one node only. */
 export function clearEdits(cib: Element, id: string, node?: string): EditResult {
   const own = ownConstraints(cib, id).filter((location) => node === undefined || nodeOf(location) === node);
   if (own.length === 0) {

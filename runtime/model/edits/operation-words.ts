@@ -1,4 +1,4 @@
-// Reads operations from a command line: `monitor interval=10s timeout=30s on-fail=restart`.
+// Parses operations from the command line: `monitor interval=10s timeout=30s on-fail=restart`.
 
 import { didYouMean } from "../nearest.ts";
 import { NOT_RECURRING } from "../operations.ts";
@@ -6,16 +6,16 @@ import { COUNT, DURATION, INSTANT, oneOf, type ValueKind } from "../validate/val
 import { parseIntervalMs, parseMilliseconds } from "../values/duration.ts";
 import type { Refused } from "./plan.ts";
 
-/** An operation, and what is said about it. An empty value deletes the option. */
+/** An empty value deletes the option. */
 export interface OperationSpec {
   readonly name: string;
   readonly options: Readonly<Record<string, string>>;
 }
 
-/** A parameter of the operation, where the others are attributes. */
+/** An instance attribute of the operation; the other options are XML attributes. */
 export const CHECK_LEVEL = "OCF_CHECK_LEVEL";
 
-/** The scheduler reads timeouts as whole numbers with a unit: it would take "0.5min" or "PT1M" for none. */
+/** The scheduler reads timeouts as integers with a unit, and would ignore "0.5min" or "PT1M". */
 function duration(leastMs: number): ValueKind {
   return {
     wanted: `a length of time${leastMs > 0 ? " above 0" : ""}, such as "500ms", "20s" or "5min"`,
@@ -38,10 +38,10 @@ export const OPERATION_OPTIONS: Readonly<Record<string, ValueKind>> = {
   [CHECK_LEVEL]: COUNT,
 };
 
-/** What the cluster calls, as far as the agent has it. */
+/** The operations that the cluster runs, if the agent supports them. */
 export const OPERATION_NAMES: readonly string[] = ["monitor", ...NOT_RECURRING, "notify", "reload"];
 
-/** Spaces or commas separate the words. A word without "=" begins the next operation. */
+/** Tokens are separated by spaces or commas. A token without "=" starts the next operation. */
 export function readOperations(texts: readonly string[]): OperationSpec[] | Refused {
   const specs: { readonly name: string; readonly options: Record<string, string> }[] = [];
   for (const word of texts.flatMap((text) => text.trim().split(/[\s,]+/))) {

@@ -1,4 +1,4 @@
-// Adds, changes and removes the operations of a primitive. All changes are checked together, and one fault refuses them all.
+// Adds, changes and removes the operations of a primitive. All changes are validated together; one error rejects them all.
 
 import {
   childNamed,
@@ -23,13 +23,12 @@ const STOP_REMOVED =
 /** Applied in this order. */
 export interface OperationChanges {
   readonly remove?: readonly OperationSpec[];
-  /** Changes the operations that each describes, or adds one. */
+  /** Changes the matching operations, or adds one. */
   readonly set?: readonly OperationSpec[];
-  /** Always adds one: a second monitor for a role. */
+  /** Always adds an operation, such as a second monitor for a role. */
   readonly add?: readonly OperationSpec[];
 }
 
-/** What is known of the resource. */
 export interface OperationOwner {
   readonly id: string;
   readonly agent: Readonly<Record<string, string>>;
@@ -47,7 +46,7 @@ const isPromoted = (role = ""): boolean => /^(promoted|master)$/i.test(role);
 const isForPromoted = ({ attributes }: Element): boolean => isPromoted(attributes["role"]);
 const refuse = (refused: string): Refused => ({ refused: `${refused} Nothing was changed.`, code: "operation" });
 
-/** `monitor interval=10s role=Promoted timeout=20s`: the words of `--op`. */
+/** Formats an operation in the syntax of `--op`: `monitor interval=10s role=Promoted timeout=20s`. */
 export function operationText({ attributes }: Element): string {
   const shown = Object.keys(OPERATION_OPTIONS).filter(
     (option) => option !== "interval" || attributes["name"] === "monitor",
@@ -58,14 +57,14 @@ export function operationText({ attributes }: Element): string {
   return [attributes["name"], ...options].join(" ");
 }
 
-/** The children of <operations> afterwards, and warnings. */
+/** Returns the new children of <operations>, and warnings. */
 export function changeOperations(
   before: readonly Element[],
   { remove = [], set = [], add = [] }: OperationChanges,
   owner: OperationOwner,
 ): { readonly operations: readonly Element[]; readonly notes: readonly string[] } | Refused {
   const editor = new Editor(before, owner);
-  // A spec without a role is for the monitors that no other one has named.
+  // A spec without a role applies to the monitors that no other spec matched.
   const ordered = [...set].sort((a, b) => Number("role" in b.options) - Number("role" in a.options));
   const steps = [
     ...remove.map((spec) => () => editor.remove(spec)),
@@ -193,7 +192,7 @@ class Editor {
   }
 }
 
-/** By name and role. The monitor with the interval 0 is the probe, which is meant only by that interval. */
+/** Matches by name and role. The probe (a monitor with interval 0) matches only when that interval is given. */
 function fitting(operations: readonly Element[], { name, options: { role, interval } }: OperationSpec): Element[] {
   const recurs = name === "monitor" && (interval === undefined || parseIntervalMs(interval) > 0);
   return operations.filter(
@@ -241,7 +240,7 @@ function withCheckLevel(operation: Element, value: string, fresh: OperationOwner
   return withChildren(operation, [...kept, element("instance_attributes", { id }, [pair])]);
 }
 
-/** What the scheduler would ignore. */
+/** Rejects operations that the scheduler would ignore. */
 function refusedOperation(
   operation: Element,
   all: readonly Element[],

@@ -1,5 +1,5 @@
-// Sets and deletes a name-value pair in the attribute sets of an element: meta attributes, node attributes, properties.
-// The form of new ids is the one that Pacemaker's tools give, so that theirs and ours find each other's.
+// Sets and deletes nvpairs in an element's attribute sets: meta attributes, node attributes, properties.
+// New ids follow the conventions of Pacemaker's tools, so that both find each other's pairs.
 
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
@@ -10,9 +10,8 @@ import { HOLD } from "../records/cluster-stop.ts";
 import type { ValueKind } from "../validate/values.ts";
 import { freshId, type Refused, stepTo } from "./plan.ts";
 
-/** Where pairs of one kind stand. */
+/** The location of one kind of attribute set. */
 export interface OptionHome {
-  /** The element that owns the sets, and the way to it. */
   readonly owner: Element | undefined;
   readonly path: CibPath;
   /** meta_attributes, instance_attributes, cluster_property_set. */
@@ -26,7 +25,7 @@ interface FoundPair {
   readonly value: string | undefined;
 }
 
-/** Sets that apply always: those with a rule hold only at times, those with id-ref belong to somebody else. */
+/** The sets that commands may edit: no rule and no id-ref. */
 function plainSets(home: OptionHome): readonly Element[] {
   return childrenNamed(home.owner, home.set).filter(
     (set) => set.attributes["id-ref"] === undefined && !set.children.some((child) => child.name === "rule"),
@@ -41,12 +40,11 @@ function findPairs(home: OptionHome, name: string): FoundPair[] {
   );
 }
 
-/** The value that stands there now. */
 export function readOption(home: OptionHome, name: string): string | undefined {
   return plainValues(home).get(name);
 }
 
-/** All pairs that stand there, by name; of several with one name, that which has precedence. */
+/** The effective values of the plain sets. */
 export function readOptions(home: OptionHome): Record<string, string> {
   return Object.fromEntries(plainValues(home));
 }
@@ -57,7 +55,7 @@ function plainValues(home: OptionHome): Map<string, string> {
   return valuesOf(element("sets", {}, plainSets(home)), home.set, input);
 }
 
-/** Sets it: where it stands already, otherwise in the first set, otherwise in a new one. Empty when it has that value. */
+/** Updates the pair in place, else adds it to the first set, else to a new one. No edits if it already has that value. */
 export function setOption(cib: Element, home: OptionHome, name: string, value: string): CibEdit[] {
   const found = findPairs(home, name);
   if (found.length > 0) {
@@ -65,7 +63,7 @@ export function setOption(cib: Element, home: OptionHome, name: string, value: s
       .filter((pair) => pair.value !== value)
       .map((pair) => ({ edit: "set", path: pair.path, attributes: { value } }));
   }
-  // What people set must not go when the cluster starts again.
+  // The set of `cluster stop` is deleted at the next start, so it must not receive operator settings.
   const set = plainSets(home).find(({ attributes }) => attributes["id"] !== HOLD);
   const setId = set?.attributes["id"] ?? freshId(cib, home.newSetId);
   const pair = element("nvpair", { id: freshId(cib, `${setId}-${name}`), name, value });
@@ -73,7 +71,7 @@ export function setOption(cib: Element, home: OptionHome, name: string, value: s
   return [{ edit: "put", parent: home.path, element: element(home.set, { id: setId }, [pair]) }];
 }
 
-/** A note for each set with a rule or a reference that has one of these names too: commands do not edit such sets, and they may win. */
+/** Warns of each set that defines one of these names under a rule or by reference: commands do not edit such sets, and they may take precedence. */
 export function competingSets(cib: Element, home: OptionHome, names: readonly string[]): string[] {
   const resolve = makeResolver(cib);
   return childrenNamed(home.owner, home.set).flatMap((written) => {
@@ -88,12 +86,11 @@ export function competingSets(cib: Element, home: OptionHome, names: readonly st
   });
 }
 
-/** Deletes it wherever it stands. Empty when it stands nowhere. */
 export function deleteOption(home: OptionHome, name: string): CibEdit[] {
   return findPairs(home, name).map((pair) => ({ edit: "delete", path: pair.path }));
 }
 
-/** Why an option cannot have that value; one that nobody knows is refused unless `anyName`. */
+/** Validates an option. Unknown names are rejected unless `anyName` is set. */
 export function refusedOption(
   kinds: Readonly<Record<string, ValueKind>>,
   what: string,

@@ -1,4 +1,4 @@
-// What a verb comes to: changes of the CIB with a sentence about them, or a refusal that says why and what to do instead.
+// Shared types and lookups for edits. An edit function returns CIB changes with a summary, or a refusal with a reason and a remedy.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath, PathStep } from "../../kernel/messages.ts";
@@ -7,43 +7,40 @@ import { didYouMean } from "../nearest.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { isTrue } from "../values/text.ts";
 
-/** The edits of one verb. Without edits, everything is already as asked. */
+/** No edits means that the CIB is already in the requested state. */
 export interface EditPlan {
   readonly edits: readonly CibEdit[];
-  /** What happens, or why nothing does, in a sentence. */
+  /** One sentence for the user. */
   readonly summary: string;
-  /** What people should know besides: side effects, what still stands in the way. */
+  /** Side effects and remaining obstacles. */
   readonly notes: readonly string[];
 }
 
-/** Nothing can be done; the reason in words. */
 export interface Refused {
   readonly refused: string;
-  /** For programs; "not-found" when there is none. */
+  /** Error code; defaults to "not-found". */
   readonly code?: string;
 }
 
 export type EditResult = EditPlan | Refused;
 
-/** A plan. */
 export function plan(edits: readonly CibEdit[], summary: string, notes: readonly string[] = []): EditPlan {
   return { edits, summary, notes };
 }
 
-/** A resource of the configuration, with the way to it. */
 export interface ResourcePlace {
   readonly element: Element;
   readonly path: CibPath;
-  /** From the outermost (a clone or group) inwards; empty for one that stands alone. */
+  /** Enclosing clone and group, outermost first. */
   readonly parents: readonly Element[];
 }
 
 const RESOURCES: CibPath = [{ name: "configuration" }, { name: "resources" }];
 
-/** Elements never change, so each section is read once. */
+/** Elements are immutable, so each section is indexed once. */
 const KNOWN_PLACES = new WeakMap<Element, ReadonlyMap<string, ResourcePlace>>();
 
-/** All resources with where they stand, outer ones first, in the order of the document, by id. */
+/** All resources by id, in document order. */
 export function resourcePlaces(cib: Element): ReadonlyMap<string, ResourcePlace> {
   const section = childNamed(childNamed(cib, "configuration"), "resources");
   if (section === undefined) return new Map();
@@ -64,13 +61,12 @@ export function resourcePlaces(cib: Element): ReadonlyMap<string, ResourcePlace>
   return places;
 }
 
-/** The step of a path that leads to an element. */
 export function stepTo(element: Element): PathStep {
   const id = element.attributes["id"];
   return id === undefined ? { name: element.name } : { name: element.name, id };
 }
 
-/** The resource of that id, or a refusal with the nearest name. An instance (`db:0`) stands for its primitive. */
+/** Finds a resource, or suggests the nearest name. An instance id (`db:0`) resolves to its primitive. */
 export function findResource(cib: Element, id: string): ResourcePlace | Refused {
   const places = resourcePlaces(cib);
   const found = places.get(id) ?? places.get(baseId(id));
@@ -82,14 +78,12 @@ export function findResource(cib: Element, id: string): ResourcePlace | Refused 
   return { refused: `There is no resource "${id}".${list}${next}` };
 }
 
-/** A node of the configuration. */
 export interface NodePlace {
   readonly element: Element;
   readonly id: string;
   readonly name: string;
 }
 
-/** All nodes of the configuration. */
 function nodePlaces(cib: Element): NodePlace[] {
   return childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node").map((element) => {
     const id = element.attributes["id"] ?? "";
@@ -97,15 +91,15 @@ function nodePlaces(cib: Element): NodePlace[] {
   });
 }
 
-/** A node that resources can run on, whether it has an entry of its own in the configuration or not. */
+/** A cluster, remote or guest node. */
 export interface AnyNode {
-  /** Absent for a remote or guest node that nothing is configured for. */
+  /** Absent for a remote or guest node without a <node> entry. */
   readonly element?: Element;
   readonly id: string;
   readonly name: string;
 }
 
-/** Remote and guest nodes: what connections are named, what stands in for them in the status, and what is inside of bundles. */
+/** Names of remote and guest nodes, from connection resources, remote-node meta attributes and the status section. */
 function remoteNames(cib: Element): string[] {
   const names: string[] = [];
   for (const { element } of resourcePlaces(cib).values()) {
@@ -122,7 +116,7 @@ function remoteNames(cib: Element): string[] {
   return names;
 }
 
-/** The same as `findNode`, remote and guest nodes included. */
+/** Like `findNode`, including remote and guest nodes. */
 export function findAnyNode(cib: Element, name: string): AnyNode | Refused {
   const places: AnyNode[] = nodePlaces(cib);
   for (const remote of remoteNames(cib)) {
@@ -131,7 +125,7 @@ export function findAnyNode(cib: Element, name: string): AnyNode | Refused {
   return nearest(places, name);
 }
 
-/** The node of that name (letters of either case) or id, or a refusal with the nearest name. */
+/** Finds a node by name (case-insensitive) or id, or suggests the nearest name. */
 export function findNode(cib: Element, name: string): NodePlace | Refused {
   return nearest(nodePlaces(cib), name);
 }
@@ -146,12 +140,12 @@ function nearest<Place extends AnyNode>(places: readonly Place[], name: string):
   return { refused: `There is no node "${name}".${hint === "" ? list : hint}` };
 }
 
-/** An id that nothing in the configuration has: the wanted one, or with a number behind it. */
+/** A unique id: `wanted`, with a numeric suffix if necessary. */
 export function freshId(cib: Element, wanted: string): string {
   return idMaker(cib)(wanted);
 }
 
-/** The same for several ids of one change: what it has given is taken. */
+/** Like `freshId`, for several ids in one change. */
 export function idMaker(cib: Element): (wanted: string) => string {
   const taken = new Set<string>();
   const collect = (element: Element): void => {
@@ -170,7 +164,6 @@ export function idMaker(cib: Element): (wanted: string) => string {
   };
 }
 
-/** Makes an id of any text. */
 function asId(text: string): string {
   const cleaned = text.replace(/[^\p{L}\p{N}._-]/gu, ".");
   return /^[\p{L}_]/u.test(cleaned) ? cleaned : `_${cleaned}`;

@@ -1,4 +1,4 @@
-// Verbs about the plugins that the cluster has agreed on: adding and updating, approving, rolling back, removing.
+// Edits of the plugin lock: add, update, approve, roll back, remove.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
@@ -24,7 +24,7 @@ const SET_ID = "systole-plugins";
 
 function home(cib: Element): OptionHome {
   const config = crmConfig(cib);
-  // A set of its own, whatever other sets there are: people edit those.
+  // A dedicated set, apart from those that operators edit.
   const owner =
     config === undefined
       ? undefined
@@ -48,7 +48,7 @@ function put(cib: Element, entry: LockedPlugin, summary: string, notes: readonly
   );
 }
 
-/** The plugin of that name in the lock; `kind` where there are several. */
+/** `kind` is needed only if the name is ambiguous. */
 export function findLocked(cib: Element, name: string, kind?: string): LockedPlugin | Refused {
   const { plugins, unreadable } = readPluginLock(cib);
   const found = plugins.filter((plugin) => plugin.name === name && (kind === undefined || plugin.kind === kind));
@@ -70,7 +70,7 @@ export function findLocked(cib: Element, name: string, kind?: string): LockedPlu
   return { refused: `The cluster has agreed on no plugin "${name}".${list} "systole plugin add" adds one.` };
 }
 
-/** A new plugin. The same bytes again change nothing; other bytes are an update. */
+/** Adding the same bundle again is a no-op; a different bundle needs an update. */
 export function addPluginEdits(cib: Element, kind: string, name: string, version: PluginVersion): EditResult {
   const { plugins } = readPluginLock(cib);
   const known = plugins.find((plugin) => plugin.kind === kind && plugin.name === name);
@@ -93,7 +93,7 @@ function addedText(kind: string, name: string, version: PluginVersion): string {
     : `The cluster has the ${kind} ${name} now.`;
 }
 
-/** Other bytes of a plugin that is there; those of now become the previous ones. */
+/** Replaces a plugin's bundle, and keeps the current one as `previous`. */
 export function updatePluginEdits(cib: Element, kind: string, name: string, version: PluginVersion): EditResult {
   const known = findLocked(cib, name, kind);
   if ("refused" in known) return known;
@@ -104,7 +104,7 @@ export function updatePluginEdits(cib: Element, kind: string, name: string, vers
   return put(cib, { kind, name, current: version, previous: known.current }, text);
 }
 
-/** The bytes of before the last update, with what they were granted; asked twice, it is as before. */
+/** Swaps the current and previous versions, with their grants. */
 export function rollbackPluginEdits(cib: Element, name: string, kind?: string): EditResult {
   const known = findLocked(cib, name, kind);
   if ("refused" in known) return known;
@@ -113,7 +113,7 @@ export function rollbackPluginEdits(cib: Element, name: string, kind?: string): 
       refused: `The ${known.kind} ${name} was not updated since it was added, so there is nothing to go back to.`,
     };
   }
-  // Whoever goes back does so because the present one is wrong, so what that sees is no measure.
+  // A rollback implies that the current version is faulty, so its monitor results are no reference.
   const entry = { ...known, current: { ...known.previous, unproven: true as const }, previous: known.current };
   return put(
     cib,
@@ -122,7 +122,7 @@ export function rollbackPluginEdits(cib: Element, name: string, kind?: string): 
   );
 }
 
-/** Grants a plugin what it asks for, or a part of it. */
+/** Grants all or some of the requested permissions. */
 export function approvePluginEdits(cib: Element, name: string, grants: PermissionPatterns, kind?: string): EditResult {
   const known = findLocked(cib, name, kind);
   if ("refused" in known) return known;
@@ -135,7 +135,7 @@ export function approvePluginEdits(cib: Element, name: string, grants: Permissio
   return put(cib, { ...known, current: { ...known.current, grants } }, `The ${known.kind} ${name} is approved.`);
 }
 
-/** Takes a plugin out of the lock; resources that use it are named. */
+/** Refused while the plugin has `users`. */
 export function removePluginEdits(
   cib: Element,
   name: string,
@@ -156,7 +156,7 @@ export function removePluginEdits(
   );
 }
 
-/** Resources, fence devices or alerts of the configuration that are of a plugin. */
+/** The ids of the resources, fence devices or alerts that use a plugin. */
 export function usersOf(cib: Element, kind: string, name: string): string[] {
   const users: string[] = [];
   if (!isPluginKind(kind)) return users;

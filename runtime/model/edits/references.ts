@@ -1,4 +1,4 @@
-// A resource that gets another place gets another name in constraints: what was said of a clone is then said of what was cloned.
+// Finds and renames references to a resource in constraints, for example when a clone is replaced by its child.
 
 import { childNamed, type Element, sameElement, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
@@ -6,14 +6,12 @@ import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
 const NAMING = ["rsc", "with-rsc", "first", "then"];
 
-/** The ids of the constraints that name a resource. */
 export function constraintsOn(cib: Element, id: string): string[] {
   return constraintsOf(cib)
     .filter((constraint) => !sameElement(constraint, renamed(constraint, id, `${id}-`)))
     .map(({ attributes }) => attributes["id"] ?? "");
 }
 
-/** Has constraints name another resource instead. */
 export function renameEdits(cib: Element, from: string, to: string): CibEdit[] {
   return constraintsOf(cib).flatMap((constraint): CibEdit[] => {
     const next = renamed(constraint, from, to);

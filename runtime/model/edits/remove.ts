@@ -1,4 +1,4 @@
-// `resource delete`: takes a resource out of the configuration, with what makes no sense without it, and says what others lose by it.
+// `resource delete`: removes a resource with the constraints, levels and tags that refer to it, and reports its dependents.
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
@@ -9,10 +9,9 @@ import { fenceDevicesOf, isResource } from "../cib/resources.ts";
 import { type EditResult, findResource, plan, type Refused, type ResourcePlace, stepTo } from "./plan.ts";
 
 const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
-/** Attributes of constraints that name a resource. */
 const NAMING = ["rsc", "with-rsc", "first", "then"];
 
-/** Takes a resource out. What others need is only taken away with `force`. */
+/** A resource with dependents is deleted only with `force`. */
 export function deleteEdits(cib: Element, id: string, force = false): EditResult {
   const top = wholeOf(cib, id);
   if ("refused" in top) return top;
@@ -36,7 +35,7 @@ export function deleteEdits(cib: Element, id: string, force = false): EditResult
   return plan(edits, `"${id}" is deleted.`, notes);
 }
 
-/** What goes when a resource goes: the clone or group around it too, when nothing else is in it. */
+/** The element to delete: the resource, or the enclosing clone or group if that would become empty. */
 export function wholeOf(cib: Element, id: string): ResourcePlace | Refused {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
@@ -59,7 +58,7 @@ function idsIn(resource: Element): string[] {
   return [resource.attributes["id"] ?? "", ...resourcesIn(resource).flatMap(idsIn)];
 }
 
-/** Each member of a group needs those before it. */
+/** Each group member depends on the ones before it. */
 function behindInGroup({ element, parents }: ResourcePlace): string[] {
   const group = parents.at(-1);
   if (group?.name !== "group") return [];
@@ -71,9 +70,9 @@ function behindInGroup({ element, parents }: ResourcePlace): string[] {
 
 interface Taken {
   readonly edits: readonly CibEdit[];
-  /** What goes altogether, in words. */
+  /** Descriptions of the deleted elements. */
   readonly gone: readonly string[];
-  /** What others lose, in words. */
+  /** Descriptions of the affected dependents. */
   readonly losses: readonly string[];
 }
 
@@ -89,7 +88,7 @@ function fromConstraints(cib: Element, ids: ReadonlySet<string>): Taken {
     const id = constraint.attributes["id"] ?? "";
     if (loser !== undefined) losses.push(`${loser} (constraint ${id})`);
     const refs = left.children.flatMap((set) => childrenNamed(set, "resource_ref"));
-    // One resource can neither run with nothing nor before nothing.
+    // A colocation or ordering needs at least two resources.
     const isEnough = refs.length > (constraint.name === "rsc_location" || constraint.name === "rsc_ticket" ? 0 : 1);
     if (!isNamed && isEnough) {
       edits.push({ edit: "put", parent: CONSTRAINTS, element: left });
@@ -101,7 +100,7 @@ function fromConstraints(cib: Element, ids: ReadonlySet<string>): Taken {
   return { edits, gone, losses };
 }
 
-/** A constraint whose sets do not name these resources; a set of nothing goes. The same object when it names none. */
+/** Removes the resources from a constraint's sets, and drops emptied sets. Returns the same object if nothing changes. */
 function withoutRefs(constraint: Element, ids: ReadonlySet<string>): Element {
   const children = constraint.children.flatMap((set) => {
     if (set.name !== "resource_set") return [set];
@@ -111,7 +110,7 @@ function withoutRefs(constraint: Element, ids: ReadonlySet<string>): Element {
   return withChildren(constraint, children);
 }
 
-/** Who stays and needed what goes: runs with it, or starts after it. */
+/** Describes the remaining resources that are colocated with, or ordered after, a deleted one. */
 function loserOf(constraint: Element, left: Element, ids: ReadonlySet<string>): string | undefined {
   const { rsc, "with-rsc": other, first, then, score = "INFINITY", kind } = constraint.attributes;
   if (constraint.name === "rsc_colocation" && other !== undefined && rsc !== undefined) {
@@ -135,7 +134,6 @@ function lastDevice(cib: Element, ids: ReadonlySet<string>): string[] {
   return ["without a fence device, the cluster starts nothing and moves nothing"];
 }
 
-/** Fence devices stand in the levels of nodes. */
 function fromLevels(cib: Element, ids: ReadonlySet<string>): Taken {
   const topology = childNamed(childNamed(cib, "configuration"), "fencing-topology");
   const edits: CibEdit[] = [];

@@ -10,7 +10,6 @@ function isStopped(element: Element): boolean {
   return readOption(metaHome({ element, path: [] }), "target-role")?.toLowerCase() === "stopped";
 }
 
-/** Lets a resource run. */
 export function startEdits(cib: Element, id: string): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
@@ -30,7 +29,6 @@ export function startEdits(cib: Element, id: string): EditResult {
   return plan(edits, edits.length === 0 ? `"${id}" is already meant to run.` : `"${id}" will be started.`, notes);
 }
 
-/** Stops a resource and keeps it stopped. */
 export function stopEdits(cib: Element, id: string): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
@@ -45,7 +43,6 @@ export function stopEdits(cib: Element, id: string): EditResult {
   );
 }
 
-/** Has the cluster leave a resource alone, or look after it again. */
 export function manageEdits(cib: Element, id: string, wanted: boolean): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;

@@ -1,5 +1,5 @@
-// `resource restart`: what is recorded of its start counts no longer. So the cluster starts it anew where it is, with what depends on it,
-// in one plan: nobody has to come back to start it again. The time stands in the configuration, so that the history knows who asked and why.
+// `resource restart`: invalidates the digest of the recorded start. The scheduler then restarts the resource and its dependents in place, in one transition, so
+// the client need not stay to start it again. A timestamp in the configuration records author and reason in the history.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
@@ -8,13 +8,13 @@ import { metaHome } from "./meta.ts";
 import { setOption } from "./options.ts";
 import { type EditResult, findResource, plan, stepTo } from "./plan.ts";
 
-/** Stands in the place of a digest of parameters, and is none. */
+/** Replaces the parameter digest, and never matches one. */
 export const RESTART_ASKED = "restart-asked";
 
-/** The meta attribute with the time of the last restart that was asked for. No plan depends on it. */
+/** The meta attribute with the time of the last restart request. The scheduler ignores it. */
 const RESTARTED = "systole-restarted";
 
-/** Restarts a resource where it runs. `moment`: now, in words. */
+/** `moment`: the current time, as text. */
 export function restartEdits(cib: Element, id: string, moment: string): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
@@ -42,7 +42,7 @@ export function restartEdits(cib: Element, id: string, moment: string): EditResu
   };
 }
 
-/** Whether a restart that was asked for has still to begin. */
+/** True while a requested restart has not begun. */
 export function isRestartDue(cib: Element, ids: ReadonlySet<string>): boolean {
   return childrenNamed(childNamed(cib, "status"), "node_state").some((state) =>
     (childNamed(childNamed(state, "lrm"), "lrm_resources")?.children ?? []).some(
@@ -53,7 +53,7 @@ export function isRestartDue(cib: Element, ids: ReadonlySet<string>): boolean {
   );
 }
 
-/** What was done last, or was found by a look, left it running. */
+/** True if the last operation or probe left the resource running. */
 function hasStarted(resource: Element): boolean {
   return resource.children.some((operation) => {
     const { operation: task = "", "rc-code": code } = operation.attributes;

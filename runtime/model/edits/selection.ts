@@ -1,4 +1,4 @@
-// Which resources a command means: names, patterns with *, and what options such as --tag or --node choose.
+// Resolves a command's resource selection: ids, * patterns, and filters such as --tag or --node.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -8,18 +8,18 @@ import { clusterStatus } from "../status.ts";
 import { type EditResult, findAnyNode, findResource, plan, type Refused, resourcePlaces } from "./plan.ts";
 import { findTag } from "./tag.ts";
 
-/** What was asked for. Several conditions hold together. */
+/** All given conditions must match. */
 export interface Selection {
   readonly ids: readonly string[];
   readonly all?: true;
-  /** Runs there now. */
+  /** Currently active on this node. */
   readonly node?: string;
-  /** The type of its agent, or all of its name: nginx, ocf:heartbeat:IPaddr2. */
+  /** The agent's type or full name: nginx, ocf:heartbeat:IPaddr2. */
   readonly type?: string;
   readonly tag?: string;
 }
 
-/** The ids that are meant, each once, in the order of the configuration; names keep the order in which they were given. */
+/** The selected ids without duplicates: in configuration order, or in the given order if all are plain ids. */
 export function selectResources(cib: Element, wanted: Selection): readonly string[] | Refused {
   const { ids, all, node, type, tag } = wanted;
   const isPlain = !ids.some((id) => id.includes("*"));
@@ -51,7 +51,7 @@ function literally(text: string): string {
   return text.replace(/[^\w]/g, "\\$&");
 }
 
-/** Those that stand by themselves; with `inner` also their members, which can be named. */
+/** The top-level resources; with `inner`, their members too. */
 function flat(resources: readonly ResourceStatus[], inner: boolean): readonly ResourceStatus[] {
   return resources.flatMap((one) => (inner ? [one, ...flat(one.members, true)] : [one]));
 }
@@ -60,7 +60,7 @@ function parts(one: ResourceStatus): readonly ResourceStatus[] {
   return [one, ...one.members.flatMap(parts)];
 }
 
-/** Without those that are part of another one among them: what is done with the whole is done with its parts. */
+/** Drops the resources whose ancestor is also selected. */
 export function wholes(cib: Element, ids: readonly string[]): readonly string[] {
   const places = resourcePlaces(cib);
   return ids.filter(
@@ -68,7 +68,7 @@ export function wholes(cib: Element, ids: readonly string[]): readonly string[] 
   );
 }
 
-/** Does the same with each, as one change: all or nothing. What is refused because others need it comes after those. */
+/** Applies an edit to each selected resource as one atomic change. A resource refused because of dependents is retried after them. */
 export function editEach(
   cib: Element,
   selection: Selection,

@@ -1,8 +1,7 @@
-// `cluster stop` and `cluster start`: all services stop in their order, stay stopped whatever is switched off and on meanwhile, and come back
-// where they were.
+// `cluster stop` and `cluster start`: stop all resources in order, keep them stopped across node restarts, and restore their placement.
 //
-// What holds them is a set of cluster options of its own, so the options that people have set are as before afterwards. Where each service
-// ran stands in location constraints: the status does not outlive the nodes. The coordinator takes them away when all runs again.
+// The hold is a separate cluster property set, so the operator's properties survive unchanged. Placement is saved as location constraints, because the status
+// section does not survive a full restart. The coordinator removes them once everything runs again.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
@@ -11,19 +10,18 @@ import type { Activity, ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
 import { type EditResult, plan, stepTo } from "./plan.ts";
 
-/** An option of people that would speak against the hold waits under another name. */
+/** Prefix for operator properties that conflict with the hold, while it lasts. */
 export const KEPT = "systole-kept-";
 const PLACE = `${HOLD}-place-`;
-/** Stronger than any preference, and weaker than a move that somebody asks for meanwhile. */
+/** Outweighs any preference, but not a `resource move` issued in the meantime. */
 const PLACE_SCORE = "999999";
 
 const CRM_CONFIG: CibPath = [{ name: "configuration" }, { name: "crm_config" }];
 const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
 
-/** Nothing may start. A node that is still off when the others are back has stopped cleanly, and is not to be fenced. */
+/** Nothing may start. A node that is still down when the others return has stopped cleanly, and must not be fenced. */
 const HELD: Readonly<Record<string, string>> = { "stop-all-resources": "true", "startup-fencing": "false" };
 
-/** Gives options of people other names, or their own again. */
 function renames(cib: Element, rename: (name: string) => string | undefined): CibEdit[] {
   return propertySets(cib)
     .filter(({ attributes }) => attributes["id"] !== HOLD)
@@ -36,7 +34,7 @@ function renames(cib: Element, rename: (name: string) => string | undefined): Ci
     );
 }
 
-/** Stops all services and remembers where they ran. `startsAgain`: they start by themselves when all nodes are back. */
+/** Stops all resources and saves their placement. `startsAgain`: start them automatically when all nodes are back. */
 export function holdEdits(cib: Element, startsAgain: boolean): EditResult {
   const { resources, nodes } = clusterStatus(cib);
   const running = resources.filter(isPlaced);
@@ -58,7 +56,7 @@ export function holdEdits(cib: Element, startsAgain: boolean): EditResult {
   return plan([...kept, put, ...forgetPlaces(cib), ...remembered], "All services stop, in their order.");
 }
 
-/** Ends all nodes that are here now. Each reads it in the configuration, which no member can miss; in its next life it runs on. */
+/** Tells the current incarnation of every member to exit. The request is in the configuration, which no member can miss. */
 export function endNodesEdits(cib: Element): EditResult {
   const note = (name: string, value: string): CibEdit => {
     const pair = { name: "nvpair", id: `${HOLD}-${name}` };
@@ -71,7 +69,7 @@ export function endNodesEdits(cib: Element): EditResult {
   return plan(edits, "All nodes end.");
 }
 
-/** Lets the services start again. `without`: ids of nodes that stay away. */
+/** Releases the hold. `without`: ids of nodes that stay down. */
 export function releaseEdits(cib: Element, without: readonly string[] = []): EditResult {
   if (holdOf(cib) === undefined) {
     return plan([], 'The services were not stopped by "systole cluster stop", so there is nothing to start.');
@@ -83,8 +81,8 @@ export function releaseEdits(cib: Element, without: readonly string[] = []): Edi
 }
 
 /**
- * A node that has not been seen since it ended with all others is not to be fenced: it left nothing running, and perhaps neither it nor its
- * fence device has power.
+ * Marks a node as cleanly down if it has not been seen since the cluster stop. It left nothing running, and both it and its fence device may be without
+ * power.
  */
 function awayEdits(cib: Element, id: string): CibEdit[] {
   const life = emptyLifeOf(cib, id);
@@ -96,7 +94,7 @@ function awayEdits(cib: Element, id: string): CibEdit[] {
   return [{ edit: "set", path: [{ name: "status" }, { name: "node_state", id }], attributes }];
 }
 
-/** Forgets where the services were. */
+/** Deletes the saved placement. */
 export function forgetPlaces(cib: Element): CibEdit[] {
   const constraints = childNamed(childNamed(cib, "configuration"), "constraints");
   return childrenNamed(constraints, "rsc_location")
@@ -104,7 +102,7 @@ export function forgetPlaces(cib: Element): CibEdit[] {
     .map((place) => ({ edit: "delete", path: [...CONSTRAINTS, stepTo(place)] }));
 }
 
-/** The lives of the members, as the notes have them, but for some names. */
+/** Formats the members as `id:incarnation`, except those named in `but`. */
 function livesText(cib: Element, but: ReadonlySet<string> = new Set()): string {
   return childrenNamed(childNamed(cib, "status"), "node_state")
     .filter(({ attributes }) => attributes["in_ccm"] === "true" && !but.has(attributes["uname"] ?? ""))
@@ -112,13 +110,13 @@ function livesText(cib: Element, but: ReadonlySet<string> = new Set()): string {
     .join(" ");
 }
 
-/** Runs now, and is to do so again. Fence devices need no place. */
+/** True for active resources other than fence devices, whose placement is not saved. */
 function isPlaced(resource: ResourceStatus): boolean {
   if (resource.orphan || resource.agent?.startsWith("stonith:")) return false;
   return activitiesIn(resource).some(({ role }) => role !== "Stopped");
 }
 
-/** Where a resource runs, and where it is promoted. */
+/** Location constraints for a resource's current nodes and promoted role. */
 function placesOf(resource: ResourceStatus, online: number): Element[] {
   const { id, kind } = resource;
   const activities = activitiesIn(resource);
@@ -129,7 +127,7 @@ function placesOf(resource: ResourceStatus, online: number): Element[] {
     return element("rsc_location", { id: own, rsc: id, role, node, score: PLACE_SCORE });
   };
   const running = nodes(({ role }) => role !== "Stopped");
-  // What runs on every node will do so again.
+  // A clone that runs on every node needs no constraints.
   const isEverywhere = kind !== "primitive" && kind !== "group" && running.length === online;
   return [
     ...(isEverywhere ? [] : running.map((node) => place("Started", node))),

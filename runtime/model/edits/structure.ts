@@ -1,4 +1,4 @@
-// `resource group`, `ungroup`, `clone`, `promotable`, `unclone`: the same resources, in another place.
+// `resource group`, `ungroup`, `clone`, `promotable`, `unclone`: restructure existing resources.
 
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
@@ -22,7 +22,7 @@ import { wholeOf } from "./remove.ts";
 
 const RESOURCES: CibPath = [{ name: "configuration" }, { name: "resources" }];
 
-/** Puts resources into a group, which is made if there is none. They start in this order. */
+/** Appends resources to a group in the given order, creating the group if needed. */
 export function groupEdits(cib: Element, group: GroupPlace, ids: readonly string[]): EditResult {
   const members: Element[] = [];
   const edits: CibEdit[] = [];
@@ -60,7 +60,7 @@ function refusedMember({ element: one, parents }: ResourcePlace, group: string):
   return { refused: `"${id}" stands in the ${parent.name} "${around}". Take it out first: ${next}`, code: "taken" };
 }
 
-/** Takes a member out of its group, or dissolves a group; what was a member goes on by itself. */
+/** Removes a member from its group, or dissolves a group. The members become top-level resources. */
 export function ungroupEdits(cib: Element, id: string): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
@@ -89,7 +89,6 @@ export function ungroupEdits(cib: Element, id: string): EditResult {
   return plan([{ edit: "delete", path }, ...puts, ...renames], summary);
 }
 
-/** Has a resource run on every node; with `promotable`, one instance is promoted. */
 export function cloneEdits(cib: Element, id: string, promotable: boolean, needed: CloneMeta = {}): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
@@ -134,14 +133,14 @@ function promotionEdits(cib: Element, clone: Element, promotable: boolean): Edit
   return plan([...puts, ...option], summary);
 }
 
-/** The id of the clone that a resource stands in, or is. */
+/** The id of the enclosing clone, or of the resource itself if it is a clone. */
 export function cloneAround(cib: Element, id: string): string | undefined {
   const place = findResource(cib, id);
   if ("refused" in place) return undefined;
   return [place.element, ...place.parents].find(({ name }) => name === "clone" || name === "master")?.attributes["id"];
 }
 
-/** Has a cloned resource run once again. What constraints say of the clone holds for it. */
+/** Replaces a clone by its child, which inherits its constraints. */
 export function uncloneEdits(cib: Element, id: string): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;

@@ -1,4 +1,4 @@
-// `tag …`: one name for several resources. Constraints and commands take it in the place of a resource.
+// Edits for the `tag` commands. Constraints and commands accept a tag in place of a resource.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
@@ -9,7 +9,7 @@ import { constraintsOn } from "./references.ts";
 
 const TAGS: CibPath = [{ name: "configuration" }, { name: "tags" }];
 
-/** All tags, with what they stand for. */
+/** The members of each tag. */
 export function tagsOf(cib: Element): ReadonlyMap<string, readonly string[]> {
   const tags = childrenNamed(childNamed(childNamed(cib, "configuration"), "tags"), "tag");
   return new Map(tags.map((tag) => [tag.attributes["id"] ?? "", membersOf(tag)]));
@@ -19,7 +19,6 @@ function membersOf(tag: Element | undefined): string[] {
   return childrenNamed(tag, "obj_ref").map(({ attributes }) => attributes["id"] ?? "");
 }
 
-/** What a tag stands for. */
 export function findTag(cib: Element, name: string): { readonly members: readonly string[] } | Refused {
   const tags = tagsOf(cib);
   const members = tags.get(name);
@@ -30,7 +29,7 @@ export function findTag(cib: Element, name: string): { readonly members: readonl
   return { refused: `There is no tag "${name}".${hint === "" ? list : hint}` };
 }
 
-/** Puts resources under a tag, which is made if there is none. */
+/** Creates the tag if needed. */
 export function addToTag(cib: Element, name: string, ids: readonly string[]): EditResult {
   const before = tagsOf(cib).get(name);
   const refusal = before === undefined ? refusedId(cib, name, "tag") : undefined;
@@ -44,7 +43,7 @@ export function addToTag(cib: Element, name: string, ids: readonly string[]): Ed
   return plan([put(name, members)], `"${name}" stands for ${members.join(", ")} now.`);
 }
 
-/** Takes resources from under a tag; without any, the tag goes. */
+/** Deletes the tag if `ids` is empty or no member remains. */
 export function removeFromTag(cib: Element, name: string, ids: readonly string[]): EditResult {
   const tag = findTag(cib, name);
   if ("refused" in tag) return tag;

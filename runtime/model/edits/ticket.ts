@@ -1,6 +1,6 @@
-// `ticket …`: which site of several may run a service. A ticket stands in the status, so it ends when all nodes of the site have stopped:
-// nobody runs anything on the strength of an old one.
-// Source of the form: <ticket_state> as Pacemaker's crm_ticket writes it.
+// Edits for the `ticket` commands. A ticket authorises one site of several to run a resource. It is kept in the status section, so it lapses when all nodes of
+// the site stop, and a stale ticket never starts anything.
+// Source of the format: <ticket_state> as Pacemaker's crm_ticket writes it.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
@@ -15,13 +15,11 @@ export interface Ticket {
   readonly name: string;
   readonly granted: boolean;
   readonly standby: boolean;
-  /** When it was granted last; absent when it never was. */
   readonly grantedEpochSeconds?: number;
-  /** The resources that need it. */
   readonly resources: readonly string[];
 }
 
-/** All tickets, by name. */
+/** All tickets, sorted by name. */
 export function ticketsOf(cib: Element): readonly Ticket[] {
   const states = childrenNamed(childNamed(childNamed(cib, "status"), "tickets"), "ticket_state");
   const constraints = childrenNamed(childNamed(childNamed(cib, "configuration"), "constraints"), "rsc_ticket");
@@ -52,7 +50,6 @@ function resourcesIn({ attributes, children }: Element): string[] {
   return [...(rsc === undefined ? [] : [rsc]), ...refs.map((ref) => ref.attributes["id"] ?? "")];
 }
 
-/** What can be done with a ticket. */
 export type TicketWish = "grant" | "revoke" | "standby" | "activate";
 
 const DONE: Readonly<Record<TicketWish, readonly [done: string, already: string]>> = {
@@ -62,7 +59,6 @@ const DONE: Readonly<Record<TicketWish, readonly [done: string, already: string]
   activate: ["is no longer in standby: what needs it runs here while the ticket is granted", "is not in standby"],
 };
 
-/** Grants or revokes a ticket, or sets it aside for a while. */
 export function ticketEdits(cib: Element, name: string, wish: TicketWish, nowEpochSeconds: number): EditResult {
   const tickets = ticketsOf(cib);
   const ticket = tickets.find((one) => one.name === name);

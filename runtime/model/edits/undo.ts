@@ -1,6 +1,5 @@
-// Takes one change of the configuration back without taking back what came after it: a merge of three trees. What the change did
-// is the step from `before` to `after`; what happened since is the step from `after` to `now`. Where both have touched the same
-// thing, nobody but a person can know what is meant, so the whole undo is refused and says where.
+// Reverts one configuration change while keeping later ones, by a three-way merge. The change leads from `before` to `after`, later changes from `after` to
+// `now`. On any conflict the whole undo is refused, with the conflicting paths.
 
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { type Element, sameElement, sameElements, withAttributes, withChildren } from "../../kernel/cib/element.ts";
@@ -15,9 +14,8 @@ import {
 } from "../records/safety-state.ts";
 import { type EditResult, plan } from "./plan.ts";
 
-/** Overlaps that are told in one refusal. */
 const MAX_OVERLAPS_TOLD = 5;
-/** Attributes of the root that every change brings with it. */
+/** Root attributes that every change updates. */
 const STAMPS: ReadonlySet<string> = new Set([
   "epoch",
   "num_updates",
@@ -29,14 +27,13 @@ const STAMPS: ReadonlySet<string> = new Set([
   "dc-uuid",
 ]);
 
-/** The documents around a change, and what runs now. */
 export interface UndoTrees {
   readonly before: Element;
   readonly after: Element;
   readonly now: Element;
 }
 
-/** What takes a change back; without edits, it is taken back already. Refused when later changes touch the same places. */
+/** No edits if the change is already reverted. Refused if later changes conflict with it. */
 export function undoEdits(number: number, { before, after, now }: UndoTrees): EditResult {
   const overlaps: string[] = [];
   const attributes = mergeAttributes([without(after), without(before), without(now)], [], overlaps);
@@ -69,7 +66,7 @@ function isLock({ kind }: SafetyRecord): boolean {
   return kind === PLUGIN_LOCK;
 }
 
-/** A whole configuration never changes the plugin lock, so the entries that are to change are addressed one by one. */
+/** Replacing the configuration never changes the plugin lock, so its entries are edited individually. */
 function lockEdits(now: Element, wanted: Element): CibEdit[] {
   const { from, to } = safetyChanges(now, wanted);
   return recordEdits(wanted, from, to);
@@ -92,7 +89,7 @@ function overlapText(number: number, overlaps: readonly string[]): string {
   );
 }
 
-/** `now` with the step from `from` to `to` made in it; `now` itself when there is nothing to do. */
+/** Applies the difference between `from` and `to` to `now`. Returns `now` itself if there is none. */
 function merge(from: Element, to: Element, now: Element, path: CibPath, overlaps: string[]): Element {
   if (from === to) return now;
   const set = mergeAttributes([from.attributes, to.attributes, now.attributes], path, overlaps);
@@ -128,7 +125,7 @@ function mergeChildren(
   if (from === to || sameElements(from, to) || sameElements(now, to)) return now;
   const [fromByKey, toByKey, nowByKey] = [byKey(from), byKey(to), byKey(now)];
   if (fromByKey === undefined || toByKey === undefined || nowByKey === undefined) {
-    // Siblings that nothing tells apart stand or fall together.
+    // Siblings without distinct keys are merged as a unit.
     if (sameElements(now, from)) return to;
     overlaps.push(`what stands in ${formatPath(path)}`);
     return now;
@@ -157,7 +154,7 @@ function mergeChildren(
   return merged.length === now.length && merged.every((child, at) => child === now[at]) ? now : merged;
 }
 
-/** Brings what the change had moved back in its order, when nobody has moved it since. */
+/** Restores the order of moved children, unless they have been moved again since. */
 function reordered(
   kept: Children,
   { from, to, now }: { readonly from: Children; readonly to: Children; readonly now: Children },
@@ -179,7 +176,7 @@ function reordered(
   return kept.map((child) => (everywhere.has(keyOf(child)) ? (byKeys?.get(next.next().value ?? "") ?? child) : child));
 }
 
-/** Puts a child behind the nearest of those that stood before it. */
+/** Inserts a child after its nearest surviving predecessor. */
 function inserted(children: Children, child: Element, order: Children): Children {
   const before = order.slice(0, order.indexOf(child)).map(keyOf).reverse();
   const neighbour = before.find((key) => children.some((other) => keyOf(other) === key));
@@ -196,7 +193,7 @@ function keysOf(children: Children): string[] {
   return children.map(keyOf);
 }
 
-/** Undefined when two of them have the same name and id. */
+/** Undefined if a key is duplicated. */
 function byKey(children: Children): ReadonlyMap<string, Element> | undefined {
   const found = new Map(children.map((child) => [keyOf(child), child]));
   return found.size === children.length ? found : undefined;

@@ -1,4 +1,4 @@
-// `resource update`: parameters, meta attributes and operations of a resource that is there.
+// `resource update`: changes the parameters, meta attributes and operations of a resource.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import {
@@ -22,7 +22,7 @@ import { type EditResult, findResource, idMaker, plan, type Refused, type Resour
 
 type Pair = readonly [name: string, value: string];
 
-/** What shall be different. An empty value deletes. */
+/** An empty value deletes. */
 export interface Update {
   readonly params?: readonly Pair[];
   readonly meta?: readonly Pair[];
@@ -34,7 +34,6 @@ export interface Update {
   readonly anyName?: boolean;
 }
 
-/** Changes several things of a resource at once. */
 export function updateEdits(cib: Element, id: string, update: Update): EditResult {
   const { params = [], meta = [], monitor, operations = {}, anyName = false } = update;
   const hasOperations = monitor !== undefined || Object.values(operations).some((specs) => specs.length > 0);
@@ -60,7 +59,7 @@ export function updateEdits(cib: Element, id: string, update: Update): EditResul
   return edits.length === 0 ? plan([], `"${id}" is already so.`) : plan(edits, done.join(" "), notes);
 }
 
-/** The primitive that is meant: also by the name of the clone around it. */
+/** Resolves a primitive by its own id, or by that of its clone. */
 export function primitiveOf(cib: Element, id: string): ResourcePlace | Refused {
   const place = findResource(cib, id);
   if ("refused" in place || place.element.name === "primitive") return place;

@@ -1,4 +1,4 @@
-// Which permanent values an agent has written, as opposed to an administrator. An agent's value describes the service as it is now ("this replica is
+// Marks the permanent values that agents, rather than operators, have written. An agent's value describes the service's current state ("this replica is
 // current"), so a configuration file must not bring an older one back.
 //
 // The writer is recorded in the id of the nvpair. That needs no new attribute, and every release and Pacemaker keep an id when they change the value.
@@ -17,12 +17,11 @@ const MARK = "systole-agent-";
 const WELL_KNOWN =
   /^(.+-data-status|.+_REPL_INFO|db2hadr_.+_fal|rmq-node-attr-last-known-.+|azure-events(-az)?_.+|lpa_.+_lpt|hana_.+_site_.+)$/;
 
-/** Whether an nvpair has the mark of an agent. */
 export function isAgentWritten({ attributes }: Element): boolean {
   return attributes["id"]?.startsWith(MARK) === true;
 }
 
-/** Whether a node attribute or cluster property of this name is known to be an agent's. */
+/** True for node attributes and cluster properties that well-known agents write. */
 export function isAgentName(name: string): boolean {
   return WELL_KNOWN.test(name);
 }
@@ -38,7 +37,7 @@ export function referencedIds(configuration: Element | undefined, found = new Se
   return found;
 }
 
-/** The same edits of nvpairs, with the mark on each pair that they create or change. */
+/** Rewrites edits so that each nvpair they create or change is marked. */
 export function markedEdits(cib: Element, edits: readonly CibEdit[]): CibEdit[] {
   const markedId = (id = ""): string => freshId(cib, `${MARK}${id}`);
   const marked = (one: Element): Element =>

@@ -1,37 +1,35 @@
-// What `systole cluster stop` leaves in the configuration until everything runs again: a set of cluster options of its own, which holds all
-// services, and what was there before. The edits that make and remove it are in edits/standstill.ts.
+// Reads the record that `systole cluster stop` keeps in the configuration until everything runs again: a property set that keeps all resources stopped and
+// notes the previous state. See edits/cluster-stop.ts for the edits.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { isTrue } from "../values/text.ts";
 
-/** The set of options that holds the services, and the beginning of the ids of what belongs to it. */
+/** The id of that property set, and the prefix of all related ids. */
 export const HOLD = "systole-cluster-stop";
 
-/** The options in it that only Systole reads. Of nodes they name the lives: `1:5 2:7`. */
+/** Systole's own properties in the set. Nodes are listed as `id:incarnation`: `1:5 2:7`. */
 export const NOTES = {
-  /** The nodes that were there. They are to be back before the services start. */
+  /** The members at the time of the stop, which must return before resources start. */
   nodes: "systole-nodes-before",
   /** The resources that ran. */
   services: "systole-services-before",
-  /** The services start by themselves when the nodes are back. */
+  /** Start the resources automatically when the nodes are back. */
   startAgain: "systole-start-again",
-  /** The nodes that end, now that all services are stopped. */
+  /** The nodes that must exit, now that all resources are stopped. */
   ending: "systole-nodes-end",
-  /** Those of them on which nothing ran any more. */
+  /** The subset on which nothing was left running. */
   empty: "systole-nodes-empty",
 } as const;
 
-/** All sets of cluster options. */
 export function propertySets(cib: Element): readonly Element[] {
   return childrenNamed(childNamed(childNamed(cib, "configuration"), "crm_config"), "cluster_property_set");
 }
 
-/** The set that holds the services; undefined while the cluster may run them. */
+/** Undefined unless the cluster is stopped. */
 export function holdOf(cib: Element): Element | undefined {
   return propertySets(cib).find(({ attributes }) => attributes["id"] === HOLD);
 }
 
-/** One of the notes. */
 export function noteOf(cib: Element, note: keyof typeof NOTES): string | undefined {
   const pairs = childrenNamed(holdOf(cib), "nvpair");
   return pairs.find(({ attributes }) => attributes["name"] === NOTES[note])?.attributes["value"];
@@ -45,27 +43,25 @@ function livesIn(cib: Element, note: "nodes" | "ending" | "empty"): readonly (re
   return words(noteOf(cib, note)).map((entry) => entry.split(":").map(Number));
 }
 
-/** Ids of the nodes that were there when the services were stopped. */
 export function nodesBefore(cib: Element): readonly string[] {
   return livesIn(cib, "nodes").map(([id]) => `${id}`);
 }
 
-/** The resources that ran when they were stopped. */
 export function ranBefore(cib: Element): readonly string[] {
   return words(noteOf(cib, "services"));
 }
 
-/** Whether this life of a node is one of those that end. */
+/** True if this incarnation must exit as part of the cluster stop. */
 export function endsWithAll(cib: Element, id: number, incarnation: number): boolean {
   return livesIn(cib, "ending").some(([node, life]) => node === id && life === incarnation);
 }
 
-/** The life of a node that ended with all others and left nothing running. */
+/** The node's incarnation, if it exited in the cluster stop with nothing left running. */
 export function emptyLifeOf(cib: Element, id: string): number | undefined {
   return livesIn(cib, "empty").find(([node]) => `${node}` === id)?.[1];
 }
 
-/** Whether all nodes that were there are back, and the services are to start by themselves then. */
+/** True if automatic start was requested and all previous members have restarted. */
 export function isDueToStart(cib: Element, lifeOf: (id: number) => number | undefined): boolean {
   if (!isTrue(noteOf(cib, "startAgain"))) return false;
   const lives = livesIn(cib, "nodes");

@@ -1,4 +1,4 @@
-// What a node had when it stopped and left services running, as a record of that node. services/controller/returning.ts writes and uses it.
+// The state of a node that stopped and left its services running, stored as a node record. Written and used by services/controller/returning.ts.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -8,7 +8,7 @@ import { KEPT_STATE, nodeRecord } from "./node-records.ts";
 
 // An open object: a later release may add members.
 const keptStateSchema = Type.Object({
-  /** The one that has stopped. */
+  /** The incarnation that stopped. */
   incarnation: Type.Integer(),
   /** MACHINE.BOOT; empty where it is not known. */
   boot: Type.String(),
@@ -32,7 +32,7 @@ export type KeptState = Static<typeof keptStateSchema>;
 
 const validator = Compile(keptStateSchema);
 
-/** What cannot be read counts as absent. */
+/** An unreadable record counts as absent. */
 export function keptStateOf(cib: Element, nodeId: string): KeptState | undefined {
   const text = nodeRecord(cib, nodeId, KEPT_STATE);
   if (text === undefined) return undefined;

@@ -1,8 +1,8 @@
-// Which plugins the cluster has agreed on: each by the digest of its bytes, with what it may do. The lock stands in the CIB, so
-// it changes as the configuration does: durable on every member of a primary view, with author and reason, and it can be undone.
+// The plugin lock: the digest and permissions of each plugin in the cluster. It is stored in the CIB, so a change is durable on every member of a primary view,
+// has an author and a reason, and can be undone.
 //
-// Form: one nvpair a plugin, named systole-plugin-KIND-NAME, in a cluster_property_set of its own; its value is the entry as JSON.
-// Pacemaker's tools keep properties that they do not know.
+// Format: one nvpair per plugin, named systole-plugin-KIND-NAME, in a dedicated cluster_property_set, with the entry as JSON. Pacemaker's tools preserve
+// unknown properties.
 
 import Type, { type Static } from "typebox";
 import { Compile } from "typebox/schema";
@@ -10,13 +10,11 @@ import { childNamed, childrenNamed, type Element } from "../../kernel/cib/elemen
 import { given } from "../../kernel/objects.ts";
 import { SANDBOXED_KINDS } from "../plugin-kinds.ts";
 
-/** Begins the names of the properties that make up the lock. */
 export const LOCK_PREFIX = "systole-plugin-";
 
-/** Longest entry, in characters: permissions of a plugin are a page at most. */
+/** A plugin's permissions take a page at most. */
 export const MAX_ENTRY_CHARACTERS = 65_536;
 
-/** More plugins than anybody runs. */
 export const MAX_LOCKED_PLUGINS = 256;
 
 const closed = { additionalProperties: false } as const;
@@ -29,17 +27,17 @@ const versionSchema = Type.Object(
   {
     /** `sha512-` and the digest of the bundle in base64. */
     sha512: Type.String({ pattern: "^sha512-[A-Za-z0-9+/]{86}==$" }),
-    /** The plugin API that it speaks. */
+    /** The plugin API version. */
     api: Type.Integer({ minimum: 1, maximum: 1_000 }),
-    /** Of the package, where it says so. */
+    /** The package version, if declared. */
     version: Type.Optional(text(64)),
-    /** Where it came from, for people. */
+    /** Its origin, for display. */
     source: text(512),
-    /** What the plugin asks for. */
+    /** Requested permissions. */
     permissions: permissionsSchema,
-    /** What it was granted; missing as long as nobody has approved of it, and then it does not run. */
+    /** Granted permissions. Absent until approved; the plugin does not run before that. */
     grants: Type.Optional(permissionsSchema),
-    /** It takes over also when it sees something else than the version before: the operator wants it so. */
+    /** Take over even if its monitor results differ from the previous version's, at the operator's request. */
     unproven: Type.Optional(Type.Literal(true)),
     /** Detached Ed25519 signatures of the bundle's SHA-512, in base64. */
     signatures: Type.Optional(Type.Array(Type.String({ pattern: "^[A-Za-z0-9+/]{86}==$" }), { maxItems: 16 })),
@@ -55,23 +53,19 @@ type Immutable<T> = T extends readonly (infer Item)[]
     ? { readonly [Key in keyof T]: Immutable<T[Key]> }
     : T;
 
-/** One version of a plugin: bytes, and what they may do. */
 export type PluginVersion = Immutable<Static<typeof versionSchema>>;
 
-/** Patterns by kind of permission. */
 export type PermissionPatterns = PluginVersion["permissions"];
 
-/** A plugin as the cluster has agreed on it. */
 export interface LockedPlugin {
   /** `resource-agent`, `fence-device`. */
   readonly kind: string;
   readonly name: string;
   readonly current: PluginVersion;
-  /** What it was before the last update: for a rollback, and for nodes that cannot run the current one yet. */
+  /** The version before the last update: for rollback, and for nodes that cannot run the current one yet. */
   readonly previous?: PluginVersion;
 }
 
-/** What stands in the CIB: the plugins by kind and name, and the properties that cannot be read. */
 export interface PluginLock {
   readonly plugins: readonly LockedPlugin[];
   readonly unreadable: readonly string[];
@@ -81,17 +75,16 @@ const NAME = new RegExp(`^${LOCK_PREFIX}(${SANDBOXED_KINDS.join("|")})-([a-z][a-
 
 const checkEntry = Compile(entrySchema);
 
-/** The name of a plugin's property. */
 export function lockProperty(kind: string, name: string): string {
   return `${LOCK_PREFIX}${kind}-${name}`;
 }
 
-/** Whether a kind of plugin can be in the lock; transports cannot, they run inside the pulse and come with the release. */
+/** Transports cannot be locked: they are bundled, and run in the network thread. */
 export function isLockable(kind: string): boolean {
   return NAME.test(lockProperty(kind, "x"));
 }
 
-/** Value of a plugin's property; members in one order, so that the same entry is the same text. */
+/** Serialises an entry canonically, so that equal entries give equal text. */
 export function lockValue({ current, previous }: LockedPlugin): string {
   return JSON.stringify({
     ...orderedVersion(current),
@@ -118,12 +111,11 @@ function orderedPatterns(patterns: PermissionPatterns): PermissionPatterns {
   return Object.fromEntries(kinds.map((kind) => [kind, [...patternsOf(patterns, kind)].sort()]));
 }
 
-/** The patterns of a kind. Kinds come from outside, and every object has a "constructor". */
+/** Checks for an own property, because `kind` is untrusted and could be "constructor". */
 export function patternsOf(permissions: PermissionPatterns, kind: string): readonly string[] {
   return (Object.hasOwn(permissions, kind) ? permissions[kind] : undefined) ?? [];
 }
 
-/** The entry of a property; undefined when it cannot be read. */
 function parseEntry(property: string, value: string): LockedPlugin | undefined {
   const [, kind, name] = NAME.exec(property) ?? [];
   if (kind === undefined || name === undefined || value.length > MAX_ENTRY_CHARACTERS) return undefined;
@@ -138,7 +130,7 @@ function parseEntry(property: string, value: string): LockedPlugin | undefined {
   return { kind, name, current, ...given({ previous }) };
 }
 
-/** The lock of a CIB, sorted by kind and name. What cannot be read is named; such a plugin does not run. */
+/** Sorted by kind and name. Unreadable entries are listed separately; those plugins do not run. */
 export function readPluginLock(cib: Element): PluginLock {
   const found = new Map<string, LockedPlugin | undefined>();
   for (const set of childrenNamed(crmConfig(cib), "cluster_property_set")) {
@@ -154,25 +146,24 @@ export function readPluginLock(cib: Element): PluginLock {
   };
 }
 
-/** Where the lock stands: unchanged as long as this element is the same one. */
+/** The lock is unchanged while this returns the same object. */
 export function crmConfig(cib: Element): Element | undefined {
   return childNamed(childNamed(cib, "configuration"), "crm_config");
 }
 
-/** The text of plugins.lock.json: what the CIB says, for people and for tools. */
+/** Formats the lock as plugins.lock.json. */
 export function lockFileText({ plugins }: PluginLock): string {
   const entries = plugins.map((plugin) => [`${plugin.kind} ${plugin.name}`, JSON.parse(lockValue(plugin))]);
   return `${JSON.stringify({ lockVersion: 1, plugins: Object.fromEntries(entries) }, null, 2)}\n`;
 }
 
-/** What changes in what a plugin may do. */
 export interface PermissionChange {
   readonly kind: string;
   readonly pattern: string;
   readonly change: "added" | "removed" | "kept";
 }
 
-/** Each pattern of before and after, in the order of kinds and patterns. */
+/** Sorted by kind and pattern. */
 export function permissionChanges(before: PermissionPatterns, after: PermissionPatterns): readonly PermissionChange[] {
   const kinds = [...new Set([...Object.keys(before), ...Object.keys(after)])].sort();
   return kinds.flatMap((kind) => {
@@ -188,7 +179,7 @@ export function permissionChanges(before: PermissionPatterns, after: PermissionP
   });
 }
 
-/** Whether `after` allows a pattern that `before` does not name: then somebody has to approve of it again. */
+/** True if `after` adds a pattern, which requires a new approval. */
 export function isWidened(before: PermissionPatterns, after: PermissionPatterns): boolean {
   return permissionChanges(before, after).some(({ change }) => change === "added");
 }

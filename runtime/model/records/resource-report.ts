@@ -17,7 +17,7 @@ export function reportAttribute(resource: string): string {
   return `${REPORT_PREFIX}${baseId(resource)}`;
 }
 
-/** Null for a report that says nothing: the attribute is removed. */
+/** Null for an empty report, which removes the attribute. */
 export function reportText({ degraded, detail, figures }: Report): string | null {
   const text = JSON.stringify({ degraded, detail, figures });
   return text === "{}" ? null : text;
@@ -27,7 +27,7 @@ const MAX_FIGURES = 16;
 const MAX_DETAIL_CHARACTERS = 120;
 const FIGURE_NAME = /^[a-z][A-Za-z0-9]{0,63}$/;
 
-/** The report in an attribute's value. Anybody may set an attribute, so what does not have the form is left out. */
+/** Anyone can set an attribute, so malformed members are dropped. */
 export function readReport(text: string | undefined): Report {
   const parsed = text === undefined ? undefined : parseJson(text);
   if (!isRecord(parsed)) return {};

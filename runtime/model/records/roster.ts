@@ -1,6 +1,6 @@
-// The roster: which nodes belong to the cluster, and the state of its key, as two cluster properties in the replicated log.
+// The roster: the cluster's nodes and the state of its key, as two cluster properties in the replicated log.
 //
-// The cluster acts on the roster, not on one node's configuration file, which may be out of date. services/roster/ keeps both in step.
+// The cluster acts on the roster, not on a node's configuration file, which may be out of date. services/roster/ keeps the two in sync.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -29,7 +29,7 @@ const rosterSchema = Type.Object({
   removed: Type.Array(nodeEntrySchema),
   /** Nodes that have not been members since they were added. They run nothing, so they count as down without a fence. */
   unstarted: Type.Array(nodeId),
-  /** The file of `node` does not have yet what a command did to these entries. */
+  /** Entries that `node` has yet to write to its configuration file. */
   outdated: Type.Array(Type.Object({ node: nodeId, entries: Type.Array(nodeId) })),
 });
 
@@ -40,7 +40,7 @@ const keyChangeSchema = Type.Object({
    * deletes the old one. It ends as `done`, or, from `learn` only, as `dropped`.
    */
   phase: Type.Enum(["learn", "use", "forget", "done", "dropped"]),
-  /** The cluster made this key, so it may delete it again. One that an administrator has copied to the nodes stays. */
+  /** The cluster generated this key, so it may delete it. A key that an operator copied to the nodes is kept. */
   generated: Type.Boolean(),
 });
 
@@ -76,12 +76,11 @@ export function isUnderWay(change: KeyChange | undefined): change is KeyChange &
   return change !== undefined && change.phase !== "done" && change.phase !== "dropped";
 }
 
-/** The ids of the entries that a node has yet to write to its file. */
 export function outdatedEntries({ outdated }: Roster, node: NodeId): readonly NodeId[] {
   return outdated.find((one) => one.node === node)?.entries ?? [];
 }
 
-/** Changes of the nodes or the key that are not complete, in sentences. */
+/** Describes the incomplete changes of the node list or the key. */
 export function pendingRosterChanges(cib: Element): string[] {
   const roster = rosterOf(cib);
   const { change } = keyStateOf(cib);
@@ -114,7 +113,7 @@ function recordEdit(property: string, record: Roster | KeyState): CibEdit {
   return { edit: "set", path, attributes: { name: property, value: JSON.stringify(record) } };
 }
 
-/** The same element gives the same object, so callers may compare records by identity. What cannot be read counts as absent. */
+/** The same element gives the same object, so callers may compare records by identity. An unreadable record counts as absent. */
 function recordReader<Value>(
   property: string,
   validator: { Check(value: unknown): value is Value },

@@ -1,5 +1,5 @@
-// The state in the configuration that safety depends on. It describes the cluster as it is now, so an older configuration must not bring back an older
-// value: not `cib apply`, `config apply`, `undo` or `restore`. This is the one list of such state. services/guard.ts enforces it for every change.
+// The list of safety-critical state in the configuration. It describes the cluster as it is now, so `cib apply`, `config apply`, `undo` and `restore` must not
+// bring back an older value. services/guard.ts enforces this for every change.
 
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
@@ -17,7 +17,7 @@ export interface SafetyKind {
   readonly of: "cluster" | "node";
   /** The name of the nvpair. One that ends with "-" is a prefix. */
   readonly name: string;
-  /** Only the cluster writes it, and this is what to do instead. Without this, an edit that addresses the nvpair itself may change it. */
+  /** Set if only the cluster may write it: the advice for the operator. Otherwise an edit that addresses the nvpair itself may change it. */
   readonly instead?: string;
   /** A cluster that has no state of its own takes it from a backup: an old value does no harm there. */
   readonly fromBackup?: true;
@@ -25,10 +25,9 @@ export interface SafetyKind {
   readonly mayVanish?: true;
 }
 
-/** The plugins that the cluster has agreed on (plugin-lock.ts). */
 export const PLUGIN_LOCK: SafetyKind = { of: "cluster", name: LOCK_PREFIX, fromBackup: true };
 
-/** Of the shared records of resources (shared-record.ts). */
+/** The prefix of resources' shared records (shared-record.ts). */
 export const RECORD_PREFIX = "systole-record-";
 
 export const SAFETY_STATE: readonly SafetyKind[] = [
@@ -65,12 +64,10 @@ export function safetyKindOf(of: SafetyKind["of"], name: string): SafetyKind | u
 export interface SafetyRecord {
   readonly kind: SafetyKind;
   readonly name: string;
-  /** The same for the same record in another CIB. */
+  /** Identifies the record across CIBs. */
   readonly key: string;
-  /** The <node> that has it. */
   readonly node: Element | undefined;
   readonly pair: Element;
-  /** Of the nvpair. */
   readonly path: CibPath;
 }
 
@@ -93,7 +90,6 @@ function nodesOf(cib: Element): readonly Element[] {
   return childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node");
 }
 
-/** All safety state of a CIB. */
 export function safetyRecords(cib: Element): readonly SafetyRecord[] {
   const properties = childNamed(childNamed(cib, "configuration"), "crm_config");
   return [
@@ -106,14 +102,14 @@ function contentOf(records: readonly SafetyRecord[], key: string): string {
   return JSON.stringify(records.filter((record) => record.key === key).map(({ pair }) => pair.attributes["value"]));
 }
 
-/** The records in which two CIBs differ, as each of them has them. */
+/** The differing records of two CIBs, from each side. */
 export function safetyChanges(running: Element, wanted: Element): { from: SafetyRecord[]; to: SafetyRecord[] } {
   const [before, after] = [safetyRecords(running), safetyRecords(wanted)];
   const differs = (record: SafetyRecord) => contentOf(before, record.key) !== contentOf(after, record.key);
   return { from: before.filter(differs), to: after.filter(differs) };
 }
 
-/** The edits that give a CIB with the records `present` the records `wanted` instead. */
+/** The edits that replace the records `present` with `wanted`. */
 export function recordEdits(
   cib: Element,
   present: readonly SafetyRecord[],
@@ -134,15 +130,14 @@ export function recordEdits(
   return [...removals, ...additions];
 }
 
-/** A cluster in which nobody has configured a service or a plugin yet takes the plugin lock of a file or a backup. */
+/** A cluster without services or plugins accepts the plugin lock of a file or a backup. */
 export function isEmptyCluster(cib: Element): boolean {
   return !hasServices(cib) && !safetyRecords(cib).some(({ kind }) => kind === PLUGIN_LOCK);
 }
 
-/** A CIB with the safety state of another one. */
 export interface KeptState {
   readonly cib: Element;
-  /** The names of what `wanted` would have changed, sorted. */
+  /** The sorted names of the records that `wanted` would have changed. */
   readonly kept: readonly string[];
 }
 
@@ -165,14 +160,13 @@ export function keepSafetyState(
   return { cib, kept: [...new Set([...unwanted, ...restored].map(recordName))].sort() };
 }
 
-/** Whether two configurations differ in nothing but what the cluster records by itself. */
+/** True if two configurations differ only in records that the cluster maintains. */
 export function differsOnlyInRecords(earlier: Element, now: Element): boolean {
   const { cib } = keepSafetyState(earlier, now, ({ kind }) => kind === PLUGIN_LOCK);
   const [was, is] = [cib, now].map((document) => childNamed(document, "configuration"));
   return was !== undefined && is !== undefined && diffElements(was, is).length === 0;
 }
 
-/** For people. */
 export function recordName({ name, node }: SafetyRecord): string {
   return node === undefined ? name : `${name} of ${node.attributes["uname"] ?? node.attributes["id"]}`;
 }

@@ -1,4 +1,4 @@
-// Node attributes in the status: which ones people are shown, grouped by value, and with secrets redacted.
+// Formats node attributes for the status: filtered, grouped by value, and redacted.
 
 import { oneLine } from "../one-line.ts";
 import { valueWithoutMarked } from "../secret-marks.ts";
@@ -7,10 +7,10 @@ import type { NodeStatus } from "./schema.ts";
 
 /** The cluster's own state, which other parts of the status show. */
 const INTERNAL = /^(?:fail-count-|last-failure-|systole-|#(?!health)|(?:standby|maintenance|shutdown|terminate)$)/;
-/** These names contain the id of a resource, which may sound like a secret: `master-keycloak`. */
+/** These names contain a resource id, which may look like the name of a secret: `master-keycloak`. */
 const OF_A_RESOURCE = /^(?:master|fail-count|last-failure|systole-report|replication)-/;
 
-/** The short view has at most so many values of an attribute, nodes of a value, and characters of a value. */
+/** Limits of the short view. */
 const MAX_VALUES = 3;
 const MAX_NODES = 4;
 const MAX_VALUE_CHARACTERS = 40;
@@ -19,20 +19,18 @@ function redacted(name: string, value: string): string {
   return value !== "" && soundsSecret(name) && !OF_A_RESOURCE.test(name) ? BLOT : valueWithoutMarked(value);
 }
 
-/** The node without the secrets among its attributes. */
 export function withRedactedAttributes(node: NodeStatus): NodeStatus {
   const entries = Object.entries(node.attributes).map(([name, value]) => [name, redacted(name, value)] as const);
   return { ...node, attributes: Object.fromEntries(entries) };
 }
 
-/** One attribute on all nodes. */
 export interface AttributeRow {
   readonly name: string;
   /** "1000 on n1 n2; 0 on n3" */
   readonly text: string;
 }
 
-/** Sorted by name. `isFull`: no value and no node is left out. */
+/** Sorted by name. `isFull`: do not abbreviate. */
 export function attributeRows(nodes: readonly NodeStatus[], isFull: boolean): AttributeRow[] {
   const byName = new Map<string, Map<string, string[]>>();
   for (const node of nodes) {

@@ -1,20 +1,19 @@
-// `systole status --check`: the state of the cluster as one word, for monitoring systems, and what led to it.
+// `systole status --check`: reduces the status to a health level and its findings, for monitoring systems.
 
 import { degradations, degradationText } from "./reports.ts";
 import type { ClusterStatus, ResourceStatus } from "./schema.ts";
 import { clusterRemarks, failureText, leftRunningText, quorumReason } from "./words.ts";
 
-/** With their numbers, which are the exit codes of monitoring plugins. */
+/** Indexed by the exit codes of monitoring plugins. */
 export const LEVELS = ["OK", "WARNING", "CRITICAL", "UNKNOWN"] as const;
 export type Level = 0 | 1 | 2 | 3;
 
-/** Something that is not as it should be. */
 export interface Finding {
   readonly level: 1 | 2;
   readonly text: string;
 }
 
-/** The worst first. Services that are down, and a cluster that cannot act, are critical. */
+/** Most severe first. Resources that are down, and a cluster that cannot act, are critical. */
 export function findingsOf(status: ClusterStatus): Finding[] {
   const { quorum, nodes, resources, failures, problems } = status;
   const found: Finding[] = [];
@@ -41,7 +40,7 @@ export function findingsOf(status: ClusterStatus): Finding[] {
   return worstFirst.filter(({ text }, at) => worstFirst.findIndex((one) => one.text === text) === at);
 }
 
-/** A resource that nobody has stopped has to run somewhere, unless it is just being started. */
+/** An enabled resource must be running or starting somewhere. */
 function ofResource(resource: ResourceStatus, disabledAbove: boolean): Finding[] {
   const { id, members, activities } = resource;
   const disabled = disabledAbove || resource.disabled;
@@ -67,13 +66,13 @@ function promotablePrimitives(resources: readonly ResourceStatus[], isPromotable
   });
 }
 
-/** A place where a replica could be. */
+/** A node that could host a replica. */
 export interface ReplicaSlot {
   readonly resource: string;
   readonly node: string;
 }
 
-/** The nodes without a report from a promotable resource that reports elsewhere. Only the plan shows whether a replica is due there. */
+/** The online nodes without a report from a promotable resource that reports elsewhere. Only the scheduler knows whether a replica belongs there. */
 export function silentSlots({ resources, nodes }: ClusterStatus): ReplicaSlot[] {
   const online = nodes.filter(({ state }) => state === "online");
   return promotablePrimitives(resources).flatMap(({ id, activities }) => {
@@ -83,7 +82,7 @@ export function silentSlots({ resources, nodes }: ClusterStatus): ReplicaSlot[] 
   });
 }
 
-/** How many primitives run, and how many there are. */
+/** Counts primitives. */
 export function countRunning(resources: readonly ResourceStatus[]): { readonly running: number; readonly all: number } {
   let running = 0;
   let all = 0;

@@ -1,5 +1,5 @@
-// What a status needs of the configured resources, and the histories read by it. People and monitoring systems ask again and again, and of
-// thousands of resources few have changed in between: so this is remembered with each resource, and with each history.
+// Caches the configured resources and their parsed histories for the status. Clients poll, and few of thousands of resources change in between, so the cache is
+// keyed by element.
 
 import { childNamed, childrenNamed, type Element, sameElements } from "../../kernel/cib/element.ts";
 import { valuesOf } from "../cib/attribute-sets.ts";
@@ -12,39 +12,36 @@ import { type HistoryContext, type ResourceOnNode, readHistory } from "./history
 import { isPromotable, stoppedStatus } from "./resources.ts";
 import type { ResourceStatus } from "./schema.ts";
 
-/** The agent of a connection to a remote node. */
 export const REMOTE_AGENT = "ocf:pacemaker:remote";
 
-/** What is read of a primitive. */
 interface Primitive extends Pick<HistoryContext, "promotable" | "failureTimeoutMs"> {
   readonly id: string;
   readonly agent: string;
-  /** The node that lives inside of it. */
+  /** The guest node that it hosts. */
   readonly guest: string | undefined;
   readonly migrationThreshold: string | undefined;
   readonly fencesOnFailedStop: boolean;
   readonly isManaged: boolean;
-  /** Cluster nodes probe it: it is not inside of a bundle, or in a clone without instances. */
+  /** False inside a bundle, and in a clone without instances. */
   readonly isProbed: boolean;
   /** It is promotable, and no option keeps all its instances unpromoted. */
   readonly wantsPromotion: boolean;
 }
 
-/** What is read of a child of <resources>. */
+/** The cache entry of a top-level resource. */
 interface Whole {
-  /** All that it depends on besides itself. */
+  /** The defaults and templates that it was read with. */
   readonly inherited: readonly Element[] | undefined;
   readonly stopped: ResourceStatus;
   readonly primitives: readonly Primitive[];
 }
 
-/** A history, with what it was read by. */
 interface Reading {
   readonly history: ResourceOnNode;
   readonly promotable: boolean;
 }
 
-/** A node that is reached through a resource: the resource, and whether the node lives inside another (a guest). */
+/** The resource that connects to a remote or guest node. */
 export interface Connection {
   readonly resource: string;
   readonly guest: boolean;
@@ -52,10 +49,10 @@ export interface Connection {
 
 const known = new WeakMap<Configuration, Configured>();
 const wholes = new WeakMap<Element, Whole>();
-/** Of histories without failures: what a failure means depends on the time, and on fencing. */
+/** Only histories without failures are cached: a failure's meaning depends on the time and on fencing. */
 const readings = new WeakMap<Element, Reading | "stopped">();
 
-/** A stop that fails leads to a fence, unless the operation says that it is to be ignored or waited for. */
+/** A failed stop causes fencing, unless on-fail is ignore or block. */
 function fencesOnFailedStop({ config }: ConfiguredResource, { input }: Configuration): boolean {
   const stop = childrenNamed(childNamed(config, "operations"), "op").find((op) => op.attributes["name"] === "stop");
   const onFail = stop && (stop.attributes["on-fail"] ?? valuesOf(stop, "meta_attributes", input).get("on-fail"));
@@ -95,12 +92,11 @@ function wholeOf(element: Element, inherited: readonly Element[] | undefined, co
   return whole;
 }
 
-/** The resources of one configuration. */
 export class Configured {
   readonly primitives = new Map<string, Primitive>();
   /** Remote nodes and guest nodes (VMs), by name. */
   readonly connections = new Map<string, Connection>();
-  /** As it is while nothing runs. */
+  /** The resource tree with everything stopped. */
   readonly tree: ResourceStatus[] = [];
   /** How many fence devices there are. */
   devices = 0;
@@ -130,7 +126,7 @@ export class Configured {
     }
   }
 
-  /** Reads one <lrm_resource>. Undefined when it only says that the resource is stopped there, as most do. */
+  /** Reads one <lrm_resource>. Undefined if the resource is simply stopped there, as most are. */
   history(
     element: Element,
     node: string,

@@ -1,8 +1,7 @@
-// What the history of operations in the status section says: what each resource is on each node, and what has failed.
+// Derives each resource's role and failures on a node from its operation history.
 //
-// The history keeps, for each resource on each node, the last result of each operation, numbered in the order of the calls. Read in that
-// order, each entry moves the state on.
-// Source of the form: <lrm_rsc_op> of Pacemaker's status section (rc-code, op-status, transition-key, call-id, last-rc-change).
+// The history keeps the last result of each operation, numbered in call order. Replaying the entries in that order gives the state.
+// Source of the format: <lrm_rsc_op> of Pacemaker's status section (rc-code, op-status, transition-key, call-id, last-rc-change).
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -10,19 +9,18 @@ import { ocfResultText } from "../cib/ocf-codes.ts";
 import { baseId } from "../cib/resources.ts";
 import type { Activity, FailedOperation } from "./schema.ts";
 
-/** What one resource is on one node. */
 export interface ResourceOnNode {
   /** As in the history: the primitive's id, with `:N` for a unique instance. */
   readonly id: string;
-  /** Without the number. */
+  /** Without the instance number. */
   readonly base: string;
   readonly agent: string;
   readonly node: string;
   readonly activity: Activity;
   readonly failedOperations: readonly FailedOperation[];
-  /** Also those that are over by time. */
+  /** Includes expired failures. */
   readonly hasFailures: boolean;
-  /** A stop failed: only a fence or a person can go on. */
+  /** Recovery then needs fencing or an operator. */
   readonly stopFailed: boolean;
 }
 
@@ -58,7 +56,7 @@ function readEntry(element: Element): Entry {
   };
 }
 
-/** Entries in the order in which things happened; what is under way comes last. */
+/** Sorts chronologically, with pending operations last. */
 function inOrder(entries: readonly Entry[]): Entry[] {
   const place = (entry: Entry): number => (entry.callId < 0 ? Number.MAX_SAFE_INTEGER : entry.callId);
   return [...entries].sort((a, b) => place(a) - place(b) || a.changed - b.changed);
@@ -81,11 +79,10 @@ const PENDING: Readonly<Record<string, string>> = {
   migrate_from: "moving",
 };
 
-/** How to read a history. */
 export interface HistoryContext {
   /** Running instances that are not promoted are called Unpromoted. */
   readonly promotable: boolean;
-  /** Failures older than this are over (failure-timeout); 0 = never. */
+  /** Failures older than this have expired (failure-timeout); 0 = never. */
   readonly failureTimeoutMs: number;
   readonly epochMs: number;
   readonly fencing: boolean;
@@ -135,7 +132,7 @@ function isDegraded(rc: number): boolean {
   return rc === 190 || rc === 191;
 }
 
-/** A probe that finds a resource running, or not, has found out something; it has not failed. */
+/** A probe succeeds whether or not it finds the resource running. */
 function hasFailed(entry: Entry): boolean {
   if (entry.status !== 0 && entry.status !== 4 && entry.status !== STATUS_TIMED_OUT) return true;
   if (entry.status === STATUS_TIMED_OUT) return true;
@@ -151,7 +148,7 @@ function isOver(entry: Entry, context: HistoryContext): boolean {
 }
 
 function apply(entry: Entry, failed: boolean, state: State, context: HistoryContext): void {
-  // A monitor that finds it well again has replaced its own entry.
+  // A later healthy monitor result replaces this entry.
   if (entry.operation !== "monitor") state.degraded = undefined;
   else if (isDegraded(entry.rc)) state.degraded = entry.element.attributes["exit-reason"] ?? "";
   switch (entry.operation) {
@@ -184,7 +181,7 @@ function apply(entry: Entry, failed: boolean, state: State, context: HistoryCont
 }
 
 function applyMonitor(entry: Entry, failed: boolean, state: State, context: HistoryContext): void {
-  // An agent that is not there (5) or has wrong parameters (2) cannot have started anything; anything else may be running, not well.
+  // An agent that is not installed (5) or has invalid parameters (2) cannot have started anything; after other errors the resource may be active.
   const refused = entry.intervalMs === 0 && (entry.rc === 5 || entry.rc === 2);
   if (entry.rc === 7 && entry.status === 0) state.role = "Stopped";
   else if (entry.rc === 8 || entry.rc === 9 || entry.rc === 191) state.role = "Promoted";

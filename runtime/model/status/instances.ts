@@ -1,6 +1,6 @@
-// What an agent may know of the cluster: its nodes, their attributes, and where the instances of a clone run.
+// The view of the cluster that agents get: nodes, node attributes, and the running instances of a clone.
 //
-// It is read from the CIB for one resource at a time: agents ask often, and a whole status takes too long.
+// It is read from the CIB for one resource at a time, because agents query often and a full status is too slow.
 
 import type { ClusterNode, RunningInstance } from "../../../sdk/context.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -35,7 +35,7 @@ export function clusterNodes(cib: Element, standing?: Standing, moment = lastWri
   }));
 }
 
-/** An attribute of a node, set for good or until it leaves; undefined if it is not set, or there is no such node. */
+/** A permanent or transient node attribute; undefined if it is unset or the node is unknown. */
 export function nodeAttribute(cib: Element, node: string, name: string, moment = lastWritten(cib)): string | undefined {
   return membersOf(cib, undefined, moment)
     .nodes.find((one) => one.name === node)
@@ -53,7 +53,7 @@ export function runningInstances(
   const { nodes, fencing } = membersOf(cib, standing, moment);
   const context = { promotable: false, failureTimeoutMs: 0, epochMs: 0, fencing };
   return nodes.flatMap(({ name, state, nodeState }) => {
-    // What was active on a node that went away may run there until it was fenced, which empties its history.
+    // A resource may still run on a lost node until that is fenced, which clears its history.
     if (nodeState === undefined || (state === "offline" && !fencing)) return [];
     return historiesOf(nodeState)
       .filter(({ attributes }) => baseId(attributes["id"] ?? "") === base)

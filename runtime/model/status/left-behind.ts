@@ -1,4 +1,4 @@
-// What people have switched on for a while and may have forgotten: moves, standby, maintenance. With the command that ends each.
+// Lists temporary overrides that an operator may have forgotten (moves, standby, maintenance), with the command that ends each.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -13,10 +13,8 @@ import type { RuleInput } from "../values/rule.ts";
 import { isTrue, parseBoolean } from "../values/text.ts";
 import type { LeftBehind } from "./schema.ts";
 
-/** One of them, before anybody has looked up since when it holds. */
 export type Leftover = Omit<LeftBehind, "sinceEpochMs">;
 
-/** All that is in force at that moment. */
 export function leftBehind(cib: Element, epochMs: number, zoneMinutes: ZoneOffset = 0): Leftover[] {
   const written = childNamed(childNamed(cib, "configuration"), "constraints");
   return [
@@ -26,7 +24,6 @@ export function leftBehind(cib: Element, epochMs: number, zoneMinutes: ZoneOffse
   ];
 }
 
-/** `systole cluster stop` holds all services. */
 function stoppedCluster(cib: Element): Leftover[] {
   const hold = holdOf(cib);
   const text = "managed services are kept stopped by a stop of the cluster";
@@ -97,7 +94,7 @@ function resourceLeftover(id: string, { name, value, ...source }: Option): Lefto
   return [{ kind: "maintenance", text, command, ...source }];
 }
 
-/** What `resource move` has made, here or under Pacemaker. */
+/** Constraints from `resource move`, Systole's or Pacemaker's. */
 function moveLeftover(location: Element, epochMs: number): Leftover[] {
   const { id = "", rsc } = location.attributes;
   const kept = id.startsWith("cli-prefer-") ? "on" : id.startsWith("cli-ban-") ? "off" : undefined;

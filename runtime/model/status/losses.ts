@@ -1,4 +1,4 @@
-// When this node lost each of the others. The CIB cannot say that in time: it is not written until a fence has restored quorum.
+// Tracks when this node lost each peer. The CIB records that too late: it is not written until fencing has restored quorum.
 
 import type { ClusterNode } from "../../../sdk/context.ts";
 

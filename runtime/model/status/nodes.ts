@@ -1,4 +1,4 @@
-// How each node is: from its <node_state> (what the cluster has written down) and the agreed view (what holds at this moment).
+// Derives each node's state from its recorded <node_state> and the current membership view.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { Standing } from "../../kernel/messages.ts";
@@ -8,10 +8,10 @@ import { propertiesIn } from "../cib/properties.ts";
 import { isTrue } from "../values/text.ts";
 import type { NodeState, NodeStatus } from "./schema.ts";
 
-/** The attribute of <node_state> in which a node says which release it runs. */
+/** The <node_state> attribute with the node's release. */
 export const RELEASE = "systole-version";
 
-/** A node, before it is known what runs on it. */
+/** A node's state, before its resources are considered. */
 export interface NodeFacts {
   readonly id: string;
   readonly name: string;
@@ -24,13 +24,12 @@ export interface NodeFacts {
   readonly leftRunning?: NonNullable<NodeStatus["leftRunning"]>;
 }
 
-/** What else decides how a node is judged. */
 export interface NodeContext {
   readonly standing: Standing | undefined;
   readonly configuration: Configuration;
 }
 
-/** All nodes that the configuration or the status names, sorted as the configuration has them. */
+/** All nodes in the configuration or the status section, in configuration order. */
 export function readNodes(
   cib: Element,
   configured: readonly { readonly id: number; readonly name: string }[],
@@ -81,7 +80,7 @@ function facts(
   return { id, name, type, element, nodeState, attributes, ...judged };
 }
 
-/** `true`, or since Pacemaker 2.1.7 the time since when it is so. */
+/** Accepts `true`, or a timestamp (since Pacemaker 2.1.7). */
 function holds(text: string | undefined): boolean {
   return text !== undefined && (isTrue(text) || text === "online" || Number(text) > 1);
 }
@@ -113,7 +112,7 @@ function judge(
   return { state: "unclean", reason: "it is no longer a member, and not confirmed off yet" };
 }
 
-/** The judgement from the status section alone, as Pacemaker's scheduler makes it. */
+/** The state from the status section alone, as Pacemaker's scheduler determines it. */
 function judgeWritten(
   nodeState: Element | undefined,
   attributes: ReadonlyMap<string, string>,

@@ -1,4 +1,4 @@
-// The reports of monitors (model/resource-report.ts) in the status: which of them count, and their text.
+// Adds monitor reports (records/resource-report.ts) to the status, and formats them.
 
 import { readReport, reportAttribute } from "../records/resource-report.ts";
 import type { ResourceOnNode } from "./history.ts";
@@ -10,12 +10,10 @@ export function isReporting({ role, failed, unclean, pending }: Activity): boole
   return role !== "Stopped" && !failed && unclean !== true && pending !== "stopping";
 }
 
-/** Whether it runs and needs attention. */
 export function isDegraded(activity: Activity): boolean {
   return activity.degraded !== undefined && isReporting(activity);
 }
 
-/** Adds the latest report to each instance that runs. */
 export function withReports(histories: readonly ResourceOnNode[], nodes: readonly NodeFacts[]): ResourceOnNode[] {
   const attributes = new Map(nodes.map((node) => [node.name, node.attributes]));
   return histories.map((history) => {
@@ -34,7 +32,7 @@ export interface Degradation {
   readonly reason: string;
 }
 
-/** All degraded instances, whether a report or an OCF exit code says so. */
+/** All degraded instances, by report or by OCF exit code. */
 export function degradations(resources: readonly ResourceStatus[]): Degradation[] {
   return resources.flatMap(({ id, activities, members }) => [
     ...activities

@@ -1,4 +1,4 @@
-// The tree of resources with what each does where: the configuration's shape, filled from the history of operations.
+// Builds the status's resource tree from the configuration and the operation histories.
 
 import { agentOf, type ConfiguredResource, isDisabled } from "../cib/resources.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
@@ -6,7 +6,7 @@ import { parseBoolean } from "../values/text.ts";
 import type { ResourceOnNode } from "./history.ts";
 import type { Activity, ResourceStatus } from "./schema.ts";
 
-/** Fills the tree of stopped resources; those that run without being configured stand at its end. */
+/** Adds activities to the tree of stopped resources, and appends the orphans. */
 export function* resourceTree(
   stopped: readonly ResourceStatus[],
   histories: readonly ResourceOnNode[],
@@ -23,7 +23,6 @@ export function* resourceTree(
   return [...tree, ...orphans(byBase, used, tree)];
 }
 
-/** Whether a resource is a clone with promoted instances. */
 export function isPromotable({ config, meta }: ConfiguredResource): boolean {
   return config.name === "master" || (config.name === "clone" && parseBoolean(meta.get("promotable")) === true);
 }
@@ -49,7 +48,6 @@ function filled(
   return { ...stopped, failed, activities, members };
 }
 
-/** A configured resource, as if nothing ran. */
 export function stoppedStatus(resource: ConfiguredResource): ResourceStatus {
   const { id, meta } = resource;
   const kind = kindOf(resource);
@@ -67,7 +65,7 @@ export function stoppedStatus(resource: ConfiguredResource): ResourceStatus {
   };
 }
 
-/** Where it is active, failed or on its way; sorted by node. Where it is simply stopped is not worth a line. */
+/** The active, failed or pending instances, sorted by node. */
 function activitiesOf(histories: readonly ResourceOnNode[]): Activity[] {
   const activities: Activity[] = [];
   for (const { activity } of histories)
@@ -80,7 +78,7 @@ function compare(one: string, other: string): number {
   return one < other ? -1 : one > other ? 1 : 0;
 }
 
-/** A bundle's containers are resources that it makes itself: BUNDLE-docker-0 and so on. */
+/** A bundle's containers are implicit resources: BUNDLE-docker-0 and so on. */
 function containers(id: string, byBase: ReadonlyMap<string, readonly ResourceOnNode[]>): Activity[] {
   const found: ResourceOnNode[] = [];
   for (const [base, histories] of byBase) {

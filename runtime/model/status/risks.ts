@@ -1,4 +1,4 @@
-// Risks of single nodes: nothing has failed yet, but the next fault would not be survived.
+// Per-node risks: nothing has failed yet, but the cluster would not survive the next fault.
 
 import type { NodeStatus } from "./schema.ts";
 

@@ -1,9 +1,8 @@
-// What one looks at to know how the cluster is: the answer of `status`, as data. The API sends it, `systole status --json`
-// prints it, and the terminal views draw it. Everything in it is derived; nothing is stored in this form.
+// Schema of the cluster status, as the API sends it and `systole status --json` prints it. All of it is derived; nothing is stored in this form.
 
 import Type, { type Static } from "typebox";
 
-/** A node as people see it. `unclean` = it may still be running things although it cannot be reached; only a fence ends that. */
+/** `unclean`: unreachable, but possibly still running resources until it is fenced. */
 const NodeStateSchema = Type.Union([
   Type.Literal("online"),
   Type.Literal("pending"),
@@ -44,7 +43,7 @@ const NodeStatusSchema = Type.Object({
 });
 export type NodeStatus = Static<typeof NodeStatusSchema>;
 
-/** What one instance of a primitive does on one node. */
+/** The state of one instance of a primitive on one node. */
 const ActivitySchema = Type.Object({
   node: Type.String(),
   role: Type.Union([
@@ -73,13 +72,12 @@ const ActivitySchema = Type.Object({
 });
 export type Activity = Static<typeof ActivitySchema>;
 
-/** A resource with its members, as deep as the CIB nests them (a clone of a group of primitives is the deepest). */
 export interface ResourceStatus {
   readonly id: string;
   readonly kind: "primitive" | "group" | "clone" | "promotable" | "bundle";
   /** CLASS:PROVIDER:TYPE of a primitive. */
   readonly agent?: string;
-  /** target-role Stopped, on itself or on what it stands in. */
+  /** target-role is Stopped, on the resource or an ancestor. */
   readonly disabled: boolean;
   readonly managed: boolean;
   readonly maintenance: boolean;
@@ -174,14 +172,14 @@ const EventSchema = Type.Object({
 });
 export type StatusEvent = Static<typeof EventSchema>;
 
-/** Calls that are in flight in the host: hung plugin calls have names. */
+/** A pending call in the plugin host, named so that a hung one can be identified. */
 const InFlightSchema = Type.Object({
   what: Type.String(),
   sinceMs: Type.Number({ description: "How long it has been running." }),
 });
 export type InFlight = Static<typeof InFlightSchema>;
 
-/** A file or directory in the drop-in directory of the node that answers. */
+/** A file or directory in the local node's drop-in directory. */
 export const DropInSchema = Type.Object({
   file: Type.String(),
   state: Type.Enum(["pending", "changed", "approved", "superseded", "refused"], {
@@ -194,7 +192,7 @@ export const DropInSchema = Type.Object({
 });
 export type DropIn = Static<typeof DropInSchema>;
 
-/** How plugins are held on the node that answers. */
+/** The state and sandboxing of the local node's plugins. */
 const PluginsSchema = Type.Object({
   confinement: Type.Union([Type.Literal("sandboxed"), Type.Literal("not sandboxed"), Type.Literal("refused")], {
     description: "refused: none is started, because nothing could hold it and requireSandbox is set.",
@@ -241,7 +239,6 @@ const QuorumStatusSchema = Type.Object({
   ),
 });
 
-/** A resource on its way from one node to another. */
 export const MoveSchema = Type.Object({
   resource: Type.String(),
   from: Type.String(),
@@ -259,7 +256,7 @@ export const MoveSchema = Type.Object({
 });
 export type ResourceMove = Static<typeof MoveSchema>;
 
-/** The plan that the coordinator is carrying out. */
+/** The transition that the coordinator is running. */
 const TransitionSchema = Type.Object({
   number: Type.Integer(),
   actions: Type.Integer({ description: "In the plan." }),
@@ -269,7 +266,7 @@ const TransitionSchema = Type.Object({
 });
 export type TransitionStatus = Static<typeof TransitionSchema>;
 
-/** What people have switched on for a while, and nobody has ended yet. */
+/** A temporary override that is still in effect. */
 const LeftBehindSchema = Type.Object({
   kind: Type.Union([
     Type.Literal("move"),
@@ -308,7 +305,6 @@ const StatusBaseSchema = Type.Object({
   }),
 });
 
-/** The whole answer. */
 export const ClusterStatusSchema = Type.Object({
   ...StatusBaseSchema.properties,
   resources: Type.Array(ResourceStatusSchema),

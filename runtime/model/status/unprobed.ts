@@ -12,14 +12,13 @@ import { historiesOf } from "./history.ts";
 import type { NodeFacts } from "./nodes.ts";
 import type { ResourceStatus } from "./schema.ts";
 
-/** Where probes are switched off for some resources or nodes, a missing result means nothing. */
+/** If probes are disabled for some resources or nodes, a missing result proves nothing. */
 const probesEverywhere = cachedPerConfiguration((configuration) => {
   const locations = childrenNamed(childNamed(configuration.element, "constraints"), "rsc_location");
   const isLimited = locations.some(({ attributes }) => (attributes["resource-discovery"] ?? "always") !== "always");
   return propertiesIn(configuration).startupProbes && !isLimited;
 });
 
-/** What the tree is judged by. */
 export interface ProbeFacts {
   readonly cib: Element;
   readonly configuration: Configuration;

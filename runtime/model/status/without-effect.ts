@@ -1,5 +1,5 @@
-// What the configuration says in vain: monitors of which none runs, patterns and maps that cannot be read. A change that brings such a
-// thing is refused; a CIB taken over from Pacemaker may have it, and then the status says so.
+// Reports ineffective configuration: monitors that never run, and unparsable patterns and host maps. A change that introduces one is refused, but a CIB
+// imported from Pacemaker may contain it.
 
 import { childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { ITEMS_A_STEP, type Steps } from "../steps.ts";
@@ -7,12 +7,11 @@ import { Problems } from "../validate/problem.ts";
 import { surveyConfiguration } from "../validate/structure.ts";
 import { checkWithoutEffect } from "../validate/without-effect.ts";
 
-/** Asked for with every status, and changes seldom. */
+/** Cached, because every status needs it. */
 const known = new WeakMap<Element, readonly string[]>();
-/** Children of sections that have nothing of that kind, whatever stands beside them. */
+/** Section children known to be free of such problems, regardless of their siblings. */
 const sound = new WeakSet<Element>();
 
-/** A sentence or two for each. */
 export function* saidInVain(configuration: Element): Steps<readonly string[]> {
   const remembered = known.get(configuration);
   if (remembered !== undefined) return remembered;
@@ -36,7 +35,7 @@ function* withoutSound(section: Element): Steps<Element> {
   );
 }
 
-/** The operations of a template and those of a resource that uses it are looked at together. */
+/** A template's operations must be checked together with those of its users. */
 function sharesOperations(one: Element): boolean {
   if (one.name === "template") return true;
   if (one.name !== "primitive") return one.children.some(sharesOperations);

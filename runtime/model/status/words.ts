@@ -1,5 +1,4 @@
-// How the cluster is, in words: what a terminal and a web page both say of a status. How much of it is shown, how wide and in which
-// colours is theirs to decide.
+// Formats the parts of a cluster status as text, for both the terminal and a web page. Layout and colours are left to them.
 
 import { commandLine } from "../command-line.ts";
 import { inWords } from "../values/duration.ts";
@@ -21,7 +20,7 @@ import type {
   TransitionStatus,
 } from "./schema.ts";
 
-/** What the words mean for the reader: `dim` is there for completeness. */
+/** Severity for display; `dim` is background information. */
 export type Tone = "good" | "warn" | "bad" | "dim" | "plain";
 
 export interface Words {
@@ -29,14 +28,12 @@ export interface Words {
   readonly tone: Tone;
 }
 
-/** A node or a resource, with the sign that stands before its name. */
+/** The display of a node or resource: text, and the symbol before its name. */
 export interface Look extends Words {
   readonly sign: "good" | "idle" | "bad" | "busy" | "open";
-  /** Of the name. */
   readonly nameTone: Tone;
 }
 
-/** Fencing is enabled, and there is no device. */
 export const NO_FENCE_DEVICE = "Nothing starts without a fence device. Add one: systole fence-device create";
 
 /** HH:MM:SS in UTC. */
@@ -44,7 +41,7 @@ export function clockTime(epochMs: number): string {
   return formatInstant(Math.floor(epochMs / 1000)).slice(-9, -1);
 }
 
-/** Whether the cluster may act: "quorum (3 of 3 votes)". */
+/** "quorum (3 of 3 votes)" */
 export function quorumWords({ quorum }: ClusterStatus): Words {
   if (!quorum.established) return { text: "joining the cluster", tone: "warn" };
   const votes = `${quorum.votes} of ${quorum.expectedVotes} votes`;
@@ -53,13 +50,13 @@ export function quorumWords({ quorum }: ClusterStatus): Words {
   return { text: `quorum (${votes})`, tone: "good" };
 }
 
-/** Why the cluster may not act. During an ordinary start that is without the steps for a disaster. */
+/** Why the cluster cannot act. During a normal start, this omits the disaster recovery steps. */
 export function quorumReason({ quorum: { reason, waitingFor }, localNode = "This node" }: ClusterStatus): string {
   if (waitingFor === undefined) return reason;
   return `${localNode} started and is waiting for ${waitingFor.join(", ")}. "systole status --full" has the details.`;
 }
 
-/** What is out of the ordinary for the whole cluster, a sentence each. */
+/** Cluster-wide warnings. */
 export function clusterRemarks(status: ClusterStatus, isFull = false): Words[] {
   const { quorum, maintenance, fencing } = status;
   const remarks: Words[] = [];
@@ -118,7 +115,7 @@ export function leftRunningText({ resources, upgrade }: NonNullable<NodeStatus["
   return `offline${upgrade ? " for an upgrade" : ""}; ${count} left running`;
 }
 
-/** "Promoted node1; Unpromoted node2 node3 (unmanaged)"; of what has members, only what is its own. */
+/** "Promoted node1; Unpromoted node2 node3 (unmanaged)". Excludes the members of a group or clone. */
 export function resourceLook(resource: ResourceStatus): Look {
   const { activities, failed, disabled } = resource;
   const flags = resourceFlags(resource);
@@ -139,7 +136,7 @@ export function resourceLook(resource: ResourceStatus): Look {
   return { sign: "idle", nameTone: tone, text, tone };
 }
 
-/** The agent of a primitive, and what anything else is. */
+/** A primitive's agent, or the kind of any other resource. */
 export function resourceKind({ kind, agent = "" }: ResourceStatus): string {
   if (kind === "primitive") return agent;
   return kind === "promotable" ? "promotable clone" : kind;
@@ -159,7 +156,7 @@ function resourceFlags(resource: ResourceStatus): string {
   return flags.length === 0 ? "" : ` (${flags.join(", ")})`;
 }
 
-/** `Promoted node1; Unpromoted node2 node3`, with what is under way and what failed. */
+/** `Promoted node1; Unpromoted node2 node3`, including pending and failed instances. */
 function whereText(activities: readonly Activity[]): string {
   const byRole = new Map<string, string[]>();
   for (const activity of activities) {
@@ -179,7 +176,6 @@ function whereText(activities: readonly Activity[]): string {
     .join("; ");
 }
 
-/** How often a resource has failed on a node, and what that leads to. */
 export function failureText({ resource, node, count, threshold, operation }: Failure): string {
   const remedy = `After the fix: ${commandLine("resource", "cleanup", resource)}`;
   const plural = count === 1 ? "" : "s";
@@ -192,10 +188,10 @@ export function failureText({ resource, node, count, threshold, operation }: Fai
   return `${resource} failed on ${node} ${count} time${plural}, moves away at ${threshold}. ${remedy}`;
 }
 
-/** One operation of one resource that failed, with the same words, on at least one node. */
+/** Identical failures of one operation, on one or more nodes. */
 type SameFailure = readonly [FailedOperation, ...FailedOperation[]];
 
-/** The operations that failed. What is wrong everywhere (an agent that is not installed) is told once and not once a node. */
+/** Formats failed operations. A failure common to several nodes (a missing agent, say) is listed once. */
 export function failedOperationTexts(operations: readonly FailedOperation[]): string[] {
   const groups = new Map<string, [FailedOperation, ...FailedOperation[]]>();
   for (const operation of operations) {

@@ -1,5 +1,5 @@
-// Resources that nothing can run since schema 4.0 (agents of nagios and upstart, containers of rkt), and all that only spoke
-// of them: collections that are left empty, sets and constraints.
+// Removes the resources that schema 4.0 no longer supports (nagios and upstart agents, rkt containers), and the groups, clones, resource sets and constraints
+// that are left empty.
 
 import { type Element, withChildren } from "../../kernel/cib/element.ts";
 import { rewriteWithin } from "./rewrite.ts";
@@ -10,7 +10,6 @@ function isGoneClass(entry: Element): boolean {
   return GONE_CLASSES.has((entry.attributes["class"] ?? "").toLowerCase());
 }
 
-/** Ids of what goes. */
 interface Dropped {
   readonly templates: Set<string>;
   readonly resources: Set<string>;
@@ -33,7 +32,6 @@ function collect(parent: Element, dropped: Dropped): void {
   }
 }
 
-/** A configuration without the resources that nothing can run. */
 export function withoutDropped(configuration: Element): Element {
   const dropped: Dropped = { templates: new Set(), resources: new Set() };
   const section = configuration.children.find((child) => child.name === "resources");

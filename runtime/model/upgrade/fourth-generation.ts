@@ -1,12 +1,11 @@
-// From schemas 3.x to 4.0: promotable clones that are called master, ping nodes, lifetimes and several rules of a constraint,
-// agents and containers that nothing runs any more, options that mean nothing any more.
-// Source: what Pacemaker's schema 4.0 no longer takes, and its upgrade from 3.10.
+// Upgrade from schemas 3.x to 4.0: master resources, ping nodes, constraint lifetimes, multiple location rules, and obsolete agents, containers and options.
+// Source: Pacemaker's schema 4.0, and its upgrade from 3.10.
 
 import { type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { withoutDropped } from "./dropped-resources.ts";
 import { renamedPair, rewriteWithin, someWithin } from "./rewrite.ts";
 
-/** What ids of made elements begin with. */
+/** Prefix of generated ids. */
 const MADE = "pcmk__3_10_upgrade-";
 
 const RENAMED_PROPERTIES: Readonly<Record<string, string>> = {
@@ -21,7 +20,7 @@ const OPERATIONS = new Set(["op", "op_defaults"]);
 const GONE_CLASSES = new Set(["nagios", "upstart"]);
 const GONE_ELEMENTS = new Set(["master", "rkt", "lifetime"]);
 
-/** Meta attributes without meaning. */
+/** Obsolete meta attributes. */
 function isGoneMeta(name: string, set: Element, owner: Element): boolean {
   if (set.name !== "meta_attributes") return false;
   if (name === "restart-type") return RESOURCES.has(owner.name);
@@ -41,10 +40,10 @@ function offendingPair(pair: Element, set: Element, owner: Element): boolean {
   return set.name === "cluster_property_set" ? isOldProperty(name, value) : isGoneMeta(name, set, owner);
 }
 
-/** Resources and constraints that were found in order. Every node asks after each change, which leaves most of them as they are. */
+/** Resources and constraints known to be up to date. Every node checks after each change, which touches few of them. */
 const current = new WeakSet<Element>();
 
-/** Whether there is something in a configuration that schema 4.0 does not take, and 3.10 did. */
+/** True if the configuration is valid in schema 3.10 but not in 4.0. */
 export function offendsFourthGeneration(configuration: Element): boolean {
   return configuration.children.some((section) =>
     section.children.some((child) => {
@@ -69,7 +68,6 @@ function offends(child: Element, parent: Element): boolean {
   return name === "date_spec" && attributes["moon"] !== undefined;
 }
 
-/** A configuration that schema 3.10 takes, as 4.0 wants it. */
 export function toFourthGeneration(configuration: Element): Element {
   const pinged = pingNodes(configuration);
   const shaped = rewriteWithin(configuration, upgradeElement);
@@ -101,7 +99,7 @@ function upgradeElement(child: Element, parent: Element): readonly Element[] | u
   }
 }
 
-/** A set of pairs with at most one of a name: the one that counts. */
+/** Keeps only the effective pair of each name. */
 function upgradeSet(set: Element, owner: Element): Element {
   const pairs = set.children.filter((child) => child.name === "nvpair");
   const others = set.children.filter((child) => child.name !== "nvpair");
@@ -113,7 +111,7 @@ function upgradeSet(set: Element, owner: Element): Element {
     const later = renamed.slice(index + 1).filter(isSame);
     if (value === "#default") return later.length === 0;
     if (later.some((other) => other.attributes["value"] === "#default")) return false;
-    // What was set before counts, unless it was taken back in between.
+    // An earlier value wins, unless "#default" unset it in between.
     const before = renamed.slice(0, index).filter(isSame).at(-1);
     return before === undefined || before.attributes["value"] === "#default";
   });
@@ -133,7 +131,7 @@ function upgradePair(pair: Element, set: Element, owner: Element): readonly Elem
   return better === undefined ? [] : [renamedPair(pair, better)];
 }
 
-/** master: a clone whose instances are promoted, whatever it says itself. */
+/** <master> becomes a promotable clone, regardless of its own meta attributes. */
 function upgradePromotable(master: Element): Element {
   const id = `${MADE}promotable-legacy-${master.attributes["id"]}-meta_attributes`;
   const pair = element("nvpair", { id: `${id}-promotable`, name: "promotable", value: "true" });
@@ -147,7 +145,7 @@ function pingNodes(configuration: Element): string[] {
   return nodes.filter((node) => node.attributes["type"] === "ping").map((node) => node.attributes["uname"] ?? "");
 }
 
-/** Ping nodes run nothing, and nobody looks what runs there. */
+/** Ping nodes neither run nor probe resources. */
 function withBans(configuration: Element, nodes: readonly string[]): Element {
   if (nodes.length === 0) return configuration;
   const bans = nodes.map((node) =>
@@ -165,7 +163,7 @@ function withBans(configuration: Element, nodes: readonly string[]): Element {
   return withChildren(configuration, children);
 }
 
-/** One constraint a rule; a lifetime becomes a condition of the rule. */
+/** Splits a constraint into one per rule; a lifetime becomes a condition of the rule. */
 function upgradeLocation(original: Element): readonly Element[] {
   const location = rewriteWithin(original, (child) =>
     child.name === "lifetime" ? [child] : upgradeElement(child, original),

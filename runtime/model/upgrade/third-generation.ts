@@ -1,11 +1,11 @@
-// From schemas 1.x and 2.x to 3.0: properties under other names or moved to the defaults, nodes of type "normal", resources
-// in isolation, parameters of fence devices, and what an operation requires.
-// Source: what Pacemaker's schema 3.0 no longer takes, and its upgrade from 2.10.
+// Upgrade from schemas 1.x and 2.x to 3.0: renamed and moved properties, nodes of type "normal", resource isolation, fence device parameters, and `requires` on
+// operations.
+// Source: Pacemaker's schema 3.0, and its upgrade from 2.10.
 
 import { childrenNamed, type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { renamedPair, rewriteWithin, someWithin } from "./rewrite.ts";
 
-/** What becomes of a pair: another name (where a place is given: there, unless that has one), another value; or nothing. */
+/** A pair's new name and value, and the defaults section that it moves to unless that has one. Without a name, the pair is dropped. */
 interface Change {
   readonly name?: string;
   readonly to?: "rsc_defaults" | "op_defaults";
@@ -50,7 +50,7 @@ const DEVICE_PARAMETERS: Readonly<Record<string, string>> = {
 const ISOLATION = new Set(["isolation", "isolation-host", "isolation-instance", "isolation-wrapper"]);
 const FAILURE_STICKINESS = new Set(["resource-failure-stickiness", "resource_failure_stickiness"]);
 
-/** Attributes of operations that were also taken as parameters of operations. */
+/** Operation attributes that were also accepted as instance attributes. */
 const OPERATION_ATTRIBUTES = new Set([
   ...["interval-origin", "start-delay", "enabled", "on-fail", "record-pending", "role", "timeout"],
 ]);
@@ -85,7 +85,7 @@ function offendingPair(pair: Element, set: Element, owner: Element): boolean {
   return set.name === "instance_attributes" && (name === "pcmk_arg_map" || DEVICE_PARAMETERS[name] !== undefined);
 }
 
-/** Whether there is something in a configuration that schema 3.0 does not take, and those before it did. */
+/** True if the configuration is valid in schema 2.x but not in 3.0. */
 export function offendsThirdGeneration(configuration: Element): boolean {
   return someWithin(configuration, (child, parent) => {
     const { attributes } = child;
@@ -105,7 +105,6 @@ function offendingSets(owner: Element, parent?: Element): boolean {
   );
 }
 
-/** A configuration that schemas 1.x and 2.x take, as 3.0 wants it. */
 export function toThirdGeneration(configuration: Element): Element {
   const moved: Moved = { rsc_defaults: [], op_defaults: [] };
   const rewritten = rewriteWithin(configuration, (child) => {
@@ -183,7 +182,7 @@ function upgradePrimitive(primitive: Element): Element {
   return withChildren(inner, [...inner.children, element("meta_attributes", { id }, [pair])]);
 }
 
-/** A set that lost all of its pairs goes too. */
+/** Drops a set that has lost all its pairs. */
 function keepFilled(before: Element, after: Element): readonly Element[] {
   return after.children.length === 0 && before.children.length > 0 ? [] : [after];
 }
@@ -204,7 +203,7 @@ function upgradeParameter(pair: Element): readonly Element[] | undefined {
   return port === undefined ? [] : [renamedPair(pair, "pcmk_host_argument", port)];
 }
 
-/** What the operations that bring a resource up say that it requires: the last one that does, first by attribute. */
+/** The `requires` of the last start or promote operation that has one; an XML attribute wins over an nvpair. */
 function requiredBy(primitive: Element): string | undefined {
   const operations = childrenNamed(primitive, "operations").flatMap((list) => childrenNamed(list, "op"));
   const starting = operations.filter(

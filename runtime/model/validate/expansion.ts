@@ -6,7 +6,7 @@ const REFERENCES = ["id-ref", "template"] as const;
 /** A primitive names a template, which names a set, which names a rule or a pair. */
 const LONGEST_CHAIN = 3;
 
-/** The number of elements, with each `id-ref` and `template` counted as what it stands for. Takes linear time. */
+/** Counts elements, with each `id-ref` and `template` expanded. Takes linear time. */
 export function expandedSize(configuration: Element): number {
   let sizes = new Map<string, number>();
   let total = 0;

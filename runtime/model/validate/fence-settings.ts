@@ -1,4 +1,4 @@
-// Settings of fence devices that say something else than they seem to: a node that nobody knows, an outlet of two nodes, a name with a slip in it.
+// Checks fence device settings for likely mistakes: unknown nodes, plugs shared by two nodes, misspelt names.
 
 import { didYouMean } from "../nearest.ts";
 import { parseIsoDuration, parseMilliseconds } from "../values/duration.ts";
@@ -16,7 +16,6 @@ const SETTINGS = [
   ),
 ];
 
-/** Notes everything of that kind. */
 export function checkFenceSettings(survey: Survey, problems: Problems): void {
   const nodes = foundNamed(survey, "node").flatMap(({ element }) => element.attributes["uname"] ?? []);
   for (const found of foundNamed(survey, "nvpair")) {

@@ -1,7 +1,7 @@
-// Which elements and attributes a configuration may have: the union of Pacemaker's schemas 3.x and 4.0, as a table.
+// The grammar of a configuration: the union of Pacemaker's schemas 3.x and 4.0.
 //
-// A table and not a schema language, because every fault must be said in words with its place, in one pass. Where 4.0 forbids
-// what 3.x allowed (master, lifetime, ping nodes), it stays allowed here: real CIBs of both generations are taken.
+// It is a table rather than a schema language, so that one pass can report every error with a clear message and a path. What 4.0 forbids but 3.x allowed
+// (master, lifetime, ping nodes) stays allowed, to accept real CIBs of both generations.
 // Source: the .rng files of Pacemaker (pacemaker-3.9.rng, pacemaker-4.0.rng and what they include).
 
 import {
@@ -24,15 +24,14 @@ import {
   WEEKDAYS,
 } from "./values.ts";
 
-/** What an element may be like. */
 export interface ElementRule {
   readonly required: Readonly<Record<string, ValueKind>>;
   readonly optional: Readonly<Record<string, ValueKind>>;
   /** Child element -> name of its rule in GRAMMAR. */
   readonly children: Readonly<Record<string, string>>;
-  /** At least one of these attributes must be there. */
+  /** Each list requires at least one of its attributes. */
   readonly oneAttributeOf?: readonly (readonly string[])[];
-  /** At least one of these children must be there. */
+  /** At least one of these children is required. */
   readonly oneChildOf?: readonly string[];
   /** At most one of each of these children. */
   readonly once?: readonly string[];
@@ -67,7 +66,7 @@ const CLASS = oneOf("ocf", "lsb", "heartbeat", "stonith", "upstart", "service", 
 const AGENT = { class: CLASS, type: NAME };
 const NO_OPERATIONS_TWICE = ["operations"];
 
-/** A set of nvpairs, of whatever name; it may instead stand for another set by id-ref. */
+/** An attribute set, or an id-ref to another one. */
 function pairs(self: string): ElementRule {
   return rule({}, { id: ID, "id-ref": reference(self), score: SCORE }, same("nvpair", "rule"), {
     oneAttributeOf: [["id", "id-ref"]],
@@ -78,7 +77,6 @@ function pairs(self: string): ElementRule {
 const DATE_PARTS = ["years", "months", "weeks", "days", "hours", "minutes", "seconds"];
 const CALENDAR_PARTS = [...DATE_PARTS, "monthdays", "weekdays", "yeardays", "yearsdays", "weekyears", "moon"];
 
-/** All parts of a date are of the same kind. */
 function calendar(kind: ValueKind): Kinds {
   return Object.fromEntries(CALENDAR_PARTS.map((name) => [name, kind]));
 }
@@ -380,5 +378,5 @@ export const GRAMMAR: Readonly<Record<string, ElementRule>> = {
   ...OTHERS,
 };
 
-/** What <cib> itself may carry; other attributes are taken, because brokers and tools put theirs there. */
+/** The validated attributes of <cib>. Others are accepted, because tools add their own. */
 export const CIB_COUNTERS: Kinds = { admin_epoch: COUNT, epoch: COUNT, num_updates: COUNT };

@@ -1,8 +1,7 @@
-// Checks a configuration by what is different from one that was found to be without errors: a change costs by what it changes.
+// Incremental validation: checks only the difference from the last valid configuration.
 //
-// It only ever says "this one is without errors too". Where that does not follow from the changed parts and a few tables (ids, what
-// refers to them, counts), it says nothing, and the whole document is checked. The tables are of the last such configuration and move
-// along with it, forwards and back.
+// It can only prove a configuration valid. If the changed parts and a few indexes (ids, references, counts) do not suffice, the caller falls back to full
+// validation. The indexes follow the last valid configuration, forwards and backwards.
 
 import { type Element, sameAttributes, sameElements } from "../../kernel/cib/element.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
@@ -12,16 +11,16 @@ import { type Place, Problems } from "./problem.ts";
 import { checkRules } from "./rules.ts";
 import { type Survey, surveyConfiguration } from "./structure.ts";
 
-/** Sections of which the children are looked at one by one. A difference in any other one is a case for the whole check. */
+/** Sections whose children are checked individually. A change in any other needs full validation. */
 const SECTIONS: ReadonlySet<string> = new Set(["crm_config", "nodes", "resources", "constraints"]);
-/** With more changed children than this, the whole check is as good. */
+/** Beyond this many changed children, full validation is as fast. */
 const MAX_CHANGED = 64;
-/** Nearer to a limit on numbers than this, the whole check counts. */
+/** Above this fraction of a limit, full validation decides. */
 const NEAR_LIMIT = 0.9;
-/** What these hold concerns more than themselves: other elements take class or ids from them. */
+/** Elements with non-local effects: others take their class or ids from them. */
 const FAR_REACHING: ReadonlySet<string> = new Set(["template", "bundle", "fencing-level", "tag", "role", "obj_ref"]);
 
-/** Numbers that the whole check bounds, and what is counted for each. */
+/** Each limit, and the elements that count towards it. */
 const COUNTED: readonly (readonly [number, readonly string[]])[] = [
   [CIB_LIMITS.resources, [...RESOURCE_ELEMENTS, "template"]],
   [CIB_LIMITS.constraints, ["rsc_location", "rsc_colocation", "rsc_order", "rsc_ticket"]],
@@ -35,26 +34,24 @@ interface Unit {
   readonly element: Element;
 }
 
-/** Children of sections that are not in both. */
 interface Difference {
   readonly removed: Unit[];
   readonly added: Unit[];
 }
 
-/** What is known of a configuration without errors. */
 export class KnownGood {
   #configuration: Element | undefined;
-  /** Own ids, with the name of the element that has it. */
+  /** Element name by id. */
   readonly #ids = new Map<string, string>();
-  /** How many references there are to an id. */
+  /** Reference count by id. */
   readonly #references = new Map<string, number>();
-  /** How many elements there are of a name, and all together. */
+  /** Element count by name. */
   readonly #names = new Map<string, number>();
   #elements = 0;
-  /** What was added last is what is removed next when the same part changes again. */
+  /** Cached: when the same part changes again, the last addition is the next removal. */
   #lastAdded: { readonly units: readonly Unit[]; readonly survey: Survey } | undefined;
 
-  /** Remembers a configuration that the whole check has found to be without errors. */
+  /** Sets the baseline to a configuration that passed full validation. */
   learn(configuration: Element, survey: Survey): void {
     this.#configuration = configuration;
     this.#ids.clear();
@@ -64,7 +61,7 @@ export class KnownGood {
     this.#count(survey, 1);
   }
 
-  /** Whether the configuration is without errors because the one known is. If so, it is the one known from now on. */
+  /** True if the configuration is provably valid. It then becomes the baseline. */
   follows(configuration: Element): boolean {
     const known = this.#configuration;
     if (known === undefined) return false;
@@ -132,7 +129,7 @@ export class KnownGood {
   }
 }
 
-/** How often each id is referred to, the devices of fencing levels included. */
+/** Reference counts by id, including the devices of fencing levels. */
 function countsOf(survey: Survey): Map<string, number> {
   const counts = new Map<string, number>();
   const count = (id: string): void => void counts.set(id, (counts.get(id) ?? 0) + 1);
@@ -143,7 +140,7 @@ function countsOf(survey: Survey): Map<string, number> {
   return counts;
 }
 
-/** Undefined when it is not only some children of the open sections. */
+/** Undefined if the change cannot be checked incrementally. */
 function differenceOf(known: Element, configuration: Element): Difference | undefined {
   const sections = configuration.children;
   if (!sameAttributes(known, configuration) || known.children.length !== sections.length) return undefined;
@@ -185,7 +182,7 @@ function addDifference(
   for (const element of fresh) if (!oldSet.has(element)) difference.added.push({ section, element });
 }
 
-/** A set of options in which single options have changed stands for these alone: each is checked by itself, and a set may be long. */
+/** Reduces a changed property set to its changed pairs: each is checked independently, and a set may be long. */
 function withoutCommonPairs(before: Element, after: Element): readonly [Element, Element] {
   if (before.name !== "cluster_property_set" || after.name !== before.name || !sameAttributes(before, after)) {
     return [before, after];
@@ -202,7 +199,7 @@ function withoutCommonPairs(before: Element, after: Element): readonly [Element,
   ];
 }
 
-/** What comes back from the log is another object and says the same. */
+/** Elements read back from the log are equal, but not identical. */
 function saysTheSame({ removed, added }: Difference): boolean {
   const elements = (units: readonly Unit[]): Element[] => units.map(({ element }) => element);
   return (
@@ -211,7 +208,7 @@ function saysTheSame({ removed, added }: Difference): boolean {
   );
 }
 
-/** Whether nothing in it concerns more than itself and what it names. Nodes may change what they hold, not who they are. */
+/** True if the change has only local effects. A node's contents may change, but not its identity. */
 function isNear({ removed, added }: Difference): boolean {
   const identity = (units: readonly Unit[]): string =>
     JSON.stringify(
@@ -225,12 +222,12 @@ function isNear({ removed, added }: Difference): boolean {
 
 function isFarReaching(element: Element): boolean {
   if (FAR_REACHING.has(element.name) || element.attributes["class"] === "stonith") return true;
-  // Its operations and those of its template are looked at together.
+  // Its operations must be checked together with its template's.
   if (element.name === "primitive" && element.attributes["template"] !== undefined) return true;
   return element.children.some(isFarReaching);
 }
 
-/** Looks at these children of sections alone; undefined when there is an error in one of them. */
+/** Validates these section children in isolation; undefined if one has an error. */
 function surveyOf(units: readonly Unit[]): Survey | undefined {
   const problems = new Problems("errors");
   const sections = [...SECTIONS].map((name) => ({

@@ -1,5 +1,4 @@
-// How large a CIB may be. Each limit is far above anything that was ever meant, and low enough that a document at the limit
-// is still handled without harm: every node keeps it in memory, sends it and computes with it.
+// Size limits of a CIB. Each is far above real use, yet low enough that every node can still hold, send and process a document at the limit.
 
 export const CIB_LIMITS = {
   /** Elements below <configuration>. */
@@ -16,8 +15,8 @@ export const CIB_LIMITS = {
   /** Primitives, groups, clones, bundles and templates. */
   resources: 20_000,
   constraints: 100_000,
-  /** Instances that one clone may ask for. */
+  /** Instances of one clone. */
   cloneInstances: 10_000,
-  /** Replicas that one bundle may ask for: each is a node as well. */
+  /** Replicas of one bundle, each of which is also a node. */
   bundleReplicas: 1_000,
 } as const;

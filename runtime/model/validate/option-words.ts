@@ -1,14 +1,12 @@
-// What each option means and what holds without it: for `property list`, `defaults list`, the pages and the completion.
+// Descriptions and defaults of options, for `property list`, `defaults list`, the manual and shell completion.
 //
-// `same`: another name for that option. Without a text, an option is accepted because Pacemaker's configurations have it, and does
-// nothing here.
+// `same` names the option that this one is an alias of. An option without a text is accepted for compatibility with Pacemaker, and ignored.
 
 import type { OperationMetaName, PropertyName, ResourceMetaName } from "./options.ts";
 
-/** One option. */
 export interface OptionWords {
   readonly text?: string;
-  /** The value that holds when none is set. */
+  /** The default value. */
   readonly without?: string;
   readonly same?: string;
 }

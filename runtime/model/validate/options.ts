@@ -1,7 +1,6 @@
-// Options that are written as nvpairs: cluster properties and meta attributes. Their names are open, their values are not.
+// Validates options written as nvpairs: cluster properties and meta attributes.
 //
-// A value that an option cannot have is an error, because it would silently become the default. A name that nobody knows is
-// only worth a word when it looks like a misspelt one.
+// An invalid value is an error, because it would silently become the default. An unknown name is allowed, with a warning if it looks like a misspelling.
 // Source: "Pacemaker Explained" on cluster options, resource meta-attributes, clone options and operation properties.
 
 import { nearest } from "../nearest.ts";
@@ -10,7 +9,6 @@ import type { Problems } from "./problem.ts";
 import { type Found, foundNamed, invalidValueText, type Survey } from "./structure.ts";
 import { DURATION, INTEGER, LOOSE_BOOLEAN, OPTION_SCORE, oneOf, TEXT, type ValueKind } from "./values.ts";
 
-/** The same, with letters of either case. */
 function anyCase(kind: ValueKind): ValueKind {
   const words = new Set(kind.words?.map((word) => word.toLowerCase()));
   return { ...kind, accepts: (value) => words.has(value.toLowerCase()) };
@@ -18,7 +16,7 @@ function anyCase(kind: ValueKind): ValueKind {
 
 const ANY_ROLE = anyCase(oneOf("Stopped", "Started", "Promoted", "Unpromoted", "Master", "Slave"));
 
-/** Any spelling of a length of time, and 0 or -1 where that means "never". */
+/** A duration, or 0 or -1 for "never". */
 const LIMITED_DURATION: ValueKind = {
   wanted: DURATION.wanted,
   accepts: (value) => DURATION.accepts(value) || INTEGER.accepts(value),
@@ -29,7 +27,7 @@ const INSTANCES: ValueKind = {
   accepts: (value) => INTEGER.accepts(value) && Number(value) <= CIB_LIMITS.cloneInstances,
 };
 
-/** Cluster properties. What each means is in option-words.ts. */
+/** Cluster properties; see option-descriptions.ts for their meanings. */
 const PROPERTIES = {
   "batch-limit": INTEGER,
   "cluster-delay": DURATION,
@@ -147,7 +145,7 @@ export const CLUSTER_PROPERTIES: Readonly<Record<string, ValueKind>> = PROPERTIE
 export const RESOURCE_META: Readonly<Record<string, ValueKind>> = OF_RESOURCES;
 export const OPERATION_META: Readonly<Record<string, ValueKind>> = OF_OPERATIONS;
 
-/** What tools write to say "as if it were not set". */
+/** The value that unsets an option. */
 const DEFAULT = "#default";
 
 function optionsOf(set: Found): Readonly<Record<string, ValueKind>> | undefined {
@@ -158,7 +156,6 @@ function optionsOf(set: Found): Readonly<Record<string, ValueKind>> | undefined 
   return owner === "alert" || owner === "recipient" ? undefined : RESOURCE_META;
 }
 
-/** Checks the values of the options that are known, and the names of those that are not. */
 export function checkOptions(survey: Survey, problems: Problems): void {
   for (const set of foundNamed(
     survey,

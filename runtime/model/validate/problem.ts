@@ -1,36 +1,34 @@
-// What is wrong with a CIB, as data and in words: which element, where, because of what, and what to do.
+// Validation problems, and their bounded collector.
 
 import { given } from "../../kernel/objects.ts";
 import { CIB_LIMITS } from "./limits.ts";
 
-/** One fault. An `error` refuses the whole document; a `warning` is told and let through. */
+/** An `error` rejects the whole document; a `warning` is only reported. */
 export interface Problem {
   readonly severity: "error" | "warning";
-  /** For programs: duplicate-id, unknown-element, dangling-reference, … */
+  /** Such as duplicate-id, unknown-element, dangling-reference. */
   readonly code: string;
   /** Name of the element. */
   readonly element: string;
-  /** Its id, where it has one. */
   readonly id?: string;
-  /** Where it stands: `/cib/configuration/resources/primitive[@id='web']`. */
+  /** An XPath: `/cib/configuration/resources/primitive[@id='web']`. */
   readonly path: string;
   /** Cause, effect or next step, in a sentence or two. */
   readonly text: string;
 }
 
-/** No more errors are listed than a person would read; the rest is counted. */
+/** Further errors are only counted. */
 export const MAX_PROBLEMS = 100;
 /** One for each resource of the largest CIB: commands compare the warnings before and after a change, and need all of them. */
 export const MAX_WARNINGS = CIB_LIMITS.resources;
 
-/** A place in the document, linked upwards so that the path's text is only made when something is wrong there. */
+/** A position in the document, linked to its parent so that paths are formatted only for problems. */
 export interface Place {
   readonly parent: Place | undefined;
   readonly name: string;
   readonly id: string | undefined;
 }
 
-/** The place as an XPath. */
 function pathText(place: Place): string {
   const steps: string[] = [];
   for (let at: Place | undefined = place; at !== undefined; at = at.parent) {
@@ -41,7 +39,7 @@ function pathText(place: Place): string {
 
 /** Collects problems. Errors and warnings have separate bounds, so that warnings neither hide an error nor become one. */
 export class Problems {
-  /** Whether anybody wants to hear of what is let through: looking for it costs time. */
+  /** Lets callers skip the checks that can only produce warnings. */
   readonly wantsWarnings: boolean;
   readonly #found: Record<Problem["severity"], Problem[]> = { error: [], warning: [] };
   readonly #more = { error: 0, warning: 0 };
@@ -50,7 +48,6 @@ export class Problems {
     this.wantsWarnings = wanted === "all";
   }
 
-  /** Notes a fault at a place. */
   add(severity: Problem["severity"], code: string, place: Place, text: string): void {
     if (severity === "warning" && !this.wantsWarnings) return;
     const found = this.#found[severity];
@@ -62,12 +59,12 @@ export class Problems {
     found.push({ severity, code, ...where, text });
   }
 
-  /** Whether further errors are only counted, so that hints for them are not worth their time. */
+  /** True once further errors are only counted, so that computing hints is wasted. */
   get full(): boolean {
     return this.#found.error.length >= MAX_PROBLEMS;
   }
 
-  /** All of them, errors first, otherwise in the order of the document. */
+  /** Errors first, otherwise in document order. */
   list(): Problem[] {
     const rest = (severity: Problem["severity"], advice: string): Problem[] => {
       const text = `${this.#more[severity]} further ${severity}s are not listed.${advice}`;
@@ -79,7 +76,6 @@ export class Problems {
   }
 }
 
-/** An attribute as it is written, for sentences about it. */
 export function shownValue(name: string, value: string): string {
   return `${name}="${value.length > 80 ? `${value.slice(0, 80)}…` : value}"`;
 }

@@ -1,12 +1,11 @@
-// Do the names in the configuration lead somewhere? Constraints to resources, id-refs to what they stand for, templates,
-// fence devices, nodes.
+// Validates references: constraints to resources, id-refs, templates, fence devices and nodes.
 
 import { didYouMean } from "../nearest.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
 import type { Problems } from "./problem.ts";
 import { type Found, type FoundReference, foundNamed, type Survey } from "./structure.ts";
 
-/** Checks every reference that the walk has noted, and the lists and names that the grammar cannot see. */
+/** Checks the references that the survey collected, and the lists and names that the grammar does not cover. */
 export function checkReferences(survey: Survey, problems: Problems): void {
   const names = new Map<string, string[]>();
   for (const reference of survey.references) {
@@ -60,7 +59,7 @@ function hint(
   return didYouMean(reference.value, ids);
 }
 
-/** Bundles make resources of their own: BUNDLE-docker-0, BUNDLE-ip-10.0.0.1, BUNDLE-0. */
+/** Bundles create implicit resources: BUNDLE-docker-0, BUNDLE-ip-10.0.0.1, BUNDLE-0. */
 function implicitOfBundle(value: string, survey: Survey): boolean {
   for (let end = value.lastIndexOf("-"); end > 0; end = value.lastIndexOf("-", end - 1)) {
     if (survey.byId.get(value.slice(0, end))?.place.name === "bundle") return true;

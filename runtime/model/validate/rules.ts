@@ -1,4 +1,4 @@
-// What a table of elements cannot say: which attributes go together, what a resource needs, what is said twice.
+// Semantic checks that the grammar cannot express: attribute combinations, required parts, duplicates.
 
 import { serviceNameProblem } from "../agent-names.ts";
 import { cycleWarning, orderCycles } from "../order-cycles.ts";
@@ -12,7 +12,6 @@ import { classOf } from "./references.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
 import { checkWithoutEffect } from "./without-effect.ts";
 
-/** Checks the relations inside of elements. */
 export function checkRules(survey: Survey, problems: Problems): void {
   checkCounts(survey, problems);
   for (const found of foundNamed(survey, "primitive", "template")) checkPrimitive(found, problems);
@@ -197,7 +196,7 @@ function checkExpression(found: Found, problems: Problems): void {
   if (operation === "date_spec" && !has(found, "date_spec")) missing("a <date_spec>");
 }
 
-/** Such as "22-6", which people write for a night. */
+/** Warns of a reversed range, such as "22-6" for a night. */
 function checkCalendar(found: Found, problems: Problems): void {
   for (const [name, value] of Object.entries(found.element.attributes)) {
     const range = name === "id" ? undefined : parseRange(value);

@@ -1,5 +1,5 @@
-// One walk over the configuration by the grammar: unknown elements and attributes, missing ones, values of the wrong form.
-// On its way it notes every id and every reference, so that the later checks need no walk of their own.
+// Checks the configuration against the grammar in one pass: unknown and missing elements and attributes, malformed values.
+// The pass also indexes ids and references for the later checks.
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -9,7 +9,6 @@ import { CIB_LIMITS } from "./limits.ts";
 import type { Place, Problems } from "./problem.ts";
 import { ID, type ValueKind } from "./values.ts";
 
-/** An element with where it stands. */
 export interface Found {
   readonly element: Element;
   readonly place: Place;
@@ -24,25 +23,24 @@ export interface FoundReference {
   readonly targets: readonly string[];
 }
 
-/** What the walk has seen. */
+/** The indexes built by the pass. */
 export interface Survey {
-  /** Elements with an id of their own, by id; the first of each. */
+  /** The first element that defines each id. */
   readonly byId: Map<string, Found>;
   readonly byName: Map<string, Found[]>;
   readonly references: FoundReference[];
   elements: number;
-  /** Set when the document is so large that looking further makes no sense. */
+  /** Set when a size limit was exceeded and the pass was aborted. */
   tooLarge: boolean;
 }
 
-/** All elements of that name. */
 export function foundNamed(survey: Survey, ...names: readonly string[]): readonly Found[] {
   const [first = ""] = names;
   if (names.length === 1) return survey.byName.get(first) ?? [];
   return names.flatMap((name) => survey.byName.get(name) ?? []);
 }
 
-/** Walks a <configuration>; `above` is the place of the element it stands in. */
+/** `above` is the place of the configuration's parent. */
 export function surveyConfiguration(configuration: Element, above: Place | undefined, problems: Problems): Survey {
   const survey: Survey = { byId: new Map(), byName: new Map(), references: [], elements: 0, tooLarge: false };
   visit(configuration, "configuration", undefined, above, 1, survey, problems);
@@ -199,7 +197,7 @@ function checkValue(
   }
 }
 
-/** `kind="Optionl" is not one of …`, with the nearest word. */
+/** `kind="Optionl" is not one of …`, with a suggestion. */
 export function invalidValueText(name: string, value: string, kind: ValueKind): string {
   const shown = value.length > 80 ? `${value.slice(0, 80)}…` : value;
   const hint = kind.words === undefined ? "" : didYouMean(value, kind.words);
@@ -209,7 +207,7 @@ export function invalidValueText(name: string, value: string, kind: ValueKind): 
 const NESTED_CLONE =
   "A clone cannot hold a clone: put the group or primitive into one of them, and raise its clone-max.";
 
-/** Placements that people try, and why they are none. */
+/** Common nesting mistakes, by parent and child. */
 const MISPLACED: Readonly<Record<string, string>> = {
   "clone clone": NESTED_CLONE,
   "clone master": NESTED_CLONE,

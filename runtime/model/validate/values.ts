@@ -1,18 +1,18 @@
-// What the value of an attribute may look like. One constant a kind; the grammar says which attribute is of which kind.
-// Source of the forms: the data types of Pacemaker's schemas 3.x and 4.0, and "Pacemaker Explained" for durations.
+// Value types of attributes, which the grammar assigns.
+// Source: the data types of Pacemaker's schemas 3.x and 4.0, and "Pacemaker Explained" for durations.
 
 import { parseIntervalMs, parseIsoDuration, parseMilliseconds } from "../values/duration.ts";
 import { parseInstant } from "../values/iso8601.ts";
 import { parseRange } from "../values/rule.ts";
 import { parseBoolean } from "../values/text.ts";
 
-/** A kind of value. `wanted` completes "… is not"; `accepts` decides. */
+/** `wanted` completes the message "… is not". */
 export interface ValueKind {
   readonly wanted: string;
   accepts(value: string): boolean;
-  /** The allowed words, where there are a few: for "did you mean". */
+  /** The allowed keywords of an enumeration, for "did you mean". */
   readonly words?: readonly string[];
-  /** An id of its own, to be unique in the configuration. */
+  /** Defines an id, which must be unique in the configuration. */
   readonly defines?: boolean;
   /** Names one of these elements by id. */
   readonly refersTo?: readonly string[];
@@ -22,7 +22,7 @@ export const TEXT: ValueKind = { wanted: "any text", accepts: () => true };
 
 export const NAME: ValueKind = { wanted: "a text that is not empty", accepts: (value) => value.trim() !== "" };
 
-/** XML's name without a colon: begins with a letter or underscore. */
+/** XML's NCName. */
 const NC_NAME = /^[\p{L}_][\p{L}\p{N}\p{M}._\-\u00b7]*$/u;
 
 export const ID: ValueKind = {
@@ -31,20 +31,18 @@ export const ID: ValueKind = {
   defines: true,
 };
 
-/** A reference to one of these elements. */
 export function reference(...elements: readonly string[]): ValueKind {
   return { wanted: "an id", accepts: (value) => value !== "", refersTo: elements };
 }
 
-/** One of a few words. */
 export function oneOf(...words: readonly string[]): ValueKind {
   return { wanted: `one of ${words.join(", ")}`, accepts: (value) => words.includes(value), words };
 }
 
-/** As the schema types it: XML's boolean. */
+/** XML Schema's boolean. */
 export const BOOLEAN: ValueKind = oneOf("true", "false", "1", "0");
 
-/** As options type it: any spelling that Pacemaker reads. */
+/** Any spelling of a boolean that Pacemaker accepts in options. */
 export const LOOSE_BOOLEAN: ValueKind = {
   wanted: "true or false",
   accepts: (value) => parseBoolean(value) !== undefined,
@@ -68,7 +66,7 @@ export const SCORE: ValueKind = {
   accepts: (value) => /^\s*[+-]?\d{1,18}\s*$/.test(value) || /^[+-]?INFINITY$/.test(value),
 };
 
-/** A score in an option: colours of node health count as well, and what stands behind a decimal point is ignored. */
+/** A score in an option: node health colours are allowed, and decimals are ignored. */
 export const OPTION_SCORE: ValueKind = {
   wanted: SCORE.wanted,
   accepts: (value) => SCORE.accepts(value) || /^[+-]?\d{1,15}\.\d{0,15}$|^(red|yellow|green)$/i.test(value),
@@ -80,7 +78,7 @@ export const DURATION: ValueKind = {
     value.startsWith("P") ? parseIsoDuration(value) !== undefined : (parseMilliseconds(value) ?? -1) >= 0,
 };
 
-/** A length of time that makes sense as an interval of monitors: 0 for none. */
+/** An operation interval; 0 for a non-recurring one. */
 export const INTERVAL: ValueKind = {
   wanted: DURATION.wanted,
   accepts: (value) => DURATION.accepts(value) && parseIntervalMs(value) >= 0,
@@ -91,7 +89,7 @@ export const INSTANT: ValueKind = {
   accepts: (value) => parseInstant(value) !== undefined,
 };
 
-/** A field of the calendar in a date_spec. */
+/** A field of a date_spec. */
 export const CALENDAR_RANGE: ValueKind = {
   wanted: 'a number or a range, such as "9" or "9-17". For several of them write several date expressions',
   accepts: (value) => parseRange(value) !== undefined,
@@ -102,7 +100,6 @@ export const WEEKDAYS: ValueKind = {
   accepts: CALENDAR_RANGE.accepts,
 };
 
-/** Several ids, with commas between. */
 export const DEVICE_LIST: ValueKind = {
   wanted: "a list of fence devices' ids, with commas between and nothing else",
   accepts: (value) => /^[a-zA-Z0-9_.-]+(,[a-zA-Z0-9_.-]+)*$/.test(value),

@@ -1,5 +1,5 @@
-// What a configuration says and nobody does. Pacemaker takes it and then leaves it out: a service is not watched, a fence device finds no
-// plug, a constraint is about nothing. A change that brings such a thing is refused; in a CIB that has it already, `status` tells.
+// Detects configuration that Pacemaker accepts but ignores: a monitor that never runs, a fence device without a plug, a constraint that matches nothing. A
+// change that introduces it is refused; in an existing CIB, `status` reports it.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { inheritedOperations, NOT_RECURRING } from "../operations.ts";
@@ -9,7 +9,6 @@ import { checkFenceSettings } from "./fence-settings.ts";
 import { type Problems, shownValue } from "./problem.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
 
-/** Notes everything of that kind. */
 export function checkWithoutEffect(survey: Survey, problems: Problems): void {
   for (const found of foundNamed(survey, "primitive", "template")) checkOperations(found, survey, problems);
   for (const found of foundNamed(survey, "rsc_location")) checkPattern(found, "rsc-pattern", problems);
@@ -21,7 +20,7 @@ export function checkWithoutEffect(survey: Survey, problems: Problems): void {
   checkFenceSettings(survey, problems);
 }
 
-/** Capacities of nodes and needs of resources are looked at only when a strategy says so. */
+/** Utilization is ignored under the default placement strategy. */
 function checkCapacities(survey: Survey, problems: Problems): void {
   const [first] = foundNamed(survey, "utilization").filter(({ element }) => element.children.length > 0);
   if (first === undefined) return;
@@ -35,7 +34,7 @@ function checkCapacities(survey: Survey, problems: Problems): void {
   problems.add("warning", "unused-capacity", first.place, text);
 }
 
-/** The members of a group run together; a connection runs in the cluster, and what uses it on the remote node. */
+/** Group members are colocated, but a connection runs on a cluster node and its users on the remote node. */
 function checkRemoteMembers(group: Found, problems: Problems): void {
   for (const member of group.element.children) {
     const { id = "", class: kind, provider, type } = member.attributes;
@@ -51,7 +50,7 @@ function operationsOf(resource: Element | undefined): readonly Element[] {
   return section?.children.filter((child) => child.name === "op") ?? [];
 }
 
-/** Of two operations that recur with the same name and interval, neither does; of two that run once, the first is used. */
+/** Of two recurring operations with the same name and interval, neither runs; of two non-recurring ones, the first is used. */
 function checkOperations(resource: Found, survey: Survey, problems: Problems): void {
   const own = operationsOf(resource.element);
   const template = survey.byId.get(resource.element.attributes["template"] ?? "")?.element;
@@ -63,7 +62,7 @@ function checkOperations(resource: Found, survey: Survey, problems: Problems): v
     const key = `${name} ${intervalMs}`;
     const other = seen.get(key);
     if (other === undefined) seen.set(key, id);
-    // Two of the template's are told there.
+    // Duplicates within the template are reported there.
     if (other === undefined || inherited.includes(operation)) continue;
     const place = { parent: { parent: resource.place, name: "operations", id: undefined }, name: "op", id };
     if (intervalMs === 0 || NOT_RECURRING.has(name)) {
@@ -78,7 +77,7 @@ function checkOperations(resource: Found, survey: Survey, problems: Problems): v
   }
 }
 
-/** What people write who know other kinds of patterns, and how it is written here. */
+/** POSIX equivalents of common Perl-style escapes. */
 const INSTEAD: Readonly<Record<string, string>> = { "\\d": "[0-9]", "\\D": "[^0-9]", "\\t": "[[:blank:]]" };
 
 function checkPattern(found: Found, attribute: "rsc-pattern" | "target-pattern", problems: Problems): void {

@@ -1,5 +1,5 @@
-// Lengths of time as a CIB writes them: a number with a unit ("20s", "5min", "100ms"; seconds without one), or ISO 8601 ("PT5M").
-// Source of the form: Pacemaker Explained, "duration" values.
+// Parses and formats durations: a number with a unit ("20s", "5min", "100ms"; seconds by default), or ISO 8601 ("PT5M").
+// Source of the format: Pacemaker Explained, "duration" values.
 
 import { leadingInteger } from "./score.ts";
 
@@ -7,8 +7,8 @@ import { leadingInteger } from "./score.ts";
 export const MAX_INTERVAL_MS = 4_294_967_295;
 
 /**
- * Pacemaker reads the beginning of a unit only: "5minutes" are 5 m, but "5milliseconds" and "5months" are 5 minutes, too. Words are
- * taken here where that is what they say; the others are no length of time, which the check of a CIB tells.
+ * Pacemaker reads only a unit's prefix, so "5milliseconds" and "5months" are both 5 minutes. Only the spellings that it reads correctly are accepted here;
+ * validation reports the others.
  */
 const UNITS_MS: readonly (readonly [unit: RegExp, milliseconds: number])[] = [
   [/^(s|secs?|seconds?)?$/, 1000],
@@ -18,7 +18,7 @@ const UNITS_MS: readonly (readonly [unit: RegExp, milliseconds: number])[] = [
   [/^(h|hrs?|hours?)$/, 3_600_000],
 ];
 
-/** A number with a unit, in milliseconds; undefined when it is none. May be negative. */
+/** Undefined if invalid. The result may be negative. */
 export function parseMilliseconds(text: string): number | undefined {
   const amount = leadingInteger(text);
   if (amount === undefined) return undefined;
@@ -30,7 +30,7 @@ export function parseMilliseconds(text: string): number | undefined {
   return factor === undefined ? undefined : Math.trunc(amount * factor);
 }
 
-/** An ISO 8601 duration as parts, each counted by the calendar when it is added to a date. */
+/** An ISO 8601 duration, whose parts are added by calendar arithmetic. */
 export interface CalendarDuration {
   readonly years: number;
   readonly months: number;
@@ -38,7 +38,6 @@ export interface CalendarDuration {
   readonly seconds: number;
 }
 
-/** Reads P…; undefined when it is no duration. */
 export function parseIsoDuration(text: string): CalendarDuration | undefined {
   if (!/^P(?=[^\s/])/.test(text)) return undefined;
   const sum = { years: 0, months: 0, days: 0, seconds: 0 };
@@ -67,7 +66,7 @@ export function parseIsoDuration(text: string): CalendarDuration | undefined {
   return any ? sum : undefined;
 }
 
-/** Average seconds of a year and a month, where a duration has no start to count from. */
+/** Nominal lengths, for durations without a start date. */
 const YEAR_SECONDS = 365 * 86_400;
 const MONTH_SECONDS = 30 * 86_400;
 
@@ -110,7 +109,7 @@ export function formatInterval(milliseconds: number): string {
   return rest === 0 ? text : `${text}${rest}ms`;
 }
 
-/** Whole seconds: nothing stays nothing, a fraction of the first second counts as one, the rest is rounded. */
+/** Rounds to whole seconds, but never a positive value to 0. */
 export function millisecondsToSeconds(milliseconds: number): number {
   if (milliseconds === 0) return 0;
   if (milliseconds < 1000) return 1;

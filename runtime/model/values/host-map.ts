@@ -1,25 +1,24 @@
-// pcmk_host_map: what a fence device calls each node, such as "n1:1;n2:2,3" or "n1:plug\ 1;n2:plug\ 2".
+// Parses pcmk_host_map, which maps nodes to a fence device's plugs: "n1:1;n2:2,3" or "n1:plug\ 1;n2:plug\ 2".
 //
-// A reading that is only nearly right cuts the power of the wrong plug, reads "off" there, and counts it as the victim's. So where an entry
-// is in doubt the node has no plug and cannot be fenced with this device; `faults` says which one and why.
-// Source of the form: Pacemaker Explained, "Special Meta-Attributes for Fencing Resources"; the backslash since Pacemaker 2.1.
+// A nearly correct parse would power off the wrong plug and report the target as fenced. So a node with an ambiguous entry gets no plug and cannot be fenced
+// with this device; `faults` says why.
+// Source of the format: Pacemaker Explained, "Special Meta-Attributes for Fencing Resources"; the backslash since Pacemaker 2.1.
 
 export interface HostMap {
-  /** Plugs by the node's name in lower case: upper and lower case are the same. */
+  /** By lower-case node name. */
   readonly plugs: ReadonlyMap<string, string>;
-  /** Nodes, also in lower case, that stand in it without a plug that is certain. */
+  /** Lower-case names of the nodes with an ambiguous entry. */
   readonly doubtful: ReadonlySet<string>;
-  /** Sentences that each name a part of the value. */
+  /** Error messages. */
   readonly faults: readonly string[];
 }
 
-/** A semicolon ends an entry, and so does white space; any character after a backslash stands for itself. */
+/** A semicolon or whitespace ends an entry; a backslash escapes the next character. */
 const PARTS = /(?:\\[\s\S]|[^;\\])+|\\$/g;
 const ENTRIES = /(?:\\[\s\S]|[^\s\\])+|\\$/g;
 /** The first ":" or "=" ends the node's name. */
 const NODE_AND_PLUG = /^((?:\\[\s\S]|[^:=\\])+)[:=]((?:\\[\s\S]|[^\\])+)$/;
 
-/** Reads a map. */
 export function readHostMap(text: string): HostMap {
   const plugs = new Map<string, string>();
   const faults: string[] = [];
@@ -28,7 +27,7 @@ export function readHostMap(text: string): HostMap {
     const entries = [...part.matchAll(ENTRIES)].map(([entry]) => ({ entry, match: NODE_AND_PLUG.exec(entry) }));
     const wrong = entries.find(({ match }) => match === null);
     if (wrong !== undefined) {
-      // "n1:plug 1": what stands before it was not meant so either.
+      // In "n1:plug 1", the entry before the stray token is suspect too.
       const why = `"${wrong.entry}" is not a node with its plug`;
       faults.push(`In "${part.trim()}", ${why}. Write NODE:PLUG, with a backslash before each space in a name.`);
       for (const { match } of entries) doubtful.add(unescaped(match?.[1] ?? "").toLowerCase());

@@ -1,10 +1,9 @@
-// Points in time as rules write them (ISO 8601), and the calendar fields that rules ask about.
+// ISO 8601 parsing and calendar arithmetic for date rules.
 //
-// No clock and no Date: a day is a number counted from 1970-01-01, so that the same text means the same second everywhere.
+// It uses neither a clock nor Date: days are counted from 1970-01-01, so the same text means the same second on every node.
 
 import type { CalendarDuration } from "./duration.ts";
 
-/** The fields of a point in time by the calendar of a time zone. */
 export interface CalendarFields {
   readonly year: number;
   readonly month: number;
@@ -21,12 +20,11 @@ export interface CalendarFields {
 }
 
 /**
- * Minutes that a time zone is ahead of UTC: one number, or a function that says which offset holds at an instant, because a
- * zone with summer time has two. A rule may look at an instant on the other side of the change.
+ * A time zone's offset from UTC in minutes: a constant, or a function of the instant for zones with daylight saving time, since a rule may refer to an
+ * instant across a transition.
  */
 export type ZoneOffset = number | ((epochSeconds: number) => number);
 
-/** The offset that holds at an instant. */
 export function zoneMinutesAt(zone: ZoneOffset, epochSeconds: number): number {
   return typeof zone === "number" ? zone : zone(epochSeconds);
 }
@@ -34,8 +32,8 @@ export function zoneMinutesAt(zone: ZoneOffset, epochSeconds: number): number {
 const DAY_SECONDS = 86_400;
 
 /**
- * The instant at which the clocks of a zone show a time (counted in seconds from 1970-01-01 on these clocks). A time that they
- * show twice, when summer time ends, is the first of the two; one that they leave out is read by the clocks before the change.
+ * Converts local time (seconds since 1970-01-01 on the zone's clocks) to an instant. An ambiguous time at the end of daylight saving time resolves to its
+ * first occurrence; a skipped time uses the offset before the transition.
  */
 function instantOfClock(clockSeconds: number, zone: ZoneOffset): number {
   if (typeof zone === "number") return clockSeconds - zone * 60;
@@ -54,7 +52,6 @@ export function daysFromDate(year: number, month: number, day: number): number {
   return era * 146_097 + dayOfEra - 719_468;
 }
 
-/** The date that many days after 1970-01-01. */
 export function dateFromDays(days: number): { year: number; month: number; day: number } {
   const shifted = days + 719_468;
   const era = Math.floor(shifted / 146_097);
@@ -69,7 +66,6 @@ export function dateFromDays(days: number): { year: number; month: number; day: 
   return { year, month, day: dayOfYear - Math.floor((153 * monthIndex + 2) / 5) + 1 };
 }
 
-/** Number of days of a month. */
 export function daysInMonth(year: number, month: number): number {
   return month === 12 ? 31 : daysFromDate(year, month + 1, 1) - daysFromDate(year, month, 1);
 }
@@ -85,7 +81,6 @@ function firstWeekStart(year: number): number {
   return fourth - (weekDayOf(fourth) - 1);
 }
 
-/** The calendar fields of an instant in a zone. */
 export function calendarFields(epochSeconds: number, zone: ZoneOffset): CalendarFields {
   const local = epochSeconds + zoneMinutesAt(zone, epochSeconds) * 60;
   const days = Math.floor(local / DAY_SECONDS);
@@ -145,13 +140,12 @@ function parseZone(text: string, local: ZoneOffset): ZoneOffset | undefined {
   return offset === undefined ? undefined : (sign * offset.seconds) / 60;
 }
 
-/** An instant, and the zone in which it was written. */
 export interface ZonedInstant {
   readonly epochSeconds: number;
   readonly zoneMinutes: ZoneOffset;
 }
 
-/** An instant and its zone from text, as parseInstant reads it. */
+/** Like `parseInstant`, but also returns the zone. */
 export function parseZonedInstant(text: string, local: ZoneOffset = 0): ZonedInstant | undefined {
   const days = parseDays(text);
   if (days === undefined) return undefined;
@@ -165,8 +159,8 @@ export function parseZonedInstant(text: string, local: ZoneOffset = 0): ZonedIns
 }
 
 /**
- * An instant in epoch seconds from an ISO 8601 date with or without time and zone ("2005-020T12:30", "2026-11-22 08:00:00Z");
- * undefined when it is none. A text without a zone is in the zone given; a date alone is that day's midnight UTC.
+ * Parses an ISO 8601 date with optional time and zone ("2005-020T12:30", "2026-11-22 08:00:00Z") to epoch seconds; undefined if invalid. A time without a
+ * zone is in `local`; a date alone is midnight UTC.
  */
 export function parseInstant(text: string, local: ZoneOffset = 0): number | undefined {
   return parseZonedInstant(text, local)?.epochSeconds;

@@ -1,24 +1,22 @@
-// Patterns as a CIB means them: POSIX extended regular expressions, as the C library reads them for Pacemaker.
+// Compiles POSIX extended regular expressions, as the C library does for Pacemaker.
 //
-// They look like JavaScript's and are not: [[:digit:]] is a set of characters, \d is the letter d, (?:…) is a mistake. So they are
-// read here. What comes of it is the same as with the C library, checked against it; only references back (\1) are not known here.
+// JavaScript's syntax differs: here [[:digit:]] is a class, \d is the letter d, and (?:…) is an error. The results were checked against the C library; only
+// backreferences (\1) are unsupported.
 
 import { isWordCharacter, runProgram, type Spot, type Step } from "./pattern/program.ts";
 
-/** Steps that a pattern may become; a repetition counts as often as it repeats. */
+/** Maximum program size, with counted repetitions expanded. */
 export const MAX_STEPS = 10_000;
-/** Groups inside one another. */
+/** Maximum nesting of groups. */
 const MAX_DEPTH = 100;
 
-/** A pattern that can be read. */
 export interface Pattern {
-  /** The text that matches, then what each group matched; undefined when nothing does. */
+  /** The whole match, then each group; undefined if there is no match. */
   match(text: string): readonly (string | undefined)[] | undefined;
-  /** Escapes that mean something in other kinds of patterns, and here only the letter itself. */
+  /** Escapes that are special in other regex dialects, but literal letters here. */
   readonly strayEscapes: readonly string[];
 }
 
-/** Reads a pattern; `fault` says in a sentence why nobody can. */
 export function readPattern(text: string): Pattern | { readonly fault: string } {
   const reader = new Reader(text);
   try {
@@ -30,7 +28,7 @@ export function readPattern(text: string): Pattern | { readonly fault: string } 
   }
 }
 
-/** The pattern of a location constraint: "!" in front of it means all that do not match. */
+/** Parses an rsc-pattern, in which a leading "!" inverts the match. */
 export function readResourcePattern(
   text: string,
 ): { readonly pattern: Pattern; readonly inverted: boolean } | { readonly fault: string } {
@@ -73,13 +71,13 @@ const SETS: Readonly<Record<string, (character: string) => boolean>> = {
   S: (character) => !isSpace(character),
 };
 
-/** How often something repeats; no `most`: without end. */
+/** Repetition bounds; unbounded without `most`. */
 interface Count {
   readonly least: number;
   readonly most?: number;
 }
 
-/** Reads one pattern, from left to right. */
+/** Recursive descent compiler. */
 class Reader {
   readonly strayEscapes: string[] = [];
   readonly #characters: readonly string[];
@@ -100,7 +98,7 @@ class Reader {
   }
 
   #take(wanted: string): boolean {
-    // All that is asked for is made of signs of one unit each.
+    // `wanted` is always ASCII, so code units are characters.
     for (let at = 0; at < wanted.length; at++) if (this.#characters[this.#at + at] !== wanted[at]) return false;
     this.#at += wanted.length;
     return true;
@@ -126,7 +124,7 @@ class Reader {
   #sequence(): Step[] {
     const steps: Step[] = [];
     for (let next = this.#next; next !== undefined && next !== "|"; next = this.#next) {
-      // Outside of a group it stands for itself.
+      // Outside a group, ")" is literal.
       if (next === ")" && this.#depth > 0) break;
       const spot = this.#spot();
       if (spot !== undefined) {
@@ -141,7 +139,7 @@ class Reader {
     return steps;
   }
 
-  /** A place in the text. It cannot be repeated: what follows is read as if it began there. */
+  /** An anchor. It cannot be repeated: a quantifier after it has no operand. */
   #spot(): Spot | undefined {
     if (this.#take("^")) return "start";
     if (this.#take("$")) return "end";
@@ -207,7 +205,7 @@ class Reader {
     return count;
   }
 
-  /** [a-z], [^[:digit:]_], []x]; a backslash stands for itself in it. */
+  /** [a-z], [^[:digit:]_], []x]; a backslash is literal in brackets. */
   #bracket(): (character: string) => boolean {
     const isNegated = this.#take("^");
     const accepted: ((character: string) => boolean)[] = [];
@@ -279,7 +277,7 @@ function repeated(part: readonly Step[], { least, most }: Count): Step[] {
     const again: Step = { step: "go", first: -part.length - 1 };
     return [...steps, { step: "go", first: 1, second: part.length + 2 }, ...part, again];
   }
-  // Each further one may end it all.
+  // Each optional repetition may skip all the remaining ones.
   for (let left = most - least; left > 0; left--) {
     steps.push({ step: "go", first: 1, second: left * (part.length + 1) }, ...part);
   }

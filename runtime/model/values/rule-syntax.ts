@@ -14,7 +14,7 @@ const COMPARISONS = ["lt", "gt", "lte", "gte", "eq", "ne"];
 const PRESENCE = ["defined", "not_defined"];
 const TYPES = ["string", "integer", "number", "version"];
 const DURATION_PARTS = ["years", "months", "weeks", "days", "hours", "minutes", "seconds"];
-/** The least and the greatest value of each part. */
+/** The range of each field. */
 const CALENDAR_PARTS: Readonly<Record<string, readonly [number, number]>> = {
   years: [1, 9999],
   months: [1, 12],
@@ -27,12 +27,12 @@ const CALENDAR_PARTS: Readonly<Record<string, readonly [number, number]>> = {
   weeks: [1, 53],
   weekdays: [1, 7],
 };
-/** A value that is no number would be compared as text. */
+/** A non-numeric value would be compared as text. */
 const NUMERALS: Readonly<Record<string, RegExp>> = {
   integer: /^[+-]?\d+$/,
   number: /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i,
 };
-/** A name or value that is spelt like one of these needs quotes. */
+/** Names and values equal to one of these need quotes. */
 const KEYWORDS = new Set(["and", "or", "(", ")", "date", "date-spec", ...PRESENCE, ...TYPES]);
 /** Levels of parentheses; well within the depth of a CIB. */
 const MAX_DEPTH = 16;
@@ -195,7 +195,7 @@ class Parser {
   }
 }
 
-/** The condition at the start of a text, and the words that follow it; or what is wrong. */
+/** Parses the condition at the start of a text, and returns the remaining tokens. */
 export function parseCondition(
   text: string,
 ): (Condition & { readonly rest: readonly string[] }) | { readonly fault: string } {
@@ -208,7 +208,7 @@ export function parseCondition(
   }
 }
 
-/** Whether the word after this one is a value or a date. */
+/** True if a value or a date follows this token. */
 export function precedesValue(word: string): boolean {
   return [...COMPARISONS, ...TYPES, "in_range", "to"].includes(word.replace(/^\w+:/, ""));
 }
@@ -219,7 +219,6 @@ export function quoted(text: string): string {
   return isBare ? text : JSON.stringify(text);
 }
 
-/** The condition of a <rule>. */
 export function conditionText(rule: Element): string {
   const { "id-ref": other, "boolean-op": operator = "and" } = rule.attributes;
   if (other !== undefined) return `the rule ${other} holds`;

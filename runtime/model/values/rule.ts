@@ -1,5 +1,5 @@
-// Rules: does a set of attributes, or a preference for a node, hold here and now?
-// Source of the form: Pacemaker Explained, "Rules"; what is not a valid rule does not hold.
+// Evaluates rules for attribute sets and location constraints. An invalid rule evaluates to false.
+// Source of the format: Pacemaker Explained, "Rules".
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { type CalendarDuration, parseIntervalMs } from "./duration.ts";
@@ -7,12 +7,11 @@ import { addDuration, calendarFields, parseZonedInstant, type ZonedInstant, type
 import { leadingInteger } from "./score.ts";
 import { compareText, compareVersions } from "./text.ts";
 
-/** What a rule may look at. Absent means: a condition about it sees nothing. */
+/** The evaluation context. Conditions on an absent member see no value. */
 export interface RuleInput {
   readonly nowEpochSeconds: number;
-  /** The zone of times that name none, and of the calendar that date_spec asks. */
+  /** The zone for times without one, and for date_spec. */
   readonly zoneMinutes: ZoneOffset;
-  /** Attributes of the node in question. */
   readonly nodeAttributes?: ReadonlyMap<string, string> | undefined;
   /** Parameters and meta attributes of the resource, for value-source. */
   readonly parameters?: ReadonlyMap<string, string> | undefined;
@@ -24,24 +23,21 @@ export interface RuleInput {
   /** Name and interval of the operation, for op_expression. */
   readonly operation?: string | undefined;
   readonly intervalMs?: number | undefined;
-  /** Parts of the resource's id that a pattern matched; %0 … %9 in attribute names stand for them. */
+  /** The groups that rsc-pattern matched in the resource's id, substituted for %0 … %9 in attribute names. */
   readonly matches?: readonly (string | undefined)[] | undefined;
   /** Follows id-ref. */
   readonly resolve: (element: Element) => Element | undefined;
-  /** Told of the second at which the answer may become another. */
+  /** Called with the second at which the result may change. */
   readonly changesAt?: (epochSeconds: number) => void;
 }
 
-/** Puts the matched parts in place of %0 … %9. */
+/** Substitutes %0 … %9. */
 export function replaceMatches(text: string, matches: readonly (string | undefined)[] | undefined): string {
   if (matches === undefined || matches.length === 0 || !text.includes("%")) return text;
   return text.replace(/%(\d)/g, (_, digit: string) => matches[Number(digit)] ?? "");
 }
 
-/**
- * Whether a rule holds.
- * @param within the rules that it stands in: one that refers to itself by id-ref does not hold
- */
+/** @param within the enclosing rules; a rule that refers to itself by id-ref is false */
 export function ruleHolds(rule: Element, input: RuleInput, within: readonly Element[] = []): boolean {
   const resolved = input.resolve(rule);
   if (resolved === undefined || !resolved.attributes["id"] || within.includes(resolved)) return false;
@@ -107,7 +103,7 @@ function expressionHolds(condition: Element, input: RuleInput): boolean {
   return comparison === "gte" && order >= 0;
 }
 
-/** How values are compared when the expression does not say: order means numbers, equality means text. */
+/** Without an explicit type, ordering compares numbers and equality compares strings. */
 function valueType(
   type: string | undefined,
   comparison: string,
@@ -137,7 +133,6 @@ function leadingNumber(text: string): number | undefined {
   return Number.isNaN(number) ? undefined : number;
 }
 
-/** Whether a <date_expression> holds. */
 export function dateHolds(condition: Element, input: RuleInput): boolean {
   if (!condition.attributes["id"]) return false;
   const operation = (condition.attributes["operation"] ?? "in_range").toLowerCase();
@@ -221,13 +216,13 @@ function specHolds(spec: Element, input: RuleInput): boolean {
   });
 }
 
-/** What a field of the calendar may be, the ends with it. */
+/** Inclusive. */
 export interface CalendarRange {
   readonly from: number;
   readonly to: number;
 }
 
-/** "5", "5-8", "5-" or "-8"; undefined when it is none of them, and then it never holds. */
+/** Parses "5", "5-8", "5-" or "-8". Anything else gives undefined, and never matches. */
 export function parseRange(text: string): CalendarRange | undefined {
   const match = /^(\d*)(-?)(\d*)$/.exec(text);
   if (match === null) return undefined;

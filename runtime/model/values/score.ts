@@ -1,10 +1,9 @@
-// Scores: how much something wants to be somewhere. Whole numbers from -1000000 (never) to 1000000 (always).
-// Source of the form: the Pacemaker Explained chapter on scores; "INFINITY" is 1000000.
+// Score arithmetic. Scores are integers from -1000000 (-INFINITY, never) to 1000000 (INFINITY, always).
+// Source: the Pacemaker Explained chapter on scores.
 
-/** The score that means always; its negative means never. */
 export const INFINITY = 1_000_000;
 
-/** What the words red, yellow and green are worth (node health settings). */
+/** The scores of the node health colours. */
 export interface HealthColors {
   readonly red: number;
   readonly yellow: number;
@@ -19,7 +18,7 @@ function isSpace(code: number): boolean {
   return code === 32 || (code >= 9 && code <= 13);
 }
 
-/** The leading whole number of a text, as C's strtoll reads it; undefined when there is none. */
+/** Parses a leading integer like C's strtoll; undefined if there is none. */
 export function leadingInteger(text: string): number | undefined {
   let start = 0;
   while (isSpace(text.charCodeAt(start))) start += 1;
@@ -37,12 +36,10 @@ export function leadingInteger(text: string): number | undefined {
   return sign === 45 ? -value : value;
 }
 
-/** Brings a number into the range of scores. */
 export function clampScore(value: number): number {
   return Math.min(Math.max(value, -INFINITY), INFINITY);
 }
 
-/** Reads a score; undefined when the text is none. */
 export function parseScore(text: string, colors: HealthColors = NO_COLORS): number | undefined {
   if (text === "INFINITY" || text === "+INFINITY") return INFINITY;
   if (text === "-INFINITY") return -INFINITY;
@@ -60,14 +57,13 @@ export function parseScore(text: string, colors: HealthColors = NO_COLORS): numb
   }
 }
 
-/** Adds two scores. Never is stronger than always, and both absorb every finite score. */
+/** -INFINITY beats INFINITY, and both absorb every finite score. */
 export function addScores(one: number, other: number): number {
   if (one <= -INFINITY || other <= -INFINITY) return -INFINITY;
   if (one >= INFINITY || other >= INFINITY) return INFINITY;
   return clampScore(one + other);
 }
 
-/** A score as people write it. */
 export function formatScore(score: number): string {
   return score >= INFINITY ? "INFINITY" : score <= -INFINITY ? "-INFINITY" : String(score);
 }

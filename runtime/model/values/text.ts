@@ -1,6 +1,5 @@
-// Small readings of text that many attributes of a CIB share: yes and no, and names with numbers in them.
+// Parsing and comparison of CIB attribute values: booleans, names and versions.
 
-/** true or false as a CIB may spell it; undefined for anything else. */
 export function parseBoolean(text: string | undefined): boolean | undefined {
   if (text === undefined) return undefined;
   switch (text.toLowerCase()) {
@@ -21,19 +20,18 @@ export function parseBoolean(text: string | undefined): boolean | undefined {
   }
 }
 
-/** Whether the text says yes; anything else is no. */
 export function isTrue(text: string | undefined): boolean {
   return text !== undefined && parseBoolean(text) === true;
 }
 
-/** Equal when letters of either case count as the same. */
+/** Case-insensitive equality. */
 export function sameText(one: string | undefined, other: string | undefined): boolean {
   if (one === other) return true;
   if (one === undefined || other === undefined || one.length !== other.length) return false;
   return one.toLowerCase() === other.toLowerCase();
 }
 
-/** By code unit, as the C library compares bytes: for names that must sort the same on every node. */
+/** Compares by code unit, so that every node sorts alike regardless of its locale. */
 export function compareText(one: string, other: string): number {
   return one < other ? -1 : one > other ? 1 : 0;
 }
@@ -45,7 +43,7 @@ function numberAt(text: string, position: number): string | undefined {
   return NUMBER_AT.exec(text)?.[0];
 }
 
-/** Letters of either case alike and runs of digits as numbers, so that node2 comes before node10. */
+/** Natural, case-insensitive order: node2 comes before node10. */
 export function compareNames(one: string, other: string): number {
   let i = 0;
   let j = 0;
@@ -67,7 +65,7 @@ export function compareNames(one: string, other: string): number {
   return i < one.length ? 1 : j < other.length ? -1 : 0;
 }
 
-/** The dotted number that a text begins with, as its parts; what follows does not count, and no number is version 0. */
+/** The parts of a leading dotted number. The rest is ignored; no number means version 0. */
 function versionParts(text: string): number[] {
   return (/^\s*(\d+(?:\.\d+)*)/.exec(text)?.[1] ?? "").split(".").map(Number);
 }

@@ -1,17 +1,17 @@
-// What a pattern becomes: a small program that is run against a text, in time that grows with the length of both and no faster.
+// Runs a compiled pattern against a text, by memoized backtracking.
 //
-// Every step is tried at most once at each place of the text, so no pattern can hold a node up, however its repetitions are nested.
+// Each step is tried at most once at each position, so no pattern can stall a node, however its repetitions are nested.
 
-/** Where in the text something must be, without taking a character. */
+/** A zero-width assertion. */
 export type Spot = "start" | "end" | "word" | "no-word" | "word-begin" | "word-end";
 
-/** One step. Jumps count from the step itself, so that steps can be moved and copied. */
+/** One instruction. Jumps are relative, so that steps can be moved and copied. */
 export type Step =
   | { readonly step: "character"; readonly accepts: (character: string) => boolean }
   | { readonly step: "spot"; readonly spot: Spot }
-  /** Notes the place in the text: where a group begins or ends. */
+  /** Saves the position at which a group begins or ends. */
   | { readonly step: "note"; readonly slot: number }
-  /** Goes on there; of two ways the first is preferred. */
+  /** Jumps, or splits with a preference for `first`. */
   | { readonly step: "go"; readonly first: number; readonly second?: number };
 
 interface Thread {
@@ -20,7 +20,7 @@ interface Thread {
   readonly notes: readonly number[];
 }
 
-/** What the program matches in the text: the whole, then each group. The match begins as early and is as long as possible. */
+/** The leftmost longest match: the whole, then each group. */
 export function runProgram(steps: readonly Step[], text: string): readonly (string | undefined)[] | undefined {
   const characters = [...text];
   const tried = new Uint8Array((steps.length + 1) * (characters.length + 1));
@@ -39,7 +39,7 @@ export function runProgram(steps: readonly Step[], text: string): readonly (stri
   return undefined;
 }
 
-/** The places that the longest match from here has noted. */
+/** The capture positions of the longest match from `start`. */
 function longestFrom(
   steps: readonly Step[],
   characters: readonly string[],
