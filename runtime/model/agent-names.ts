@@ -6,29 +6,29 @@ import { isFenceAgent } from "./plugin-kinds.ts";
 export type AgentAttributes = Readonly<Record<string, string>>;
 
 /** System services. Only a node knows which ones it has installed. */
-const OF_MACHINE = /^(systemd|lsb|service):(.+)$/;
-const OF_OTHERS = /^ocf:(?!systole:)([^:]+):([^:]+)$/;
+const SYSTEM_SERVICE = /^(systemd|lsb|service):(.+)$/;
+const FOREIGN_OCF = /^ocf:(?!systole:)([^:]+):([^:]+)$/;
 
 /** One file name, which is neither a path, an option of systemctl nor a pattern for several units. */
 const SERVICE_NAME = /^[\w@][\w@:.\\-]{0,254}$/;
 
 /** The error for an invalid service name in an `lsb`, `systemd` or `service` resource; undefined if it is valid, and for other classes. */
 export function serviceNameProblem({ class: kind, type }: Partial<AgentAttributes>): string | undefined {
-  if (type === undefined || !OF_MACHINE.test(`${kind}:x`) || SERVICE_NAME.test(type)) return undefined;
+  if (type === undefined || !SYSTEM_SERVICE.test(`${kind}:x`) || SERVICE_NAME.test(type)) return undefined;
   return `${JSON.stringify(type.slice(0, 80))} is not the name of a service. Give the name of an init script or a unit, such as "postfix", without a directory or a leading "-".`;
 }
 
 /** Parses a resource agent name: `nginx`, `ocf:heartbeat:IPaddr2`, `systemd:postfix`. */
-export function agentNamed(word: string): AgentAttributes {
-  const [, kind, service] = OF_MACHINE.exec(word) ?? [];
+export function agentNamed(text: string): AgentAttributes {
+  const [, kind, service] = SYSTEM_SERVICE.exec(text) ?? [];
   if (kind !== undefined && service !== undefined) return { class: kind, type: service };
-  const [, provider = "systole", type = word.replace(/^(ocf:)?systole:/, "")] = OF_OTHERS.exec(word) ?? [];
+  const [, provider = "systole", type = text.replace(/^(ocf:)?systole:/, "")] = FOREIGN_OCF.exec(text) ?? [];
   return { class: "ocf", provider, type };
 }
 
 /** Parses a fence agent name: `pdu`, `fence_ipmilan`, `watchdog`. */
-export function deviceNamed(word: string): AgentAttributes {
-  const name = word.replace(/^(stonith:)?(systole:)?/, "");
+export function deviceNamed(text: string): AgentAttributes {
+  const name = text.replace(/^(stonith:)?(systole:)?/, "");
   return { class: "stonith", type: isFenceAgent(name) ? name : `systole:${name}` };
 }
 
@@ -38,7 +38,7 @@ export function shortName({ class: kind, provider, type = "" }: AgentAttributes)
     kind === "stonith" || provider === "systole"
       ? type.replace(/^systole:/, "")
       : [kind, provider, type].filter((part) => part !== undefined).join(":");
-  const meant = kind === "stonith" ? deviceNamed(name) : agentNamed(name);
-  const isSame = meant["class"] === kind && meant["provider"] === provider && meant["type"] === type;
+  const parsed = kind === "stonith" ? deviceNamed(name) : agentNamed(name);
+  const isSame = parsed["class"] === kind && parsed["provider"] === provider && parsed["type"] === type;
   return isSame && name !== "" ? name : undefined;
 }

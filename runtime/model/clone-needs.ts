@@ -65,7 +65,7 @@ export function exclusiveProblem(
   const isExcepted = (values: ReadonlyMap<string, string>): boolean =>
     exceptions.some(([name, allowed]) => allowed.some((one) => one === values.get(name)));
   if (parameters.every(isExcepted)) return undefined;
-  const ways = exceptions.map(([name, allowed]) => `${name}=${allowed.join("|")}`).join(" or ");
-  const otherwise = ways === "" ? "" : ` It can be cloned only with ${ways}.`;
+  const conditions = exceptions.map(([name, allowed]) => `${name}=${allowed.join("|")}`).join(" or ");
+  const otherwise = conditions === "" ? "" : ` It can be cloned only with ${conditions}.`;
   return `The clone ${clone.id} would run ${primitive.id} on several nodes at once: ${reason.replace(/\.$/, "")}. Run it without a clone.${otherwise}`;
 }

@@ -1,6 +1,6 @@
 // Formats suggested commands with shell quoting, so that they can be pasted.
 
-export function commandLine(...words: readonly string[]): string {
-  const quoted = words.map((word) => (/^[\w.:=@/+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`));
+export function commandLine(...args: readonly string[]): string {
+  const quoted = args.map((arg) => (/^[\w.:=@/+-]+$/.test(arg) ? arg : `'${arg.replaceAll("'", "'\\''")}'`));
   return ["systole", ...quoted].join(" ");
 }

@@ -36,33 +36,33 @@ export function constraintText(constraint: Element): string {
 
 function ticketText(constraint: Element): string {
   const { rsc, "rsc-role": role, ticket, "loss-policy": policy = "stop" } = constraint.attributes;
-  const who = rsc === undefined ? setsText(constraint, ", ") : named(rsc, role);
-  return `${who} with-ticket ${ticket}${policy === "stop" ? "" : ` ${policy}`}`;
+  const subject = rsc === undefined ? setsText(constraint, ", ") : formatOperand(rsc, role);
+  return `${subject} with-ticket ${ticket}${policy === "stop" ? "" : ` ${policy}`}`;
 }
 
 /** `promoted db`, or `db`. */
-function named(id: string | undefined, role: string | undefined): string {
+function formatOperand(id: string | undefined, role: string | undefined): string {
   const isUsual = role === undefined || /^started$/i.test(role);
-  return isUsual ? `${id}` : `${roleWord(role)} ${id}`;
+  return isUsual ? `${id}` : `${formatRole(role)} ${id}`;
 }
 
-function roleWord(role: string): string {
+function formatRole(role: string): string {
   return role.toLowerCase().replace("master", "promoted").replace("slave", "unpromoted");
 }
 
 function locationText(constraint: Element): string {
   const { rsc, "rsc-pattern": pattern, node, score = "INFINITY", role } = constraint.attributes;
-  const who = pattern === undefined ? (rsc ?? setsText(constraint, ", ")) : `whatever matches ${pattern}`;
-  if (node !== undefined) return `${named(who, role)} ${placeText(score)(node)}`;
+  const subject = pattern === undefined ? (rsc ?? setsText(constraint, ", ")) : `whatever matches ${pattern}`;
+  if (node !== undefined) return `${formatOperand(subject, role)} ${placeText(score)(node)}`;
   const rules = childrenNamed(constraint, "rule");
   const [only] = rules;
   const nodes = only === undefined || rules.length > 1 ? undefined : onlyNodes(only);
-  if (nodes !== undefined) return `${who} only-on ${nodes.join(" ")}`;
+  if (nodes !== undefined) return `${subject} only-on ${nodes.join(" ")}`;
   return rules
     .map((rule) => {
       const { score: own = "INFINITY", "score-attribute": attribute, role: ownRole } = rule.attributes;
       const place = attribute === undefined ? placeText(own) : (where: string) => `prefers ${where} by ${attribute}`;
-      return `${named(who, ownRole)} ${place(`nodes where ${conditionText(rule)}`)}`;
+      return `${formatOperand(subject, ownRole)} ${place(`nodes where ${conditionText(rule)}`)}`;
     })
     .join("; ");
 }
@@ -94,21 +94,21 @@ function colocationText(constraint: Element): string {
   if (rsc === undefined) return `${setsText(constraint, " with ")}${strength}${where}`;
   const verb = score.startsWith("-") ? "apart-from" : "with";
   const { "rsc-role": role, "with-rsc-role": otherRole } = constraint.attributes;
-  return `${named(rsc, role)} ${verb} ${named(other, otherRole)}${strength}${where}`;
+  return `${formatOperand(rsc, role)} ${verb} ${formatOperand(other, otherRole)}${strength}${where}`;
 }
 
 function orderText(constraint: Element): string {
   const { first, kind, symmetrical, score } = constraint.attributes;
   const isWeak = kind === "Optional" || (kind === undefined && score === "0");
   const notes = [isWeak ? "if both start" : "", kind === "Serialize" ? "never at the same time" : ""];
-  const said = notes.filter((note) => note !== "").join(", ");
-  const after = `${symmetrical === "false" ? " symmetrical=false" : ""}${said === "" ? "" : ` (${said})`}`;
+  const remarks = notes.filter((note) => note !== "").join(", ");
+  const after = `${symmetrical === "false" ? " symmetrical=false" : ""}${remarks === "" ? "" : ` (${remarks})`}`;
   if (first === undefined) return `${setsText(constraint, " before ")}${after}`;
   const { "first-action": action, "then-action": next } = constraint.attributes;
-  return `${acting(first, action)} before ${acting(constraint.attributes["then"], next ?? action)}${after}`;
+  return `${formatAction(first, action)} before ${formatAction(constraint.attributes["then"], next ?? action)}${after}`;
 }
 
-function acting(id: string | undefined, action = "start"): string {
+function formatAction(id: string | undefined, action = "start"): string {
   if (action === "promote") return `promoted ${id}`;
   return action === "start" ? `${id}` : `${action} of ${id}`;
 }

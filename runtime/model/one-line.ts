@@ -6,18 +6,18 @@ export function joinLines(text: string): string {
 }
 
 /** Control characters, bidirectional overrides and unpaired surrogates. */
-const NO_TEXT = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069\ufffe\uffff]/gu;
+const UNSAFE_CHARACTERS = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069\ufffe\uffff]/gu;
 
 export function plainText(text: string): string {
-  return text.replace(NO_TEXT, "\ufffd");
+  return text.replace(UNSAFE_CHARACTERS, "\ufffd");
 }
 
 /** Input beyond this is ignored: a plugin's text may be very long. */
-const LOOKED_AT_CHARACTERS = 16_384;
+const MAX_INPUT_CHARACTERS = 16_384;
 
 /** Sanitises text and truncates it to one line of at most `limit` characters. */
 export function oneLine(text: string, limit = 600): string {
-  const seen = text.slice(0, LOOKED_AT_CHARACTERS);
+  const seen = text.slice(0, MAX_INPUT_CHARACTERS);
   const line = plainText(joinLines(seen).replaceAll("\t", " ")).trim();
   return line.length <= limit && seen.length === text.length ? line : `${line.slice(0, limit)}…`;
 }

@@ -7,7 +7,7 @@ import { WATCHDOG } from "./watchdog.ts";
 
 interface KindRow {
   /** The directory of the bundled plugins, below plugins/. */
-  readonly folder: string;
+  readonly directory: string;
   /** Accepted prefixes of a plugin reference; the first is canonical. */
   readonly prefixes: readonly [string, ...string[]];
   /** The label of its calls in the status; transports are not called. */
@@ -31,7 +31,7 @@ function ownName(text: string | undefined): string | undefined {
 /** In display order. */
 export const KINDS = {
   "resource-agent": {
-    folder: "agents",
+    directory: "agents",
     prefixes: ["ocf:systole:"],
     call: "agent",
     required: ["monitor", "start", "stop"],
@@ -42,7 +42,7 @@ export const KINDS = {
       attributes["class"] === "ocf" && attributes["provider"] === "systole" ? attributes["type"] : undefined,
   },
   "fence-device": {
-    folder: "fence",
+    directory: "fence",
     prefixes: ["stonith:systole:", PREFIX],
     call: "device",
     required: ["power", "setPower"],
@@ -53,7 +53,7 @@ export const KINDS = {
       attributes["class"] === "stonith" && attributes["type"] !== WATCHDOG ? ownName(attributes["type"]) : undefined,
   },
   alert: {
-    folder: "alerts",
+    directory: "alerts",
     prefixes: [PREFIX],
     call: "alert",
     required: ["deliver"],
@@ -63,7 +63,7 @@ export const KINDS = {
     usedBy: ({ name, attributes }) => (name === "alert" ? ownName(attributes["path"]) : undefined),
   },
   arbiter: {
-    folder: "arbiters",
+    directory: "arbiters",
     prefixes: [""],
     call: "arbiter",
     required: ["read", "replace"],
@@ -74,7 +74,7 @@ export const KINDS = {
     usedBy: () => undefined,
   },
   transport: {
-    folder: "comms",
+    directory: "comms",
     prefixes: [""],
     required: ["open"],
     optional: [],

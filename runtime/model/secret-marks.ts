@@ -3,7 +3,7 @@
 // The text's syntax is unknown. If the end of a password is ambiguous, the longest reading is masked, and every reading counts as a secret. Runs in linear
 // time: a matched password is not scanned again, and no pattern is retried within a word.
 
-export const BLOT = "******";
+export const REDACTED = "******";
 
 /** The range to mask, and the values that a program might read as the password. */
 interface Found {
@@ -36,21 +36,21 @@ export function valueWithoutMarked(value: string): string {
 }
 
 /** Redacts a message or log line by line, so that an unclosed quote masks only its own line. */
-export function withoutMarked(text: string): string {
+export function redactPasswords(text: string): string {
   return text.split("\n").map(valueWithoutMarked).join("\n");
 }
 
 /** The passwords embedded in a value, both as written and as a program receives them. */
 export function markedIn(value: string): string[] {
   const found = [...logins(value), ...markedValues(masked(value, logins)), ...markedValues(value)];
-  return [...new Set(found.flatMap(({ readings }) => readings))].filter((one) => one !== "" && !one.includes(BLOT));
+  return [...new Set(found.flatMap(({ readings }) => readings))].filter((one) => one !== "" && !one.includes(REDACTED));
 }
 
 function masked(text: string, find: (text: string) => Iterable<Found>): string {
   let result = "";
   let copied = 0;
   for (const { start, end } of find(text)) {
-    result += text.slice(copied, start) + BLOT;
+    result += text.slice(copied, start) + REDACTED;
     copied = end;
   }
   return result + text.slice(copied);
@@ -141,10 +141,10 @@ interface Syntax {
 
 function valueAt(text: string, start: number, syntax: Syntax): Found {
   // Already masked: the punctuation after it belongs to the sentence.
-  const afterBlot = start + BLOT.length;
-  const isLast = text.charAt(afterBlot) === syntax.outerQuote || matchAt(END_OF_PHRASE, text, afterBlot) !== null;
-  if (text.startsWith(BLOT, start) && isLast && syntax.openQuote === undefined)
-    return { start, end: afterBlot, readings: [] };
+  const afterMask = start + REDACTED.length;
+  const isLast = text.charAt(afterMask) === syntax.outerQuote || matchAt(END_OF_PHRASE, text, afterMask) !== null;
+  if (text.startsWith(REDACTED, start) && isLast && syntax.openQuote === undefined)
+    return { start, end: afterMask, readings: [] };
   const { end, word } = nestedStringAt(text, start, syntax) ?? shellWordAt(text, start, syntax);
   const written = text.slice(start, end);
   const [opening = ""] = syntax.openQuote === undefined ? (/^\\?["']/.exec(written) ?? []) : [];

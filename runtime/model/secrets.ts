@@ -5,9 +5,9 @@
 
 import { childNamed, type Element, withAttributes, withChildren } from "../kernel/cib/element.ts";
 import { baseId } from "./cib/resources.ts";
-import { BLOT, markedIn, valueWithoutMarked, withoutMarked } from "./secret-marks.ts";
+import { markedIn, REDACTED, redactPasswords, valueWithoutMarked } from "./secret-marks.ts";
 
-export { BLOT, withoutMarked };
+export { REDACTED as BLOT, redactPasswords as withoutMarked };
 
 const NAME = /pass|community|secret|token|credential|key|kg$/i;
 /** A reference to a secret that is stored on each node. */
@@ -51,14 +51,18 @@ export interface Blotter {
 }
 
 /** `names`: the parameters that agents declare secret. `cleanText` redacts exit reasons. */
-export function createBlotter(configuration: Element, names: ReadonlySet<string>, cleanText = withoutMarked): Blotter {
+export function createBlotter(
+  configuration: Element,
+  names: ReadonlySet<string>,
+  cleanText = redactPasswords,
+): Blotter {
   const found = new Set<string>();
-  const blotted = withoutValues(configuration, names, found);
-  const changed = changedResources(configuration, blotted);
+  const redacted = withoutValues(configuration, names, found);
+  const changed = changedResources(configuration, redacted);
   const histories = new WeakMap<Element, Element>();
   const clean = (each: Element): Element => withoutDigests(withoutValues(each, names, new Set()), changed, cleanText);
   const shown = (each: Element): Element => {
-    if (each === configuration) return blotted;
+    if (each === configuration) return redacted;
     if (ABOVE_HISTORIES.has(each.name)) return withChildren(each, each.children.map(shown));
     const known = histories.get(each);
     if (known !== undefined) return known;
@@ -76,12 +80,12 @@ function withoutValues(top: Element, names: ReadonlySet<string>, found: Set<stri
   const value = (name: string, text: string): string => {
     if (!isSecret(name, text, names)) return valueWithoutMarked(text);
     found.add(text);
-    return BLOT;
+    return REDACTED;
   };
-  const blot = (each: Element, belowAlerts: boolean, belowParameters: boolean): Element => {
+  const redact = (each: Element, belowAlerts: boolean, belowParameters: boolean): Element => {
     const inAlerts = belowAlerts || each.name === "alerts";
     const isParameter = belowParameters || each.name === "instance_attributes";
-    const children = each.children.map((child) => blot(child, inAlerts, isParameter));
+    const children = each.children.map((child) => redact(child, inAlerts, isParameter));
     const kept = withChildren(each, children);
     const { value: text, name = "" } = each.attributes;
     if (text === undefined || (each.name === "nvpair" ? !isParameter : each.name !== "recipient")) return kept;
@@ -90,10 +94,10 @@ function withoutValues(top: Element, names: ReadonlySet<string>, found: Set<stri
     return shown === text ? kept : withAttributes(kept, { value: shown });
   };
   const keepHost = (_: string, begin: string, host: string, rest: string): string => {
-    if (rest !== BLOT) found.add(rest);
-    return `${begin}${host}/${BLOT}`;
+    if (rest !== REDACTED) found.add(rest);
+    return `${begin}${host}/${REDACTED}`;
   };
-  return blot(top, false, false);
+  return redact(top, false, false);
 }
 
 /** The redacted parameter names by primitive id. A primitive with a template or reference gets all redacted names. */
@@ -102,7 +106,7 @@ function changedResources(before: Element, after: Element): ReadonlyMap<string, 
   const everywhere = changedNames(old, now);
   const changed = new Map<string, ReadonlySet<string>>();
   for (const [at, whole] of (old?.children ?? []).entries()) {
-    const names = borrows(whole) ? everywhere : changedNames(whole, now?.children[at]);
+    const names = hasReferences(whole) ? everywhere : changedNames(whole, now?.children[at]);
     if (names.size > 0) for (const id of primitivesIn(whole)) changed.set(id, names);
   }
   return changed;
@@ -115,8 +119,8 @@ function changedNames(old: Element | undefined, now: Element | undefined, found 
   return found;
 }
 
-function borrows({ attributes, children }: Element): boolean {
-  return attributes["template"] !== undefined || attributes["id-ref"] !== undefined || children.some(borrows);
+function hasReferences({ attributes, children }: Element): boolean {
+  return attributes["template"] !== undefined || attributes["id-ref"] !== undefined || children.some(hasReferences);
 }
 
 function primitivesIn(each: Element): string[] {
@@ -137,15 +141,15 @@ function withoutDigests(
       each.children.map((child) => clean(child, names)),
     );
     if (each.name === "nvpair" && each.attributes["name"] === "#digests-all")
-      return withAttributes(kept, { value: BLOT });
+      return withAttributes(kept, { value: REDACTED });
     if (each.name !== "lrm_rsc_op") return kept;
     const reason = each.attributes["exit-reason"];
-    const told = reason === undefined ? kept : withAttributes(kept, { "exit-reason": cleanText(reason) });
-    if (names === undefined || each.attributes["op-digest"] === undefined) return told;
+    const cleaned = reason === undefined ? kept : withAttributes(kept, { "exit-reason": cleanText(reason) });
+    if (names === undefined || each.attributes["op-digest"] === undefined) return cleaned;
     const secure = (each.attributes["op-secure-params"] ?? "").split(" ");
     const isSecure = [...names].every((name) => secure.includes(name));
     const others = isSecure ? {} : { "op-secure-digest": undefined };
-    return withAttributes(told, { "op-digest": BLOT, "op-restart-digest": undefined, ...others });
+    return withAttributes(cleaned, { "op-digest": REDACTED, "op-restart-digest": undefined, ...others });
   };
   return clean(top, undefined);
 }

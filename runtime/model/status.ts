@@ -30,7 +30,7 @@ import type {
   TransitionStatus,
 } from "./status/schema.ts";
 import { withUnprobed } from "./status/unprobed.ts";
-import { saidInVain } from "./status/without-effect.ts";
+import { ineffectiveSettings } from "./status/without-effect.ts";
 import { atOnce, eachInSteps, type Steps } from "./steps.ts";
 import type { ZoneOffset } from "./values/iso8601.ts";
 import { INFINITY, parseScore } from "./values/score.ts";
@@ -61,24 +61,28 @@ export interface StatusExtras {
 }
 
 /** Without a quorum state (for a file, say), quorum is taken from the CIB. */
-export function clusterStatus(cib: Element, standing?: Standing, extras: StatusExtras = {}): ClusterStatus {
-  return atOnce(statusSteps(cib, standing, extras));
+export function clusterStatus(cib: Element, quorumState?: Standing, extras: StatusExtras = {}): ClusterStatus {
+  return atOnce(statusSteps(cib, quorumState, extras));
 }
 
 /** The interruptible form: the first status of thousands of resources takes long. */
-export function* statusSteps(cib: Element, standing: Standing | undefined, extras: StatusExtras): Steps<ClusterStatus> {
-  const inVain = yield* saidInVain(childNamed(cib, "configuration") ?? cib);
+export function* statusSteps(
+  cib: Element,
+  quorumState: Standing | undefined,
+  extras: StatusExtras,
+): Steps<ClusterStatus> {
+  const ineffective = yield* ineffectiveSettings(childNamed(cib, "configuration") ?? cib);
   const cycles = yield* cycleWarnings(childNamed(cib, "configuration") ?? cib);
   const moment = extras.epochMs === undefined ? lastWritten(cib) : momentAt(extras.epochMs, extras.zoneMinutes);
   const configuration = configurationAt(cib, moment);
   const properties = propertiesIn(configuration);
   const fencing = properties.fencingEnabled;
-  const found = readNodes(cib, extras.nodes ?? [], { standing, configuration });
+  const found = readNodes(cib, extras.nodes ?? [], { quorumState, configuration });
   const configured = yield* Configured.of(configuration);
   const read = yield* readHistories(found, configured, { epochMs: extras.epochMs ?? 0, fencing });
   const left = found.map((node) => withLeftRunning(node, read, configured, properties.maintenance));
-  const { nodes, histories } = settle(left, read, fencing);
-  const coordinator = coordinatorName(cib, standing, nodes);
+  const { nodes, histories } = markUncleanNodes(left, read, fencing);
+  const coordinator = coordinatorName(cib, quorumState, nodes);
   const { devices } = configured;
   const { localNode, unfenceable } = extras;
   const statuses = nodeStatuses(nodes, histories, configured, { coordinator, localNode, fencing, unfenceable });
@@ -94,7 +98,7 @@ export function* statusSteps(cib: Element, standing: Standing | undefined, extra
       numUpdates: count(cib.attributes["num_updates"]),
     },
     quorum: {
-      ...quorumStatus(cib, standing, nodes, extras.acceptsLoss === true),
+      ...quorumStatus(cib, quorumState, nodes, extras.acceptsLoss === true),
       ...given({ arbiter: extras.arbiter }),
     },
     maintenance: properties.maintenance,
@@ -113,7 +117,7 @@ export function* statusSteps(cib: Element, standing: Standing | undefined, extra
       ...given({ sinceEpochMs: extras.changedAt?.[one.element ?? ""] }),
     })),
     problems: [
-      ...inVain,
+      ...ineffective,
       ...cycles,
       ...cloneMetaProblems(configuration, cloneNeeds(extras.plugins)),
       ...risks,
@@ -172,7 +176,7 @@ function withLeftRunning(
  * Drops the histories of offline nodes. A node that went away with active resources and has not been fenced since (which would have cleared its history)
  * may still run them, and becomes unclean.
  */
-function settle(
+function markUncleanNodes(
   nodes: readonly NodeFacts[],
   histories: readonly ResourceOnNode[],
   fencing: boolean,
@@ -210,21 +214,21 @@ function withUncleanMarks(
 
 function coordinatorName(
   cib: Element,
-  standing: Standing | undefined,
+  quorumState: Standing | undefined,
   nodes: readonly NodeFacts[],
 ): string | undefined {
-  const id = standing === undefined ? cib.attributes["dc-uuid"] : `${standing.coordinator}`;
+  const id = quorumState === undefined ? cib.attributes["dc-uuid"] : `${quorumState.coordinator}`;
   return id === undefined ? undefined : (nodes.find((node) => node.id === id)?.name ?? id);
 }
 
 function quorumStatus(
   cib: Element,
-  standing: Standing | undefined,
+  quorumState: Standing | undefined,
   nodes: readonly NodeFacts[],
   acceptsLoss: boolean,
 ): ClusterStatus["quorum"] {
-  if (standing !== undefined) {
-    const { quorate, primary, established, votes, expectedVotes, reason } = standing;
+  if (quorumState !== undefined) {
+    const { quorate, primary, established, votes, expectedVotes, reason } = quorumState;
     return { quorate, primary, established, votes, expectedVotes, reason, acceptsLoss };
   }
   const quorate = isTrue(cib.attributes["have-quorum"]);
@@ -243,7 +247,7 @@ function connections(configured: Configured, histories: readonly ResourceOnNode[
   return found;
 }
 
-interface NodeWords {
+interface NodeStatusContext {
   readonly coordinator: string | undefined;
   readonly localNode: string | undefined;
   readonly fencing: boolean;
@@ -254,7 +258,7 @@ function nodeStatuses(
   nodes: readonly NodeFacts[],
   histories: readonly ResourceOnNode[],
   configured: Configured,
-  words: NodeWords,
+  context: NodeStatusContext,
 ): NodeStatus[] {
   const running = new Map<string, number>();
   const remote = connections(configured, histories);
@@ -277,20 +281,20 @@ function nodeStatuses(
       ...given({
         version,
         leftRunning: node.leftRunning,
-        unfenceable: words.unfenceable?.get(node.name),
+        unfenceable: context.unfenceable?.get(node.name),
         diskFreeBelowMiB: diskFreeBelowMiB(node.attributes),
       }),
       standby: isTrue(node.attributes.get("standby")),
       maintenance: isTrue(node.attributes.get("maintenance")),
-      coordinator: node.name === words.coordinator,
-      local: node.name === words.localNode,
+      coordinator: node.name === context.coordinator,
+      local: node.name === context.localNode,
       running: running.get(node.name) ?? 0,
       attributes,
     };
     if (connection !== undefined) return remoteStatus(node.id, node.name, connection, active, flags);
     const kind = node.type === "remote" || node.type === "ping" ? node.type : "member";
     const failed =
-      words.fencing && (node.state === "online" || node.state === "shutting-down")
+      context.fencing && (node.state === "online" || node.state === "shutting-down")
         ? stopFailed.get(node.name)
         : undefined;
     if (failed !== undefined) {

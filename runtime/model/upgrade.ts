@@ -8,8 +8,8 @@
 
 import { withoutComments } from "../kernel/cib/comment.ts";
 import { type Element, withChildren } from "../kernel/cib/element.ts";
-import { offendsFourthGeneration, toFourthGeneration } from "./upgrade/fourth-generation.ts";
-import { offendsThirdGeneration, toThirdGeneration } from "./upgrade/third-generation.ts";
+import { needsFourthGeneration, toFourthGeneration } from "./upgrade/fourth-generation.ts";
+import { needsThirdGeneration, toThirdGeneration } from "./upgrade/third-generation.ts";
 
 export const NEWEST_GENERATION = 4;
 
@@ -33,8 +33,8 @@ export function upgradeCib(cib: Element): Element {
     if (child.name !== "configuration") return child;
     let configuration = withoutComments(child);
     if (generation >= NEWEST_GENERATION) return configuration;
-    if (generation < 3 && offendsThirdGeneration(configuration)) configuration = toThirdGeneration(configuration);
-    if (offendsFourthGeneration(configuration)) configuration = toFourthGeneration(configuration);
+    if (generation < 3 && needsThirdGeneration(configuration)) configuration = toThirdGeneration(configuration);
+    if (needsFourthGeneration(configuration)) configuration = toFourthGeneration(configuration);
     return configuration;
   });
   return withChildren(cib, children);

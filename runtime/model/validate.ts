@@ -10,7 +10,7 @@ import { didYouMean } from "./nearest.ts";
 import { oneLine } from "./one-line.ts";
 import { isKnownSchema, NEWEST_GENERATION } from "./upgrade.ts";
 import { CIB_COUNTERS } from "./validate/grammar.ts";
-import { KnownGood } from "./validate/known-good.ts";
+import { IncrementalValidator } from "./validate/known-good.ts";
 import { checkOptions } from "./validate/options.ts";
 import { type Place, type Problem, Problems } from "./validate/problem.ts";
 import { checkReferences } from "./validate/references.ts";
@@ -87,12 +87,12 @@ export function validateConfiguration(next: Element, previous?: Element): Proble
  * proportional to the change (see validate/incremental.ts).
  */
 export function createConfigurationCheck(): (next: Element, previous: Element | undefined) => Problem[] {
-  const known = new KnownGood();
+  const incremental = new IncrementalValidator();
   return (next, previous) => {
-    if (previous !== undefined && known.follows(previous) && known.follows(next)) return [];
-    const { problems, survey } = examine(next);
+    if (previous !== undefined && incremental.advanceTo(previous) && incremental.advanceTo(next)) return [];
+    const { problems, survey } = runChecks(next);
     const errors = problems.filter(isError);
-    if (errors.length === 0 && survey !== undefined) known.learn(next, survey);
+    if (errors.length === 0 && survey !== undefined) incremental.setBaseline(next, survey);
     if (errors.length === 0 || previous === undefined) return errors;
     return validateConfiguration(next, previous).filter(isError);
   };
@@ -107,10 +107,10 @@ function problemKey(problem: Problem): string {
 }
 
 function problemsOf(configuration: Element): Problem[] {
-  return examine(configuration).problems;
+  return runChecks(configuration).problems;
 }
 
-function examine(configuration: Element): { readonly problems: Problem[]; readonly survey: Survey | undefined } {
+function runChecks(configuration: Element): { readonly problems: Problem[]; readonly survey: Survey | undefined } {
   const problems = new Problems();
   if (configuration.name !== "configuration") {
     const place = { parent: undefined, name: configuration.name.slice(0, 80), id: undefined };

@@ -2,7 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { clearEdits, moveEdits } from "../../model/edits/move.ts";
-import { deleteOption, type OptionHome, readOption, setOption } from "../../model/edits/options.ts";
+import { deleteOption, type OptionTarget, readOption, setOption } from "../../model/edits/options.ts";
 import { type EditResult, findResource } from "../../model/edits/plan.ts";
 import { markedEdits } from "../../model/records/agent-written.ts";
 import type { Activity, ResourceStatus } from "../../model/status/schema.ts";
@@ -47,11 +47,11 @@ export const crmResource: Tool = ({ words, resource }, facts) => {
   const moved = move(facts.cib, id, given);
   if (moved !== undefined) return wish(moved, "move");
   const kind = given.has("utilization") ? "utilization" : given.has("meta") ? "meta_attributes" : "instance_attributes";
-  const home: OptionHome = { owner: place.element, path: place.path, set: kind, newSetId: `${id}-${kind}` };
+  const home: OptionTarget = { owner: place.element, path: place.path, set: kind, newSetId: `${id}-${kind}` };
   return parameter(facts.cib, id, home, given);
 };
 
-function parameter(cib: Element, id: string, home: OptionHome, given: GivenOptions): ToolAnswer {
+function parameter(cib: Element, id: string, home: OptionTarget, given: GivenOptions): ToolAnswer {
   const [asked, wanted, unwanted] = ["get-parameter", "set-parameter", "delete-parameter"].map((name) =>
     given.get(name),
   );

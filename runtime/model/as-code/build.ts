@@ -34,7 +34,7 @@ import {
   type Values,
 } from "./document.ts";
 import { type LostSecret, withKeptSecrets } from "./kept-secrets.ts";
-import { madeId, settle } from "./settle.ts";
+import { generatedId, reconcile } from "./settle.ts";
 
 /** Default monitor intervals, as in the commands. */
 const MONITOR = { resource: "10s", "fence-device": "5min" } as const;
@@ -77,32 +77,32 @@ function service(part: Service, agents: Agents, around: Collection["kind"] | und
   const { timeouts: advice, defaultTimeout = () => undefined } = agents(agent);
   const timeouts = { timeouts: part.timeouts ?? {}, advised: calledTimeouts(advice, clone) };
   const wish = { id, agent, ...timeouts, ...(clone && { clone }), ...(monitor !== false && { monitor }) };
-  const usual = operationsOf(wish, madeId).map((one) => underDefaults(one, agent, defaultTimeout));
+  const usual = operationsOf(wish, generatedId).map((one) => underDefaults(one, agent, defaultTimeout));
   const more = part.more.map((one) => inner(one, agents, id));
-  const said = part.operations?.map((one) => operation(id, one));
+  const given = part.operations?.map((one) => operation(id, one));
   // Operations with nested options are given as raw elements.
-  const operations = said ?? (more.some(({ name }) => name === "operations") ? [] : usual);
+  const operations = given ?? (more.some(({ name }) => name === "operations") ? [] : usual);
   return element("primitive", { id, ...agent, description }, [
-    ...pairSet("instance_attributes", `${id}-instance_attributes`, pairsOf(part.parameters), madeId),
-    ...pairSet("meta_attributes", `${id}-meta_attributes`, pairsOf(part.meta), madeId),
-    ...pairSet("utilization", `${id}-utilization`, pairsOf(part.utilization), madeId),
+    ...pairSet("instance_attributes", `${id}-instance_attributes`, pairsOf(part.parameters), generatedId),
+    ...pairSet("meta_attributes", `${id}-meta_attributes`, pairsOf(part.meta), generatedId),
+    ...pairSet("utilization", `${id}-utilization`, pairsOf(part.utilization), generatedId),
     ...(operations.length === 0 ? [] : [element("operations", {}, operations)]),
     ...more,
   ]);
 }
 
-function operation(owner: string, said: Values): Element {
-  return element("op", { id: madeId(`${owner}-${said["name"]}`), ...Object.fromEntries(pairsOf(said)) });
+function operation(owner: string, given: Values): Element {
+  return element("op", { id: generatedId(`${owner}-${given["name"]}`), ...Object.fromEntries(pairsOf(given)) });
 }
 
 function collection(part: Collection, agents: Agents): Element {
   const { id, description, kind, at } = part;
   if (kind !== "group" && part.members.length !== 1) throw new FileFault(`${kind} "${id}" must have one member`, at);
-  const said = { ...(kind === "promotable" && { promotable: true }), ...part.meta };
-  const needed = kind === "group" ? [] : neededMeta(part, agents).filter(([name]) => !Object.hasOwn(said, name));
-  const meta = { ...said, ...Object.fromEntries(needed) };
+  const given = { ...(kind === "promotable" && { promotable: true }), ...part.meta };
+  const needed = kind === "group" ? [] : neededMeta(part, agents).filter(([name]) => !Object.hasOwn(given, name));
+  const meta = { ...given, ...Object.fromEntries(needed) };
   return element(kind === "group" ? "group" : "clone", { id, description }, [
-    ...pairSet("meta_attributes", `${id}-meta_attributes`, pairsOf(meta), madeId),
+    ...pairSet("meta_attributes", `${id}-meta_attributes`, pairsOf(meta), generatedId),
     ...part.members.map((member) => elementOf(member, agents, kind)),
     ...part.more.map((one) => inner(one, agents, id)),
   ]);
@@ -115,10 +115,10 @@ function alert(part: Alert, agents: Agents): Element {
   const meta = { ...(failuresOnly && { [FAILURES_ONLY]: true }), ...part.meta };
   const kinds = about.map((kind) => element(`select_${kind}`));
   return element("alert", { id, path, description }, [
-    ...pairSet("instance_attributes", `${id}-instance_attributes`, pairsOf(part.parameters), madeId),
-    ...pairSet("meta_attributes", `${id}-meta_attributes`, pairsOf(meta), madeId),
+    ...pairSet("instance_attributes", `${id}-instance_attributes`, pairsOf(part.parameters), generatedId),
+    ...pairSet("meta_attributes", `${id}-meta_attributes`, pairsOf(meta), generatedId),
     ...(kinds.length === 0 ? [] : [element("select", {}, kinds)]),
-    ...to.map((value) => element("recipient", { id: madeId(`${id}-recipient`), value })),
+    ...to.map((value) => element("recipient", { id: generatedId(`${id}-recipient`), value })),
     ...part.more.map((one) => inner(one, agents, id)),
   ]);
 }
@@ -136,11 +136,11 @@ function inner(part: Part, agents: Agents, owner: string): Element {
 
 /** Generates missing ids from the owner's id. */
 function rawElement({ name, attributes, children }: RawElement, agents: Agents, owner: string): Element {
-  const said = Object.fromEntries(pairsOf(attributes));
-  const { id, name: label = name } = said;
-  const made = needsId(name, said) ? `${owner}-${label}` : undefined;
+  const given = Object.fromEntries(pairsOf(attributes));
+  const { id, name: label = name } = given;
+  const made = needsId(name, given) ? `${owner}-${label}` : undefined;
   const own = id ?? made ?? owner;
-  const all = made === undefined ? said : { id: madeId(made), ...said };
+  const all = made === undefined ? given : { id: generatedId(made), ...given };
   return element(
     name,
     all,
@@ -148,9 +148,9 @@ function rawElement({ name, attributes, children }: RawElement, agents: Agents, 
   );
 }
 
-function needsId(name: string, said: Readonly<Record<string, string>>): boolean {
+function needsId(name: string, given: Readonly<Record<string, string>>): boolean {
   const rule = Object.hasOwn(GRAMMAR, name) ? GRAMMAR[name] : undefined;
-  if (rule === undefined || said["id"] !== undefined || said["id-ref"] !== undefined) return false;
+  if (rule === undefined || given["id"] !== undefined || given["id-ref"] !== undefined) return false;
   return rule.required["id"]?.defines === true || rule.oneAttributeOf?.some((names) => names.includes("id")) === true;
 }
 
@@ -159,8 +159,8 @@ function nodeElements({ nodes = {} }: ClusterDocument, cib: Element): Element[] 
     const node = findNode(cib, name);
     if ("refused" in node) throw new FileFault(`nodes: ${node.refused}`);
     return element("node", { id: node.id, uname: node.name }, [
-      ...pairSet("instance_attributes", `nodes-${node.id}`, pairsOf(attributes), madeId),
-      ...pairSet("utilization", `nodes-${node.id}-utilization`, pairsOf(utilization), madeId),
+      ...pairSet("instance_attributes", `nodes-${node.id}`, pairsOf(attributes), generatedId),
+      ...pairSet("utilization", `nodes-${node.id}-utilization`, pairsOf(utilization), generatedId),
     ]);
   });
 }
@@ -169,29 +169,29 @@ function nodeElements({ nodes = {} }: ClusterDocument, cib: Element): Element[] 
  * Parses a constraint, resolving its resources and nodes in `cib`.
  * @throws ConfigFileError
  */
-export function sentenceElement(said: string, cib: Element): Element {
-  const found = constraintOf(cib, said);
-  if ("refused" in found) throw new FileFault(`constraint "${said}": ${found.refused}`);
-  return withMadeIds(found);
+export function parseConstraintElement(given: string, cib: Element): Element {
+  const found = constraintOf(cib, given);
+  if ("refused" in found) throw new FileFault(`constraint "${given}": ${found.refused}`);
+  return withGeneratedIds(found);
 }
 
 /** Each constraint is checked against the earlier ones, which it may contradict. */
 function constraintElements({ constraints }: ClusterDocument, agents: Agents, around: readonly Element[]): Element[] {
   const made: Element[] = [];
-  for (const said of constraints) {
+  for (const given of constraints) {
     const sections = [...around, element("constraints", {}, made)];
     const cib = element("cib", {}, [element("configuration", {}, sections)]);
-    made.push(typeof said === "string" ? sentenceElement(said, cib) : elementOf(said, agents));
+    made.push(typeof given === "string" ? parseConstraintElement(given, cib) : elementOf(given, agents));
   }
   return made;
 }
 
-function withMadeIds({ name, attributes, children }: Element): Element {
+function withGeneratedIds({ name, attributes, children }: Element): Element {
   const { id } = attributes;
   return {
     name,
-    attributes: id === undefined ? attributes : { ...attributes, id: madeId(id) },
-    children: children.map(withMadeIds),
+    attributes: id === undefined ? attributes : { ...attributes, id: generatedId(id) },
+    children: children.map(withGeneratedIds),
   };
 }
 
@@ -203,7 +203,7 @@ export function configurationOf(
   document: ClusterDocument,
   cib: Element,
   known: Agents,
-): ReturnType<typeof settle> & { readonly lost: readonly LostSecret[] } {
+): ReturnType<typeof reconcile> & { readonly lost: readonly LostSecret[] } {
   const raw = document.more.map((part) => elementOf(part, known));
   const agents = underOperationDefaults(known, raw);
   const running = childNamed(cib, "configuration") ?? element("configuration");
@@ -215,11 +215,14 @@ export function configurationOf(
   const nodes = childNamed(running, "nodes") ?? element("nodes");
   const around = [nodes, resources, ...raw.filter(({ name }) => name === "tags")];
   const sections = new Map([
-    ["crm_config", pairSet("cluster_property_set", "cib-bootstrap-options", pairsOf(document.properties), madeId)],
+    ["crm_config", pairSet("cluster_property_set", "cib-bootstrap-options", pairsOf(document.properties), generatedId)],
     ["nodes", nodeElements(document, cib)],
     ["resources", resources.children],
     ["constraints", constraintElements(document, agents, around)],
-    ["rsc_defaults", pairSet("meta_attributes", "rsc_defaults-meta_attributes", pairsOf(document.defaults), madeId)],
+    [
+      "rsc_defaults",
+      pairSet("meta_attributes", "rsc_defaults-meta_attributes", pairsOf(document.defaults), generatedId),
+    ],
     ["alerts", (document.alerts ?? []).map((part) => elementOf(part, agents))],
   ]);
   for (const { name, children } of raw) sections.set(name, [...(sections.get(name) ?? []), ...children]);
@@ -227,7 +230,7 @@ export function configurationOf(
     children.length > 0 || childNamed(running, name) !== undefined;
   const wanted = [...sections].filter(isThere).map(([name, children]) => element(name, {}, children));
   const { element: complete, lost } = withKeptSecrets(element("configuration", {}, wanted), running);
-  return { ...settle(complete, running), lost };
+  return { ...reconcile(complete, running), lost };
 }
 
 /** Warns if the default timeout is shorter than an agent advises. */

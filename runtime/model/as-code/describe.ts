@@ -17,7 +17,7 @@ import { referencedIds } from "../records/agent-written.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { CLUSTER_PROPERTIES, RESOURCE_META } from "../validate/options.ts";
 import { parseIntervalMs } from "../values/duration.ts";
-import { type Agents, elementOf, type KnownAgent, sentenceElement, underOperationDefaults } from "./build.ts";
+import { type Agents, elementOf, type KnownAgent, parseConstraintElement, underOperationDefaults } from "./build.ts";
 import {
   type Alert,
   type ClusterDocument,
@@ -29,7 +29,7 @@ import {
   type Values,
 } from "./document.ts";
 import { hasKeptSecret, withKeptSecrets, withoutSecrets } from "./kept-secrets.ts";
-import { settledElement } from "./settle.ts";
+import { reconcileElement } from "./settle.ts";
 import { intentOf, isPlain } from "./state.ts";
 
 type Value = string | number | boolean;
@@ -52,12 +52,12 @@ function withoutComments(children: readonly Element[]): Element[] {
 }
 
 /** An attribute set that is exported as an object. */
-interface WordedSet {
+interface PlainSet {
   readonly set: Element | undefined;
   readonly pairs: Pairs;
 }
 
-const NO_SET: WordedSet = { set: undefined, pairs: {} };
+const NO_SET: PlainSet = { set: undefined, pairs: {} };
 
 const isResource = ({ name }: Element): boolean => RESOURCE_ELEMENTS.some((one) => one === name);
 const hasMembers = (values: object): boolean => Object.keys(values).length > 0;
@@ -83,7 +83,7 @@ function valuesOf(pairs: Pairs): Values {
 }
 
 /** The monitor interval, and the timeouts that differ from the agent's advice. */
-function operationWords(
+function operationOptions(
   primitive: Element,
   { timeouts, defaultTimeout }: KnownAgent,
 ): Pick<Service, "monitor" | "timeouts"> {
@@ -99,8 +99,8 @@ function operationWords(
       isAdvised && adviceOf(operation) !== undefined && defaultTimeout?.(primitive.attributes, operation) === undefined;
     return timeout === undefined || isImplied ? [] : [[name, timeout]];
   });
-  const said = own.length === 0 ? {} : { timeouts: Object.fromEntries(own) };
-  return { monitor: first?.["interval"] ?? false, ...said };
+  const given = own.length === 0 ? {} : { timeouts: Object.fromEntries(own) };
+  return { monitor: first?.["interval"] ?? false, ...given };
 }
 
 /** Keeps the id only if it is referenced. */
@@ -108,19 +108,19 @@ function operationValues({ attributes: { id = "", ...attributes } }: Element, wa
   return valuesOf(wanted.has(id) ? { id, ...attributes } : attributes);
 }
 
-class Describer {
+class Exporter {
   readonly #agents: Agents;
   /** Referenced ids. High-level forms have no ids, so these elements are exported raw. */
-  readonly #wanted: ReadonlySet<string>;
+  readonly #referenced: ReadonlySet<string>;
 
   constructor(configuration: Element, agents: Agents) {
     this.#agents = underOperationDefaults(agents, configuration.children);
-    this.#wanted = referencedIds(configuration);
+    this.#referenced = referencedIds(configuration);
   }
 
   #referencedIn({ attributes: { id = "" }, children }: Element): string[] {
     return [
-      ...(this.#wanted.has(id) ? [id] : []),
+      ...(this.#referenced.has(id) ? [id] : []),
       ...withoutComments(children).flatMap((child) => this.#referencedIn(child)),
     ];
   }
@@ -130,7 +130,7 @@ class Describer {
   }
 
   /** The first set of this name, if an object can represent it and `known` has all its keys. */
-  #firstPairs(owner: Element | undefined, name: string, known?: object): WordedSet {
+  #firstPairs(owner: Element | undefined, name: string, known?: object): PlainSet {
     const set = childNamed(owner, name);
     if (set === undefined || !isPlain(set) || this.#isReferenced(set)) return NO_SET;
     const pairs: Record<string, string> = {};
@@ -144,21 +144,21 @@ class Describer {
   }
 
   part(element: Element, around?: Collection["kind"]): Part {
-    const worded =
+    const typed =
       element.name === "primitive"
         ? this.#services(element)
         : element.name === "group" || (element.name === "clone" && element.children.filter(isResource).length === 1)
           ? [this.#collection(element)]
           : [];
-    const found = worded.find((part) => this.#makes(part, element, RESOURCES, around));
+    const found = typed.find((part) => this.#roundTrips(part, element, RESOURCES, around));
     return found ?? this.raw(element, RESOURCES);
   }
 
-  #makes(part: Part, element: Element, above: readonly string[], around?: Collection["kind"]): boolean {
+  #roundTrips(part: Part, element: Element, above: readonly string[], around?: Collection["kind"]): boolean {
     const made = elementOf(part, this.#agents, around);
     const keepsIds = this.#referencedIn(made).length === this.#referencedIn(element).length;
     const keepsSecrets = withKeptSecrets(made, element).lost.length === 0;
-    return keepsIds && keepsSecrets && sameElement(settledElement(made, element, above), element);
+    return keepsIds && keepsSecrets && sameElement(reconcileElement(made, element, above), element);
   }
 
   /** Candidate forms, best first: operations as options, as attributes, as raw elements. */
@@ -170,9 +170,9 @@ class Describer {
     const known = this.#agents(primitive.attributes);
     const parameters = this.#firstPairs(primitive, "instance_attributes");
     const options = this.#options(primitive);
-    const said = [parameters.set, ...options.sets];
+    const given = [parameters.set, ...options.sets];
     const operations = childNamed(primitive, "operations");
-    const rest = withoutComments(primitive.children).filter((child) => !said.includes(child) && child !== operations);
+    const rest = withoutComments(primitive.children).filter((child) => !given.includes(child) && child !== operations);
     const inPrimitive = [...RESOURCES, "primitive"];
     const more = rest.map((child) => this.raw(child, inPrimitive));
     const common: Omit<Service, "more"> = {
@@ -183,10 +183,10 @@ class Describer {
       ...(description !== undefined && { description }),
       ...options.values,
     };
-    const attributes = withoutComments(operations?.children ?? []).map((one) => operationValues(one, this.#wanted));
+    const attributes = withoutComments(operations?.children ?? []).map((one) => operationValues(one, this.#referenced));
     const elements = operations === undefined ? [] : [this.raw(operations, inPrimitive)];
     return [
-      { ...common, ...operationWords(primitive, known), more },
+      { ...common, ...operationOptions(primitive, known), more },
       { ...common, operations: attributes, more },
       { ...common, more: [...more, ...elements] },
     ];
@@ -237,8 +237,8 @@ class Describer {
     const isAddress = (one: Element): boolean =>
       one.children.length === 0 && one.attributes["description"] === undefined && !this.#isReferenced(one);
     const addresses = recipients.every(isAddress) && recipients.filter(hasKeptSecret).length <= 1 ? recipients : [];
-    const said = [parameters.set, meta.set, isSimple ? selected : undefined, ...addresses];
-    const rest = withoutComments(element.children).filter((child) => !said.includes(child));
+    const given = [parameters.set, meta.set, isSimple ? selected : undefined, ...addresses];
+    const rest = withoutComments(element.children).filter((child) => !given.includes(child));
     const part: Alert = {
       kind: "alert",
       id,
@@ -251,7 +251,7 @@ class Describer {
       meta: valuesOf(filter === "true" ? others : meta.pairs),
       more: rest.map((child) => this.raw(child, [...ALERTS, "alert"])),
     };
-    return this.#makes(part, element, ALERTS) ? part : this.raw(element, ALERTS);
+    return this.#roundTrips(part, element, ALERTS) ? part : this.raw(element, ALERTS);
   }
 
   /** Exports a constraint as text if parsing that text after the earlier constraints reproduces it. */
@@ -261,10 +261,10 @@ class Describer {
     const earlier: Element[] = [];
     const sections = [...others, newElement("constraints", {}, earlier)];
     const cib = newElement("cib", {}, [newElement("configuration", {}, sections)]);
-    const said = (constraint: Element): string | Part => {
+    const given = (constraint: Element): string | Part => {
       const sentence = constraintText(constraint);
       try {
-        const made = settledElement(sentenceElement(sentence, cib), constraint, CONSTRAINTS);
+        const made = reconcileElement(parseConstraintElement(sentence, cib), constraint, CONSTRAINTS);
         if (sameElement(made, constraint) && !this.#isReferenced(constraint)) return sentence;
       } catch (error) {
         if (!(error instanceof FileFault)) throw error;
@@ -272,7 +272,7 @@ class Describer {
       return this.raw(constraint, CONSTRAINTS);
     };
     return all.map((constraint) => {
-      const part = said(constraint);
+      const part = given(constraint);
       earlier.push(constraint);
       return part;
     });
@@ -286,14 +286,14 @@ class Describer {
     const mayLead = section.name !== "crm_config" || sets.length === 1 || first?.attributes["id"] === BOOTSTRAP;
     const { set, pairs } =
       first !== undefined && mayLead && !hasKeptSecret(first) ? this.#firstPairs(section, first.name, known) : NO_SET;
-    const worded = hasMembers(pairs) ? set : undefined;
-    return { values: valuesOf(pairs), rest: { ...section, children: sets.filter((one) => one !== worded) } };
+    const typed = hasMembers(pairs) ? set : undefined;
+    return { values: valuesOf(pairs), rest: { ...section, children: sets.filter((one) => one !== typed) } };
   }
 
   /** Omits unreferenced ids where that is lossless. Secrets keep theirs, by which they are restored. */
   raw(element: Element, above: readonly string[]): RawElement {
-    const short = this.#element(element, (id) => this.#wanted.has(id) || id === BOOTSTRAP);
-    return this.#makes(short, element, above) ? short : this.#element(element, () => true);
+    const short = this.#element(element, (id) => this.#referenced.has(id) || id === BOOTSTRAP);
+    return this.#roundTrips(short, element, above) ? short : this.#element(element, () => true);
   }
 
   #element(element: Element, needs: (id: string) => boolean): RawElement {
@@ -320,36 +320,40 @@ function nodeValues(node: Element, name: string): Values {
   );
 }
 
-function nodeWords(nodes: Element): NonNullable<ClusterDocument["nodes"]> {
+function nodeOptions(nodes: Element): NonNullable<ClusterDocument["nodes"]> {
   const entries = childrenNamed(nodes, "node").flatMap((node) => {
     const [attributes, utilization] = [nodeValues(node, "instance_attributes"), nodeValues(node, "utilization")];
-    const said = { ...(hasMembers(attributes) && { attributes }), ...(hasMembers(utilization) && { utilization }) };
-    return hasMembers(said) ? [[node.attributes["uname"] ?? "", said] as const] : [];
+    const given = { ...(hasMembers(attributes) && { attributes }), ...(hasMembers(utilization) && { utilization }) };
+    return hasMembers(given) ? [[node.attributes["uname"] ?? "", given] as const] : [];
   });
   return Object.fromEntries(entries);
 }
 
-const WORDED = new Set(["crm_config", "nodes", "resources", "constraints", "rsc_defaults", "alerts"]);
+const TYPED_SECTIONS = new Set(["crm_config", "nodes", "resources", "constraints", "rsc_defaults", "alerts"]);
 
 export function describeConfiguration(cib: Element, agents: Agents): ClusterDocument {
   const intent = intentOf(childNamed(cib, "configuration") ?? newElement("configuration"));
   const { configuration } = withoutSecrets(intent, agents);
-  const describer = new Describer(configuration, agents);
+  const exporter = new Exporter(configuration, agents);
   const section = (name: string): Element => childNamed(configuration, name) ?? newElement(name);
-  const properties = describer.options(section("crm_config"), CLUSTER_PROPERTIES);
-  const defaults = describer.options(section("rsc_defaults"), RESOURCE_META);
-  const nodes = nodeWords(section("nodes"));
-  const alerts = withoutComments(section("alerts").children).map((element) => describer.alert(element));
-  const left = [properties.rest, defaults.rest, ...configuration.children.filter(({ name }) => !WORDED.has(name))];
+  const properties = exporter.options(section("crm_config"), CLUSTER_PROPERTIES);
+  const defaults = exporter.options(section("rsc_defaults"), RESOURCE_META);
+  const nodes = nodeOptions(section("nodes"));
+  const alerts = withoutComments(section("alerts").children).map((element) => exporter.alert(element));
+  const left = [
+    properties.rest,
+    defaults.rest,
+    ...configuration.children.filter(({ name }) => !TYPED_SECTIONS.has(name)),
+  ];
   return {
     ...(hasMembers(properties.values) && { properties: properties.values }),
     ...(hasMembers(defaults.values) && { defaults: defaults.values }),
     ...(hasMembers(nodes) && { nodes }),
-    resources: withoutComments(section("resources").children).map((element) => describer.part(element)),
-    constraints: describer.constraints(configuration),
+    resources: withoutComments(section("resources").children).map((element) => exporter.part(element)),
+    constraints: exporter.constraints(configuration),
     ...(alerts.length > 0 && { alerts }),
     more: withoutComments(left)
       .filter(({ children }) => children.length > 0)
-      .map((element) => describer.raw(element, ["configuration"])),
+      .map((element) => exporter.raw(element, ["configuration"])),
   };
 }

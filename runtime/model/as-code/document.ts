@@ -123,7 +123,7 @@ const NOT_A_CLUSTER = "The file exports no cluster. Write: export default cluste
  */
 export function readDocument(exported: unknown): ClusterDocument {
   if (!isRecord(exported) || exported["kind"] !== "cluster") throw new FileFault(NOT_A_CLUSTER);
-  if (!checkCluster.Check(exported)) throw faultOf("cluster", exported, clusterSchema, checkCluster);
+  if (!checkCluster.Check(exported)) throw schemaError("cluster", exported, clusterSchema, checkCluster);
   const { resources = [], constraints = [], more = [], alerts, properties, defaults, nodes } = exported;
   return {
     ...(properties === undefined ? {} : { properties }),
@@ -146,28 +146,28 @@ function readPart(part: unknown): Part {
   if (!isRecord(part) || typeof kind !== "string") {
     throw new FileFault(`${JSON.stringify(part)?.slice(0, 80)} stands where a resource or an element belongs`);
   }
-  const who = `${kind} "${String(part["id"] ?? part["name"])}"`;
-  if (kind === "element") throw faultOf(who, part, elementSchema, checkElement);
-  if (kind === "alert") throw faultOf(who, part, alertSchema, checkAlert);
-  if (kind === "resource" || kind === "fence-device") throw faultOf(who, part, serviceSchema, checkService);
-  throw faultOf(who, part, collectionSchema, checkCollection);
+  const subject = `${kind} "${String(part["id"] ?? part["name"])}"`;
+  if (kind === "element") throw schemaError(subject, part, elementSchema, checkElement);
+  if (kind === "alert") throw schemaError(subject, part, alertSchema, checkAlert);
+  if (kind === "resource" || kind === "fence-device") throw schemaError(subject, part, serviceSchema, checkService);
+  throw schemaError(subject, part, collectionSchema, checkCollection);
 }
 
 /** Describes the first schema violation. */
-function faultOf(
-  who: string,
-  said: Readonly<Record<string, unknown>>,
+function schemaError(
+  subject: string,
+  given: Readonly<Record<string, unknown>>,
   schema: Type.TObject,
   check: { Errors(value: unknown): readonly [boolean, readonly { instancePath: string; message: string }[]] },
 ): FileFault {
-  const at = typeof said["at"] === "string" ? said["at"] : undefined;
+  const at = typeof given["at"] === "string" ? given["at"] : undefined;
   const known = Object.keys(schema.properties).filter((name) => !["kind", "at"].includes(name));
-  const stray = Object.keys(said).find((name) => !Object.hasOwn(schema.properties, name));
+  const stray = Object.keys(given).find((name) => !Object.hasOwn(schema.properties, name));
   if (stray !== undefined) {
     const hint = didYouMean(stray, known) || ` There are ${known.join(", ")}.`;
-    return new FileFault(`${who} has "${stray}", which means nothing.${hint}`, at);
+    return new FileFault(`${subject} has "${stray}", which means nothing.${hint}`, at);
   }
-  const [first] = check.Errors(said)[1];
+  const [first] = check.Errors(given)[1];
   const where = (first?.instancePath ?? "").slice(1).replaceAll("/", ".");
-  return new FileFault(`${who}: ${where === "" ? "it" : `"${where}"`} ${first?.message ?? "is wrong"}`, at);
+  return new FileFault(`${subject}: ${where === "" ? "it" : `"${where}"`} ${first?.message ?? "is wrong"}`, at);
 }

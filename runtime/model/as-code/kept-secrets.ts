@@ -7,7 +7,7 @@ import { markedIn } from "../secret-marks.ts";
 import { isDistinctive, secretsInRecipient, soundsSecret } from "../secrets.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { parseIntervalMs } from "../values/duration.ts";
-import { isMade } from "./settle.ts";
+import { isGeneratedId } from "./settle.ts";
 import { isPlain, OPTION_SETS } from "./state.ts";
 
 /** Placeholder for a value that stays in the cluster. */
@@ -55,7 +55,7 @@ export function hasKeptSecret({ attributes, children }: Element): boolean {
 }
 
 /** An nvpair or secret recipient, with its lookup keys. */
-interface Slot {
+interface SecretSite {
   readonly element: Element;
   readonly owner: Element;
   /** Its id, its parent's id, and its scope. The first two are omitted if the id is generated. */
@@ -81,14 +81,14 @@ function scopeOf(element: Element): unknown {
   return [element.name, isSecretRecipient(element) ? undefined : value];
 }
 
-function slotsIn(parent: Element, outer: Element = parent, path: readonly Element[] = []): Slot[] {
+function secretSitesIn(parent: Element, outer: Element = parent, path: readonly Element[] = []): SecretSite[] {
   const [owner, above] = OWNERS.has(parent.name) ? [parent, []] : [outer, [...path, parent]];
   return parent.children.flatMap((element) => {
     // A file describes only the plain sets of a node.
     if (parent.name === "node" && !isPlain(element)) return [];
-    const below = slotsIn(element, owner, above);
+    const below = secretSitesIn(element, owner, above);
     if (element.name !== "nvpair" && !isSecretRecipient(element)) return below;
-    const ids = [element, parent].map((one) => one.attributes["id"]).filter((id) => !isMade(id));
+    const ids = [element, parent].map((one) => one.attributes["id"]).filter((id) => !isGeneratedId(id));
     const keys = [...ids, above.map(scopeOf)].map((place) =>
       JSON.stringify([owner.name === "node", owner.attributes["id"], element.name, element.attributes["name"], place]),
     );
@@ -96,9 +96,9 @@ function slotsIn(parent: Element, outer: Element = parent, path: readonly Elemen
   });
 }
 
-function byKey(slots: readonly Slot[]): ReadonlyMap<string, readonly Element[]> {
+function byKey(sites: readonly SecretSite[]): ReadonlyMap<string, readonly Element[]> {
   const found = new Map<string, Element[]>();
-  for (const { element, keys } of slots) {
+  for (const { element, keys } of sites) {
     for (const key of keys) if (found.get(key)?.push(element) === undefined) found.set(key, [element]);
   }
   return found;
@@ -117,19 +117,19 @@ export function withKeptSecrets(
   running: Element,
 ): { readonly element: Element; readonly lost: readonly LostSecret[] } {
   if (!hasKeptSecret(wanted)) return { element: wanted, lost: [] };
-  const slots = slotsIn(wanted);
-  const kept = slots.filter(({ element }) => element.attributes["value"] === KEPT_SECRET);
+  const sites = secretSitesIn(wanted);
+  const kept = sites.filter(({ element }) => element.attributes["value"] === KEPT_SECRET);
   // A recipient that the file lists in plain text cannot be the hidden one.
-  const isSpelledOut = ({ element: { name, attributes }, owner }: Slot): boolean =>
+  const isSpelledOut = ({ element: { name, attributes }, owner }: SecretSite): boolean =>
     name === "recipient" &&
     attributes["value"] !== KEPT_SECRET &&
-    slots.some(
+    sites.some(
       (one) =>
         one.owner.attributes["id"] === owner.attributes["id"] &&
         one.element.name === name &&
         one.element.attributes["value"] === attributes["value"],
     );
-  const [claims, origins] = [byKey(kept), byKey(slotsIn(running).filter((slot) => !isSpelledOut(slot)))];
+  const [claims, origins] = [byKey(kept), byKey(secretSitesIn(running).filter((site) => !isSpelledOut(site)))];
   const values = new Map<Element, string>();
   const lost: LostSecret[] = [];
   for (const { element, owner, keys } of kept) {

@@ -10,37 +10,41 @@ import { parseIntervalMs } from "../values/duration.ts";
 import { applicable, isMove, isPlain, isWritable, OPTION_SETS, stateOf } from "./state.ts";
 
 /** Prefix of generated ids. A valid user id cannot start with it. */
-const MADE = "\u0001";
+const GENERATED = "\u0001";
 
 /** Marks an id as generated, and therefore replaceable. */
-export function madeId(wanted: string): string {
-  return `${MADE}${wanted.replaceAll(MADE, "")}`;
+export function generatedId(wanted: string): string {
+  return `${GENERATED}${wanted.replaceAll(GENERATED, "")}`;
 }
 
-export const isMade = (id: string | undefined): boolean => id === undefined || id.startsWith(MADE);
+export const isGeneratedId = (id: string | undefined): boolean => id === undefined || id.startsWith(GENERATED);
 
 /** Elements whose child order is insignificant. */
 const UNORDERED = new Set([...OPTION_SETS, "operations", "configuration", "crm_config", "constraints", "nodes"]);
 
 /** Meta attributes that commands toggle. They are kept unless the file sets them. */
-const SWITCHES = /^(target-role|is-managed|maintenance)$/;
+const TOGGLES = /^(target-role|is-managed|maintenance)$/;
 
 /** An empty section, or one of empty sets. */
-function saysNothing(element: Element, isSection: boolean): boolean {
+function isEmpty(element: Element, isSection: boolean): boolean {
   if (commentText(element) !== undefined) return true;
   const canBeEmpty = isSection || OPTION_SETS.has(element.name) || element.name === "operations";
-  return canBeEmpty && isPlain(element) && element.children.every((child) => saysNothing(child, false));
+  return canBeEmpty && isPlain(element) && element.children.every((child) => isEmpty(child, false));
 }
 
 /** The attributes of an ordering, with defaults filled in. */
-function orderWords({ first, then, ...others }: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
+function normalizeOrder({
+  first,
+  then,
+  ...others
+}: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
   const { "first-action": action = "start", "then-action": next = action, kind = "Mandatory", ...rest } = others;
   const { symmetrical = "true", ...more } = rest;
   return { ...more, first: `${first}`, last: `${then}`, action, next, kind, symmetrical };
 }
 
 /** The attributes of a rule, with defaults filled in. The score of a nested rule has no effect. */
-function ruleWords({ attributes, children }: Element, isNested: boolean): string {
+function normalizeRule({ attributes, children }: Element, isNested: boolean): string {
   const { role, score, "score-attribute": attribute, "boolean-op": operator = "and", "id-ref": other } = attributes;
   const effect = isNested ? [] : [role?.replace("Master", "Promoted"), score, attribute];
   return JSON.stringify([other, children.length > 1 ? operator : "", effect]);
@@ -57,7 +61,7 @@ function operationAttributes(wanted: Element, running: Element): Readonly<Record
 }
 
 /** Keys for matching an element without a user id: an exact key, then a looser one. */
-function marksOf(element: Element): readonly [string, string] {
+function matchKeys(element: Element): readonly [string, string] {
   const { name, attributes, children } = element;
   const twice = (mark: string): readonly [string, string] => [mark, mark];
   if (name === "nvpair") return twice(attributes["name"] ?? "");
@@ -70,10 +74,10 @@ function marksOf(element: Element): readonly [string, string] {
   if (OPTION_SETS.has(name)) return twice(isPlain(element) ? "plain" : "");
   if (!isConstraint(element)) return twice("");
   const hasMore = children.some((child) => commentText(child) === undefined);
-  const { id, ...said } = name === "rsc_order" ? orderWords(attributes) : attributes;
-  const words = ({ score, ...others }: Readonly<Record<string, string>>, weight: string): string =>
+  const { id, ...given } = name === "rsc_order" ? normalizeOrder(attributes) : attributes;
+  const keyOf = ({ score, ...others }: Readonly<Record<string, string>>, weight: string): string =>
     JSON.stringify([Object.entries(others).sort(), hasMore, weight]);
-  return [words(said, hasMore ? constraintText(element) : (said["score"] ?? "")), words(said, "")];
+  return [keyOf(given, hasMore ? constraintText(element) : (given["score"] ?? "")), keyOf(given, "")];
 }
 
 /** A child of the new configuration and its running counterpart. */
@@ -125,7 +129,7 @@ function withComments(
   return [...children.flatMap((child) => [...(over.get(child) ?? []), child]), ...waiting];
 }
 
-class Settling {
+class Reconciler {
   /** Resources can move between groups. */
   readonly #resources = new Map<string, Element>();
 
@@ -143,13 +147,13 @@ class Settling {
     for (const section of childrenNamed(running, "resources")) collect(section);
   }
 
-  settle({ wanted, running }: Pair, above: readonly string[]): Element {
+  reconcile({ wanted, running }: Pair, above: readonly string[]): Element {
     const attributes = this.#attributes({ wanted, running }, above.at(-1));
     const before = running?.children ?? [];
     const names = [...above, wanted.name];
     const pairs = this.#pairs(wanted.children, before);
     const found = new Set(pairs.map((pair) => pair.running));
-    const made = pairs.map((pair) => [this.settle(pair, names), pair.running] as const);
+    const made = pairs.map((pair) => [this.reconcile(pair, names), pair.running] as const);
     const left = before.filter((child) => !found.has(child) && commentText(child) === undefined);
     const kept = new Map(
       left.flatMap((child) => {
@@ -165,10 +169,10 @@ class Settling {
 
   /** The part to keep of a running element that the file omits, if any. `above`: the names of its ancestors. */
   #remainder(child: Element, above: readonly string[]): Element | undefined {
-    if (above.includes("nodes") || this.#state.has(child) || saysNothing(child, above.length === 1)) return child;
+    if (above.includes("nodes") || this.#state.has(child) || isEmpty(child, above.length === 1)) return child;
     if (child.name === "nvpair") {
       const isMeta = above.includes("resources") && above.at(-1) === "meta_attributes" && !above.includes("op");
-      return isMeta && SWITCHES.test(child.attributes["name"] ?? "") ? child : undefined;
+      return isMeta && TOGGLES.test(child.attributes["name"] ?? "") ? child : undefined;
     }
     if (!OPTION_SETS.has(child.name) || !isWritable(child)) return undefined;
     const children = child.children.filter((pair) => this.#remainder(pair, [...above, child.name]) !== undefined);
@@ -176,19 +180,19 @@ class Settling {
   }
 
   #attributes({ wanted, running }: Pair, parent: string | undefined): Readonly<Record<string, string>> {
-    const { id, ...said } = wanted.attributes;
+    const { id, ...given } = wanted.attributes;
     const was = running?.attributes ?? {};
     if (wanted.name === "node") return { ...was, ...wanted.attributes };
     // Attributes of a namespace belong to XML, not to the configuration.
     const foreign = Object.fromEntries(Object.entries(was).filter(([name]) => /:|^xmlns$/.test(name)));
-    if (running !== undefined && isMade(id)) {
+    if (running !== undefined && isGeneratedId(id)) {
       if (wanted.name === "op") return { ...operationAttributes(wanted, running), ...foreign };
-      if (wanted.name === "rsc_order" && marksOf(wanted)[0] === marksOf(running)[0]) return was;
-      const words = (rule: Element): string => ruleWords({ ...rule, children: wanted.children }, parent === "rule");
-      if (wanted.name === "rule" && words(wanted) === words(running)) return was;
+      if (wanted.name === "rsc_order" && matchKeys(wanted)[0] === matchKeys(running)[0]) return was;
+      const keyOf = (rule: Element): string => normalizeRule({ ...rule, children: wanted.children }, parent === "rule");
+      if (wanted.name === "rule" && keyOf(wanted) === keyOf(running)) return was;
     }
-    const own = isMade(id) ? (was["id"] ?? id) : id;
-    return { ...(own !== undefined && { id: own }), ...said, ...foreign };
+    const own = isGeneratedId(id) ? (was["id"] ?? id) : id;
+    return { ...(own !== undefined && { id: own }), ...given, ...foreign };
   }
 
   /** Matches each child with its running counterpart, by user id first. */
@@ -204,19 +208,19 @@ class Settling {
     const byId = grouped(running, (child) => `${child.name} ${child.attributes["id"]}`);
     for (const child of wanted) {
       const key = `${child.name} ${child.attributes["id"]}`;
-      if (!isMade(child.attributes["id"])) take(child, byId.get(key)?.shift() ?? this.#resources.get(key));
+      if (!isGeneratedId(child.attributes["id"])) take(child, byId.get(key)?.shift() ?? this.#resources.get(key));
     }
     for (const pass of [0, 1] as const) {
       const candidates = [...free].filter((old) => old.name === "nvpair" || !this.#state.has(old));
-      const open = grouped(candidates, (old) => `${old.name} ${marksOf(old)[pass]}`);
+      const open = grouped(candidates, (old) => `${old.name} ${matchKeys(old)[pass]}`);
       for (const child of wanted) {
-        if (found.has(child) || !isMade(child.attributes["id"])) continue;
-        const fitting = open.get(`${child.name} ${marksOf(child)[pass]}`);
+        if (found.has(child) || !isGeneratedId(child.attributes["id"])) continue;
+        const fitting = open.get(`${child.name} ${matchKeys(child)[pass]}`);
         take(child, fitting?.shift());
       }
     }
     for (const child of wanted) {
-      if (!found.has(child) && isMade(child.attributes["id"])) take(child, homeOf(child, free));
+      if (!found.has(child) && isGeneratedId(child.attributes["id"])) take(child, reusableSet(child, free));
     }
     return wanted.map((child) => ({ wanted: child, running: found.get(child) }));
   }
@@ -232,7 +236,7 @@ function grouped(elements: readonly Element[], keyOf: (element: Element) => stri
 }
 
 /** Finds a set that holds only state and can take these options too. Systole's internal sets do not qualify. */
-function homeOf(set: Element, free: Iterable<Element>): Element | undefined {
+function reusableSet(set: Element, free: Iterable<Element>): Element | undefined {
   if (!OPTION_SETS.has(set.name) || !isPlain(set)) return undefined;
   const isHome = (old: Element): boolean =>
     old.name === set.name &&
@@ -242,28 +246,30 @@ function homeOf(set: Element, free: Iterable<Element>): Element | undefined {
 }
 
 /** Replaces generated ids with unique final ones. */
-function named(configuration: Element): Element {
+function assignIds(configuration: Element): Element {
   const chosen = (element: Element): Element => ({
     ...element,
-    attributes: isMade(element.attributes["id"]) ? {} : element.attributes,
+    attributes: isGeneratedId(element.attributes["id"]) ? {} : element.attributes,
     children: element.children.map(chosen),
   });
   const fresh = idMaker({ name: "cib", attributes: {}, children: [chosen(configuration)] });
   const name = (element: Element): Element => {
     const { id } = element.attributes;
-    const attributes = id?.startsWith(MADE) ? { ...element.attributes, id: fresh(id.slice(1)) } : element.attributes;
+    const attributes = id?.startsWith(GENERATED)
+      ? { ...element.attributes, id: fresh(id.slice(1)) }
+      : element.attributes;
     return { name: element.name, attributes, children: element.children.map(name) };
   };
   return name(configuration);
 }
 
 /** Reconciles a single element. `above`: the names of its ancestors, from <configuration> down. */
-export function settledElement(wanted: Element, running: Element, above: readonly string[]): Element {
-  return new Settling(running, new Set()).settle({ wanted, running }, above);
+export function reconcileElement(wanted: Element, running: Element, above: readonly string[]): Element {
+  return new Reconciler(running, new Set()).reconcile({ wanted, running }, above);
 }
 
 /** Drops the move constraints of deleted resources. */
-function withoutIdleMoves(configuration: Element, running: Element): Element {
+function withoutOrphanedMoves(configuration: Element, running: Element): Element {
   const has = (one: Element, id = ""): boolean =>
     resourcePlaces({ name: "cib", attributes: {}, children: [one] }).has(id);
   const isIdle = (child: Element): boolean =>
@@ -278,12 +284,12 @@ function withoutIdleMoves(configuration: Element, running: Element): Element {
 }
 
 /** The new configuration, and the file's values that were ignored because agents own them. */
-export function settle(
+export function reconcile(
   file: Element,
   running: Element,
 ): { readonly configuration: Element; readonly ignored: readonly string[] } {
   const { configuration: wanted, ignored } = applicable(file, running);
-  const settling = new Settling(running, stateOf(running));
-  const configuration = named(withoutIdleMoves(settling.settle({ wanted, running }, []), running));
+  const reconciler = new Reconciler(running, stateOf(running));
+  const configuration = assignIds(withoutOrphanedMoves(reconciler.reconcile({ wanted, running }, []), running));
   return { configuration, ignored };
 }

@@ -85,21 +85,21 @@ function withoutEmptyEnd(items: readonly Code[]): readonly Code[] {
   return items.slice(0, last + 1);
 }
 
-const WORDS = { "fence-device": "fenceDevice" } as const;
+const FUNCTION_NAMES = { "fence-device": "fenceDevice" } as const;
 
 class Writer {
   /** The functions to import. */
   readonly used = new Set(["cluster"]);
 
   part(part: Part): Code {
-    const word = part.kind === "fence-device" ? WORDS[part.kind] : part.kind;
-    this.used.add(word);
+    const callee = part.kind === "fence-device" ? FUNCTION_NAMES[part.kind] : part.kind;
+    this.used.add(callee);
     if (part.kind === "element") return this.#element(part);
     if (part.kind === "alert") return this.#alert(part);
-    return "members" in part ? this.#collection(part, word) : this.#service(part, word);
+    return "members" in part ? this.#collection(part, callee) : this.#service(part, callee);
   }
 
-  #service(part: Service, word: string): Code {
+  #service(part: Service, callee: string): Code {
     const { id, agent, parameters, monitor, timeouts = {}, operations, meta = {}, utilization = {} } = part;
     const options = members({
       ...(monitor !== undefined && { monitor: data(monitor) }),
@@ -109,14 +109,14 @@ class Writer {
       utilization: data(utilization),
       ...this.#common(part, meta),
     });
-    return call(word, [...[id, agent].map(data), ...withoutEmptyEnd([data(parameters), options])]);
+    return call(callee, [...[id, agent].map(data), ...withoutEmptyEnd([data(parameters), options])]);
   }
 
-  #collection(part: Collection, word: string): Code {
+  #collection(part: Collection, callee: string): Code {
     const inner = part.members.map((member) => this.part(member));
     const [only = ""] = inner;
     const options = members(this.#common(part, part.meta ?? {}));
-    return call(word, [data(part.id), part.kind === "group" ? list(inner) : only, ...withoutEmptyEnd([options])]);
+    return call(callee, [data(part.id), part.kind === "group" ? list(inner) : only, ...withoutEmptyEnd([options])]);
   }
 
   #alert(part: Alert): Code {

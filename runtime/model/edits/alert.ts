@@ -5,7 +5,7 @@ import type { CibPath } from "../../kernel/messages.ts";
 import { didYouMean } from "../nearest.ts";
 import { isTrue } from "../values/text.ts";
 import { refusedId } from "./create.ts";
-import { metaHome } from "./meta.ts";
+import { metaTarget } from "./meta.ts";
 import { readOption } from "./options.ts";
 import { type EditResult, idMaker, plan, type Refused, stepTo } from "./plan.ts";
 
@@ -35,7 +35,7 @@ export function alertsOf(cib: Element): readonly Element[] {
 
 /** Whether the alert has the filter, regardless of rules. */
 export function isFailuresOnly(alert: Element): boolean {
-  return isTrue(readOption(metaHome({ element: alert, path: [...ALERTS, stepTo(alert)] }), FAILURES_ONLY));
+  return isTrue(readOption(metaTarget({ element: alert, path: [...ALERTS, stepTo(alert)] }), FAILURES_ONLY));
 }
 
 export function findAlert(cib: Element, id: string): Element | Refused {
@@ -48,8 +48,8 @@ export function findAlert(cib: Element, id: string): Element | Refused {
   return { refused: `There is no alert "${id}".${hint === "" ? list : hint}` };
 }
 
-export function addAlert(cib: Element, wish: NewAlert): EditResult {
-  const { id, path, recipients, params, kinds, failuresOnly } = wish;
+export function addAlert(cib: Element, request: NewAlert): EditResult {
+  const { id, path, recipients, params, kinds, failuresOnly } = request;
   const refusal = refusedId(cib, id, "alert");
   if (refusal !== undefined) return refusal;
   if (failuresOnly && kinds.includes("attributes"))
@@ -59,7 +59,7 @@ export function addAlert(cib: Element, wish: NewAlert): EditResult {
   const filter = element("nvpair", { id: fresh(`${meta}-${FAILURES_ONLY}`), name: FAILURES_ONLY, value: "true" });
   const set = fresh(`${id}-instance_attributes`);
   const pairs = params.map(([name, value]) => element("nvpair", { id: fresh(`${set}-${name}`), name, value }));
-  const made = element("alert", { id, path }, [
+  const created = element("alert", { id, path }, [
     ...(failuresOnly ? [element("meta_attributes", { id: meta }, [filter])] : []),
     ...(pairs.length === 0 ? [] : [element("instance_attributes", { id: set }, pairs)]),
     ...(kinds.length === 0
@@ -74,7 +74,7 @@ export function addAlert(cib: Element, wish: NewAlert): EditResult {
     ...recipients.map((value) => element("recipient", { id: fresh(`${id}-recipient`), value })),
   ]);
   const next = `"systole alert test ${id}" sends a test.`;
-  return plan([{ edit: "put", parent: ALERTS, element: made }], `The alert "${id}" is added.`, [next]);
+  return plan([{ edit: "put", parent: ALERTS, element: created }], `The alert "${id}" is added.`, [next]);
 }
 
 export function removeAlert(cib: Element, id: string): EditResult {

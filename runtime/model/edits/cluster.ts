@@ -10,7 +10,7 @@ import { isTrue } from "../values/text.ts";
 import {
   competingSets,
   deleteOption,
-  type OptionHome,
+  type OptionTarget,
   readOption,
   readOptions,
   refusedOption,
@@ -21,7 +21,7 @@ import { type EditResult, findNode, type NodePlace, plan } from "./plan.ts";
 const NODES: CibPath = [{ name: "configuration" }, { name: "nodes" }];
 const CRM_CONFIG: CibPath = [{ name: "configuration" }, { name: "crm_config" }];
 
-function nodeHome(node: NodePlace, kind: NodePairs = "attribute"): OptionHome {
+function nodeTarget(node: NodePlace, kind: NodePairs = "attribute"): OptionTarget {
   const path = [...NODES, { name: "node", id: node.id }];
   const newSetId = `nodes-${node.id}`;
   if (kind === "attribute") return { owner: node.element, path, set: "instance_attributes", newSetId };
@@ -31,7 +31,7 @@ function nodeHome(node: NodePlace, kind: NodePairs = "attribute"): OptionHome {
 /** Node attributes, or utilization capacities. */
 export type NodePairs = "attribute" | "capacity";
 
-function propertyHome(cib: Element): OptionHome {
+function propertyTarget(cib: Element): OptionTarget {
   const owner = childNamed(childNamed(cib, "configuration"), "crm_config");
   return { owner, path: CRM_CONFIG, set: "cluster_property_set", newSetId: "cib-bootstrap-options" };
 }
@@ -41,16 +41,18 @@ function nodeFlag(
   name: string,
   flag: string,
   wanted: boolean,
-  words: readonly [string, string],
+  labels: readonly [string, string],
 ): EditResult {
   const node = findNode(cib, name);
   if ("refused" in node) return node;
-  const home = nodeHome(node);
-  const now = isTrue(readOption(home, flag));
-  const notes = competingSets(cib, home, [flag]);
-  if (now === wanted) return plan([], `${node.name} is already ${words[wanted ? 0 : 1]}.`, notes);
-  const edits = wanted ? setOption(cib, home, flag, flag === "standby" ? "on" : "true") : deleteOption(home, flag);
-  return plan(edits, `${node.name} is now ${words[wanted ? 0 : 1]}.`, notes);
+  const optionTarget = nodeTarget(node);
+  const now = isTrue(readOption(optionTarget, flag));
+  const notes = competingSets(cib, optionTarget, [flag]);
+  if (now === wanted) return plan([], `${node.name} is already ${labels[wanted ? 0 : 1]}.`, notes);
+  const edits = wanted
+    ? setOption(cib, optionTarget, flag, flag === "standby" ? "on" : "true")
+    : deleteOption(optionTarget, flag);
+  return plan(edits, `${node.name} is now ${labels[wanted ? 0 : 1]}.`, notes);
 }
 
 export function standbyEdits(cib: Element, node: string): EditResult {
@@ -90,22 +92,22 @@ function nodeMaintenanceEdits(cib: Element, name: string, wanted: boolean, isClu
 
 /** Maintenance of a node, or of the whole cluster when no node is given. */
 export function maintenanceEdits(cib: Element, wanted: boolean, node?: string): EditResult {
-  const home = propertyHome(cib);
-  const now = isTrue(readOption(home, "maintenance-mode"));
+  const optionTarget = propertyTarget(cib);
+  const now = isTrue(readOption(optionTarget, "maintenance-mode"));
   if (node !== undefined) return nodeMaintenanceEdits(cib, node, wanted, now);
-  const words = wanted
+  const labels = wanted
     ? "in maintenance: nothing is started, stopped or monitored"
     : "out of maintenance: resources are managed";
-  const notes = competingSets(cib, home, ["maintenance-mode"]);
-  if (now === wanted) return plan([], `The cluster is already ${words}.`, notes);
+  const notes = competingSets(cib, optionTarget, ["maintenance-mode"]);
+  if (now === wanted) return plan([], `The cluster is already ${labels}.`, notes);
   const edits: CibEdit[] = wanted
-    ? setOption(cib, home, "maintenance-mode", "true")
-    : deleteOption(home, "maintenance-mode");
-  return plan(edits, `The cluster is now ${words}.`, notes);
+    ? setOption(cib, optionTarget, "maintenance-mode", "true")
+    : deleteOption(optionTarget, "maintenance-mode");
+  return plan(edits, `The cluster is now ${labels}.`, notes);
 }
 
 export function nodePairs(node: NodePlace, kind: NodePairs): Record<string, string> {
-  return readOptions(nodeHome(node, kind));
+  return readOptions(nodeTarget(node, kind));
 }
 
 /** Sets (a string) or deletes (undefined) a permanent attribute of a node, or a capacity. */
@@ -118,41 +120,41 @@ export function nodeAttributeEdits(
 ): EditResult {
   const node = findNode(cib, name);
   if ("refused" in node) return node;
-  const home = nodeHome(node, kind);
+  const optionTarget = nodeTarget(node, kind);
   if (value !== undefined) {
     if (kind === "capacity" && !INTEGER.accepts(value)) {
       return { refused: `A capacity is ${INTEGER.wanted}, and "${value}" is none.` };
     }
-    const edits = setOption(cib, home, attribute, value);
+    const edits = setOption(cib, optionTarget, attribute, value);
     const done = edits.length === 0 ? "is already" : "is now";
     return plan(edits, `The ${kind} ${attribute} of ${node.name} ${done} "${value}".`);
   }
-  const edits = deleteOption(home, attribute);
+  const edits = deleteOption(optionTarget, attribute);
   if (edits.length > 0) return plan(edits, `The ${kind} ${attribute} of ${node.name} is deleted.`);
-  const hint = didYouMean(attribute, Object.keys(readOptions(home)));
+  const hint = didYouMean(attribute, Object.keys(readOptions(optionTarget)));
   return {
     refused: `${node.name} has no ${kind === "attribute" ? "permanent attribute" : kind} "${attribute}".${hint}`,
   };
 }
 
 export function clusterProperties(cib: Element): Record<string, string> {
-  return readOptions(propertyHome(cib));
+  return readOptions(propertyTarget(cib));
 }
 
 /** Sets or deletes (undefined) a cluster property. Unknown names are rejected unless `anyName` is set. */
 export function propertyEdits(cib: Element, name: string, value: string | undefined, anyName = false): EditResult {
-  const home = propertyHome(cib);
+  const optionTarget = propertyTarget(cib);
   // An alias that is set would keep overriding this name.
-  const names = propertyNames(name).filter((alias) => alias === name || readOption(home, alias) !== undefined);
-  const notes = competingSets(cib, home, propertyNames(name));
+  const names = propertyNames(name).filter((alias) => alias === name || readOption(optionTarget, alias) !== undefined);
+  const notes = competingSets(cib, optionTarget, propertyNames(name));
   if (value === undefined) {
-    const edits = names.flatMap((alias) => deleteOption(home, alias));
+    const edits = names.flatMap((alias) => deleteOption(optionTarget, alias));
     if (edits.length > 0) return plan(edits, `The property ${name} is deleted, so its default holds.`, notes);
-    const hint = didYouMean(name, Object.keys(readOptions(home)));
+    const hint = didYouMean(name, Object.keys(readOptions(optionTarget)));
     return { refused: `The property "${name}" is not set, so there is nothing to delete.${hint}` };
   }
   const refused = refusedOption(CLUSTER_PROPERTIES, "property", [name, value], anyName);
   if (refused !== undefined) return refused;
-  const edits = names.flatMap((alias) => setOption(cib, home, alias, value));
+  const edits = names.flatMap((alias) => setOption(cib, optionTarget, alias, value));
   return plan(edits, `The property ${name} ${edits.length === 0 ? "is already" : "is now"} "${value}".`, notes);
 }

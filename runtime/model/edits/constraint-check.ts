@@ -11,8 +11,8 @@ import { atOnce } from "../steps.ts";
 import { findAnyNode, type Refused, resourcePlaces } from "./plan.ts";
 
 /** The error if a constraint cannot be added in place of `replaced`. */
-export function objectionTo(cib: Element, made: Element, replaced: Element | undefined): Refused | undefined {
-  return made.name === "rsc_order" ? (unpromotable(cib, made) ?? closedCycle(cib, made, replaced)) : undefined;
+export function checkNewConstraint(cib: Element, created: Element, replaced: Element | undefined): Refused | undefined {
+  return created.name === "rsc_order" ? (unpromotable(cib, created) ?? closedCycle(cib, created, replaced)) : undefined;
 }
 
 /** An ordering on a promote or demote that never happens has no effect. */
@@ -32,10 +32,10 @@ function unpromotable(cib: Element, { attributes }: Element): Refused | undefine
   return undefined;
 }
 
-function closedCycle(cib: Element, made: Element, replaced: Element | undefined): Refused | undefined {
+function closedCycle(cib: Element, created: Element, replaced: Element | undefined): Refused | undefined {
   const configuration = childNamed(cib, "configuration") ?? cib;
   const others = childrenNamed(childNamed(configuration, "constraints"), "rsc_order").filter((one) => one !== replaced);
-  const cycle = atOnce(orderCycles(configuration, [...others, made])).find(({ order }) => order === made);
+  const cycle = atOnce(orderCycles(configuration, [...others, created])).find(({ order }) => order === created);
   return cycle && { refused: `This order would close a cycle: ${cycle.text} Nothing was changed.`, code: "circle" };
 }
 

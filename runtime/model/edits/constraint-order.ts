@@ -57,7 +57,7 @@ export function orderOf(
 ): Element | Refused {
   const isUsual = first.action === "start" && next.action === "start";
   const label = ({ id, action }: Step): string => (isDown(ACTIONS.indexOf(action)) ? `${action}-${id}` : id);
-  const made = element("rsc_order", {
+  const created = element("rsc_order", {
     id: `${label(first)}-before-${label(next)}`,
     kind: "Mandatory",
     first: first.id,
@@ -70,10 +70,10 @@ export function orderOf(
     attributes["first"] === from.id && attributes["then"] === to.id;
   const opposite = others.find(
     (other) =>
-      (runs(other, next, first) || (runs(other, first, next) && phaseOf(other) !== phaseOf(made))) &&
-      formCycle(made, other),
+      (runs(other, next, first) || (runs(other, first, next) && phaseOf(other) !== phaseOf(created))) &&
+      formCycle(created, other),
   );
-  if (opposite === undefined) return made;
+  if (opposite === undefined) return created;
   const { id } = opposite.attributes;
   const remedy = runs(opposite, next, first)
     ? "Remove that first"

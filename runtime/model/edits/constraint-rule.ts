@@ -12,7 +12,7 @@ import type { Refused } from "./plan.ts";
 type Effect = Readonly<Partial<Record<"role" | "score" | "score-attribute", string>>>;
 
 /** A finite score, which other preferences can outweigh. */
-export const USUAL_SCORE = "100";
+export const DEFAULT_SCORE = "100";
 
 const ROLES: ReadonlyMap<string, string> = new Map([
   ["promoted", "Promoted"],
@@ -29,8 +29,8 @@ function invalid(fault: string): Refused {
 }
 
 /** Also accepts `inf` and `-infinity`. */
-function scoreOf(word: string): string | undefined {
-  const score = word.replace(/inf(inity)?$/i, "INFINITY");
+function scoreOf(token: string): string | undefined {
+  const score = token.replace(/inf(inity)?$/i, "INFINITY");
   return SCORE.accepts(score) ? score : undefined;
 }
 
@@ -41,12 +41,12 @@ export function locationByRule(resource: string, isPromoted: boolean, text: stri
   for (let found = OPTION.exec(rest); found !== null; found = OPTION.exec(rest)) {
     const [all, written, value, label = ""] = found;
     const name = written ?? (scoreOf(label) === undefined ? "score-attribute" : "score");
-    const word = value ?? label;
-    const meant = name === "role" ? ROLES.get(word.toLowerCase()) : name === "score" ? scoreOf(word) : word;
-    if (meant === undefined)
-      return invalid(`"${word}" is not ${name === "role" ? "promoted, unpromoted or started" : SCORE.wanted}.`);
+    const token = value ?? label;
+    const parsed = name === "role" ? ROLES.get(token.toLowerCase()) : name === "score" ? scoreOf(token) : token;
+    if (parsed === undefined)
+      return invalid(`"${token}" is not ${name === "role" ? "promoted, unpromoted or started" : SCORE.wanted}.`);
     if (Object.hasOwn(effect, name)) return invalid(`${name} is given twice.`);
-    effect[name] = meant;
+    effect[name] = parsed;
     rest = rest.slice(all.length);
   }
   // pcs would assume INFINITY, which turns a rule that was meant as a ban into its opposite.
@@ -66,17 +66,17 @@ export function locationWhere(resource: string, isPromoted: boolean, verb: strin
   return location(resource, { ...(isPromoted && { role: "Promoted" }), ...weight }, condition);
 }
 
-function weightOf(verb: string, words: readonly string[]): Effect | undefined {
-  const [first = USUAL_SCORE, attribute] = words;
-  if (verb === "never-on") return words.length === 0 ? { score: "-INFINITY" } : undefined;
-  if (verb === "prefers" && first === "by" && attribute !== undefined && words.length === 2)
+function weightOf(verb: string, tokens: readonly string[]): Effect | undefined {
+  const [first = DEFAULT_SCORE, attribute] = tokens;
+  if (verb === "never-on") return tokens.length === 0 ? { score: "-INFINITY" } : undefined;
+  if (verb === "prefers" && first === "by" && attribute !== undefined && tokens.length === 2)
     return { "score-attribute": attribute };
-  if (words.length > 1 || !/^(\d{1,18}|INFINITY)$/.test(first)) return undefined;
+  if (tokens.length > 1 || !/^(\d{1,18}|INFINITY)$/.test(first)) return undefined;
   return { score: verb === "avoids" ? `-${first}` : first };
 }
 
-function trailing(words: readonly string[]): Refused {
-  return invalid(`Expected "and", "or" or the end, found "${words.join(" ")}". Put a value with spaces in quotes.`);
+function trailing(tokens: readonly string[]): Refused {
+  return invalid(`Expected "and", "or" or the end, found "${tokens.join(" ")}". Put a value with spaces in quotes.`);
 }
 
 function location(resource: string, effect: Effect, { operator, terms }: Condition): Element {

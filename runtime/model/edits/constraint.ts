@@ -6,7 +6,7 @@ import { didYouMean } from "../nearest.ts";
 import { constraintOf } from "./constraint-add.ts";
 import { type EditResult, plan, stepTo } from "./plan.ts";
 
-const WORDS: Readonly<Record<string, string>> = {
+const LABELS: Readonly<Record<string, string>> = {
   rsc_location: "location",
   rsc_colocation: "colocation",
   rsc_order: "order",
@@ -14,25 +14,25 @@ const WORDS: Readonly<Record<string, string>> = {
 };
 
 /** Deletes a constraint by its id, or by its text in `constraint list`, in which the score is optional. */
-export function removeConstraint(cib: Element, said: string): EditResult {
+export function removeConstraint(cib: Element, reference: string): EditResult {
   const constraints = childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];
   const named = (name: string): Element[] => constraints.filter((one) => namesOf(one).includes(name));
   // The text given to `constraint add` may be listed differently: a rule in pcs syntax, a clone's member.
-  const added = constraintOf(cib, said);
-  const meant = named(said).length > 0 || "refused" in added ? named(said) : named(constraintText(added));
-  const [found] = meant;
+  const added = constraintOf(cib, reference);
+  const matches = named(reference).length > 0 || "refused" in added ? named(reference) : named(constraintText(added));
+  const [found] = matches;
   if (found === undefined) {
     const names = constraints.flatMap(namesOf);
-    const list = names.length === 0 ? " None is configured." : didYouMean(said, names);
-    return { refused: `There is no constraint "${said}".${list}` };
+    const list = names.length === 0 ? " None is configured." : didYouMean(reference, names);
+    return { refused: `There is no constraint "${reference}".${list}` };
   }
-  if (meant.length > 1) {
-    const ids = meant.map(({ attributes }) => attributes["id"]).join(", ");
-    return { refused: `Several constraints say "${said}": ${ids}. Name one by its id.`, code: "ambiguous" };
+  if (matches.length > 1) {
+    const ids = matches.map(({ attributes }) => attributes["id"]).join(", ");
+    return { refused: `Several constraints say "${reference}": ${ids}. Name one by its id.`, code: "ambiguous" };
   }
   const { id } = found.attributes;
   const path = [{ name: "configuration" }, { name: "constraints" }, stepTo(found)];
-  return plan([{ edit: "delete", path }], `The ${WORDS[found.name] ?? "constraint"} "${id}" is removed.`);
+  return plan([{ edit: "delete", path }], `The ${LABELS[found.name] ?? "constraint"} "${id}" is removed.`);
 }
 
 function namesOf(constraint: Element): string[] {

@@ -51,29 +51,29 @@ const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }
 /** The score of the preferred node. */
 const PREFERENCE = "100";
 /** Meta attributes that belong on the clone, not on its child. */
-const OF_CLONES =
+const CLONE_META =
   /^(clone-(max|min|node-max)|(promoted|master)-(max|node-max)|globally-unique|interleave|notify|ordered|promotable)$/;
 
-export function createEdits(cib: Element, wish: NewResource): EditResult {
-  const refusal = refusedId(cib, wish.id) ?? refusedPairs(wish);
+export function createEdits(cib: Element, request: NewResource): EditResult {
+  const refusal = refusedId(cib, request.id) ?? refusedPairs(request);
   if (refusal !== undefined) return refusal;
   const fresh = idMaker(cib);
-  fresh(wish.id);
+  fresh(request.id);
   const defaults = defaultTimeouts(childNamed(cib, "configuration"));
-  const { id, agent, timeouts: advised, clone } = wish;
-  const usual = operationsOf({ ...wish, timeouts: {}, advised: calledTimeouts(advised, clone) }, fresh);
+  const { id, agent, timeouts: advised, clone } = request;
+  const usual = operationsOf({ ...request, timeouts: {}, advised: calledTimeouts(advised, clone) }, fresh);
   const changed = changeOperations(
     usual.map((operation) => underDefaults(operation, agent, defaults)),
-    { set: wish.operations ?? [] },
+    { set: request.operations ?? [] },
     { id, agent, advised, isPromotable: clone === "promotable", defaults, fresh },
   );
   if ("refused" in changed) return changed;
-  const primitive = primitiveOf(wish, changed.operations, fresh);
-  const placed = place(cib, wish, primitive, fresh);
+  const primitive = primitiveOf(request, changed.operations, fresh);
+  const placed = place(cib, request, primitive, fresh);
   if ("refused" in placed) return placed;
-  const bound = boundTo(cib, placed.whole, wish, fresh);
+  const bound = locationEdits(cib, placed.whole, request, fresh);
   if ("refused" in bound) return bound;
-  const { class: kind, provider, type } = wish.agent;
+  const { class: kind, provider, type } = request.agent;
   const reference = [kind, provider, type].filter((part) => part !== undefined).join(":");
   const summary = `"${id}" (${reference}) is added${placed.where}.`;
   return plan([...placed.edits, ...bound.edits], summary, [
@@ -105,13 +105,13 @@ function refusedPairs({ params, meta, anyName = false }: NewResource): Refused |
   return undefined;
 }
 
-function isOfClone(name: string, { cloneMeta = {} }: NewResource): boolean {
-  return OF_CLONES.test(name) || Object.hasOwn(cloneMeta, name);
+function isCloneMeta(name: string, { cloneMeta = {} }: NewResource): boolean {
+  return CLONE_META.test(name) || Object.hasOwn(cloneMeta, name);
 }
 
-function primitiveOf(wish: NewResource, operations: readonly Element[], fresh: (wanted: string) => string): Element {
-  const { id, agent, params, clone, disabled } = wish;
-  const own = wish.meta.filter(([name]) => clone === undefined || !isOfClone(name, wish));
+function primitiveOf(request: NewResource, operations: readonly Element[], fresh: (wanted: string) => string): Element {
+  const { id, agent, params, clone, disabled } = request;
+  const own = request.meta.filter(([name]) => clone === undefined || !isCloneMeta(name, request));
   const meta = disabled
     ? [...own.filter(([name]) => name !== "target-role"), ["target-role", "Stopped"] as const]
     : own;
@@ -142,8 +142,8 @@ interface WantedOperations extends Pick<NewResource, "id" | "agent" | "monitor" 
 }
 
 /** The default operations. A promotable clone gets a monitor for each role, since a monitor covers only one. */
-export function operationsOf(wish: WantedOperations, fresh: (wanted: string) => string): Element[] {
-  const { id, monitor, timeouts, advised = {}, clone } = wish;
+export function operationsOf(request: WantedOperations, fresh: (wanted: string) => string): Element[] {
+  const { id, monitor, timeouts, advised = {}, clone } = request;
   const operation = (name: string, interval: string, role?: string): Element => {
     const advice = timeouts[name] === undefined ? (advised[name] ?? MONITOR_TIMEOUT) : undefined;
     const own = advisedId(`${id}-${name}${role === undefined ? "" : `-${role.toLowerCase()}`}`, advice);
@@ -152,7 +152,7 @@ export function operationsOf(wish: WantedOperations, fresh: (wanted: string) => 
   const others = Object.keys({ ...advised, ...timeouts }).filter((name) => name !== "monitor");
   const operations = others.map((name) => operation(name, "0s"));
   // Each node monitors its own watchdog.
-  if (monitor === undefined || wish.agent["type"] === WATCHDOG) return operations;
+  if (monitor === undefined || request.agent["type"] === WATCHDOG) return operations;
   const add = (interval: string, role?: string): void => void operations.push(operation("monitor", interval, role));
   if (clone !== "promotable") add(monitor);
   else {
@@ -183,22 +183,22 @@ interface Placed {
 
 function place(
   cib: Element,
-  wish: NewResource,
+  request: NewResource,
   primitive: Element,
   fresh: (wanted: string) => string,
 ): Placed | Refused {
-  const { id, clone, group, meta } = wish;
+  const { id, clone, group, meta } = request;
   if (clone !== undefined) {
-    const own: Pair[] = meta.filter(([name]) => isOfClone(name, wish) && name !== "promotable");
+    const own: Pair[] = meta.filter(([name]) => isCloneMeta(name, request) && name !== "promotable");
     if (clone === "promotable") own.push(["promotable", "true"]);
-    own.push(...Object.entries(wish.cloneMeta ?? {}).filter(([name]) => own.every(([set]) => set !== name)));
+    own.push(...Object.entries(request.cloneMeta ?? {}).filter(([name]) => own.every(([set]) => set !== name)));
     const whole = fresh(`${id}-clone`);
-    const made = element("clone", { id: whole }, [
+    const created = element("clone", { id: whole }, [
       ...pairSet("meta_attributes", `${whole}-meta_attributes`, own, fresh),
       primitive,
     ]);
     const where = ` as the ${clone === "promotable" ? "promotable clone" : "clone"} "${whole}"`;
-    return { edits: [{ edit: "put", parent: RESOURCES, element: made }], whole, where, notes: [] };
+    return { edits: [{ edit: "put", parent: RESOURCES, element: created }], whole, where, notes: [] };
   }
   if (group !== undefined) return inGroup(cib, group, primitive);
   return { edits: [{ edit: "put", parent: RESOURCES, element: primitive }], whole: id, where: "", notes: [] };
@@ -212,9 +212,9 @@ function inGroup(cib: Element, group: GroupPlace, primitive: Element): Placed | 
     if (refusal !== undefined) return refusal;
     if (beside !== undefined) return findGroup(cib, group.id);
     const groups = [...resourcePlaces(cib)].flatMap(([id, { element: one }]) => (one.name === "group" ? [id] : []));
-    const made = element("group", { id: group.id }, [primitive]);
+    const created = element("group", { id: group.id }, [primitive]);
     const notes = [`The group "${group.id}" is new.${didYouMean(group.id, groups)}`];
-    const edits = [{ edit: "put", parent: RESOURCES, element: made } as const];
+    const edits = [{ edit: "put", parent: RESOURCES, element: created } as const];
     return { edits, whole: group.id, where: ` to the group "${group.id}"`, notes };
   }
   const joined = joinGroup(cib, group, [primitive]);
@@ -252,7 +252,7 @@ export function joinGroup(
 }
 
 /** Restricts a resource to some nodes, with a preference for the first. */
-function boundTo(
+function locationEdits(
   cib: Element,
   whole: string | undefined,
   { on, group, clone }: NewResource,
@@ -277,8 +277,8 @@ function boundTo(
   return { edits, notes: [`It runs only on ${list}, and on ${first} whenever it can.`] };
 }
 
-function put(made: Element): CibEdit {
-  return { edit: "put", parent: CONSTRAINTS, element: made };
+function put(created: Element): CibEdit {
+  return { edit: "put", parent: CONSTRAINTS, element: created };
 }
 
 /** A constraint that bans a resource from all other nodes, including future ones. */

@@ -36,8 +36,8 @@ export function refusedDevice(cib: Element, id: string): Refused | undefined {
     own.attributes["class"] === "stonith" ? [one] : [],
   );
   const list = devices.length === 0 ? " None is configured." : ` The fence devices are ${devices.join(", ")}.`;
-  const said = found === undefined ? `There is no fence device "${id}".` : `"${id}" is no fence device.`;
-  return { refused: `${said}${didYouMean(id, devices) || list}` };
+  const problem = found === undefined ? `There is no fence device "${id}".` : `"${id}" is no fence device.`;
+  return { refused: `${problem}${didYouMean(id, devices) || list}` };
 }
 
 export function addLevelEdits(cib: Element, nodeName: string, level: string, devices: readonly string[]): EditResult {
@@ -61,8 +61,8 @@ export function addLevelEdits(cib: Element, nodeName: string, level: string, dev
     };
   }
   const id = freshId(cib, `${node.name}-level-${Number(level)}`);
-  const made = element("fencing-level", { id, target: node.name, index: `${Number(level)}`, devices: wanted });
-  return plan([{ edit: "put", parent: TOPOLOGY, element: made }], `${text} now.`);
+  const created = element("fencing-level", { id, target: node.name, index: `${Number(level)}`, devices: wanted });
+  return plan([{ edit: "put", parent: TOPOLOGY, element: created }], `${text} now.`);
 }
 
 export function removeLevelEdits(cib: Element, nodeName: string, level: string): EditResult {

@@ -6,7 +6,7 @@ import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { didYouMean } from "../nearest.ts";
 import { OPERATION_META, RESOURCE_META } from "../validate/options.ts";
 import { followDefaultsEdits } from "./advised-timeouts.ts";
-import { deleteOption, type OptionHome, readOption, readOptions, refusedOption, setOption } from "./options.ts";
+import { deleteOption, type OptionTarget, readOption, readOptions, refusedOption, setOption } from "./options.ts";
 import { type EditResult, findResource, plan, type ResourcePlace } from "./plan.ts";
 
 export type DefaultsOf = "resources" | "operations";
@@ -14,12 +14,12 @@ export type DefaultsOf = "resources" | "operations";
 const SECTIONS: Readonly<Record<DefaultsOf, string>> = { resources: "rsc_defaults", operations: "op_defaults" };
 const KNOWN = { resources: RESOURCE_META, operations: OPERATION_META } as const;
 
-export function metaHome({ element, path }: Pick<ResourcePlace, "element" | "path">): OptionHome {
+export function metaTarget({ element, path }: Pick<ResourcePlace, "element" | "path">): OptionTarget {
   const id = element.attributes["id"] ?? "";
   return { owner: element, path, set: "meta_attributes", newSetId: `${id}-meta_attributes` };
 }
 
-export function defaultsHome(cib: Element, of: DefaultsOf = "resources"): OptionHome {
+export function defaultsTarget(cib: Element, of: DefaultsOf = "resources"): OptionTarget {
   const name = SECTIONS[of];
   const path: CibPath = [{ name: "configuration" }, { name }];
   const owner = childNamed(childNamed(cib, "configuration"), name);
@@ -40,14 +40,14 @@ export function metaEdits(
     // Apply the pairs one by one: two of them may need the same new set.
     const place = findResource(now, id);
     if ("refused" in place) return place;
-    const home = metaHome(place);
+    const optionTarget = metaTarget(place);
     const refused = value === "" ? undefined : refusedOption(RESOURCE_META, "meta attribute", [name, value], anyName);
     if (refused !== undefined) return refused;
-    if (value === "" && readOption(home, name) === undefined) {
-      const hint = didYouMean(name, Object.keys(readOptions(home)));
+    if (value === "" && readOption(optionTarget, name) === undefined) {
+      const hint = didYouMean(name, Object.keys(readOptions(optionTarget)));
       return { refused: `"${id}" has no meta attribute "${name}", so there is nothing to delete.${hint}` };
     }
-    const own = value === "" ? deleteOption(home, name) : setOption(now, home, name, value);
+    const own = value === "" ? deleteOption(optionTarget, name) : setOption(now, optionTarget, name, value);
     const changed = applyEdits(now, own);
     if (!changed.ok) return { refused: changed.reason, code: changed.code };
     now = changed.cib;
@@ -60,7 +60,7 @@ export function metaEdits(
 }
 
 export function defaultsThatAreSet(cib: Element, of: DefaultsOf): Record<string, string> {
-  return readOptions(defaultsHome(cib, of));
+  return readOptions(defaultsTarget(cib, of));
 }
 
 /** Sets (a string) or deletes (undefined) a default of all resources or operations. */
@@ -71,12 +71,12 @@ export function defaultEdits(
   value: string | undefined,
   anyName = false,
 ): EditResult {
-  const made = defaultOptionEdits(cib, of, name, value, anyName);
-  if ("refused" in made || of !== "operations" || name !== "timeout") return made;
-  const changed = applyEdits(cib, made.edits);
+  const created = defaultOptionEdits(cib, of, name, value, anyName);
+  if ("refused" in created || of !== "operations" || name !== "timeout") return created;
+  const changed = applyEdits(cib, created.edits);
   if (!changed.ok) return { refused: changed.reason, code: changed.code };
   const advised = followDefaultsEdits(changed.cib);
-  return plan([...made.edits, ...advised.edits], made.summary, [...made.notes, ...advised.notes]);
+  return plan([...created.edits, ...advised.edits], created.summary, [...created.notes, ...advised.notes]);
 }
 
 function defaultOptionEdits(
@@ -86,16 +86,16 @@ function defaultOptionEdits(
   value: string | undefined,
   anyName: boolean,
 ): EditResult {
-  const home = defaultsHome(cib, of);
+  const optionTarget = defaultsTarget(cib, of);
   if (value === undefined) {
-    const edits = deleteOption(home, name);
+    const edits = deleteOption(optionTarget, name);
     if (edits.length > 0) return plan(edits, `The default ${name} of all ${of} is deleted.`);
-    const hint = didYouMean(name, Object.keys(readOptions(home)));
+    const hint = didYouMean(name, Object.keys(readOptions(optionTarget)));
     return { refused: `The default "${name}" is not set, so there is nothing to delete.${hint}` };
   }
   const refused = refusedOption(KNOWN[of], "meta attribute", [name, value], anyName);
   if (refused !== undefined) return refused;
-  const edits = setOption(cib, home, name, value);
+  const edits = setOption(cib, optionTarget, name, value);
   const notes = edits.length === 0 ? [] : [`It holds for ${of} that do not say anything else themselves.`];
   return plan(edits, `The default ${name} ${edits.length === 0 ? "is already" : "is now"} "${value}".`, notes);
 }

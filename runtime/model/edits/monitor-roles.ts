@@ -9,7 +9,7 @@ const isUnpromoted = ({ attributes }: Element): boolean => /^(unpromoted|slave)$
 const isMonitor = ({ attributes }: Element): boolean => attributes["name"] === "monitor";
 
 /** Adds a monitor for the promoted role, which a monitor without a role does not cover. */
-export function watchedPromoted(primitive: Element, fresh: (wanted: string) => string): Element {
+export function withPromotedMonitor(primitive: Element, fresh: (wanted: string) => string): Element {
   return withOperations(primitive, (operations) => {
     const monitors = operations.filter(isMonitor);
     const [first] = monitors;
@@ -23,7 +23,7 @@ export function watchedPromoted(primitive: Element, fresh: (wanted: string) => s
 }
 
 /** Removes the roles from the monitors. */
-export function watchedPlainly(primitive: Element): Element {
+export function withoutMonitorRoles(primitive: Element): Element {
   return withOperations(primitive, (operations) => {
     const monitors = operations.filter(isMonitor);
     const kept = monitors.filter((monitor) => !isPromoted(monitor));

@@ -55,11 +55,11 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
     const obsolete = own.filter(
       (location) => location.attributes["id"] === `cli-prefer-${resource}` || nodeOf(location) === node.name,
     );
-    const made = constraint(resource, node.name, "INFINITY", options);
-    const wait = waitFor(cib, node.name);
+    const created = constraint(resource, node.name, "INFINITY", options);
+    const wait = unavailabilityNote(cib, node.name);
     const when = wait === undefined ? "" : ` as soon as ${node.name} is online again`;
     return plan(
-      [...obsolete.filter((each) => each.attributes["id"] !== made.attributes["id"]).map(deletion), put(made)],
+      [...obsolete.filter((each) => each.attributes["id"] !== created.attributes["id"]).map(deletion), put(created)],
       `"${resource}" will run on ${node.name}${untilText(options)}${when}.`,
       [...(wait === undefined ? [] : [wait]), stayNote(resource, options)],
     );
@@ -67,23 +67,23 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
   const from =
     options.from === undefined ? onlyNodeOf(cib, resource, options.promoted === true) : findAnyNode(cib, options.from);
   if ("refused" in from) return from;
-  const made = constraint(resource, from.name, "-INFINITY", options);
+  const created = constraint(resource, from.name, "-INFINITY", options);
   const preferred = own.filter(
     (location) => location.attributes["id"] === `cli-prefer-${resource}` && nodeOf(location) === from.name,
   );
   return plan(
-    [...preferred.map(deletion), put(made)],
+    [...preferred.map(deletion), put(created)],
     `"${resource}" will not ${options.promoted ? "be promoted" : "run"} on ${from.name}${untilText(options)}.`,
     [stayNote(resource, options)],
   );
 }
 
 /** Explains why a node cannot take resources now, and how to change that; undefined if it can. */
-function waitFor(cib: Element, name: string): string | undefined {
+function unavailabilityNote(cib: Element, name: string): string | undefined {
   const node = clusterStatus(cib).nodes.find((one) => one.name === name);
   if (node === undefined) return undefined;
   const effect = "so nothing moves there now";
-  const transient = !standsByItself(cib, name);
+  const transient = !hasPermanentStandby(cib, name);
   const leave = transient ? `systole attribute delete ${name} standby --transient` : `systole online ${name}`;
   const standby = node.standby ? ` It is in standby too: "${leave}" ends that.` : "";
   if (node.kind === "member" && node.state === "offline") {
@@ -95,12 +95,12 @@ function waitFor(cib: Element, name: string): string | undefined {
   return node.standby ? `${name} is in standby, ${effect}: "${leave}" ends that.` : undefined;
 }
 
-function standsByItself(cib: Element, name: string): boolean {
+function hasPermanentStandby(cib: Element, name: string): boolean {
   return isTrue(permanentAttributes(configurationAt(cib, lastWritten(cib)), name).get("standby"));
 }
 
-function put(made: Element): CibEdit {
-  return { edit: "put", parent: CONSTRAINTS, element: made };
+function put(created: Element): CibEdit {
+  return { edit: "put", parent: CONSTRAINTS, element: created };
 }
 
 function untilText(options: MoveOptions): string {
@@ -171,6 +171,6 @@ export function clearEdits(cib: Element, id: string, node?: string): EditResult 
     if ("refused" in place) return place;
     return plan([], `No move of "${id}" is in force, so there is nothing to clear.`);
   }
-  const words = own.map((location) => `${location.attributes["id"]}`).join(", ");
-  return plan(own.map(deletion), `"${id}" may run wherever the rest of the configuration allows (deleted: ${words}).`);
+  const ids = own.map((location) => `${location.attributes["id"]}`).join(", ");
+  return plan(own.map(deletion), `"${id}" may run wherever the rest of the configuration allows (deleted: ${ids}).`);
 }

@@ -44,16 +44,16 @@ export const OPERATION_NAMES: readonly string[] = ["monitor", ...NOT_RECURRING, 
 /** Tokens are separated by spaces or commas. A token without "=" starts the next operation. */
 export function readOperations(texts: readonly string[]): OperationSpec[] | Refused {
   const specs: { readonly name: string; readonly options: Record<string, string> }[] = [];
-  for (const word of texts.flatMap((text) => text.trim().split(/[\s,]+/))) {
-    const at = word.indexOf("=");
+  for (const token of texts.flatMap((text) => text.trim().split(/[\s,]+/))) {
+    const at = token.indexOf("=");
     const spec = specs.at(-1);
     if (at < 0) {
-      const hint = didYouMean(word, OPERATION_NAMES) || ` There are ${OPERATION_NAMES.join(", ")}.`;
-      if (!OPERATION_NAMES.includes(word)) return usage(`Unknown operation "${word}".${hint}`);
-      specs.push({ name: word, options: {} });
-    } else if (spec === undefined) return usage(`Name the operation before "${word}", as in "start timeout=60s".`);
+      const hint = didYouMean(token, OPERATION_NAMES) || ` There are ${OPERATION_NAMES.join(", ")}.`;
+      if (!OPERATION_NAMES.includes(token)) return usage(`Unknown operation "${token}".${hint}`);
+      specs.push({ name: token, options: {} });
+    } else if (spec === undefined) return usage(`Name the operation before "${token}", as in "start timeout=60s".`);
     else {
-      const [name, written] = [word.slice(0, at), word.slice(at + 1)];
+      const [name, written] = [token.slice(0, at), token.slice(at + 1)];
       if (Object.hasOwn(spec.options, name)) return usage(`${name} is given twice for ${spec.name}.`);
       const value = readOption(name, written);
       if (typeof value !== "string") return value;
@@ -72,8 +72,8 @@ function readOption(name: string, value: string): string | Refused {
     );
   }
   if (value === "" && name !== "interval" && name !== "role") return value;
-  const word = kind.words?.find((one) => one.toLowerCase() === value.toLowerCase()) ?? value;
-  if (kind.accepts(word)) return word;
+  const token = kind.words?.find((one) => one.toLowerCase() === value.toLowerCase()) ?? value;
+  if (kind.accepts(token)) return token;
   return usage(`${name}="${value}" is not ${kind.wanted}.${didYouMean(value, kind.words ?? [])}`);
 }
 

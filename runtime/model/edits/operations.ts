@@ -105,10 +105,10 @@ class Editor {
       return refuse(
         `An operation is removed by its name, interval and role, not by ${other}. To delete only the option, write --op "${spec.name} ${other}=".`,
       );
-    const found = withInterval(fitting(this.operations, spec), spec);
+    const found = withInterval(matching(this.operations, spec), spec);
     this.operations = this.operations.filter((one) => !found.includes(one));
     if (found.length > 0) return undefined;
-    if (withInterval(fitting(template, spec), spec).length > 0)
+    if (withInterval(matching(template, spec), spec).length > 0)
       return refuse(`This ${spec.name} belongs to the template of "${id}".`);
     return refuse(`"${id}" has no such ${spec.name} operation. "systole resource show ${id}" lists its operations.`);
   }
@@ -118,7 +118,7 @@ class Editor {
       return refuse(`Say what to set for ${spec.name}, as in "${spec.name} timeout=60s".`);
     this.#copyInherited(spec);
     const { interval, role } = spec.options;
-    const all = fitting(this.operations, spec);
+    const all = matching(this.operations, spec);
     const exact = withInterval(all, spec);
     // Without a role, the interval of the promoted monitor does not single it out.
     const isSingledOut = interval === undefined || role !== undefined || exact.some((one) => !isForPromoted(one));
@@ -146,17 +146,17 @@ class Editor {
       return refuse(`A new monitor of "${id}" needs an interval, as in "monitor interval=10s".`);
     // An operation of the resource would hide those of its template.
     this.#copyInherited({ name, options });
-    const isUnwatched = isPromotable && fitting(this.operations, { name, options: {} }).length === 0;
-    const needsRoles = isUnwatched && parseIntervalMs(options["interval"]) > 0 && options["role"] === undefined;
+    const isUnmonitored = isPromotable && matching(this.operations, { name, options: {} }).length === 0;
+    const needsRoles = isUnmonitored && parseIntervalMs(options["interval"]) > 0 && options["role"] === undefined;
     const each: readonly OperationSpec["options"][] = needsRoles
       ? ["Promoted", "Unpromoted"].map((role, at) => ({ ...staggered(options, at), role }))
       : [options];
     for (const own of each) {
       const { role, interval = "0s" } = own;
       const wanted = `${id}-${name}${role === undefined ? "" : `-${role.toLowerCase()}`}`;
-      const made = element("op", { id: wanted, name, interval });
-      this.operations.push(made);
-      this.#change(made, { timeout: "", ...own }, true);
+      const created = element("op", { id: wanted, name, interval });
+      this.operations.push(created);
+      this.#change(created, { timeout: "", ...own }, true);
     }
     return undefined;
   }
@@ -193,7 +193,7 @@ class Editor {
 }
 
 /** Matches by name and role. The probe (a monitor with interval 0) matches only when that interval is given. */
-function fitting(operations: readonly Element[], { name, options: { role, interval } }: OperationSpec): Element[] {
+function matching(operations: readonly Element[], { name, options: { role, interval } }: OperationSpec): Element[] {
   const recurs = name === "monitor" && (interval === undefined || parseIntervalMs(interval) > 0);
   return operations.filter(
     (one) =>

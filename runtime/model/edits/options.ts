@@ -11,7 +11,7 @@ import type { ValueKind } from "../validate/values.ts";
 import { freshId, type Refused, stepTo } from "./plan.ts";
 
 /** The location of one kind of attribute set. */
-export interface OptionHome {
+export interface OptionTarget {
   readonly owner: Element | undefined;
   readonly path: CibPath;
   /** meta_attributes, instance_attributes, cluster_property_set. */
@@ -26,57 +26,57 @@ interface FoundPair {
 }
 
 /** The sets that commands may edit: no rule and no id-ref. */
-function plainSets(home: OptionHome): readonly Element[] {
-  return childrenNamed(home.owner, home.set).filter(
+function plainSets(optionTarget: OptionTarget): readonly Element[] {
+  return childrenNamed(optionTarget.owner, optionTarget.set).filter(
     (set) => set.attributes["id-ref"] === undefined && !set.children.some((child) => child.name === "rule"),
   );
 }
 
-function findPairs(home: OptionHome, name: string): FoundPair[] {
-  return plainSets(home).flatMap((set) =>
+function findPairs(optionTarget: OptionTarget, name: string): FoundPair[] {
+  return plainSets(optionTarget).flatMap((set) =>
     childrenNamed(set, "nvpair")
       .filter((pair) => pair.attributes["name"] === name)
-      .map((pair) => ({ path: [...home.path, stepTo(set), stepTo(pair)], value: pair.attributes["value"] })),
+      .map((pair) => ({ path: [...optionTarget.path, stepTo(set), stepTo(pair)], value: pair.attributes["value"] })),
   );
 }
 
-export function readOption(home: OptionHome, name: string): string | undefined {
-  return plainValues(home).get(name);
+export function readOption(optionTarget: OptionTarget, name: string): string | undefined {
+  return plainValues(optionTarget).get(name);
 }
 
 /** The effective values of the plain sets. */
-export function readOptions(home: OptionHome): Record<string, string> {
-  return Object.fromEntries(plainValues(home));
+export function readOptions(optionTarget: OptionTarget): Record<string, string> {
+  return Object.fromEntries(plainValues(optionTarget));
 }
 
-function plainValues(home: OptionHome): Map<string, string> {
+function plainValues(optionTarget: OptionTarget): Map<string, string> {
   // Plain sets have no rules, so the time does not matter.
   const input = { ...momentAt(0), resolve: (part: Element) => part };
-  return valuesOf(element("sets", {}, plainSets(home)), home.set, input);
+  return valuesOf(element("sets", {}, plainSets(optionTarget)), optionTarget.set, input);
 }
 
 /** Updates the pair in place, else adds it to the first set, else to a new one. No edits if it already has that value. */
-export function setOption(cib: Element, home: OptionHome, name: string, value: string): CibEdit[] {
-  const found = findPairs(home, name);
+export function setOption(cib: Element, optionTarget: OptionTarget, name: string, value: string): CibEdit[] {
+  const found = findPairs(optionTarget, name);
   if (found.length > 0) {
     return found
       .filter((pair) => pair.value !== value)
       .map((pair) => ({ edit: "set", path: pair.path, attributes: { value } }));
   }
   // The set of `cluster stop` is deleted at the next start, so it must not receive operator settings.
-  const set = plainSets(home).find(({ attributes }) => attributes["id"] !== HOLD);
-  const setId = set?.attributes["id"] ?? freshId(cib, home.newSetId);
+  const set = plainSets(optionTarget).find(({ attributes }) => attributes["id"] !== HOLD);
+  const setId = set?.attributes["id"] ?? freshId(cib, optionTarget.newSetId);
   const pair = element("nvpair", { id: freshId(cib, `${setId}-${name}`), name, value });
-  if (set !== undefined) return [{ edit: "put", parent: [...home.path, stepTo(set)], element: pair }];
-  return [{ edit: "put", parent: home.path, element: element(home.set, { id: setId }, [pair]) }];
+  if (set !== undefined) return [{ edit: "put", parent: [...optionTarget.path, stepTo(set)], element: pair }];
+  return [{ edit: "put", parent: optionTarget.path, element: element(optionTarget.set, { id: setId }, [pair]) }];
 }
 
 /** Warns of each set that defines one of these names under a rule or by reference: commands do not edit such sets, and they may take precedence. */
-export function competingSets(cib: Element, home: OptionHome, names: readonly string[]): string[] {
+export function competingSets(cib: Element, optionTarget: OptionTarget, names: readonly string[]): string[] {
   const resolve = makeResolver(cib);
-  return childrenNamed(home.owner, home.set).flatMap((written) => {
+  return childrenNamed(optionTarget.owner, optionTarget.set).flatMap((written) => {
     const set = resolve(written);
-    const isPlain = plainSets(home).includes(written);
+    const isPlain = plainSets(optionTarget).includes(written);
     const pairs = childrenNamed(set, "nvpair").filter(({ attributes }) => !isPlain || attributes["name"] === undefined);
     const name = pairs.map((pair) => resolve(pair)?.attributes["name"] ?? "").find((one) => names.includes(one));
     if (name === undefined) return [];
@@ -86,8 +86,8 @@ export function competingSets(cib: Element, home: OptionHome, names: readonly st
   });
 }
 
-export function deleteOption(home: OptionHome, name: string): CibEdit[] {
-  return findPairs(home, name).map((pair) => ({ edit: "delete", path: pair.path }));
+export function deleteOption(optionTarget: OptionTarget, name: string): CibEdit[] {
+  return findPairs(optionTarget, name).map((pair) => ({ edit: "delete", path: pair.path }));
 }
 
 /** Validates an option. Unknown names are rejected unless `anyName` is set. */

@@ -16,13 +16,13 @@ import {
   patternsOf,
   readPluginLock,
 } from "../records/plugin-lock.ts";
-import { deleteOption, type OptionHome, setOption } from "./options.ts";
+import { deleteOption, type OptionTarget, setOption } from "./options.ts";
 import { type EditPlan, type EditResult, plan, type Refused } from "./plan.ts";
 
 const CRM_CONFIG: CibPath = [{ name: "configuration" }, { name: "crm_config" }];
 const SET_ID = "systole-plugins";
 
-function home(cib: Element): OptionHome {
+function optionTarget(cib: Element): OptionTarget {
   const config = crmConfig(cib);
   // A dedicated set, apart from those that operators edit.
   const owner =
@@ -40,7 +40,7 @@ function put(cib: Element, entry: LockedPlugin, summary: string, notes: readonly
       refused: `The entry of plugin ${entry.name} in the lock has ${value.length} characters; ${MAX_ENTRY_CHARACTERS} are allowed. Declare fewer permissions.`,
     };
   }
-  const edits = setOption(cib, home(cib), lockProperty(entry.kind, entry.name), value);
+  const edits = setOption(cib, optionTarget(cib), lockProperty(entry.kind, entry.name), value);
   return plan(
     edits,
     edits.length === 0 ? `Nothing to change: ${summary.charAt(0).toLowerCase()}${summary.slice(1)}` : summary,
@@ -151,7 +151,7 @@ export function removePluginEdits(
     };
   }
   return plan(
-    deleteOption(home(cib), lockProperty(known.kind, name)),
+    deleteOption(optionTarget(cib), lockProperty(known.kind, name)),
     `The ${known.kind} ${name} is removed from the cluster.`,
   );
 }
@@ -160,13 +160,13 @@ export function removePluginEdits(
 export function usersOf(cib: Element, kind: string, name: string): string[] {
   const users: string[] = [];
   if (!isPluginKind(kind)) return users;
-  const look = (element: Element): void => {
+  const visit = (element: Element): void => {
     const { id } = element.attributes;
     if (id !== undefined && KINDS[kind].usedBy(element) === name) users.push(id);
-    for (const child of element.children) look(child);
+    for (const child of element.children) visit(child);
   };
   const configuration = childNamed(cib, "configuration");
   // Rules of other sections name agents too, without using them.
-  for (const section of ["resources", "alerts"]) childrenNamed(configuration, section).forEach(look);
+  for (const section of ["resources", "alerts"]) childrenNamed(configuration, section).forEach(visit);
   return users.sort();
 }

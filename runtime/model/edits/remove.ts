@@ -18,7 +18,7 @@ export function deleteEdits(cib: Element, id: string, force = false): EditResult
   const ids = new Set(idsIn(top.element));
   const constraints = fromConstraints(cib, ids);
   const levels = fromLevels(cib, ids);
-  const losses = [...behindInGroup(top), ...constraints.losses, ...levels.losses, ...lastDevice(cib, ids)];
+  const losses = [...groupDependents(top), ...constraints.losses, ...levels.losses, ...lastDevice(cib, ids)];
   if (losses.length > 0 && !force) {
     const text = `Others need "${id}", so nothing was changed: ${losses.join("; ")}. With --force it is deleted all the same.`;
     return { refused: text, code: "needed" };
@@ -59,7 +59,7 @@ function idsIn(resource: Element): string[] {
 }
 
 /** Each group member depends on the ones before it. */
-function behindInGroup({ element, parents }: ResourcePlace): string[] {
+function groupDependents({ element, parents }: ResourcePlace): string[] {
   const group = parents.at(-1);
   if (group?.name !== "group") return [];
   const members = resourcesIn(group);
@@ -68,7 +68,7 @@ function behindInGroup({ element, parents }: ResourcePlace): string[] {
   return [`${behind.join(", ")} behind it in the group "${group.attributes["id"]}"`];
 }
 
-interface Taken {
+interface Removal {
   readonly edits: readonly CibEdit[];
   /** Descriptions of the deleted elements. */
   readonly gone: readonly string[];
@@ -76,7 +76,7 @@ interface Taken {
   readonly losses: readonly string[];
 }
 
-function fromConstraints(cib: Element, ids: ReadonlySet<string>): Taken {
+function fromConstraints(cib: Element, ids: ReadonlySet<string>): Removal {
   const edits: CibEdit[] = [];
   const gone: string[] = [];
   const losses: string[] = [];
@@ -84,9 +84,9 @@ function fromConstraints(cib: Element, ids: ReadonlySet<string>): Taken {
     const left = withoutRefs(constraint, ids);
     const isNamed = NAMING.some((name) => ids.has(constraint.attributes[name] ?? ""));
     if (!isNamed && left === constraint) continue;
-    const loser = loserOf(constraint, left, ids);
+    const dependents = dependentsOf(constraint, left, ids);
     const id = constraint.attributes["id"] ?? "";
-    if (loser !== undefined) losses.push(`${loser} (constraint ${id})`);
+    if (dependents !== undefined) losses.push(`${dependents} (constraint ${id})`);
     const refs = left.children.flatMap((set) => childrenNamed(set, "resource_ref"));
     // A colocation or ordering needs at least two resources.
     const isEnough = refs.length > (constraint.name === "rsc_location" || constraint.name === "rsc_ticket" ? 0 : 1);
@@ -111,7 +111,7 @@ function withoutRefs(constraint: Element, ids: ReadonlySet<string>): Element {
 }
 
 /** Describes the remaining resources that are colocated with, or ordered after, a deleted one. */
-function loserOf(constraint: Element, left: Element, ids: ReadonlySet<string>): string | undefined {
+function dependentsOf(constraint: Element, left: Element, ids: ReadonlySet<string>): string | undefined {
   const { rsc, "with-rsc": other, first, then, score = "INFINITY", kind } = constraint.attributes;
   if (constraint.name === "rsc_colocation" && other !== undefined && rsc !== undefined) {
     return ids.has(other) && !ids.has(rsc) && !score.startsWith("-") ? `"${rsc}" runs with it` : undefined;
@@ -134,7 +134,7 @@ function lastDevice(cib: Element, ids: ReadonlySet<string>): string[] {
   return ["without a fence device, the cluster starts nothing and moves nothing"];
 }
 
-function fromLevels(cib: Element, ids: ReadonlySet<string>): Taken {
+function fromLevels(cib: Element, ids: ReadonlySet<string>): Removal {
   const topology = childNamed(childNamed(cib, "configuration"), "fencing-topology");
   const edits: CibEdit[] = [];
   const gone: string[] = [];

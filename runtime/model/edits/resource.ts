@@ -2,12 +2,12 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isTrue } from "../values/text.ts";
-import { defaultsHome, metaHome } from "./meta.ts";
+import { defaultsTarget, metaTarget } from "./meta.ts";
 import { deleteOption, readOption, setOption } from "./options.ts";
 import { type EditResult, findResource, plan } from "./plan.ts";
 
 function isStopped(element: Element): boolean {
-  return readOption(metaHome({ element, path: [] }), "target-role")?.toLowerCase() === "stopped";
+  return readOption(metaTarget({ element, path: [] }), "target-role")?.toLowerCase() === "stopped";
 }
 
 export function startEdits(cib: Element, id: string): EditResult {
@@ -20,9 +20,11 @@ export function startEdits(cib: Element, id: string): EditResult {
       refused: `"${id}" stands in the ${stoppedParent.name} "${parent}", which is stopped as a whole. Start "${parent}".`,
     };
   }
-  const home = metaHome(place);
-  const ordered = readOption(defaultsHome(cib), "target-role")?.toLowerCase() === "stopped";
-  const edits = ordered ? setOption(cib, home, "target-role", "Started") : deleteOption(home, "target-role");
+  const optionTarget = metaTarget(place);
+  const ordered = readOption(defaultsTarget(cib), "target-role")?.toLowerCase() === "stopped";
+  const edits = ordered
+    ? setOption(cib, optionTarget, "target-role", "Started")
+    : deleteOption(optionTarget, "target-role");
   const notes = membersBelow(place.element)
     .filter(isStopped)
     .map((member) => `"${member.attributes["id"]}" in it stays stopped, because that was asked for by itself.`);
@@ -32,7 +34,7 @@ export function startEdits(cib: Element, id: string): EditResult {
 export function stopEdits(cib: Element, id: string): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
-  const edits = setOption(cib, metaHome(place), "target-role", "Stopped");
+  const edits = setOption(cib, metaTarget(place), "target-role", "Stopped");
   const group = place.parents.find((parent) => parent.name === "group");
   const notes =
     group === undefined ? [] : [`What stands behind "${id}" in the group "${group.attributes["id"]}" stops with it.`];
@@ -46,9 +48,9 @@ export function stopEdits(cib: Element, id: string): EditResult {
 export function manageEdits(cib: Element, id: string, wanted: boolean): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
-  const home = metaHome(place);
+  const optionTarget = metaTarget(place);
   if (!wanted) {
-    const edits = setOption(cib, home, "is-managed", "false");
+    const edits = setOption(cib, optionTarget, "is-managed", "false");
     if (edits.length === 0) return plan([], `"${id}" is already unmanaged.`);
     const notes = ["Its monitors go on. The cluster neither starts nor stops it, also when it fails."];
     return plan(edits, `"${id}" is now unmanaged.`, notes);
@@ -59,8 +61,10 @@ export function manageEdits(cib: Element, id: string, wanted: boolean): EditResu
       refused: `"${id}" stands in "${parent}", which is unmanaged as a whole. Run "systole resource manage ${parent}".`,
     };
   }
-  const isOtherwise = isFalse(readOption(defaultsHome(cib), "is-managed"));
-  const edits = isOtherwise ? setOption(cib, home, "is-managed", "true") : deleteOption(home, "is-managed");
+  const isOtherwise = isFalse(readOption(defaultsTarget(cib), "is-managed"));
+  const edits = isOtherwise
+    ? setOption(cib, optionTarget, "is-managed", "true")
+    : deleteOption(optionTarget, "is-managed");
   const notes = membersBelow(place.element)
     .filter(isUnmanaged)
     .map((member) => `"${member.attributes["id"]}" in it stays unmanaged, because that was asked for by itself.`);
@@ -68,7 +72,7 @@ export function manageEdits(cib: Element, id: string, wanted: boolean): EditResu
 }
 
 function isUnmanaged(element: Element): boolean {
-  return isFalse(readOption(metaHome({ element, path: [] }), "is-managed"));
+  return isFalse(readOption(metaTarget({ element, path: [] }), "is-managed"));
 }
 
 function isFalse(value: string | undefined): boolean {

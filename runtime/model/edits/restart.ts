@@ -4,12 +4,12 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { baseId, primitivesIn } from "../cib/resources.ts";
-import { metaHome } from "./meta.ts";
+import { metaTarget } from "./meta.ts";
 import { setOption } from "./options.ts";
 import { type EditResult, findResource, plan, stepTo } from "./plan.ts";
 
 /** Replaces the parameter digest, and never matches one. */
-export const RESTART_ASKED = "restart-asked";
+export const RESTART_REQUESTED = "restart-asked";
 
 /** The meta attribute with the time of the last restart request. The scheduler ignores it. */
 const RESTARTED = "systole-restarted";
@@ -28,13 +28,13 @@ export function restartEdits(cib: Element, id: string, moment: string): EditResu
       if (!ids.has(baseId(resource.attributes["id"] ?? "")) || !hasStarted(resource)) continue;
       const path: CibPath = [{ name: "status" }, ...[state, lrm, list, resource].map(stepTo)];
       for (const operation of resource.children.filter(isRecordOfStart)) {
-        const attributes = { "op-digest": RESTART_ASKED, "op-restart-digest": null, "op-secure-digest": null };
+        const attributes = { "op-digest": RESTART_REQUESTED, "op-restart-digest": null, "op-secure-digest": null };
         edits.push({ edit: "set", path: [...path, stepTo(operation)], attributes });
       }
     }
   }
   if (edits.length > 0) {
-    return plan([...edits, ...setOption(cib, metaHome(place), RESTARTED, moment)], `"${id}" will be restarted.`);
+    return plan([...edits, ...setOption(cib, metaTarget(place), RESTARTED, moment)], `"${id}" will be restarted.`);
   }
   return {
     refused: `"${id}" does not run, so it cannot be restarted. "systole resource why ${id}" says why.`,
@@ -48,7 +48,7 @@ export function isRestartDue(cib: Element, ids: ReadonlySet<string>): boolean {
     (childNamed(childNamed(state, "lrm"), "lrm_resources")?.children ?? []).some(
       (resource) =>
         ids.has(baseId(resource.attributes["id"] ?? "")) &&
-        resource.children.some(({ attributes }) => attributes["op-digest"] === RESTART_ASKED),
+        resource.children.some(({ attributes }) => attributes["op-digest"] === RESTART_REQUESTED),
     ),
   );
 }

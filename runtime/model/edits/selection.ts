@@ -33,7 +33,7 @@ export function selectResources(cib: Element, wanted: Selection): readonly strin
     const found = id.includes("*") ? undefined : findResource(cib, id);
     if (found !== undefined && "refused" in found) return found;
   }
-  const patterns = ids.map((id) => new RegExp(`^${id.split("*").map(literally).join(".*")}$`));
+  const patterns = ids.map((id) => new RegExp(`^${id.split("*").map(escapeRegExp).join(".*")}$`));
   const found = flat(clusterStatus(cib).resources, tag !== undefined || ids.length > 0).filter(
     (one) =>
       !parts(one).some(({ agent = "" }) => agent.startsWith("stonith:")) &&
@@ -47,7 +47,7 @@ export function selectResources(cib: Element, wanted: Selection): readonly strin
   return { refused: 'No resource is like that. "systole resource list" shows all.' };
 }
 
-function literally(text: string): string {
+function escapeRegExp(text: string): string {
   return text.replace(/[^\w]/g, "\\$&");
 }
 
@@ -79,26 +79,26 @@ export function editEach(
   const [only = ""] = ids;
   if (ids.length === 1) return make(cib, only);
   const edits: CibEdit[] = [];
-  const said: string[] = [];
+  const summaries: string[] = [];
   const notes = new Set<string>();
   let now = cib;
   const left = [...ids];
   let postponed = 0;
   for (let id = left.shift(); id !== undefined; id = left.shift()) {
-    const made = make(now, id);
-    if ("refused" in made) {
-      if (made.code !== "needed" || postponed >= left.length) return made;
+    const created = make(now, id);
+    if ("refused" in created) {
+      if (created.code !== "needed" || postponed >= left.length) return created;
       postponed += 1;
       left.push(id);
       continue;
     }
     postponed = 0;
-    const changed = applyEdits(now, made.edits);
+    const changed = applyEdits(now, created.edits);
     if (!changed.ok) return { refused: changed.reason, code: changed.code };
     now = changed.cib;
-    edits.push(...made.edits);
-    said.push(made.summary);
-    for (const note of made.notes) notes.add(note);
+    edits.push(...created.edits);
+    summaries.push(created.summary);
+    for (const note of created.notes) notes.add(note);
   }
-  return plan(edits, said.join("\n"), [...notes]);
+  return plan(edits, summaries.join("\n"), [...notes]);
 }

@@ -40,7 +40,7 @@ export function holdEdits(cib: Element, startsAgain: boolean): EditResult {
   const running = resources.filter(isPlaced);
   const own = {
     ...HELD,
-    [NOTES.nodes]: noteOf(cib, "nodes") ?? livesText(cib),
+    [NOTES.nodes]: noteOf(cib, "nodes") ?? formatIncarnations(cib),
     [NOTES.services]: noteOf(cib, "services") ?? running.map(({ id }) => id).join(" "),
     ...(startsAgain ? { [NOTES.startAgain]: "true" } : {}),
   };
@@ -51,7 +51,7 @@ export function holdEdits(cib: Element, startsAgain: boolean): EditResult {
   const kept = renames(cib, (name) => (Object.hasOwn(HELD, name) ? `${KEPT}${name}` : undefined));
   const online = nodes.filter(({ state }) => state === "online").length;
   const remembered = running
-    .flatMap((resource) => placesOf(resource, online))
+    .flatMap((resource) => placementConstraints(resource, online))
     .map((place): CibEdit => ({ edit: "put", parent: CONSTRAINTS, element: place }));
   return plan([...kept, put, ...forgetPlaces(cib), ...remembered], "All services stop, in their order.");
 }
@@ -65,7 +65,7 @@ export function endNodesEdits(cib: Element): EditResult {
   };
   const active = clusterStatus(cib).resources.flatMap(activitiesIn);
   const busy = new Set(active.filter(({ role }) => role !== "Stopped").map(({ node }) => node));
-  const edits = [note(NOTES.ending, livesText(cib)), note(NOTES.empty, livesText(cib, busy))];
+  const edits = [note(NOTES.ending, formatIncarnations(cib)), note(NOTES.empty, formatIncarnations(cib, busy))];
   return plan(edits, "All nodes end.");
 }
 
@@ -85,12 +85,12 @@ export function releaseEdits(cib: Element, without: readonly string[] = []): Edi
  * power.
  */
 function awayEdits(cib: Element, id: string): CibEdit[] {
-  const life = emptyLifeOf(cib, id);
+  const incarnation = emptyLifeOf(cib, id);
   const uname = childNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node", id)?.attributes["uname"];
   const isSeen = childNamed(childNamed(cib, "status"), "node_state", id) !== undefined;
-  if (life === undefined || uname === undefined || isSeen) return [];
+  if (incarnation === undefined || uname === undefined || isSeen) return [];
   const gone = { in_ccm: "false", crmd: "offline", join: "down", expected: "down" };
-  const attributes = { uname, ...gone, "systole-incarnation": `${life}` };
+  const attributes = { uname, ...gone, "systole-incarnation": `${incarnation}` };
   return [{ edit: "set", path: [{ name: "status" }, { name: "node_state", id }], attributes }];
 }
 
@@ -103,7 +103,7 @@ export function forgetPlaces(cib: Element): CibEdit[] {
 }
 
 /** Formats the members as `id:incarnation`, except those named in `but`. */
-function livesText(cib: Element, but: ReadonlySet<string> = new Set()): string {
+function formatIncarnations(cib: Element, but: ReadonlySet<string> = new Set()): string {
   return childrenNamed(childNamed(cib, "status"), "node_state")
     .filter(({ attributes }) => attributes["in_ccm"] === "true" && !but.has(attributes["uname"] ?? ""))
     .map(({ attributes }) => `${attributes["id"]}:${attributes["systole-incarnation"] ?? 0}`)
@@ -117,7 +117,7 @@ function isPlaced(resource: ResourceStatus): boolean {
 }
 
 /** Location constraints for a resource's current nodes and promoted role. */
-function placesOf(resource: ResourceStatus, online: number): Element[] {
+function placementConstraints(resource: ResourceStatus, online: number): Element[] {
   const { id, kind } = resource;
   const activities = activitiesIn(resource);
   const nodes = (wanted: (one: Activity) => boolean) =>

@@ -5,8 +5,8 @@ import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import type { CloneMeta } from "../clone-needs.ts";
 import { isTrue } from "../values/text.ts";
 import { type GroupPlace, joinGroup, pairSet, refusedId } from "./create.ts";
-import { metaHome } from "./meta.ts";
-import { watchedPlainly, watchedPromoted } from "./monitor-roles.ts";
+import { metaTarget } from "./meta.ts";
+import { withoutMonitorRoles, withPromotedMonitor } from "./monitor-roles.ts";
 import { deleteOption, readOption, setOption } from "./options.ts";
 import {
   type EditResult,
@@ -43,8 +43,8 @@ export function groupEdits(cib: Element, group: GroupPlace, ids: readonly string
   }
   const refusal = refusedId(cib, group.id, "group");
   if (refusal !== undefined) return refusal;
-  const made = element("group", { id: group.id }, members);
-  return plan([...edits, { edit: "put", parent: RESOURCES, element: made }], summary, notes);
+  const created = element("group", { id: group.id }, members);
+  return plan([...edits, { edit: "put", parent: RESOURCES, element: created }], summary, notes);
 }
 
 function refusedMember({ element: one, parents }: ResourcePlace, group: string): Refused | undefined {
@@ -106,11 +106,11 @@ export function cloneEdits(cib: Element, id: string, promotable: boolean, needed
   const whole = fresh(`${id}-clone`);
   const pairs = Object.entries({ ...needed, ...(promotable && { promotable: "true" }) });
   const meta = pairSet("meta_attributes", `${whole}-meta_attributes`, pairs, fresh);
-  const own = promotable ? watchedPromoted(place.element, fresh) : place.element;
-  const made = element("clone", { id: whole }, [...meta, own]);
+  const own = promotable ? withPromotedMonitor(place.element, fresh) : place.element;
+  const created = element("clone", { id: whole }, [...meta, own]);
   const edits: CibEdit[] = [
     { edit: "delete", path: place.path },
-    { edit: "put", parent: RESOURCES, element: made },
+    { edit: "put", parent: RESOURCES, element: created },
   ];
   const what = promotable ? "promotable clone" : "clone";
   return plan(edits, `"${id}" runs on every node now, as the ${what} "${whole}".`);
@@ -120,15 +120,21 @@ function promotionEdits(cib: Element, clone: Element, promotable: boolean): Edit
   const id = clone.attributes["id"] ?? "";
   const place = findResource(cib, id);
   if ("refused" in place) return place;
-  const home = metaHome(place);
-  if (isTrue(readOption(home, "promotable")) === promotable) {
+  const optionTarget = metaTarget(place);
+  if (isTrue(readOption(optionTarget, "promotable")) === promotable) {
     return plan([], `"${id}" is ${promotable ? "promotable" : "an ordinary clone"} already.`);
   }
   const fresh = idMaker(cib);
   const puts = childrenNamed(clone, "primitive").map((one): CibEdit => {
-    return { edit: "put", parent: place.path, element: promotable ? watchedPromoted(one, fresh) : watchedPlainly(one) };
+    return {
+      edit: "put",
+      parent: place.path,
+      element: promotable ? withPromotedMonitor(one, fresh) : withoutMonitorRoles(one),
+    };
   });
-  const option = promotable ? setOption(cib, home, "promotable", "true") : deleteOption(home, "promotable");
+  const option = promotable
+    ? setOption(cib, optionTarget, "promotable", "true")
+    : deleteOption(optionTarget, "promotable");
   const summary = promotable ? `One instance of "${id}" is promoted now.` : `Nothing of "${id}" is promoted any more.`;
   return plan([...puts, ...option], summary);
 }
@@ -153,7 +159,7 @@ export function uncloneEdits(cib: Element, id: string): EditResult {
   const own = inner.attributes["id"] ?? "";
   const edits: CibEdit[] = [
     { edit: "delete", path: around.path },
-    { edit: "put", parent: RESOURCES, element: watchedPlainly(inner) },
+    { edit: "put", parent: RESOURCES, element: withoutMonitorRoles(inner) },
     ...renameEdits(cib, whole, own),
   ];
   return plan(edits, `"${own}" runs on one node only now. The clone "${whole}" is gone.`);

@@ -47,11 +47,11 @@ export function addToTag(cib: Element, name: string, ids: readonly string[]): Ed
 export function removeFromTag(cib: Element, name: string, ids: readonly string[]): EditResult {
   const tag = findTag(cib, name);
   if ("refused" in tag) return tag;
-  const stranger = ids.find((id) => !tag.members.includes(id));
-  if (stranger !== undefined) {
-    const hint = didYouMean(stranger, tag.members);
+  const unknown = ids.find((id) => !tag.members.includes(id));
+  if (unknown !== undefined) {
+    const hint = didYouMean(unknown, tag.members);
     return {
-      refused: `"${name}" does not stand for "${stranger}".${hint === "" ? ` It stands for ${tag.members.join(", ")}.` : hint}`,
+      refused: `"${name}" does not stand for "${unknown}".${hint === "" ? ` It stands for ${tag.members.join(", ")}.` : hint}`,
     };
   }
   const left = ids.length === 0 ? [] : tag.members.filter((id) => !ids.includes(id));

@@ -59,7 +59,7 @@ const DONE: Readonly<Record<TicketWish, readonly [done: string, already: string]
   activate: ["is no longer in standby: what needs it runs here while the ticket is granted", "is not in standby"],
 };
 
-export function ticketEdits(cib: Element, name: string, wish: TicketWish, nowEpochSeconds: number): EditResult {
+export function ticketEdits(cib: Element, name: string, request: TicketWish, nowEpochSeconds: number): EditResult {
   const tickets = ticketsOf(cib);
   const ticket = tickets.find((one) => one.name === name);
   if (ticket === undefined) {
@@ -72,15 +72,15 @@ export function ticketEdits(cib: Element, name: string, wish: TicketWish, nowEpo
     return { refused: `There is no ticket "${name}".${hint === "" ? list : hint}` };
   }
   const { granted, standby } = ticket;
-  const isSo = { grant: granted && !standby, revoke: !granted, standby, activate: !standby }[wish];
-  const [done, already] = DONE[wish];
-  if (isSo) return plan([], `The ticket "${name}" ${already}.`);
+  const isUnchanged = { grant: granted && !standby, revoke: !granted, standby, activate: !standby }[request];
+  const [done, already] = DONE[request];
+  if (isUnchanged) return plan([], `The ticket "${name}" ${already}.`);
   const attributes = {
     grant: { granted: "true", standby: "false", "last-granted": `${nowEpochSeconds}` },
     revoke: { granted: "false" },
     standby: { standby: "true" },
     activate: { standby: "false" },
-  }[wish];
+  }[request];
   const path = [...TICKETS, { name: "ticket_state", id: name }];
   return plan([{ edit: "set", path, attributes }], `The ticket "${name}" ${done}.`);
 }

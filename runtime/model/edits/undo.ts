@@ -14,7 +14,7 @@ import {
 } from "../records/safety-state.ts";
 import { type EditResult, plan } from "./plan.ts";
 
-const MAX_OVERLAPS_TOLD = 5;
+const MAX_CONFLICTS_SHOWN = 5;
 /** Root attributes that every change updates. */
 const STAMPS: ReadonlySet<string> = new Set([
   "epoch",
@@ -35,19 +35,19 @@ export interface UndoTrees {
 
 /** No edits if the change is already reverted. Refused if later changes conflict with it. */
 export function undoEdits(number: number, { before, after, now }: UndoTrees): EditResult {
-  const overlaps: string[] = [];
-  const attributes = mergeAttributes([without(after), without(before), without(now)], [], overlaps);
-  const [was, made, runs] = [before, after, now].map((tree) => tree.children.find(isConfiguration));
-  if (was === undefined || made === undefined || runs === undefined) {
+  const conflicts: string[] = [];
+  const attributes = mergeAttributes([without(after), without(before), without(now)], [], conflicts);
+  const [was, created, runs] = [before, after, now].map((tree) => tree.children.find(isConfiguration));
+  if (was === undefined || created === undefined || runs === undefined) {
     return {
       refused: `One of the documents around change ${number} has no configuration, so it cannot be taken back.`,
     };
   }
-  const merged = merge(made, was, runs, [stepOf(runs)], overlaps);
+  const merged = merge(created, was, runs, [stepOf(runs)], conflicts);
   if (attributes["admin_epoch"] !== undefined) {
     return { refused: `Change ${number} has raised admin_epoch, which never goes back. Nothing was changed.` };
   }
-  if (overlaps.length > 0) return { refused: overlapText(number, overlaps), code: "overlap" };
+  if (conflicts.length > 0) return { refused: conflictText(number, conflicts), code: "overlap" };
   const edits: CibEdit[] = [];
   if (Object.keys(attributes).length > 0) edits.push({ edit: "set", path: [], attributes });
   const { cib, kept } = keepSafetyState(withChildren(now, [merged]), now, isLock);
@@ -80,20 +80,21 @@ function without(cib: Element): Readonly<Record<string, string>> {
   return Object.fromEntries(Object.entries(cib.attributes).filter(([name]) => !STAMPS.has(name)));
 }
 
-function overlapText(number: number, overlaps: readonly string[]): string {
-  const told = overlaps.slice(0, MAX_OVERLAPS_TOLD).join("; ");
-  const more = overlaps.length > MAX_OVERLAPS_TOLD ? ` and ${overlaps.length - MAX_OVERLAPS_TOLD} more places` : "";
+function conflictText(number: number, conflicts: readonly string[]): string {
+  const shown = conflicts.slice(0, MAX_CONFLICTS_SHOWN).join("; ");
+  const more =
+    conflicts.length > MAX_CONFLICTS_SHOWN ? ` and ${conflicts.length - MAX_CONFLICTS_SHOWN} more places` : "";
   return (
-    `Change ${number} cannot be taken back by itself, so nothing was changed: what it touched was changed again since (${told}${more}). ` +
+    `Change ${number} cannot be taken back by itself, so nothing was changed: what it touched was changed again since (${shown}${more}). ` +
     `See "systole cib history", take the later changes back first, or edit the configuration.`
   );
 }
 
 /** Applies the difference between `from` and `to` to `now`. Returns `now` itself if there is none. */
-function merge(from: Element, to: Element, now: Element, path: CibPath, overlaps: string[]): Element {
+function merge(from: Element, to: Element, now: Element, path: CibPath, conflicts: string[]): Element {
   if (from === to) return now;
-  const set = mergeAttributes([from.attributes, to.attributes, now.attributes], path, overlaps);
-  const children = mergeChildren([from.children, to.children, now.children], path, overlaps);
+  const set = mergeAttributes([from.attributes, to.attributes, now.attributes], path, conflicts);
+  const children = mergeChildren([from.children, to.children, now.children], path, conflicts);
   const changes = Object.fromEntries(Object.entries(set).map(([name, value]) => [name, value ?? undefined]));
   const marked = Object.keys(set).length > 0 ? withAttributes(now, changes) : now;
   return children === now.children ? marked : { ...marked, children };
@@ -104,12 +105,12 @@ type Attributes = Readonly<Record<string, string>>;
 function mergeAttributes(
   [from, to, now]: readonly [Attributes, Attributes, Attributes],
   path: CibPath,
-  overlaps: string[],
+  conflicts: string[],
 ): Record<string, string | null> {
   const set: Record<string, string | null> = {};
   for (const name of [...new Set([...Object.keys(from), ...Object.keys(to)])].sort()) {
     if (from[name] === to[name] || now[name] === to[name]) continue;
-    if (now[name] !== from[name]) overlaps.push(`${name} of ${formatPath(path)}`);
+    if (now[name] !== from[name]) conflicts.push(`${name} of ${formatPath(path)}`);
     else set[name] = to[name] ?? null;
   }
   return set;
@@ -120,14 +121,14 @@ type Children = readonly Element[];
 function mergeChildren(
   [from, to, now]: readonly [Children, Children, Children],
   path: CibPath,
-  overlaps: string[],
+  conflicts: string[],
 ): Children {
   if (from === to || sameElements(from, to) || sameElements(now, to)) return now;
   const [fromByKey, toByKey, nowByKey] = [byKey(from), byKey(to), byKey(now)];
   if (fromByKey === undefined || toByKey === undefined || nowByKey === undefined) {
     // Siblings without distinct keys are merged as a unit.
     if (sameElements(now, from)) return to;
-    overlaps.push(`what stands in ${formatPath(path)}`);
+    conflicts.push(`what stands in ${formatPath(path)}`);
     return now;
   }
   const kept: Element[] = [];
@@ -136,19 +137,19 @@ function mergeChildren(
     const [was, wanted] = [fromByKey.get(key), toByKey.get(key)];
     const here = [...path, stepOf(child)];
     if (was === undefined) {
-      if (wanted !== undefined && !sameElement(child, wanted)) overlaps.push(formatPath(here));
+      if (wanted !== undefined && !sameElement(child, wanted)) conflicts.push(formatPath(here));
       kept.push(child);
     } else if (wanted === undefined) {
-      if (!sameElement(child, was)) overlaps.push(formatPath(here));
-    } else kept.push(merge(was, wanted, child, here, overlaps));
+      if (!sameElement(child, was)) conflicts.push(formatPath(here));
+    } else kept.push(merge(was, wanted, child, here, conflicts));
   }
   for (const [key, child] of fromByKey) {
     const wanted = toByKey.get(key);
     if (wanted !== undefined && !nowByKey.has(key) && !sameElement(child, wanted)) {
-      overlaps.push(`${formatPath([...path, stepOf(child)])} is gone`);
+      conflicts.push(`${formatPath([...path, stepOf(child)])} is gone`);
     }
   }
-  const ordered = reordered(kept, { from, to, now }, path, overlaps);
+  const ordered = reordered(kept, { from, to, now }, path, conflicts);
   const created = to.filter((child) => !fromByKey.has(keyOf(child)) && !nowByKey.has(keyOf(child)));
   const merged = created.reduce((children, child) => inserted(children, child, to), ordered);
   return merged.length === now.length && merged.every((child, at) => child === now[at]) ? now : merged;
@@ -159,7 +160,7 @@ function reordered(
   kept: Children,
   { from, to, now }: { readonly from: Children; readonly to: Children; readonly now: Children },
   path: CibPath,
-  overlaps: string[],
+  conflicts: string[],
 ): Children {
   const everywhere = new Set(
     [from, to, now].map(keysOf).reduce((all, keys) => all.filter((key) => keys.includes(key))),
@@ -168,7 +169,7 @@ function reordered(
   const [was, wanted, is] = [order(from), order(to), order(now)];
   if (equalLists(was, wanted) || equalLists(is, wanted)) return kept;
   if (!equalLists(is, was)) {
-    overlaps.push(`the order in ${formatPath(path)}`);
+    conflicts.push(`the order in ${formatPath(path)}`);
     return kept;
   }
   const byKeys = byKey(kept);

@@ -15,9 +15,9 @@ import { didYouMean } from "../nearest.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import { isTrue } from "../values/text.ts";
 import { defaultTimeouts } from "./advised-timeouts.ts";
-import { metaEdits, metaHome } from "./meta.ts";
+import { metaEdits, metaTarget } from "./meta.ts";
 import { changeOperations, type OperationChanges, operationText } from "./operations.ts";
-import { deleteOption, type OptionHome, readOption, readOptions, setOption } from "./options.ts";
+import { deleteOption, type OptionTarget, readOption, readOptions, setOption } from "./options.ts";
 import { type EditResult, findResource, idMaker, plan, type Refused, type ResourcePlace, stepTo } from "./plan.ts";
 
 type Pair = readonly [name: string, value: string];
@@ -47,14 +47,14 @@ export function updateEdits(cib: Element, id: string, update: Update): EditResul
   const notes: string[] = [];
   let now = cib;
   for (const step of steps) {
-    const made = step(now);
-    if ("refused" in made) return made;
-    const changed = applyEdits(now, made.edits);
+    const created = step(now);
+    if ("refused" in created) return created;
+    const changed = applyEdits(now, created.edits);
     if (!changed.ok) return { refused: changed.reason, code: changed.code };
     now = changed.cib;
-    edits.push(...made.edits);
-    notes.push(...made.notes);
-    if (made.edits.length > 0) done.push(made.summary);
+    edits.push(...created.edits);
+    notes.push(...created.notes);
+    if (created.edits.length > 0) done.push(created.summary);
   }
   return edits.length === 0 ? plan([], `"${id}" is already so.`) : plan(edits, done.join(" "), notes);
 }
@@ -77,12 +77,13 @@ function paramEdits(cib: Element, id: string, [name, value]: Pair): EditResult {
   if ("refused" in place) return place;
   const own = place.element.attributes["id"] ?? id;
   const newSetId = `${own}-instance_attributes`;
-  const home: OptionHome = { owner: place.element, path: place.path, set: "instance_attributes", newSetId };
-  if (value !== "") return plan(setOption(cib, home, name, value), `The parameter ${name} of "${own}" is changed.`);
-  if (readOption(home, name) !== undefined) {
-    return plan(deleteOption(home, name), `The parameter ${name} of "${own}" is deleted.`);
+  const optionTarget: OptionTarget = { owner: place.element, path: place.path, set: "instance_attributes", newSetId };
+  if (value !== "")
+    return plan(setOption(cib, optionTarget, name, value), `The parameter ${name} of "${own}" is changed.`);
+  if (readOption(optionTarget, name) !== undefined) {
+    return plan(deleteOption(optionTarget, name), `The parameter ${name} of "${own}" is deleted.`);
   }
-  const hint = didYouMean(name, Object.keys(readOptions(home)));
+  const hint = didYouMean(name, Object.keys(readOptions(optionTarget)));
   return { refused: `"${own}" has no parameter "${name}", so there is nothing to delete.${hint}` };
 }
 
@@ -124,13 +125,13 @@ function operationEdits(cib: Element, id: string, { monitor, operations = {}, ad
       .filter((one) => !others.some((other) => sameElement(one, other)))
       .map(operationText)
       .join("; ");
-  const [made, gone] = [texts(after, before), texts(before, after)];
+  const [created, gone] = [texts(after, before), texts(before, after)];
   const summary = [
-    ...(made !== "" ? [`"${own}" now has: ${made}.`] : []),
-    ...(gone !== "" ? [made === "" ? `Removed from "${own}": ${gone}.` : `Before: ${gone}.`] : []),
+    ...(created !== "" ? [`"${own}" now has: ${created}.`] : []),
+    ...(gone !== "" ? [created === "" ? `Removed from "${own}": ${gone}.` : `Before: ${gone}.`] : []),
   ].join(" ");
-  const isUnwatched = before.some(isMonitor) && !after.some(isMonitor) && template === undefined;
-  const notes = isUnwatched ? [`"${own}" has no monitor any more: nobody notices when it fails.`] : [];
+  const isUnmonitored = before.some(isMonitor) && !after.some(isMonitor) && template === undefined;
+  const notes = isUnmonitored ? [`"${own}" has no monitor any more: nobody notices when it fails.`] : [];
   return plan([{ edit: "put", parent: path, element: withChildren(section, after) }], summary, [
     ...notes,
     ...changed.notes,
@@ -142,5 +143,5 @@ function isMonitor({ attributes }: Element): boolean {
 }
 
 function isPromotable(parent: Element): boolean {
-  return parent.name === "master" || isTrue(readOption(metaHome({ element: parent, path: [] }), "promotable"));
+  return parent.name === "master" || isTrue(readOption(metaTarget({ element: parent, path: [] }), "promotable"));
 }

@@ -35,35 +35,35 @@ export function noteOf(cib: Element, note: keyof typeof NOTES): string | undefin
   return pairs.find(({ attributes }) => attributes["name"] === NOTES[note])?.attributes["value"];
 }
 
-function words(text: string | undefined): readonly string[] {
-  return text?.split(" ").filter((word) => word !== "") ?? [];
+function splitList(text: string | undefined): readonly string[] {
+  return text?.split(" ").filter((item) => item !== "") ?? [];
 }
 
-function livesIn(cib: Element, note: "nodes" | "ending" | "empty"): readonly (readonly number[])[] {
-  return words(noteOf(cib, note)).map((entry) => entry.split(":").map(Number));
+function incarnationsIn(cib: Element, note: "nodes" | "ending" | "empty"): readonly (readonly number[])[] {
+  return splitList(noteOf(cib, note)).map((entry) => entry.split(":").map(Number));
 }
 
 export function nodesBefore(cib: Element): readonly string[] {
-  return livesIn(cib, "nodes").map(([id]) => `${id}`);
+  return incarnationsIn(cib, "nodes").map(([id]) => `${id}`);
 }
 
 export function ranBefore(cib: Element): readonly string[] {
-  return words(noteOf(cib, "services"));
+  return splitList(noteOf(cib, "services"));
 }
 
 /** True if this incarnation must exit as part of the cluster stop. */
 export function endsWithAll(cib: Element, id: number, incarnation: number): boolean {
-  return livesIn(cib, "ending").some(([node, life]) => node === id && life === incarnation);
+  return incarnationsIn(cib, "ending").some(([node, noted]) => node === id && noted === incarnation);
 }
 
 /** The node's incarnation, if it exited in the cluster stop with nothing left running. */
 export function emptyLifeOf(cib: Element, id: string): number | undefined {
-  return livesIn(cib, "empty").find(([node]) => `${node}` === id)?.[1];
+  return incarnationsIn(cib, "empty").find(([node]) => `${node}` === id)?.[1];
 }
 
 /** True if automatic start was requested and all previous members have restarted. */
-export function isDueToStart(cib: Element, lifeOf: (id: number) => number | undefined): boolean {
+export function isDueToStart(cib: Element, incarnationOf: (id: number) => number | undefined): boolean {
   if (!isTrue(noteOf(cib, "startAgain"))) return false;
-  const lives = livesIn(cib, "nodes");
-  return lives.length > 0 && lives.every(([id = 0, before = 0]) => (lifeOf(id) ?? 0) > before);
+  const incarnations = incarnationsIn(cib, "nodes");
+  return incarnations.length > 0 && incarnations.every(([id = 0, before = 0]) => (incarnationOf(id) ?? 0) > before);
 }

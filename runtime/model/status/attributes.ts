@@ -8,7 +8,7 @@ import type { NodeStatus } from "./schema.ts";
 /** The cluster's own state, which other parts of the status show. */
 const INTERNAL = /^(?:fail-count-|last-failure-|systole-|#(?!health)|(?:standby|maintenance|shutdown|terminate)$)/;
 /** These names contain a resource id, which may look like the name of a secret: `master-keycloak`. */
-const OF_A_RESOURCE = /^(?:master|fail-count|last-failure|systole-report|replication)-/;
+const PER_RESOURCE = /^(?:master|fail-count|last-failure|systole-report|replication)-/;
 
 /** Limits of the short view. */
 const MAX_VALUES = 3;
@@ -16,7 +16,7 @@ const MAX_NODES = 4;
 const MAX_VALUE_CHARACTERS = 40;
 
 function redacted(name: string, value: string): string {
-  return value !== "" && soundsSecret(name) && !OF_A_RESOURCE.test(name) ? BLOT : valueWithoutMarked(value);
+  return value !== "" && soundsSecret(name) && !PER_RESOURCE.test(name) ? BLOT : valueWithoutMarked(value);
 }
 
 export function withRedactedAttributes(node: NodeStatus): NodeStatus {

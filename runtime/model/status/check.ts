@@ -27,7 +27,7 @@ export function findingsOf(status: ClusterStatus): Finding[] {
     if (standby) found.push({ level: 1, text: `node ${name} is in standby` });
     if (maintenance && !status.maintenance) found.push({ level: 1, text: `node ${name} is in maintenance` });
   }
-  found.push(...resources.flatMap((resource) => ofResource(resource, false)));
+  found.push(...resources.flatMap((resource) => resourceFindings(resource, false)));
   for (const { id, activities } of promotablePrimitives(resources))
     for (const { node, pending } of activities)
       if (pending !== undefined) found.push({ level: 1, text: `${id} is ${pending} on ${node}` });
@@ -41,10 +41,10 @@ export function findingsOf(status: ClusterStatus): Finding[] {
 }
 
 /** An enabled resource must be running or starting somewhere. */
-function ofResource(resource: ResourceStatus, disabledAbove: boolean): Finding[] {
+function resourceFindings(resource: ResourceStatus, disabledAbove: boolean): Finding[] {
   const { id, members, activities } = resource;
   const disabled = disabledAbove || resource.disabled;
-  if (resource.kind !== "primitive") return members.flatMap((member) => ofResource(member, disabled));
+  if (resource.kind !== "primitive") return members.flatMap((member) => resourceFindings(member, disabled));
   if (activities.some(({ blocked }) => blocked)) {
     return [{ level: 2, text: `${id} has failed, and the cluster can do nothing about it` }];
   }

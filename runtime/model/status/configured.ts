@@ -29,14 +29,14 @@ interface Primitive extends Pick<HistoryContext, "promotable" | "failureTimeoutM
 }
 
 /** The cache entry of a top-level resource. */
-interface Whole {
+interface CachedResource {
   /** The defaults and templates that it was read with. */
   readonly inherited: readonly Element[] | undefined;
   readonly stopped: ResourceStatus;
   readonly primitives: readonly Primitive[];
 }
 
-interface Reading {
+interface CachedHistory {
   readonly history: ResourceOnNode;
   readonly promotable: boolean;
 }
@@ -48,9 +48,9 @@ export interface Connection {
 }
 
 const known = new WeakMap<Configuration, Configured>();
-const wholes = new WeakMap<Element, Whole>();
+const resourceCache = new WeakMap<Element, CachedResource>();
 /** Only histories without failures are cached: a failure's meaning depends on the time and on fencing. */
-const readings = new WeakMap<Element, Reading | "stopped">();
+const historyCache = new WeakMap<Element, CachedHistory | "stopped">();
 
 /** A failed stop causes fencing, unless on-fail is ignore or block. */
 function fencesOnFailedStop({ config }: ConfiguredResource, { input }: Configuration): boolean {
@@ -81,15 +81,19 @@ function primitiveOf(resource: ConfiguredResource, configuration: Configuration)
 }
 
 /** `inherited`: the defaults and templates; undefined when they have rules or references, so that nothing can be reused. */
-function wholeOf(element: Element, inherited: readonly Element[] | undefined, configuration: Configuration): Whole {
-  const before = wholes.get(element);
+function cachedResource(
+  element: Element,
+  inherited: readonly Element[] | undefined,
+  configuration: Configuration,
+): CachedResource {
+  const before = resourceCache.get(element);
   if (before?.inherited !== undefined && inherited !== undefined && sameElements(before.inherited, inherited))
     return before;
   const resource = readResource(configuration, element);
   const primitives = primitivesOf(resource).map((primitive) => primitiveOf(primitive, configuration));
-  const whole = { inherited, stopped: stoppedStatus(resource), primitives };
-  if (variableParts(element).length === 0) wholes.set(element, whole);
-  return whole;
+  const cached = { inherited, stopped: stoppedStatus(resource), primitives };
+  if (variableParts(element).length === 0) resourceCache.set(element, cached);
+  return cached;
 }
 
 export class Configured {
@@ -109,13 +113,13 @@ export class Configured {
     const shared = [...childrenNamed(configuration.element, "rsc_defaults"), ...childrenNamed(resources, "template")];
     const inherited = shared.every((element) => variableParts(element).length === 0) ? shared : undefined;
     yield* eachInSteps(resources?.children ?? [], (element) => {
-      if (isResource(element)) configured.#add(wholeOf(element, inherited, configuration));
+      if (isResource(element)) configured.#add(cachedResource(element, inherited, configuration));
     });
     known.set(configuration, configured);
     return configured;
   }
 
-  #add({ stopped, primitives }: Whole): void {
+  #add({ stopped, primitives }: CachedResource): void {
     this.tree.push(stopped);
     for (const primitive of primitives) {
       const { id, agent, guest } = primitive;
@@ -132,7 +136,7 @@ export class Configured {
     node: string,
     { epochMs, fencing }: Pick<HistoryContext, "epochMs" | "fencing">,
   ): ResourceOnNode | undefined {
-    const before = readings.get(element);
+    const before = historyCache.get(element);
     if (before === "stopped") return undefined;
     const base = before?.history.base ?? baseId(element.attributes["id"] ?? "");
     const { promotable = false, failureTimeoutMs = 0 } = this.primitives.get(base) ?? {};
@@ -141,7 +145,7 @@ export class Configured {
     if (history.hasFailures) return history;
     const { role, pending } = history.activity;
     const isStopped = role === "Stopped" && pending === undefined && history.agent !== REMOTE_AGENT;
-    readings.set(element, isStopped ? "stopped" : { history, promotable });
+    historyCache.set(element, isStopped ? "stopped" : { history, promotable });
     return isStopped ? undefined : history;
   }
 }

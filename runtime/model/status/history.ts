@@ -105,7 +105,7 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
     state.pending = undefined;
     const failed = hasFailed(entry);
     hasFailures ||= failed;
-    if (failed && !isOver(entry, context))
+    if (failed && !hasExpired(entry, context))
       failures.set(`${entry.operation} ${entry.callId}`, failedOperation(entry, id, node));
     apply(entry, failed, state, context);
   }
@@ -142,7 +142,7 @@ function hasFailed(entry: Entry): boolean {
   return entry.rc !== (entry.expected ?? 0) && !(entry.operation === "stop" && entry.rc === 7);
 }
 
-function isOver(entry: Entry, context: HistoryContext): boolean {
+function hasExpired(entry: Entry, context: HistoryContext): boolean {
   if (context.failureTimeoutMs === 0 || entry.changed === 0) return false;
   return entry.changed * 1000 + context.failureTimeoutMs <= context.epochMs;
 }

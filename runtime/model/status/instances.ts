@@ -15,20 +15,20 @@ import { type NodeFacts, readNodes } from "./nodes.ts";
 
 function membersOf(
   cib: Element,
-  standing: Standing | undefined,
+  quorumState: Standing | undefined,
   moment: Moment,
 ): { nodes: NodeFacts[]; fencing: boolean } {
   const configuration = configurationAt(cib, moment);
   const fencing = propertiesIn(configuration).fencingEnabled;
-  const nodes = readNodes(cib, [], { standing, configuration }).filter(
+  const nodes = readNodes(cib, [], { quorumState, configuration }).filter(
     ({ type }) => type !== "remote" && type !== "ping",
   );
   return { nodes: nodes.sort((a, b) => (a.name < b.name ? -1 : 1)), fencing };
 }
 
 /** All nodes, sorted by name. */
-export function clusterNodes(cib: Element, standing?: Standing, moment = lastWritten(cib)): ClusterNode[] {
-  return membersOf(cib, standing, moment).nodes.map(({ name, state, attributes }) => ({
+export function clusterNodes(cib: Element, quorumState?: Standing, moment = lastWritten(cib)): ClusterNode[] {
+  return membersOf(cib, quorumState, moment).nodes.map(({ name, state, attributes }) => ({
     name,
     online: state === "online",
     ...(isTrue(attributes.get("maintenance")) ? { maintenance: true } : {}),
@@ -46,11 +46,11 @@ export function nodeAttribute(cib: Element, node: string, name: string, moment =
 export function runningInstances(
   cib: Element,
   resource: string,
-  standing?: Standing,
+  quorumState?: Standing,
   moment = lastWritten(cib),
 ): RunningInstance[] {
   const base = baseId(resource);
-  const { nodes, fencing } = membersOf(cib, standing, moment);
+  const { nodes, fencing } = membersOf(cib, quorumState, moment);
   const context = { promotable: false, failureTimeoutMs: 0, epochMs: 0, fencing };
   return nodes.flatMap(({ name, state, nodeState }) => {
     // A resource may still run on a lost node until that is fenced, which clears its history.

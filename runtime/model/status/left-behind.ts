@@ -13,9 +13,9 @@ import type { RuleInput } from "../values/rule.ts";
 import { isTrue, parseBoolean } from "../values/text.ts";
 import type { LeftBehind } from "./schema.ts";
 
-export type Leftover = Omit<LeftBehind, "sinceEpochMs">;
+export type Override = Omit<LeftBehind, "sinceEpochMs">;
 
-export function leftBehind(cib: Element, epochMs: number, zoneMinutes: ZoneOffset = 0): Leftover[] {
+export function leftBehind(cib: Element, epochMs: number, zoneMinutes: ZoneOffset = 0): Override[] {
   const written = childNamed(childNamed(cib, "configuration"), "constraints");
   return [
     ...stoppedCluster(cib),
@@ -24,7 +24,7 @@ export function leftBehind(cib: Element, epochMs: number, zoneMinutes: ZoneOffse
   ];
 }
 
-function stoppedCluster(cib: Element): Leftover[] {
+function stoppedCluster(cib: Element): Override[] {
   const hold = holdOf(cib);
   const text = "managed services are kept stopped by a stop of the cluster";
   return hold === undefined ? [] : [{ kind: "stopped", text, command: commandLine("cluster", "start"), element: HOLD }];
@@ -48,21 +48,21 @@ function optionsOf(owner: Element | undefined, kind: string, input: RuleInput): 
   }));
 }
 
-const optionLeftovers = cachedPerConfiguration(({ element, input }): readonly Leftover[] => [
+const optionLeftovers = cachedPerConfiguration(({ element, input }): readonly Override[] => [
   ...optionsOf(childNamed(element, "crm_config"), "cluster_property_set", input).flatMap(clusterMaintenance),
   ...childrenNamed(childNamed(element, "nodes"), "node").flatMap((node) => nodeLeftovers(node, input)),
   ...resourceLeftovers(childNamed(element, "resources"), input),
 ]);
 
-function clusterMaintenance({ name, value, ...source }: Option): Leftover[] {
+function clusterMaintenance({ name, value, ...source }: Option): Override[] {
   if (name !== "maintenance-mode" || !isTrue(value)) return [];
   const text = "the cluster is in maintenance";
   return [{ kind: "maintenance", text, command: commandLine("maintenance", "off"), ...source }];
 }
 
-function nodeLeftovers(node: Element, input: RuleInput): Leftover[] {
+function nodeLeftovers(node: Element, input: RuleInput): Override[] {
   const uname = node.attributes["uname"] ?? node.attributes["id"] ?? "";
-  return optionsOf(node, "instance_attributes", input).flatMap(({ name, value, ...source }): Leftover[] => {
+  return optionsOf(node, "instance_attributes", input).flatMap(({ name, value, ...source }): Override[] => {
     if (!isTrue(value)) return [];
     if (name === "standby") {
       return [{ kind: "standby", text: `${uname} is in standby`, command: commandLine("online", uname), ...source }];
@@ -73,7 +73,7 @@ function nodeLeftovers(node: Element, input: RuleInput): Leftover[] {
   });
 }
 
-function resourceLeftovers(parent: Element | undefined, input: RuleInput, found: Leftover[] = []): Leftover[] {
+function resourceLeftovers(parent: Element | undefined, input: RuleInput, found: Override[] = []): Override[] {
   for (const child of parent?.children ?? []) {
     if (!isResource(child) && child.name !== "template") continue;
     const { id = "", class: resourceClass, provider, type } = child.attributes;
@@ -86,7 +86,7 @@ function resourceLeftovers(parent: Element | undefined, input: RuleInput, found:
   return found;
 }
 
-function resourceLeftover(id: string, { name, value, ...source }: Option): Leftover[] {
+function resourceLeftover(id: string, { name, value, ...source }: Option): Override[] {
   const unmanaged = name === "is-managed" && parseBoolean(value) === false;
   if (!unmanaged && !(name === "maintenance" && isTrue(value))) return [];
   const text = unmanaged ? `${id} is not managed` : `${id} is in maintenance`;
@@ -95,7 +95,7 @@ function resourceLeftover(id: string, { name, value, ...source }: Option): Lefto
 }
 
 /** Constraints from `resource move`, Systole's or Pacemaker's. */
-function moveLeftover(location: Element, epochMs: number): Leftover[] {
+function moveLeftover(location: Element, epochMs: number): Override[] {
   const { id = "", rsc } = location.attributes;
   const kept = id.startsWith("cli-prefer-") ? "on" : id.startsWith("cli-ban-") ? "off" : undefined;
   if (kept === undefined || rsc === undefined) return [];

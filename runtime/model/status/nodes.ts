@@ -25,7 +25,7 @@ export interface NodeFacts {
 }
 
 export interface NodeContext {
-  readonly standing: Standing | undefined;
+  readonly quorumState: Standing | undefined;
   readonly configuration: Configuration;
 }
 
@@ -75,9 +75,11 @@ function facts(
   context: NodeContext,
 ): NodeFacts {
   const attributes = nodeAttributes(context.configuration, id, nodeState);
-  const judged =
-    type === "remote" || type === "ping" ? { state: "offline" as const } : judge(id, nodeState, attributes, context);
-  return { id, name, type, element, nodeState, attributes, ...judged };
+  const derived =
+    type === "remote" || type === "ping"
+      ? { state: "offline" as const }
+      : deriveState(id, nodeState, attributes, context);
+  return { id, name, type, element, nodeState, attributes, ...derived };
 }
 
 /** Accepts `true`, or a timestamp (since Pacemaker 2.1.7). */
@@ -85,26 +87,26 @@ function holds(text: string | undefined): boolean {
   return text !== undefined && (isTrue(text) || text === "online" || Number(text) > 1);
 }
 
-interface Judgement {
+interface DerivedState {
   readonly state: NodeState;
   readonly reason?: string;
 }
 
-function judge(
+function deriveState(
   id: string,
   nodeState: Element | undefined,
   attributes: ReadonlyMap<string, string>,
   context: NodeContext,
-): Judgement {
-  const written = judgeWritten(nodeState, attributes, context);
-  const view = context.standing?.view;
+): DerivedState {
+  const written = recordedState(nodeState, attributes, context);
+  const view = context.quorumState?.view;
   if (view === undefined) return written;
   const present = view.members.some((member) => `${member.id}` === id);
   if (present) {
     if (written.state === "online" || written.state === "shutting-down") return written;
     return { state: "pending", reason: "it is a member, but does not take part yet" };
   }
-  const account = context.standing?.missing.find((one) => `${one.id}` === id)?.account;
+  const account = context.quorumState?.missing.find((one) => `${one.id}` === id)?.account;
   const left = account === "left" || view.departures.some((one) => `${one.id}` === id && one.cause === "left");
   if (left || account === "fenced" || account === "loss-accepted") return { state: "offline" };
   if (written.state === "offline" || written.state === "unclean") return written;
@@ -113,11 +115,11 @@ function judge(
 }
 
 /** The state from the status section alone, as Pacemaker's scheduler determines it. */
-function judgeWritten(
+function recordedState(
   nodeState: Element | undefined,
   attributes: ReadonlyMap<string, string>,
   context: NodeContext,
-): Judgement {
+): DerivedState {
   const { fencingEnabled, startupFencing } = propertiesIn(context.configuration);
   if (nodeState === undefined) {
     if (!startupFencing) return { state: "offline" };
@@ -125,14 +127,16 @@ function judgeWritten(
   }
   const { in_ccm: inView, crmd, join, expected = "down" } = nodeState.attributes;
   const member = holds(inView);
-  const talks = holds(crmd);
+  const isDaemonUp = holds(crmd);
   const leaving = Number(attributes.get("shutdown") ?? "0") > 0;
-  if (member && talks && join === "member") return { state: leaving ? "shutting-down" : "online" };
+  if (member && isDaemonUp && join === "member") return { state: leaving ? "shutting-down" : "online" };
   if (leaving || expected === "down") {
-    return member || talks ? { state: "pending", reason: "it is not ready to run resources" } : { state: "offline" };
+    return member || isDaemonUp
+      ? { state: "pending", reason: "it is not ready to run resources" }
+      : { state: "offline" };
   }
-  if (!fencingEnabled) return member && talks ? { state: "pending" } : { state: "offline" };
+  if (!fencingEnabled) return member && isDaemonUp ? { state: "pending" } : { state: "offline" };
   if (!member) return { state: "unclean", reason: "it is no longer part of the cluster and not confirmed off" };
-  if (!talks) return { state: "unclean", reason: "its Systole process is no longer there" };
+  if (!isDaemonUp) return { state: "unclean", reason: "its Systole process is no longer there" };
   return { state: "pending", reason: "it has not joined yet" };
 }

@@ -5,14 +5,14 @@ import { childrenNamed, type Element, element, withChildren } from "../../kernel
 import { ITEMS_A_STEP, type Steps } from "../steps.ts";
 import { Problems } from "../validate/problem.ts";
 import { surveyConfiguration } from "../validate/structure.ts";
-import { checkWithoutEffect } from "../validate/without-effect.ts";
+import { checkIneffective } from "../validate/without-effect.ts";
 
 /** Cached, because every status needs it. */
 const known = new WeakMap<Element, readonly string[]>();
 /** Section children known to be free of such problems, regardless of their siblings. */
 const sound = new WeakSet<Element>();
 
-export function* saidInVain(configuration: Element): Steps<readonly string[]> {
+export function* ineffectiveSettings(configuration: Element): Steps<readonly string[]> {
   const remembered = known.get(configuration);
   if (remembered !== undefined) return remembered;
   const sections: Element[] = [];
@@ -45,7 +45,7 @@ function sharesOperations(one: Element): boolean {
 function textsOf(sections: readonly Element[]): string[] {
   const problems = new Problems("errors");
   const above = { parent: undefined, name: "cib", id: undefined };
-  checkWithoutEffect(
+  checkIneffective(
     surveyConfiguration(element("configuration", {}, sections), above, new Problems("errors")),
     problems,
   );

@@ -1,7 +1,7 @@
 // Formats the parts of a cluster status as text, for both the terminal and a web page. Layout and colours are left to them.
 
 import { commandLine } from "../command-line.ts";
-import { inWords } from "../values/duration.ts";
+import { formatRoughDuration } from "../values/duration.ts";
 import { formatInstant } from "../values/iso8601.ts";
 import { INFINITY } from "../values/score.ts";
 import { isDegraded } from "./reports.ts";
@@ -60,22 +60,22 @@ export function quorumReason({ quorum: { reason, waitingFor }, localNode = "This
 export function clusterRemarks(status: ClusterStatus, isFull = false): Words[] {
   const { quorum, maintenance, fencing } = status;
   const remarks: Words[] = [];
-  const say = (text: string, tone: Tone = "warn"): void => void remarks.push({ text, tone });
-  if (!quorum.quorate || !quorum.primary || !quorum.established) say(isFull ? quorum.reason : quorumReason(status));
-  if (maintenance) say("Maintenance mode: nothing is started, stopped or monitored.");
+  const add = (text: string, tone: Tone = "warn"): void => void remarks.push({ text, tone });
+  if (!quorum.quorate || !quorum.primary || !quorum.established) add(isFull ? quorum.reason : quorumReason(status));
+  if (maintenance) add("Maintenance mode: nothing is started, stopped or monitored.");
   if (!fencing.enabled)
-    say("Fencing is disabled: a lost node counts as off, although it may still run and damage data.");
-  else if (fencing.devices === 0) say(NO_FENCE_DEVICE, "bad");
-  if (quorum.arbiter !== undefined) remarks.push(arbiterWords(quorum.arbiter));
-  if (quorum.acceptsLoss) say("acceptLoss is set: acknowledged changes may be lost.");
+    add("Fencing is disabled: a lost node counts as off, although it may still run and damage data.");
+  else if (fencing.devices === 0) add(NO_FENCE_DEVICE, "bad");
+  if (quorum.arbiter !== undefined) remarks.push(formatArbiter(quorum.arbiter));
+  if (quorum.acceptsLoss) add("acceptLoss is set: acknowledged changes may be lost.");
   return remarks;
 }
 
-function arbiterWords({ text, given, reachable, votes }: NonNullable<ClusterStatus["quorum"]["arbiter"]>): Words {
+function formatArbiter({ text, given, reachable, votes }: NonNullable<ClusterStatus["quorum"]["arbiter"]>): Words {
   const last =
     given === undefined ? "" : `; last given to ${given.nodes.join(", ")}, in primary view ${given.primaryNumber}`;
-  const words = `${text.charAt(0).toUpperCase()}${text.slice(1)}${last}.`.replace(/\.\.$/, ".");
-  return { text: words, tone: votes && reachable !== false ? "dim" : "warn" };
+  const sentence = `${text.charAt(0).toUpperCase()}${text.slice(1)}${last}.`.replace(/\.\.$/, ".");
+  return { text: sentence, tone: votes && reachable !== false ? "dim" : "warn" };
 }
 
 /** "online, coordinator, standby (this node)" */
@@ -87,9 +87,9 @@ export function nodeLook(node: NodeStatus): Look {
     node.standby ? "standby" : "",
     node.maintenance ? "maintenance" : "",
     node.kind === "member" ? "" : node.kind,
-  ].filter((word) => word !== "");
+  ].filter((extra) => extra !== "");
   const because = node.reason === undefined ? "" : ` because ${node.reason}`;
-  const look = (sign: Look["sign"], tone: Tone, state: string): Look => ({
+  const label = (sign: Look["sign"], tone: Tone, state: string): Look => ({
     sign,
     tone,
     nameTone: tone,
@@ -97,15 +97,15 @@ export function nodeLook(node: NodeStatus): Look {
   });
   switch (node.state) {
     case "online":
-      return look("good", node.standby || node.maintenance ? "warn" : "good", "online");
+      return label("good", node.standby || node.maintenance ? "warn" : "good", "online");
     case "pending":
-      return look("busy", "warn", "joining");
+      return label("busy", "warn", "joining");
     case "shutting-down":
-      return look("busy", "warn", "shutting down");
+      return label("busy", "warn", "shutting down");
     case "offline":
-      return look("idle", "dim", "offline");
+      return label("idle", "dim", "offline");
     case "unclean":
-      return look("bad", "bad", "UNCLEAN");
+      return label("bad", "bad", "UNCLEAN");
   }
 }
 
@@ -218,7 +218,8 @@ function failedOperationText(same: SameFailure): string {
 
 /** "web is kept on node1 by a move, for 3 days; "systole resource clear web" ends it" */
 export function leftBehindText({ text, command, sinceEpochMs }: LeftBehind, nowEpochMs: number): string {
-  const age = sinceEpochMs === undefined ? "" : `, for ${inWords(Math.round((nowEpochMs - sinceEpochMs) / 1000))}`;
+  const age =
+    sinceEpochMs === undefined ? "" : `, for ${formatRoughDuration(Math.round((nowEpochMs - sinceEpochMs) / 1000))}`;
   return `${text}${age}; "${command}" ends it`;
 }
 
@@ -233,11 +234,11 @@ const FENCED: Readonly<Record<string, string>> = {
 
 /** "12:00:01 node3 was switched off (through p3, by node1, 812 ms)" */
 export function fencingWords(record: FencingRecord): Words {
-  const deed = FENCED[record.action] ?? `fenced (${record.action})`;
+  const action = FENCED[record.action] ?? `fenced (${record.action})`;
   const what = {
-    pending: `${record.target} is being ${deed}`,
-    done: `${record.target} was ${deed}`,
-    failed: `${record.target} could NOT be ${deed}`,
+    pending: `${record.target} is being ${action}`,
+    done: `${record.target} was ${action}`,
+    failed: `${record.target} could NOT be ${action}`,
   }[record.state];
   const details = [
     record.device === undefined ? "" : `through ${record.device}`,

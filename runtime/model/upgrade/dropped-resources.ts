@@ -4,10 +4,10 @@
 import { type Element, withChildren } from "../../kernel/cib/element.ts";
 import { rewriteWithin } from "./rewrite.ts";
 
-const GONE_CLASSES = new Set(["nagios", "upstart"]);
+const REMOVED_CLASSES = new Set(["nagios", "upstart"]);
 
-function isGoneClass(entry: Element): boolean {
-  return GONE_CLASSES.has((entry.attributes["class"] ?? "").toLowerCase());
+function isRemovedClass(entry: Element): boolean {
+  return REMOVED_CLASSES.has((entry.attributes["class"] ?? "").toLowerCase());
 }
 
 interface Dropped {
@@ -22,7 +22,8 @@ function collect(parent: Element, dropped: Dropped): void {
     if (id === undefined) continue;
     if (child.name === "primitive") {
       const { template } = child.attributes;
-      if (isGoneClass(child) || (template !== undefined && dropped.templates.has(template))) dropped.resources.add(id);
+      if (isRemovedClass(child) || (template !== undefined && dropped.templates.has(template)))
+        dropped.resources.add(id);
     } else if (child.name === "group" || child.name === "clone") {
       const members = child.children.filter((member) => member.name === "primitive" || member.name === "group");
       if (members.every((member) => dropped.resources.has(member.attributes["id"] ?? ""))) dropped.resources.add(id);
@@ -37,7 +38,7 @@ export function withoutDropped(configuration: Element): Element {
   const section = configuration.children.find((child) => child.name === "resources");
   for (const template of section?.children ?? []) {
     const { id } = template.attributes;
-    if (template.name === "template" && id !== undefined && isGoneClass(template)) dropped.templates.add(id);
+    if (template.name === "template" && id !== undefined && isRemovedClass(template)) dropped.templates.add(id);
   }
   if (section !== undefined) collect(section, dropped);
   if (dropped.templates.size === 0 && dropped.resources.size === 0) return configuration;

@@ -6,7 +6,7 @@ import { withoutDropped } from "./dropped-resources.ts";
 import { renamedPair, rewriteWithin, someWithin } from "./rewrite.ts";
 
 /** Prefix of generated ids. */
-const MADE = "pcmk__3_10_upgrade-";
+const ID_PREFIX = "pcmk__3_10_upgrade-";
 
 const RENAMED_PROPERTIES: Readonly<Record<string, string>> = {
   "crmd-finalization-timeout": "join-finalization-timeout",
@@ -17,11 +17,11 @@ const RENAMED_PROPERTIES: Readonly<Record<string, string>> = {
 const PAIR_SETS = new Set(["cluster_property_set", "instance_attributes", "meta_attributes", "utilization"]);
 const RESOURCES = new Set(["primitive", "template", "group", "clone", "master", "bundle", "rsc_defaults"]);
 const OPERATIONS = new Set(["op", "op_defaults"]);
-const GONE_CLASSES = new Set(["nagios", "upstart"]);
-const GONE_ELEMENTS = new Set(["master", "rkt", "lifetime"]);
+const REMOVED_CLASSES = new Set(["nagios", "upstart"]);
+const REMOVED_ELEMENTS = new Set(["master", "rkt", "lifetime"]);
 
 /** Obsolete meta attributes. */
-function isGoneMeta(name: string, set: Element, owner: Element): boolean {
+function isRemovedMeta(name: string, set: Element, owner: Element): boolean {
   if (set.name !== "meta_attributes") return false;
   if (name === "restart-type") return RESOURCES.has(owner.name);
   return (name === "can_fail" || name === "role_after_failure") && OPERATIONS.has(owner.name);
@@ -32,36 +32,36 @@ function isOldProperty(name: string, value: string | undefined): boolean {
   return name === "remove-after-stop" || RENAMED_PROPERTIES[name] !== undefined;
 }
 
-function offendingPair(pair: Element, set: Element, owner: Element): boolean {
+function isObsoletePair(pair: Element, set: Element, owner: Element): boolean {
   const { name, value, "id-ref": reference } = pair.attributes;
   if (reference !== undefined) return name !== undefined;
   if (value === undefined) return true;
   if (name === undefined) return false;
-  return set.name === "cluster_property_set" ? isOldProperty(name, value) : isGoneMeta(name, set, owner);
+  return set.name === "cluster_property_set" ? isOldProperty(name, value) : isRemovedMeta(name, set, owner);
 }
 
 /** Resources and constraints known to be up to date. Every node checks after each change, which touches few of them. */
 const current = new WeakSet<Element>();
 
 /** True if the configuration is valid in schema 3.10 but not in 4.0. */
-export function offendsFourthGeneration(configuration: Element): boolean {
+export function needsFourthGeneration(configuration: Element): boolean {
   return configuration.children.some((section) =>
     section.children.some((child) => {
       if (current.has(child)) return false;
-      if (offends(child, section) || someWithin(child, offends)) return true;
+      if (isObsolete(child, section) || someWithin(child, isObsolete)) return true;
       if (section.name === "resources" || section.name === "constraints") current.add(child);
       return false;
     }),
   );
 }
 
-function offends(child: Element, parent: Element): boolean {
+function isObsolete(child: Element, parent: Element): boolean {
   const { name, attributes } = child;
   if (PAIR_SETS.has(name)) {
-    return child.children.some((pair) => pair.name === "nvpair" && offendingPair(pair, child, parent));
+    return child.children.some((pair) => pair.name === "nvpair" && isObsoletePair(pair, child, parent));
   }
-  if (GONE_ELEMENTS.has(name) || attributes["masters"] !== undefined) return true;
-  if (name === "primitive" || name === "template") return GONE_CLASSES.has(attributes["class"] ?? "");
+  if (REMOVED_ELEMENTS.has(name) || attributes["masters"] !== undefined) return true;
+  if (name === "primitive" || name === "template") return REMOVED_CLASSES.has(attributes["class"] ?? "");
   if (name === "node") return attributes["type"] === "ping";
   if (name === "rsc_location") return child.children.filter((rule) => rule.name === "rule").length > 1;
   if (name === "fencing-level") return Number(attributes["index"]) > 9;
@@ -124,7 +124,7 @@ function upgradePair(pair: Element, set: Element, owner: Element): readonly Elem
   if (reference !== undefined) return [pair];
   if (value === undefined) return [];
   if (name === undefined) return [pair];
-  if (isGoneMeta(name, set, owner)) return [];
+  if (isRemovedMeta(name, set, owner)) return [];
   if (set.name !== "cluster_property_set" || !isOldProperty(name, value)) return [pair];
   if (name === "stonith-action") return [renamedPair(pair, name, "off")];
   const better = RENAMED_PROPERTIES[name];
@@ -133,7 +133,7 @@ function upgradePair(pair: Element, set: Element, owner: Element): readonly Elem
 
 /** <master> becomes a promotable clone, regardless of its own meta attributes. */
 function upgradePromotable(master: Element): Element {
-  const id = `${MADE}promotable-legacy-${master.attributes["id"]}-meta_attributes`;
+  const id = `${ID_PREFIX}promotable-legacy-${master.attributes["id"]}-meta_attributes`;
   const pair = element("nvpair", { id: `${id}-promotable`, name: "promotable", value: "true" });
   const meta = element("meta_attributes", { id, score: "INFINITY" }, [pair]);
   const inner = rewriteWithin(master, upgradeElement);
@@ -150,7 +150,7 @@ function withBans(configuration: Element, nodes: readonly string[]): Element {
   if (nodes.length === 0) return configuration;
   const bans = nodes.map((node) =>
     element("rsc_location", {
-      id: `${MADE}ping-node-ban-${node}`,
+      id: `${ID_PREFIX}ping-node-ban-${node}`,
       "rsc-pattern": ".*",
       node,
       score: "-INFINITY",
@@ -173,7 +173,7 @@ function upgradeLocation(original: Element): readonly Element[] {
   if (rules.length < 2) return [lifetime === undefined ? location : withLifetime(location, lifetime)];
   const others = location.children.filter((child) => child.name === "resource_set");
   return rules.map((rule, index) => {
-    const id = `${MADE}${location.attributes["id"]}-${index + 1}`;
+    const id = `${ID_PREFIX}${location.attributes["id"]}-${index + 1}`;
     const one = withAttributes(withChildren(location, [...others, rule]), { id });
     return lifetime === undefined ? one : withLifetime(one, lifetime);
   });
@@ -183,14 +183,14 @@ function withLifetime(location: Element, lifetime: Element): Element {
   const { id, node, score } = location.attributes;
   const rules = location.children.filter((child) => child.name === "rule");
   const sets = location.children.filter((child) => child.name === "resource_set");
-  const own = rules.length > 0 ? rules : [nodeRule(`${MADE}${id}-node-score-rule`, node, score)];
+  const own = rules.length > 0 ? rules : [nodeRule(`${ID_PREFIX}${id}-node-score-rule`, node, score)];
   const [first, ...more] = lifetime.children.filter((child) => child.name === "rule");
   const either =
     more.length === 0 || first === undefined
       ? [first]
-      : [element("rule", { id: `${MADE}${id}-lifetime-or-rule`, "boolean-op": "or" }, [first, ...more])];
+      : [element("rule", { id: `${ID_PREFIX}${id}-lifetime-or-rule`, "boolean-op": "or" }, [first, ...more])];
   const conditions = [...own, ...either.filter((rule) => rule !== undefined)];
-  const both = element("rule", { id: `${MADE}${id}-lifetime-and-rule`, "boolean-op": "and" }, conditions);
+  const both = element("rule", { id: `${ID_PREFIX}${id}-lifetime-and-rule`, "boolean-op": "and" }, conditions);
   return withAttributes(withChildren(location, [...sets, both]), { node: undefined, score: undefined });
 }
 

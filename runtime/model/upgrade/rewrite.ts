@@ -9,15 +9,15 @@ export function rewriteWithin(parent: Element, replace: Replace): Element {
   if (parent.children.length === 0) return parent;
   const children: Element[] = [];
   for (const child of parent.children) {
-    const made = replace(child, parent);
-    if (made === undefined) children.push(rewriteWithin(child, replace));
-    else children.push(...made);
+    const replaced = replace(child, parent);
+    if (replaced === undefined) children.push(rewriteWithin(child, replace));
+    else children.push(...replaced);
   }
   return withChildren(parent, children);
 }
 
-export function someWithin(parent: Element, asked: (child: Element, parent: Element) => boolean): boolean {
-  return parent.children.some((child) => asked(child, parent) || someWithin(child, asked));
+export function someWithin(parent: Element, predicate: (child: Element, parent: Element) => boolean): boolean {
+  return parent.children.some((child) => predicate(child, parent) || someWithin(child, predicate));
 }
 
 export function renamedPair(pair: Element, name: string, value?: string): Element {

@@ -64,18 +64,18 @@ function propertyChange(pair: Element): Change | undefined {
   }
   const dashed = name.includes("_") ? name.replaceAll("_", "-") : name;
   const underscored = dashed !== name && UNDERSCORED.has(dashed);
-  const asked = underscored ? dashed : name;
-  if (asked === "default-resource-failure-stickiness" && value === "-INFINITY") {
+  const canonical = underscored ? dashed : name;
+  if (canonical === "default-resource-failure-stickiness" && value === "-INFINITY") {
     return { name: "migration-threshold", to: "rsc_defaults", value: "1" };
   }
-  return MOVED_PROPERTIES[asked] ?? (underscored ? { name: dashed } : undefined);
+  return MOVED_PROPERTIES[canonical] ?? (underscored ? { name: dashed } : undefined);
 }
 
 function isPrimitive(parent: Element): boolean {
   return parent.name === "primitive" || parent.name === "template";
 }
 
-function offendingPair(pair: Element, set: Element, owner: Element): boolean {
+function isObsoletePair(pair: Element, set: Element, owner: Element): boolean {
   const name = pair.attributes["name"] ?? "";
   if (set.name === "cluster_property_set") return propertyChange(pair) !== undefined;
   if (owner.name === "op")
@@ -86,22 +86,22 @@ function offendingPair(pair: Element, set: Element, owner: Element): boolean {
 }
 
 /** True if the configuration is valid in schema 2.x but not in 3.0. */
-export function offendsThirdGeneration(configuration: Element): boolean {
+export function needsThirdGeneration(configuration: Element): boolean {
   return someWithin(configuration, (child, parent) => {
     const { attributes } = child;
     if (child.name === "node") return attributes["type"] === "normal";
-    if (child.name === "op") return attributes["requires"] !== undefined || offendingSets(child);
+    if (child.name === "op") return attributes["requires"] !== undefined || hasObsoleteSets(child);
     if (child.name === "rsc_colocation") return NO_SCORE_OF_COLOCATIONS.some((name) => attributes[name] !== undefined);
-    if (child.name === "cluster_property_set" || isPrimitive(child)) return offendingSets(child, parent);
+    if (child.name === "cluster_property_set" || isPrimitive(child)) return hasObsoleteSets(child, parent);
     return false;
   });
 }
 
-function offendingSets(owner: Element, parent?: Element): boolean {
+function hasObsoleteSets(owner: Element, parent?: Element): boolean {
   if (owner.name === "cluster_property_set")
-    return owner.children.some((pair) => offendingPair(pair, owner, parent ?? owner));
+    return owner.children.some((pair) => isObsoletePair(pair, owner, parent ?? owner));
   return owner.children.some((set) =>
-    set.children.some((pair) => pair.name === "nvpair" && offendingPair(pair, set, owner)),
+    set.children.some((pair) => pair.name === "nvpair" && isObsoletePair(pair, set, owner)),
   );
 }
 
@@ -209,8 +209,8 @@ function requiredBy(primitive: Element): string | undefined {
   const starting = operations.filter(
     ({ attributes }) => attributes["name"] === "start" || attributes["name"] === "promote",
   );
-  const said = starting.map((operation) => operation.attributes["requires"]).filter((value) => value !== undefined);
-  const last = said.at(-1);
+  const declared = starting.map((operation) => operation.attributes["requires"]).filter((value) => value !== undefined);
+  const last = declared.at(-1);
   if (last !== undefined) return last;
   const inSets = (setName: string) =>
     starting

@@ -43,9 +43,9 @@ function checkDuration({ element, place }: Found, name: string, problems: Proble
   );
 }
 
-function checkNode(name: string, nodes: readonly string[], tell: (text: string) => void): void {
+function checkNode(name: string, nodes: readonly string[], report: (text: string) => void): void {
   if (nodes.length === 0 || nodes.some((node) => node.toLowerCase() === name.toLowerCase())) return;
-  tell(`There is no node "${name}", so this fences nobody.${didYouMean(name, nodes)}`);
+  report(`There is no node "${name}", so this fences nobody.${didYouMean(name, nodes)}`);
 }
 
 function checkHostMap(found: Found, nodes: readonly string[], problems: Problems): void {

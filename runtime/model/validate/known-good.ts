@@ -18,7 +18,7 @@ const MAX_CHANGED = 64;
 /** Above this fraction of a limit, full validation decides. */
 const NEAR_LIMIT = 0.9;
 /** Elements with non-local effects: others take their class or ids from them. */
-const FAR_REACHING: ReadonlySet<string> = new Set(["template", "bundle", "fencing-level", "tag", "role", "obj_ref"]);
+const NON_LOCAL: ReadonlySet<string> = new Set(["template", "bundle", "fencing-level", "tag", "role", "obj_ref"]);
 
 /** Each limit, and the elements that count towards it. */
 const COUNTED: readonly (readonly [number, readonly string[]])[] = [
@@ -39,7 +39,7 @@ interface Difference {
   readonly added: Unit[];
 }
 
-export class KnownGood {
+export class IncrementalValidator {
   #configuration: Element | undefined;
   /** Element name by id. */
   readonly #ids = new Map<string, string>();
@@ -52,7 +52,7 @@ export class KnownGood {
   #lastAdded: { readonly units: readonly Unit[]; readonly survey: Survey } | undefined;
 
   /** Sets the baseline to a configuration that passed full validation. */
-  learn(configuration: Element, survey: Survey): void {
+  setBaseline(configuration: Element, survey: Survey): void {
     this.#configuration = configuration;
     this.#ids.clear();
     this.#references.clear();
@@ -62,18 +62,18 @@ export class KnownGood {
   }
 
   /** True if the configuration is provably valid. It then becomes the baseline. */
-  follows(configuration: Element): boolean {
+  advanceTo(configuration: Element): boolean {
     const known = this.#configuration;
     if (known === undefined) return false;
     if (known === configuration) return true;
     const difference = differenceOf(known, configuration);
     if (difference === undefined) return false;
-    if (!saysTheSame(difference) && !this.#moves(difference)) return false;
+    if (!isUnchanged(difference) && !this.#apply(difference)) return false;
     this.#configuration = configuration;
     return true;
   }
 
-  #moves(difference: Difference): boolean {
+  #apply(difference: Difference): boolean {
     const removed = this.#knownSurvey(difference.removed) ?? surveyOf(difference.removed);
     const added = surveyOf(difference.added);
     if (removed === undefined || added === undefined || !this.#fits(removed, added)) return false;
@@ -153,7 +153,7 @@ function differenceOf(known: Element, configuration: Element): Difference | unde
     addDifference(after.name, before.children, after.children, difference);
     if (difference.removed.length + difference.added.length > MAX_CHANGED) return undefined;
   }
-  return isNear(difference) ? difference : undefined;
+  return isLocal(difference) ? difference : undefined;
 }
 
 function addDifference(
@@ -190,17 +190,17 @@ function withoutCommonPairs(before: Element, after: Element): readonly [Element,
   const known = new Set(before.children);
   const fresh = new Set(after.children);
   const gone = before.children.filter((child) => !fresh.has(child));
-  const come = after.children.filter((child) => !known.has(child));
-  const arePairs = [...gone, ...come].every(({ name }) => name === "nvpair");
-  if (!arePairs || gone.length === 0 || come.length === 0) return [before, after];
+  const added = after.children.filter((child) => !known.has(child));
+  const arePairs = [...gone, ...added].every(({ name }) => name === "nvpair");
+  if (!arePairs || gone.length === 0 || added.length === 0) return [before, after];
   return [
     { ...before, children: gone },
-    { ...after, children: come },
+    { ...after, children: added },
   ];
 }
 
 /** Elements read back from the log are equal, but not identical. */
-function saysTheSame({ removed, added }: Difference): boolean {
+function isUnchanged({ removed, added }: Difference): boolean {
   const elements = (units: readonly Unit[]): Element[] => units.map(({ element }) => element);
   return (
     removed.every(({ section }, at) => section === added[at]?.section) &&
@@ -209,7 +209,7 @@ function saysTheSame({ removed, added }: Difference): boolean {
 }
 
 /** True if the change has only local effects. A node's contents may change, but not its identity. */
-function isNear({ removed, added }: Difference): boolean {
+function isLocal({ removed, added }: Difference): boolean {
   const identity = (units: readonly Unit[]): string =>
     JSON.stringify(
       units
@@ -217,14 +217,16 @@ function isNear({ removed, added }: Difference): boolean {
         .map(({ element: { attributes } }) => [attributes["id"], attributes["uname"], attributes["type"]].join("\n"))
         .sort(),
     );
-  return identity(removed) === identity(added) && ![...removed, ...added].some(({ element }) => isFarReaching(element));
+  return (
+    identity(removed) === identity(added) && ![...removed, ...added].some(({ element }) => hasNonLocalEffect(element))
+  );
 }
 
-function isFarReaching(element: Element): boolean {
-  if (FAR_REACHING.has(element.name) || element.attributes["class"] === "stonith") return true;
+function hasNonLocalEffect(element: Element): boolean {
+  if (NON_LOCAL.has(element.name) || element.attributes["class"] === "stonith") return true;
   // Its operations must be checked together with its template's.
   if (element.name === "primitive" && element.attributes["template"] !== undefined) return true;
-  return element.children.some(isFarReaching);
+  return element.children.some(hasNonLocalEffect);
 }
 
 /** Validates these section children in isolation; undefined if one has an error. */

@@ -93,7 +93,7 @@ const PROPERTIES = {
 } satisfies Readonly<Record<string, ValueKind>>;
 
 /** Meta attributes of resources and of rsc_defaults. */
-const OF_RESOURCES = {
+const RESOURCE_OPTIONS = {
   "allow-migrate": LOOSE_BOOLEAN,
   "allow-unhealthy-nodes": LOOSE_BOOLEAN,
   "clone-max": INSTANCES,
@@ -128,7 +128,7 @@ const OF_RESOURCES = {
 } satisfies Readonly<Record<string, ValueKind>>;
 
 /** Meta attributes of operations and of op_defaults. */
-const OF_OPERATIONS = {
+const OPERATION_OPTIONS = {
   enabled: LOOSE_BOOLEAN,
   interval: DURATION,
   "on-fail": anyCase(oneOf("ignore", "block", "demote", "stop", "restart", "standby", "fence", "restart-container")),
@@ -139,11 +139,11 @@ const OF_OPERATIONS = {
 } satisfies Readonly<Record<string, ValueKind>>;
 
 export type PropertyName = keyof typeof PROPERTIES;
-export type ResourceMetaName = keyof typeof OF_RESOURCES;
-export type OperationMetaName = keyof typeof OF_OPERATIONS;
+export type ResourceMetaName = keyof typeof RESOURCE_OPTIONS;
+export type OperationMetaName = keyof typeof OPERATION_OPTIONS;
 export const CLUSTER_PROPERTIES: Readonly<Record<string, ValueKind>> = PROPERTIES;
-export const RESOURCE_META: Readonly<Record<string, ValueKind>> = OF_RESOURCES;
-export const OPERATION_META: Readonly<Record<string, ValueKind>> = OF_OPERATIONS;
+export const RESOURCE_META: Readonly<Record<string, ValueKind>> = RESOURCE_OPTIONS;
+export const OPERATION_META: Readonly<Record<string, ValueKind>> = OPERATION_OPTIONS;
 
 /** The value that unsets an option. */
 const DEFAULT = "#default";

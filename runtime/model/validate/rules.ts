@@ -10,7 +10,7 @@ import { CIB_LIMITS } from "./limits.ts";
 import type { Problems } from "./problem.ts";
 import { classOf } from "./references.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
-import { checkWithoutEffect } from "./without-effect.ts";
+import { checkIneffective } from "./without-effect.ts";
 
 export function checkRules(survey: Survey, problems: Problems): void {
   checkCounts(survey, problems);
@@ -27,7 +27,7 @@ export function checkRules(survey: Survey, problems: Problems): void {
   checkOrderCycles(survey, problems);
   checkNodes(survey, problems);
   checkFencing(survey, problems);
-  checkWithoutEffect(survey, problems);
+  checkIneffective(survey, problems);
 }
 
 function has(found: Found, ...names: readonly string[]): boolean {
@@ -40,11 +40,11 @@ function checkCounts(survey: Survey, problems: Problems): void {
     ["resources", [...RESOURCE_ELEMENTS, "template"], "resources"],
     ["constraints", ["rsc_location", "rsc_colocation", "rsc_order", "rsc_ticket"], "constraints"],
   ];
-  for (const [limit, names, words] of counted) {
+  for (const [limit, names, noun] of counted) {
     const found = foundNamed(survey, ...names);
     const [first] = found;
     if (first === undefined || found.length <= CIB_LIMITS[limit]) continue;
-    const text = `There are ${found.length} ${words}, more than the ${CIB_LIMITS[limit]} that are taken. Check what generated them, or split the cluster.`;
+    const text = `There are ${found.length} ${noun}, more than the ${CIB_LIMITS[limit]} that are taken. Check what generated them, or split the cluster.`;
     problems.add("error", "too-large", first.place.parent ?? first.place, text);
   }
 }
@@ -63,8 +63,8 @@ function checkPrimitive(found: Found, problems: Problems): void {
     return;
   }
   // Only a warning, so that a stored configuration stays valid. The node refuses to add or run such a resource.
-  const objection = serviceNameProblem(found.element.attributes);
-  if (objection !== undefined) problems.add("warning", "service-name", found.place, objection);
+  const problem = serviceNameProblem(found.element.attributes);
+  if (problem !== undefined) problems.add("warning", "service-name", found.place, problem);
   if (agentClass === "ocf" && provider === undefined) {
     problems.add(
       "error",

@@ -9,7 +9,7 @@ import { checkFenceSettings } from "./fence-settings.ts";
 import { type Problems, shownValue } from "./problem.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
 
-export function checkWithoutEffect(survey: Survey, problems: Problems): void {
+export function checkIneffective(survey: Survey, problems: Problems): void {
   for (const found of foundNamed(survey, "primitive", "template")) checkOperations(found, survey, problems);
   for (const found of foundNamed(survey, "rsc_location")) checkPattern(found, "rsc-pattern", problems);
   for (const found of foundNamed(survey, "fencing-level")) checkPattern(found, "target-pattern", problems);
@@ -86,13 +86,13 @@ function checkPattern(found: Found, attribute: "rsc-pattern" | "target-pattern",
   const read = attribute === "rsc-pattern" ? readResourcePattern(text) : readPattern(text);
   const written = shownValue(attribute, text);
   if ("fault" in read) {
-    const said = `${written} is not an extended regular expression (POSIX), so it matches nothing. ${read.fault}`;
-    problems.add("error", "invalid-value", found.place, said);
+    const message = `${written} is not an extended regular expression (POSIX), so it matches nothing. ${read.fault}`;
+    problems.add("error", "invalid-value", found.place, message);
     return;
   }
   const [stray] = ("pattern" in read ? read.pattern : read).strayEscapes;
   if (stray === undefined) return;
   const letter = stray.slice(1);
-  const said = `${written}: in an extended regular expression (POSIX), "${stray}" is only the letter "${letter}". Write ${INSTEAD[stray] ?? letter} instead.`;
-  problems.add("error", "invalid-value", found.place, said);
+  const message = `${written}: in an extended regular expression (POSIX), "${stray}" is only the letter "${letter}". Write ${INSTEAD[stray] ?? letter} instead.`;
+  problems.add("error", "invalid-value", found.place, message);
 }

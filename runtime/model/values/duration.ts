@@ -26,7 +26,7 @@ export function parseMilliseconds(text: string): number | undefined {
     .replace(/^\s*[+-]?\d+[\d.]*/, "")
     .trim()
     .toLowerCase();
-  const factor = UNITS_MS.find(([words]) => words.test(unit))?.[1];
+  const factor = UNITS_MS.find(([pattern]) => pattern.test(unit))?.[1];
   return factor === undefined ? undefined : Math.trunc(amount * factor);
 }
 
@@ -117,7 +117,7 @@ export function millisecondsToSeconds(milliseconds: number): number {
 }
 
 /** "14 min", "2 h", "45 s". */
-export function inWords(seconds: number): string {
+export function formatRoughDuration(seconds: number): string {
   if (seconds < 120) return `${Math.max(0, seconds)} s`;
   if (seconds < 7200) return `${Math.ceil(seconds / 60)} min`;
   if (seconds < 172_800) return `${Math.ceil(seconds / 3600)} h`;

@@ -3,7 +3,7 @@
 // JavaScript's syntax differs: here [[:digit:]] is a class, \d is the letter d, and (?:…) is an error. The results were checked against the C library; only
 // backreferences (\1) are unsupported.
 
-import { isWordCharacter, runProgram, type Spot, type Step } from "./pattern/program.ts";
+import { type Anchor, isWordCharacter, runProgram, type Step } from "./pattern/program.ts";
 
 /** Maximum program size, with counted repetitions expanded. */
 export const MAX_STEPS = 10_000;
@@ -18,12 +18,12 @@ export interface Pattern {
 }
 
 export function readPattern(text: string): Pattern | { readonly fault: string } {
-  const reader = new Reader(text);
+  const compiler = new Compiler(text);
   try {
-    const steps = reader.read();
-    return { match: (subject) => runProgram(steps, subject), strayEscapes: reader.strayEscapes };
+    const steps = compiler.read();
+    return { match: (subject) => runProgram(steps, subject), strayEscapes: compiler.strayEscapes };
   } catch (error) {
-    if (error instanceof Fault) return { fault: error.message };
+    if (error instanceof PatternError) return { fault: error.message };
     throw error;
   }
 }
@@ -37,7 +37,7 @@ export function readResourcePattern(
   return "fault" in pattern ? pattern : { pattern, inverted };
 }
 
-class Fault extends Error {}
+class PatternError extends Error {}
 
 const CLASSES: Readonly<Record<string, RegExp>> = {
   alnum: /^[\p{L}\p{Nd}]$/u,
@@ -54,7 +54,7 @@ const CLASSES: Readonly<Record<string, RegExp>> = {
   xdigit: /^[0-9A-Fa-f]$/,
 };
 
-const SPOTS: Readonly<Record<string, Spot>> = {
+const ANCHORS: Readonly<Record<string, Anchor>> = {
   b: "word",
   B: "no-word",
   "<": "word-begin",
@@ -78,7 +78,7 @@ interface Count {
 }
 
 /** Recursive descent compiler. */
-class Reader {
+class Compiler {
   readonly strayEscapes: string[] = [];
   readonly #characters: readonly string[];
   #at = 0;
@@ -105,17 +105,17 @@ class Reader {
   }
 
   #choice(): Step[] {
-    const ways = [this.#sequence()];
-    let length = ways[0]?.length ?? 0;
+    const alternatives = [this.#sequence()];
+    let length = alternatives[0]?.length ?? 0;
     while (this.#take("|")) {
-      const way = this.#sequence();
-      length = checked(length + way.length + 2);
-      ways.push(way);
+      const alternative = this.#sequence();
+      length = checked(length + alternative.length + 2);
+      alternatives.push(alternative);
     }
-    const last = ways.pop() ?? [];
+    const last = alternatives.pop() ?? [];
     const steps: Step[] = [];
-    for (const way of ways) {
-      steps.push({ step: "go", first: 1, second: way.length + 2 }, ...way);
+    for (const alternative of alternatives) {
+      steps.push({ step: "go", first: 1, second: alternative.length + 2 }, ...alternative);
       steps.push({ step: "go", first: length - steps.length });
     }
     return [...steps, ...last];
@@ -126,9 +126,9 @@ class Reader {
     for (let next = this.#next; next !== undefined && next !== "|"; next = this.#next) {
       // Outside a group, ")" is literal.
       if (next === ")" && this.#depth > 0) break;
-      const spot = this.#spot();
-      if (spot !== undefined) {
-        steps.push({ step: "spot", spot });
+      const anchor = this.#anchor();
+      if (anchor !== undefined) {
+        steps.push({ step: "spot", anchor });
         continue;
       }
       let part = this.#part();
@@ -140,13 +140,13 @@ class Reader {
   }
 
   /** An anchor. It cannot be repeated: a quantifier after it has no operand. */
-  #spot(): Spot | undefined {
+  #anchor(): Anchor | undefined {
     if (this.#take("^")) return "start";
     if (this.#take("$")) return "end";
     const name = this.#next === "\\" ? (this.#characters[this.#at + 1] ?? "") : "";
-    const spot = Object.hasOwn(SPOTS, name) ? SPOTS[name] : undefined;
-    if (spot !== undefined) this.#at += 2;
-    return spot;
+    const anchor = Object.hasOwn(ANCHORS, name) ? ANCHORS[name] : undefined;
+    if (anchor !== undefined) this.#at += 2;
+    return anchor;
   }
 
   #part(): Step[] {
@@ -159,7 +159,7 @@ class Reader {
     if ("*+?{".includes(character)) {
       const hint =
         character === "?" && this.#characters[this.#at - 2] === "(" ? ' Write a group as (…), without "?:".' : "";
-      throw new Fault(`"${character}" repeats what stands before it, and nothing does.${hint}`);
+      throw new PatternError(`"${character}" repeats what stands before it, and nothing does.${hint}`);
     }
     return [{ step: "character", accepts: (one) => one === character }];
   }
@@ -168,18 +168,19 @@ class Reader {
     this.#groups += 1;
     const slot = this.#groups * 2;
     this.#depth += 1;
-    if (this.#depth > MAX_DEPTH) throw new Fault(`More than ${MAX_DEPTH} groups stand inside one another.`);
+    if (this.#depth > MAX_DEPTH) throw new PatternError(`More than ${MAX_DEPTH} groups stand inside one another.`);
     const inner = this.#choice();
     this.#depth -= 1;
-    if (!this.#take(")")) throw new Fault('A "(" is not closed.');
+    if (!this.#take(")")) throw new PatternError('A "(" is not closed.');
     return [{ step: "note", slot }, ...inner, { step: "note", slot: slot + 1 }];
   }
 
   #escape(): (character: string) => boolean {
     const character = this.#next;
-    if (character === undefined) throw new Fault('It ends with a "\\" that nothing follows.');
+    if (character === undefined) throw new PatternError('It ends with a "\\" that nothing follows.');
     this.#at += 1;
-    if (/^[1-9]$/.test(character)) throw new Fault(`"\\${character}" refers back to a group, which is not supported.`);
+    if (/^[1-9]$/.test(character))
+      throw new PatternError(`"\\${character}" refers back to a group, which is not supported.`);
     const set = Object.hasOwn(SETS, character) ? SETS[character] : undefined;
     if (set !== undefined) return set;
     if (/^[a-z0-9]$/i.test(character)) this.strayEscapes.push(`\\${character}`);
@@ -197,7 +198,7 @@ class Reader {
     const [, least = "", comma = "", most = ""] = match ?? [];
     const count = { least: Number(least), ...(comma === "" || most !== "" ? { most: Number(most || least) } : {}) };
     if (match === null || text === "" || (count.most ?? count.least) < count.least) {
-      throw new Fault(
+      throw new PatternError(
         `"{" begins a number of repetitions, such as {2} or {1,3}, and here is none. Write \\{ for the sign.`,
       );
     }
@@ -220,7 +221,7 @@ class Reader {
       if (this.#next === "-" && this.#characters[this.#at + 1] !== "]") {
         this.#at += 1;
         to = this.#elementOfBracket();
-        if (pointOf(to) < pointOf(from)) throw new Fault(`The range ${from}-${to} is the wrong way round.`);
+        if (pointOf(to) < pointOf(from)) throw new PatternError(`The range ${from}-${to} is the wrong way round.`);
       }
       accepted.push((character) => pointOf(character) >= pointOf(from) && pointOf(character) <= pointOf(to));
     }
@@ -233,7 +234,7 @@ class Reader {
     const name = this.#upTo(":]");
     const set = Object.hasOwn(CLASSES, name) ? CLASSES[name] : undefined;
     if (set === undefined)
-      throw new Fault(`There is no class [:${name}:]. Use one of ${Object.keys(CLASSES).join(", ")}.`);
+      throw new PatternError(`There is no class [:${name}:]. Use one of ${Object.keys(CLASSES).join(", ")}.`);
     return set;
   }
 
@@ -241,11 +242,11 @@ class Reader {
     for (const sign of [".", "="]) {
       if (!this.#take(`[${sign}`)) continue;
       const name = this.#upTo(`${sign}]`);
-      if ([...name].length !== 1) throw new Fault(`[${sign}${name}${sign}] is not a single character.`);
+      if ([...name].length !== 1) throw new PatternError(`[${sign}${name}${sign}] is not a single character.`);
       return name;
     }
     const character = this.#next;
-    if (character === undefined) throw new Fault('A "[" is not closed.');
+    if (character === undefined) throw new PatternError('A "[" is not closed.');
     this.#at += 1;
     return character;
   }
@@ -253,7 +254,7 @@ class Reader {
   #upTo(end: string): string {
     const from = this.#at;
     while (!this.#take(end)) {
-      if (this.#next === undefined) throw new Fault('A "[" is not closed.');
+      if (this.#next === undefined) throw new PatternError('A "[" is not closed.');
       this.#at += 1;
     }
     return this.#characters.slice(from, this.#at - end.length).join("");
@@ -265,7 +266,8 @@ function pointOf(character: string): number {
 }
 
 function checked(length: number): number {
-  if (length > MAX_STEPS) throw new Fault("It is too long, or repeats too much. Make the numbers in {} smaller.");
+  if (length > MAX_STEPS)
+    throw new PatternError("It is too long, or repeats too much. Make the numbers in {} smaller.");
   return length;
 }
 

@@ -48,7 +48,7 @@ export interface Condition {
   readonly terms: readonly Element[];
 }
 
-class SyntaxFault extends Error {}
+class RuleSyntaxError extends Error {}
 
 class Parser {
   readonly #tokens: readonly string[];
@@ -63,7 +63,7 @@ class Parser {
   }
 
   condition(depth: number): Condition {
-    if (depth > MAX_DEPTH) throw new SyntaxFault(`Parentheses are nested more than ${MAX_DEPTH} deep.`);
+    if (depth > MAX_DEPTH) throw new RuleSyntaxError(`Parentheses are nested more than ${MAX_DEPTH} deep.`);
     const terms = [this.#term(depth)];
     const operator = this.#accept("and", "or");
     if (operator === undefined) return { operator, terms };
@@ -71,7 +71,7 @@ class Parser {
     while (this.#accept(operator) !== undefined);
     // Other tools disagree about the precedence, and a wrong guess would move a service.
     if (this.#accept("and", "or") !== undefined)
-      throw new SyntaxFault('"and" and "or" are mixed. Group them with parentheses: (a and b) or c.');
+      throw new RuleSyntaxError('"and" and "or" are mixed. Group them with parentheses: (a and b) or c.');
     return { operator, terms };
   }
 
@@ -88,20 +88,22 @@ class Parser {
     if (this.#accept("date") !== undefined) return this.#date();
     const operation = this.#accept(...PRESENCE);
     const attribute = this.#text("the name of a node attribute");
-    if (attribute.trim() === "") throw new SyntaxFault("The name of a node attribute is empty.");
+    if (attribute.trim() === "") throw new RuleSyntaxError("The name of a node attribute is empty.");
     return element("expression", { attribute, ...(operation === undefined ? this.#comparison() : { operation }) });
   }
 
   #comparison(): Readonly<Record<string, string | undefined>> {
     // crmsh writes the type before the comparison: number:lt.
-    const typed = this.#accept(...TYPES.flatMap((type) => COMPARISONS.map((word) => `${type}:${word}`)))?.split(":");
+    const typed = this.#accept(...TYPES.flatMap((type) => COMPARISONS.map((keyword) => `${type}:${keyword}`)))?.split(
+      ":",
+    );
     const operation = typed?.[1] ?? this.#expect([...COMPARISONS, ...PRESENCE]);
     if (PRESENCE.includes(operation)) return { operation };
     const type = typed?.[0] ?? this.#accept(...TYPES);
     const [, source, name] = VALUE_SOURCE.exec(this.#tokens[this.#at] ?? "") ?? [];
     const value = this.#text("a value");
     if (source === undefined && NUMERALS[type ?? ""]?.test(value) === false)
-      throw new SyntaxFault(`"${value}" is not of the type ${type}.`);
+      throw new RuleSyntaxError(`"${value}" is not of the type ${type}.`);
     return { operation, value: name ?? value, type, "value-source": source };
   }
 
@@ -126,11 +128,11 @@ class Parser {
       if (range === undefined) continue;
       if ([range.from, range.to].some((end) => Number.isFinite(end) && (end < least || end > greatest))) {
         const hint = name === "weekdays" ? " (Monday to Sunday)" : "";
-        throw new SyntaxFault(`${name}=${value} is out of range: ${name} go from ${least} to ${greatest}${hint}.`);
+        throw new RuleSyntaxError(`${name}=${value} is out of range: ${name} go from ${least} to ${greatest}${hint}.`);
       }
       if (range.from <= range.to) continue;
       const both = `date-spec ${name}=${range.from}- or date-spec ${name}=-${range.to}`;
-      throw new SyntaxFault(`${name}=${value} ends before it begins, so it never holds. Write: ${both}`);
+      throw new RuleSyntaxError(`${name}=${value} ends before it begins, so it never holds. Write: ${both}`);
     }
     return element("date_expression", { operation: "date_spec" }, [element("date_spec", parts)]);
   }
@@ -142,8 +144,8 @@ class Parser {
       const [, name = "", written = ""] = /^([^=]*)=(.*)$/s.exec(this.#tokens[this.#at] ?? "") ?? [];
       if (!names.includes(name)) throw this.#unexpected(`NAME=VALUE with one of ${names.join(", ")}`);
       const value = written.replace(/^"(.*)"$/, "$1");
-      if (!kind.accepts(value)) throw new SyntaxFault(`${name}="${value}" is not ${kind.wanted}.`);
-      if (Object.hasOwn(parts, name)) throw new SyntaxFault(`${name} is given twice.`);
+      if (!kind.accepts(value)) throw new RuleSyntaxError(`${name}="${value}" is not ${kind.wanted}.`);
+      if (Object.hasOwn(parts, name)) throw new RuleSyntaxError(`${name} is given twice.`);
       parts[name] = value;
       this.#at += 1;
     } while (this.#tokens[this.#at]?.includes("=") === true);
@@ -152,7 +154,7 @@ class Parser {
 
   #instant(): string {
     const text = this.#text("a date");
-    if (!INSTANT.accepts(text)) throw new SyntaxFault(`"${text}" is not ${INSTANT.wanted}.`);
+    if (!INSTANT.accepts(text)) throw new RuleSyntaxError(`"${text}" is not ${INSTANT.wanted}.`);
     return text;
   }
 
@@ -165,33 +167,33 @@ class Parser {
     try {
       return String(JSON.parse(token));
     } catch {
-      throw new SyntaxFault(`${token} lacks its closing quote, or has an invalid escape.`);
+      throw new RuleSyntaxError(`${token} lacks its closing quote, or has an invalid escape.`);
     }
   }
 
-  #accept(...words: readonly string[]): string | undefined {
-    const found = words.find((word) => word === this.#tokens[this.#at]);
+  #accept(...keywords: readonly string[]): string | undefined {
+    const found = keywords.find((keyword) => keyword === this.#tokens[this.#at]);
     if (found !== undefined) this.#at += 1;
     return found;
   }
 
-  #expect(words: readonly string[]): string {
-    const found = this.#accept(...words);
+  #expect(keywords: readonly string[]): string {
+    const found = this.#accept(...keywords);
     if (found !== undefined) return found;
-    const wanted = words.length === 1 ? `"${words[0]}"` : `one of ${words.join(", ")}`;
+    const wanted = keywords.length === 1 ? `"${keywords[0]}"` : `one of ${keywords.join(", ")}`;
     throw this.#unexpected(
       wanted,
       didYouMean(
         this.#tokens[this.#at] ?? "",
-        words.filter((word) => word.length > 2),
+        keywords.filter((keyword) => keyword.length > 2),
       ),
     );
   }
 
-  #unexpected(wanted: string, hint = ""): SyntaxFault {
+  #unexpected(wanted: string, hint = ""): RuleSyntaxError {
     const token = this.#tokens[this.#at];
     const where = this.#at === 0 ? "" : ` after "${this.#tokens[this.#at - 1]}"`;
-    return new SyntaxFault(`Expected ${wanted}${where}${token === undefined ? "." : `, found "${token}".${hint}`}`);
+    return new RuleSyntaxError(`Expected ${wanted}${where}${token === undefined ? "." : `, found "${token}".${hint}`}`);
   }
 }
 
@@ -203,14 +205,14 @@ export function parseCondition(
   try {
     return { ...parser.condition(0), rest: parser.rest };
   } catch (error) {
-    if (error instanceof SyntaxFault) return { fault: error.message };
+    if (error instanceof RuleSyntaxError) return { fault: error.message };
     throw error;
   }
 }
 
 /** True if a value or a date follows this token. */
-export function precedesValue(word: string): boolean {
-  return [...COMPARISONS, ...TYPES, "in_range", "to"].includes(word.replace(/^\w+:/, ""));
+export function precedesValue(keyword: string): boolean {
+  return [...COMPARISONS, ...TYPES, "in_range", "to"].includes(keyword.replace(/^\w+:/, ""));
 }
 
 /** A name or value as one token. */

@@ -4,7 +4,7 @@ import { applyEdits } from "../../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { maintenanceEdits } from "../../../model/edits/cluster.ts";
-import { metaHome } from "../../../model/edits/meta.ts";
+import { metaTarget } from "../../../model/edits/meta.ts";
 import { deleteOption, readOption } from "../../../model/edits/options.ts";
 import { resourcePlaces } from "../../../model/edits/plan.ts";
 import { isTrue } from "../../../model/values/text.ts";
@@ -17,7 +17,7 @@ function endingEdits(cib: Element): CibEdit[] {
   const nodes = childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node");
   const names = nodes.flatMap(({ attributes }) => attributes["uname"] ?? []);
   const ended = [maintenanceEdits(cib, false), ...names.map((name) => maintenanceEdits(cib, false, name))];
-  const resources = [...resourcePlaces(cib).values()].map(metaHome);
+  const resources = [...resourcePlaces(cib).values()].map(metaTarget);
   return [
     ...ended.flatMap((result) => ("refused" in result ? [] : result.edits)),
     ...resources.flatMap((home) => (isTrue(readOption(home, "maintenance")) ? deleteOption(home, "maintenance") : [])),

@@ -4,7 +4,7 @@
 import { given } from "../../../kernel/objects.ts";
 import { ocfResultText } from "../../../model/cib/ocf-codes.ts";
 import { oneLine } from "../../../model/one-line.ts";
-import { inWords, millisecondsToSeconds } from "../../../model/values/duration.ts";
+import { formatRoughDuration, millisecondsToSeconds } from "../../../model/values/duration.ts";
 import { formatScore, INFINITY } from "../../../model/values/score.ts";
 import { compareNames, sameText } from "../../../model/values/text.ts";
 import { failureCount } from "../action/fail-counts.ts";
@@ -67,7 +67,7 @@ export function locationReason(cluster: Cluster, location: Location, node: Node,
     score,
     ...given({ expiresInSeconds: ends }),
   };
-  const until = ends === undefined ? "" : `, which its dates can change in ${inWords(ends)}`;
+  const until = ends === undefined ? "" : `, which its dates can change in ${formatRoughDuration(ends)}`;
   const asked = (rule?.attributes ?? []).map((name) => {
     const value = node.attributes.get(name);
     return value === undefined ? `${name} is not set there` : `${name} is ${value} there`;
@@ -108,7 +108,7 @@ export function failuresReason(cluster: Cluster, resource: Resource, node: Node)
   const expires = lifeSeconds > 0 && lastFailure > 0 ? lastFailure + lifeSeconds + 1 - cluster.now : undefined;
   const details = [
     ...(count >= INFINITY ? [] : [`migration-threshold ${formatScore(threshold)}`]),
-    ...(expires === undefined ? [] : [`expires in ${inWords(expires)}`]),
+    ...(expires === undefined ? [] : [`expires in ${formatRoughDuration(expires)}`]),
     ...[lastError(cluster, resource, node)].flatMap((error) => (error === undefined ? [] : [`last error: ${error}`])),
   ];
   const often = count >= INFINITY ? "" : ` ${formatScore(count)} ${count === 1 ? "time" : "times"}`;
@@ -302,7 +302,7 @@ export function failureReason(cluster: Cluster, resource: Resource, node?: Node)
   const found = lastFailed(cluster, resource, node);
   if (found === undefined) return undefined;
   const { task, intervalMs, id } = found.operation;
-  const every = intervalMs > 0 ? ` (every ${inWords(intervalMs / 1000)})` : "";
+  const every = intervalMs > 0 ? ` (every ${formatRoughDuration(intervalMs / 1000)})` : "";
   const what = task === "monitor" && intervalMs === 0 ? "probe" : `${task}${every}`;
   return {
     code: "failed",

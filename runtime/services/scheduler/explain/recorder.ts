@@ -4,7 +4,7 @@
 // was known before is put down to that reason. So the noted contributions always add up to the score that decided.
 
 import { given } from "../../../kernel/objects.ts";
-import { inWords } from "../../../model/values/duration.ts";
+import { formatRoughDuration } from "../../../model/values/duration.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import type { TransitionGraph } from "../../transition.ts";
 import { compareCapacities, releaseCapacity } from "../places/utilization.ts";
@@ -281,7 +281,7 @@ export class Recorder implements ReasonRecorder {
 
   locked(resource: Resource, node: Node, until: number | undefined): void {
     const seconds = until === undefined ? undefined : until - this.#cluster().now;
-    const ends = seconds === undefined ? "" : `, for ${inWords(seconds)} more`;
+    const ends = seconds === undefined ? "" : `, for ${formatRoughDuration(seconds)} more`;
     this.note(resource, () => ({
       code: "shutdown-lock",
       text: `it waits for ${node.name}, which was shut down cleanly (shutdown-lock)${ends}`,

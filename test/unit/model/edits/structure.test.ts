@@ -4,7 +4,7 @@ import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
 import { childNamed, type Element } from "../../../../runtime/kernel/cib/element.ts";
 import type { EditResult } from "../../../../runtime/model/edits/plan.ts";
 import { manageEdits } from "../../../../runtime/model/edits/resource.ts";
-import { RESTART_ASKED, restartEdits } from "../../../../runtime/model/edits/restart.ts";
+import { RESTART_REQUESTED, restartEdits } from "../../../../runtime/model/edits/restart.ts";
 import { cloneEdits, groupEdits, uncloneEdits, ungroupEdits } from "../../../../runtime/model/edits/structure.ts";
 import { updateEdits } from "../../../../runtime/model/edits/update.ts";
 import { after, section } from "./applied.ts";
@@ -100,7 +100,7 @@ describe("resources in another place", () => {
 describe("resource restart and manage", () => {
   test("only what was started last is started anew", () => {
     const text = formatXml(after(CIB, restartEdits(CIB, "web", "noon")));
-    assert.equal(text.split(RESTART_ASKED).length, 2);
+    assert.equal(text.split(RESTART_REQUESTED).length, 2);
     assert.match(text, /name="systole-restarted" value="noon"/);
     assert.match(refusal(restartEdits(CIB, "db", "noon")), /"db" does not run/);
   });

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { applyPatchset, makePatchset } from "../../../../runtime/kernel/cib/patchset.ts";
-import { KnownGood } from "../../../../runtime/model/validate/known-good.ts";
+import { IncrementalValidator } from "../../../../runtime/model/validate/known-good.ts";
 import { Problems } from "../../../../runtime/model/validate/problem.ts";
 import { surveyConfiguration } from "../../../../runtime/model/validate/structure.ts";
 import { createConfigurationCheck, validateConfiguration } from "../../../../runtime/model/validate.ts";
@@ -130,16 +130,16 @@ test("both checks refuse the same, whatever was done before", () => {
 });
 
 /** A configuration of so many resources, known to be good. */
-function known(count: number): { readonly known: KnownGood; readonly configuration: Element } {
+function known(count: number): { readonly known: IncrementalValidator; readonly configuration: Element } {
   const resources = Array.from({ length: count }, (_, index) => at(START, [2, 2]).attributes && primitive(index));
   const configuration = replaced(START, [2], {
     name: "resources",
     attributes: {},
     children: [...at(START, [2]).children, ...resources],
   });
-  const made = new KnownGood();
+  const made = new IncrementalValidator();
   const problems = new Problems();
-  made.learn(configuration, surveyConfiguration(configuration, undefined, problems));
+  made.setBaseline(configuration, surveyConfiguration(configuration, undefined, problems));
   assert.deepEqual(problems.list(), []);
   return { known: made, configuration };
 }
@@ -159,10 +159,10 @@ test("ordinary changes need no look at the whole: options, attributes, moves, ne
   const moved = replaced(more, [3], { ...constraints, children: [...constraints.children, move] });
   const attribute = replaced(moved, [1, 1, 0, 0], parseXml(`<nvpair id="n2-x" name="x" value="2"/>`));
   for (const [index, next] of [option, more, moved, attribute, more, configuration].entries()) {
-    assert.ok(good.follows(next), `step ${index}`);
+    assert.ok(good.advanceTo(next), `step ${index}`);
   }
-  assert.ok(good.follows(moved));
+  assert.ok(good.advanceTo(moved));
   const gone = replaced(moved, [2], { ...at(moved, [2]), children: at(moved, [2]).children.slice(0, -1) });
-  assert.equal(good.follows(gone), false, "a constraint still names it");
-  assert.ok(good.follows(moved), "a refusal has changed nothing");
+  assert.equal(good.advanceTo(gone), false, "a constraint still names it");
+  assert.ok(good.advanceTo(moved), "a refusal has changed nothing");
 });

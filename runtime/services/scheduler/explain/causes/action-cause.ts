@@ -1,7 +1,7 @@
 // Why an action is in the plan, from what was noted while it was made: a clause that reads well behind "because".
 
 import { given } from "../../../../kernel/objects.ts";
-import { inWords } from "../../../../model/values/duration.ts";
+import { formatRoughDuration } from "../../../../model/values/duration.ts";
 import { formatScore, INFINITY } from "../../../../model/values/score.ts";
 import { actionMeta, hasFlag } from "../../action/action.ts";
 import { newestAction } from "../../action/find-actions.ts";
@@ -85,7 +85,7 @@ function cancelReason(cluster: Cluster, resource: Resource, action: Action): Rea
     ? undefined
     : unmanagedWhy(cluster, resource).find(({ code }) => MAINTENANCE.has(code));
   if (paused !== undefined) return { ...paused, text: `nothing is watched in maintenance, and ${paused.text}` };
-  const what = `${action.cancelTask ?? "monitor"} every ${inWords(action.intervalMs / 1000)}`;
+  const what = `${action.cancelTask ?? "monitor"} every ${formatRoughDuration(action.intervalMs / 1000)}`;
   const text = resource.removed
     ? "it is no longer configured"
     : `its ${what} is not configured, or not for what it is there`;

@@ -1,7 +1,7 @@
 // Which parameter changed. The history keeps digests only; the way back to a name is by what a digest covers.
 
 import { given } from "../../../../kernel/objects.ts";
-import { RESTART_ASKED } from "../../../../model/edits/restart.ts";
+import { RESTART_REQUESTED } from "../../../../model/edits/restart.ts";
 import { digestText, restartDigestOf } from "../../action/digests.ts";
 import type { Reason } from "../../result.ts";
 import type { Cluster, HistoryResource, ParameterChange, Resource } from "../../state/state.ts";
@@ -29,7 +29,7 @@ export function changedParameters(cluster: Cluster, recorder: Recorder, resource
     resource: resource.configId,
     ...given({ element: change?.operation.id }),
   };
-  if (change?.operation.element.attributes["op-digest"] === RESTART_ASKED) {
+  if (change?.operation.element.attributes["op-digest"] === RESTART_REQUESTED) {
     return { ...about, text: "a restart was asked for" };
   }
   const added = change === undefined ? undefined : addedParameter(cluster, change);

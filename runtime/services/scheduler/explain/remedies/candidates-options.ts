@@ -4,8 +4,8 @@ import { childrenNamed, type Element, element } from "../../../../kernel/cib/ele
 import type { CibEdit, CibPath } from "../../../../kernel/messages.ts";
 import { commandLine } from "../../../../model/command-line.ts";
 import { propertyEdits } from "../../../../model/edits/cluster.ts";
-import { defaultsHome, metaHome } from "../../../../model/edits/meta.ts";
-import { deleteOption, type OptionHome, readOption, setOption } from "../../../../model/edits/options.ts";
+import { defaultsTarget, metaTarget } from "../../../../model/edits/meta.ts";
+import { deleteOption, type OptionTarget, readOption, setOption } from "../../../../model/edits/options.ts";
 import { type AnyNode, type ResourcePlace, stepTo } from "../../../../model/edits/plan.ts";
 import { startEdits } from "../../../../model/edits/resource.ts";
 import { isTrue } from "../../../../model/values/text.ts";
@@ -36,7 +36,7 @@ export function resourceOptions(cib: Element, neighbour: Neighbour): Proposal[] 
   const list: Proposal[] = [];
   for (const { element: part, path } of layers(neighbour.place)) {
     const id = part.attributes["id"] ?? "";
-    const home = metaHome({ element: part, path });
+    const home = metaTarget({ element: part, path });
     const role = readOption(home, "target-role")?.toLowerCase();
     if (role === undefined || role === "stopped") {
       const started = startEdits(cib, id);
@@ -71,7 +71,7 @@ function moreInstances(cib: Element, part: Element, path: CibPath): Proposal[] {
     return [{ edits: [edit], text: `raise the replicas of ${id} to ${replicas}`, widens: true }];
   }
   if (part.name !== "clone" && part.name !== "master") return [];
-  const home = metaHome({ element: part, path });
+  const home = metaTarget({ element: part, path });
   // Two instances that nothing tells apart have no place on one node.
   const unique = isTrue(readOption(home, "globally-unique"));
   return ["clone-max", ...(unique ? ["clone-node-max"] : [])].flatMap((option): Proposal[] => {
@@ -82,7 +82,7 @@ function moreInstances(cib: Element, part: Element, path: CibPath): Proposal[] {
 }
 
 /** One more than now. */
-function raised(cib: Element, home: OptionHome, id: string, option: string): Proposal[] {
+function raised(cib: Element, home: OptionTarget, id: string, option: string): Proposal[] {
   const more = Number(readOption(home, option) ?? 1) + 1;
   if (Number.isNaN(more)) return [];
   const command = commandLine("resource", "update", id, "--meta", `${option}=${more}`);
@@ -93,7 +93,7 @@ function raised(cib: Element, home: OptionHome, id: string, option: string): Pro
 export function promotedRole(neighbour: Neighbour): Proposal[] {
   return layers(neighbour.place).flatMap(({ element: part, path }): Proposal[] => {
     const id = part.attributes["id"] ?? "";
-    const home = metaHome({ element: part, path });
+    const home = metaTarget({ element: part, path });
     const role = readOption(home, "target-role");
     if (role === undefined || ["started", "promoted"].includes(role.toLowerCase())) return [];
     const command = commandLine("resource", "update", id, "--meta", "target-role=");
@@ -106,7 +106,7 @@ export function morePromoted(cib: Element, neighbour: Neighbour): Proposal[] {
   const list: Proposal[] = [];
   for (const { element: part, path } of layers(neighbour.place)) {
     const id = part.attributes["id"] ?? "";
-    const home = metaHome({ element: part, path });
+    const home = metaTarget({ element: part, path });
     if (part.name === "bundle") {
       const engine = part.children.find((child) => child.attributes["replicas"] !== undefined);
       const name = engine?.attributes["masters"] === undefined ? "promoted-max" : "masters";
@@ -128,7 +128,7 @@ export function morePromoted(cib: Element, neighbour: Neighbour): Proposal[] {
 
 /** Defaults that hold for all resources. */
 export function defaultOptions(cib: Element): Proposal[] {
-  const home = defaultsHome(cib);
+  const home = defaultsTarget(cib);
   return ["target-role", ...HINDERING].flatMap((option): Proposal[] => {
     const value = readOption(home, option);
     if (value === undefined) return [];
