@@ -1,11 +1,10 @@
-// The metadata of an OCF agent or fence agent, read as leniently as agents are written: unknown elements and attributes are skipped, no
-// document type is fetched, and what is not well-formed ends nothing that was readable before it.
-// Source of the form: OCF Resource Agent API 1.0 and 1.1; fence-agents, FenceAgentAPI.md; and what installed agents print.
+// Lenient parser for the metadata of OCF and fence agents: unknown elements and attributes are skipped, no DTD is fetched, and malformed XML does not discard
+// what was read before it.
+// Source of the format: OCF Resource Agent API 1.0 and 1.1; fence-agents, FenceAgentAPI.md; and the output of installed agents.
 
 import { SaxesParser } from "saxes";
 import { given } from "../kernel/objects.ts";
 
-/** One instance parameter. */
 export interface AgentParameter {
   readonly name: string;
   readonly summary: string;
@@ -17,38 +16,36 @@ export interface AgentParameter {
   readonly unique: boolean;
   /** A change takes effect without a restart. */
   readonly reloadable: boolean;
-  /** Not to be shown. */
   readonly secret: boolean;
   /** Fence agents: the earlier name of this parameter, which still works. */
   readonly obsoletes?: string;
 }
 
-/** One action, with the time that its author suggests. */
+/** An action with its advised timeout. */
 export interface AgentAction {
   readonly name: string;
   readonly timeout?: string;
 }
 
-/** An agent in its own words. */
 export interface AgentMetadata {
   readonly summary: string;
-  /** Of the OCF standard that it was written for. */
+  /** The version of the OCF standard. */
   readonly standard: string;
   readonly parameters: readonly AgentParameter[];
   readonly actions: readonly AgentAction[];
 }
 
-/** Pacemaker takes these for secrets, whatever the agent says. */
+/** Pacemaker treats these as secret, whatever the agent declares. */
 const SECRETS = new Set(["password", "passwd", "user"]);
 
-/** The parser would take everything up to the next semicolon for a name. */
+/** The parser would read everything up to the next semicolon as an entity name. */
 const BARE_AMPERSAND = /&(?!#?\w+;)/g;
 
 const isTrue = (value: string | undefined): boolean => value === "1" || value?.toLowerCase() === "true";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** The texts and elements of a document, as they come. */
+/** SAX event handler. */
 class Reader {
   readonly parameters: Mutable<AgentParameter>[] = [];
   readonly actions: AgentAction[] = [];
@@ -108,12 +105,12 @@ function newParameter(name: string, attributes: Readonly<Record<string, string>>
   };
 }
 
-/** Reads the meta-data of an agent; undefined when it is none. */
+/** Undefined if the text has no <resource-agent>. */
 export function readAgentMetadata(text: string): AgentMetadata | undefined {
   const reader = new Reader();
   let isAgent = false;
   const parser = new SaxesParser();
-  // What is wrong with it is skipped, as Pacemaker does.
+  // Errors are ignored, as in Pacemaker.
   parser.on("error", () => undefined);
   parser.on("opentag", ({ name, attributes }) => {
     isAgent ||= name === "resource-agent";
@@ -128,10 +125,10 @@ export function readAgentMetadata(text: string): AgentMetadata | undefined {
   return { summary, standard, parameters, actions };
 }
 
-/** The action that takes changed parameters without a restart; undefined when the agent has none. */
+/** The action that applies changed parameters without a restart, if the agent has one. */
 export function reloadAction({ actions, standard }: AgentMetadata): "reload-agent" | "reload" | undefined {
   if (actions.some(({ name }) => name === "reload-agent")) return "reload-agent";
-  // Since 1.1, `reload` only has the service read its own configuration again.
+  // Since OCF 1.1, `reload` only makes the service reread its own configuration.
   return standard === "1.0" && actions.some(({ name }) => name === "reload") ? "reload" : undefined;
 }
 

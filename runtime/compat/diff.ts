@@ -1,11 +1,11 @@
-// Patchsets in Pacemaker's XML form, <diff format="2">: what its `crm_diff` and `cibadmin --patch` write and read.
-// Source of the form: the output of crm_diff.
+// Formats patchsets as Pacemaker's <diff format="2">, which `crm_diff` writes and `cibadmin --patch` reads.
+// Source of the format: the output of crm_diff.
 
 import { type Element, element } from "../kernel/cib/element.ts";
 import { elementAt, formatPath } from "../kernel/cib/version.ts";
 import type { CibChange, CibVersion, Patchset } from "../kernel/messages.ts";
 
-/** The patchset as a <diff>; `after` is the document it leads to, of which it shows what changed elements look like then. */
+/** `after` is the resulting document, from which <change-result> is filled. */
 export function patchsetToXml(patchset: Patchset, after: Element): Element {
   const version = element("version", {}, [
     element("source", versionAttributes(patchset.source)),

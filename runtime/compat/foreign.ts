@@ -1,16 +1,15 @@
-// Files of other programs that people give where a CIB is expected: what each is, and how to get the CIB from there.
+// Recognises other programs' files that users pass instead of a CIB, and says how to get the CIB.
 
-/** One kind of file. */
 interface ForeignFile {
   readonly sign: RegExp;
   readonly is: string;
 }
 
-/** The words with which lines of crmsh begin. */
+/** The keywords that start a crmsh line. */
 const CRMSH =
   "node|primitive|group|clone|ms|bundle|location|colocation|order|property|rsc_template|rsc_defaults|op_defaults|fencing_topology|rsc_ticket|tag";
 
-/** The first that fits is meant. */
+/** The first match wins. */
 const FILES: readonly ForeignFile[] = [
   {
     sign: /^\s*totem\s*\{/m,
@@ -39,7 +38,7 @@ const FILES: readonly ForeignFile[] = [
   },
 ];
 
-/** What a text that is no XML is, as the end of a sentence; undefined when nobody knows. */
+/** Describes a non-XML text, as the end of a sentence; undefined if it is not recognised. */
 export function foreignFile(text: string): string | undefined {
   return text.trimStart().startsWith("<") ? undefined : FILES.find(({ sign }) => sign.test(text))?.is;
 }

@@ -1,9 +1,8 @@
-// JSON from files that people write: also with a byte order mark or in UTF-16, and errors that name line, column and cause.
+// Parses hand-written JSON files, including UTF-16 and byte order marks, with errors that give line, column and cause.
 
 import { parse } from "@humanwhocodes/momoa";
 import { readText, TextError } from "./text.ts";
 
-/** What is wrong with a text that was to be JSON, with the place. */
 export class JsonError extends Error {
   override readonly name = "JsonError";
 }
@@ -18,7 +17,7 @@ function isPlace(error: unknown): error is Place {
   return typeof error === "object" && error !== null && "line" in error && "column" in error && "offset" in error;
 }
 
-/** Where the text stops being JSON; the engine's own parser does not always say. */
+/** Locates the syntax error, which JSON.parse does not always do. */
 function firstWrong(text: string): Place | undefined {
   try {
     parse(text);
@@ -28,7 +27,7 @@ function firstWrong(text: string): Place | undefined {
   }
 }
 
-/** What people mostly do when a text stops being JSON at this character. */
+/** Guesses the mistake from the offending character. */
 function cause(text: string, offset: number): string {
   const here = text.charAt(offset);
   const before = text.slice(0, offset).trimEnd().at(-1) ?? "";
@@ -41,10 +40,7 @@ function cause(text: string, offset: number): string {
   return `${JSON.stringify(here)} does not belong here`;
 }
 
-/**
- * The value of a JSON text.
- * @throws JsonError with line and column.
- */
+/** @throws JsonError with line and column */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
@@ -56,10 +52,7 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/**
- * The value of a JSON file.
- * @throws JsonError when it is none, or no text.
- */
+/** @throws JsonError for invalid JSON or an invalid encoding */
 export function readJson(bytes: Uint8Array, most: number): unknown {
   try {
     return parseJson(readText(bytes, most));

@@ -1,11 +1,11 @@
-// What is used of the package seek-bzip, which has no types of its own.
+// Type declarations for the used part of seek-bzip.
 declare module "seek-bzip" {
   interface Output {
     writeByte(byte: number): void;
     flush(): void;
   }
   const bunzip: {
-    /** Throws a TypeError when the input is damaged. `multistream`: also what stands behind the first stream, as parallel packers write it. */
+    /** Throws a TypeError on corrupt input. `multistream`: also decode concatenated streams, as parallel compressors write them. */
     decode(input: Buffer, output: Output, multistream: boolean): void;
   };
   export default bunzip;

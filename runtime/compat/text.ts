@@ -1,4 +1,4 @@
-// The text of a file as people save it: packed by gzip or bzip2, with a byte order mark, in UTF-8, UTF-16 or the encoding that XML declares.
+// Decodes text files: plain or compressed with gzip or bzip2, in UTF-8, UTF-16 or the encoding that XML declares, with or without a byte order mark.
 
 import { TextDecoder } from "node:util";
 import { gunzipSync } from "node:zlib";
@@ -6,7 +6,7 @@ import bunzip from "seek-bzip";
 
 export type TextErrorCode = "packed-unreadable" | "unknown-encoding" | "not-utf8" | "too-large";
 
-/** Why bytes are no text that can be read; the message is a clause with a remedy, to stand behind the name of the file. */
+/** The message is a clause with a remedy, to follow the file's name. */
 export class TextError extends Error {
   override readonly name = "TextError";
   readonly code: TextErrorCode;
@@ -17,20 +17,20 @@ export class TextError extends Error {
   }
 }
 
-/** What a packed file begins with. */
+/** Supported compression formats, by magic bytes. */
 const PACKED = [
   { begins: [0x1f, 0x8b], unpack: (bytes: Buffer, most: number) => gunzipSync(bytes, { maxOutputLength: most }) },
   { begins: [0x42, 0x5a, 0x68], unpack: unpackBzip2 },
 ] as const;
 
-/** Packed in a way that is not read here: the program that unpacks it. */
+/** Unsupported formats, with the command that decompresses each. */
 const PACKED_OTHERWISE = [
   { begins: [0xfd, 0x37, 0x7a, 0x58, 0x5a], program: "xz -dk" },
   { begins: [0x28, 0xb5, 0x2f, 0xfd], program: "zstd -dk" },
   { begins: [0x50, 0x4b, 0x03, 0x04], program: "unzip" },
 ] as const;
 
-/** What a text of another encoding than UTF-8 begins with: its byte order mark, or the first character of XML or JSON in two bytes. */
+/** UTF-16 signatures: a byte order mark, or a two-byte "<". */
 const ENCODINGS = [
   { begins: [0xff, 0xfe], label: "utf-16le" },
   { begins: [0xfe, 0xff], label: "utf-16be" },
@@ -38,7 +38,7 @@ const ENCODINGS = [
   { begins: [0x00, 0x3c], label: "utf-16be" },
 ] as const;
 
-/** Where XML says its encoding, it does so within its first bytes. */
+/** The XML declaration is within this many bytes. */
 const DECLARATION_BYTES = 200;
 const UNPACK_CHUNK_BYTES = 1 << 20;
 
@@ -50,7 +50,7 @@ function tooLarge(most: number): TextError {
   return new TextError("too-large", `has more than ${most} bytes when it is unpacked. Check what it is.`);
 }
 
-/** The library says each byte by itself; they are gathered, up to the limit. */
+/** The library emits single bytes, which are buffered up to the limit. */
 function unpackBzip2(bytes: Buffer, most: number): Buffer {
   const full: Buffer[] = [];
   let chunk = Buffer.allocUnsafe(UNPACK_CHUNK_BYTES);
@@ -65,7 +65,7 @@ function unpackBzip2(bytes: Buffer, most: number): Buffer {
     chunk[used] = byte;
     used += 1;
   };
-  // The library makes its buffers in an old way, and Node would tell the user of it.
+  // The library uses a deprecated Buffer constructor, and Node would warn the user.
   const { noDeprecation = false } = process;
   process.noDeprecation = true;
   try {
@@ -91,7 +91,6 @@ function unpacked(bytes: Buffer, most: number): Buffer {
   }
 }
 
-/** The encoding that an XML declaration names. */
 function declaredIn(bytes: Uint8Array): string | undefined {
   const start = Buffer.from(bytes.subarray(0, DECLARATION_BYTES)).toString("latin1");
   return /^(?:\xef\xbb\xbf)?<\?xml\s[^>]*?encoding\s*=\s*["']([\w.:-]+)["']/i.exec(start)?.[1];
@@ -99,7 +98,7 @@ function declaredIn(bytes: Uint8Array): string | undefined {
 
 function decoderFor(bytes: Uint8Array): TextDecoder {
   const declared = declaredIn(bytes);
-  // Who can read such a declaration byte by byte has no UTF-16 before him, whatever it says.
+  // A declaration that is readable as single bytes is not in UTF-16, whatever it claims.
   const label = ENCODINGS.find(({ begins }) => beginsWith(bytes, begins))?.label ?? declared ?? "utf-8";
   try {
     return new TextDecoder(declared !== undefined && /^utf-?16/i.test(label) ? "utf-8" : label, { fatal: true });
@@ -112,8 +111,8 @@ function decoderFor(bytes: Uint8Array): TextDecoder {
 }
 
 /**
- * The text, without a byte order mark.
- * @throws TextError when the bytes are no text, or more than `most` when they are unpacked.
+ * Decodes a file, and strips the byte order mark.
+ * @throws TextError if it is not text, or exceeds `most` bytes when decompressed
  */
 export function readText(bytes: Uint8Array, most: number): string {
   const plain = unpacked(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength), most);

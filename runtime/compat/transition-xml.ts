@@ -1,14 +1,13 @@
-// A transition graph as Pacemaker's <transition_graph> text.
+// Converts a transition graph to Pacemaker's <transition_graph>.
 
 import { type Element, element } from "../kernel/cib/element.ts";
 import { attributesOnNode, type GraphAction, type TransitionGraph } from "../services/transition.ts";
 
-/** Pacemaker's feature set whose form of graphs this is. */
+/** The Pacemaker feature set of this graph format. */
 const FEATURE_SET = "3.20.5";
 
 const TAGS = { resource: "rsc_op", pseudo: "pseudo_event", cluster: "crm_event" } as const;
 
-/** The graph as an element tree; formatXml makes text of it. */
 export function transitionElement(graph: TransitionGraph, transitionId: number): Element {
   const all = [...graph.synapses, ...(graph.never?.synapses ?? [])].sort((one, other) => one.id - other.id);
   const actions = [...all.map((synapse) => synapse.action), ...(graph.never?.awaited ?? [])];
@@ -44,7 +43,7 @@ function actionElement(action: GraphAction, children: readonly Element[]): Eleme
   );
 }
 
-/** What the agent is told; a name that begins with a digit can't be an XML attribute and gets an element of its own. */
+/** A parameter whose name starts with a digit cannot be an XML attribute, so it becomes a <param>. */
 function parameters(action: GraphAction): Element {
   const attributes: Record<string, string> = {};
   const children: Element[] = [];

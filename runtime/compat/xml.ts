@@ -1,17 +1,16 @@
-// XML text <-> elements of the CIB. The only place where XML is read or written as text.
+// The only XML parser and serialiser for the CIB.
 //
-// The CIB keeps everything in elements and attributes, so text between tags is dropped. Comments are kept within a <configuration>. A document type declaration is
-// refused: nothing in a CIB needs one, and entities defined in it are the way to make a small file huge.
+// The CIB keeps everything in elements and attributes, so text nodes are dropped. Comments are kept within a <configuration>. A document type declaration is
+// refused: no CIB needs one, and its entities would allow an expansion attack.
 
 import { SaxesParser } from "saxes";
 import { commentElement, commentText } from "../kernel/cib/comment.ts";
 import { readable } from "../kernel/cib/content.ts";
 import type { Element } from "../kernel/cib/element.ts";
 
-/** What is wrong with a text that was to be XML. */
 export type XmlErrorCode = "xml-malformed" | "xml-doctype" | "xml-too-deep" | "xml-too-large" | "xml-reserved-name";
 
-/** A text that is not acceptable as XML; says where (line from 1, column from 0) and what to do about it. */
+/** `line` counts from 1, `column` from 0. */
 export class XmlError extends Error {
   override readonly name = "XmlError";
   readonly code: XmlErrorCode;
@@ -26,21 +25,20 @@ export class XmlError extends Error {
   }
 }
 
-/** Bounds on what is read. */
 export interface XmlLimits {
   readonly maxCharacters: number;
   readonly maxElements: number;
   readonly maxDepth: number;
 }
 
-/** Generous for a CIB (the largest known are some ten megabytes, eleven levels deep), small enough to stay alive. */
+/** Generous for a CIB (the largest known are some ten megabytes, eleven levels deep), yet safe for memory. */
 export const DEFAULT_XML_LIMITS: XmlLimits = {
   maxCharacters: 128 * 1024 * 1024,
   maxElements: 4_000_000,
   maxDepth: 64,
 };
 
-/** How much text goes to the parser at once, so that an error early in a large text is found early. */
+/** Text is parsed in chunks, so that an early error in a large text is found quickly. */
 const CHUNK_CHARACTERS = 1 << 20;
 
 interface OpenElement {
@@ -52,10 +50,7 @@ interface OpenElement {
 const NO_CHILDREN: readonly Element[] = Object.freeze([]);
 const TOO_LARGE_REMEDY = "If the file is really a CIB, split it or raise the limit.";
 
-/**
- * Reads one XML document.
- * @throws XmlError when the text is not well-formed, has a document type declaration, or exceeds a limit.
- */
+/** @throws XmlError if the text is not well-formed, has a document type declaration, or exceeds a limit */
 export function parseXml(text: string, limits: Partial<XmlLimits> = {}): Element {
   const bounds = { ...DEFAULT_XML_LIMITS, ...limits };
   const parser = new SaxesParser();
@@ -91,7 +86,7 @@ export function parseXml(text: string, limits: Partial<XmlLimits> = {}): Element
     if (open.length >= bounds.maxDepth) {
       fail("xml-too-deep", `Elements are nested more than ${bounds.maxDepth} deep. A CIB is not; check the file.`);
     }
-    // Keys of plain objects: this one name would change the object instead of being stored in it.
+    // As the key of a plain object, this name would set its prototype.
     if (Object.hasOwn(tag.attributes, "__proto__"))
       fail("xml-reserved-name", 'The attribute name "__proto__" is reserved.');
     open.push({ name: tag.name, attributes: { ...tag.attributes }, children: undefined });
@@ -112,18 +107,17 @@ export function parseXml(text: string, limits: Partial<XmlLimits> = {}): Element
   return root ?? fail("xml-malformed", "There is no element in the text.");
 }
 
-/** The parser's own messages begin with "line:column: "; ours say that in words. */
+/** Strips the parser's "line:column: " prefix. */
 function withoutPosition(message: string): string {
   return message.replace(/^\d+:\d+: /, "").replace(/\.$/, "");
 }
 
-/** How to write. */
 export interface XmlFormat {
-  /** Put in front of each line, once a level; without it everything goes on one line. */
+  /** Indentation for each level; without it, everything goes on one line. */
   readonly indent?: string;
 }
 
-/** Writes an element and all below it. Attributes keep their order. Ends with a newline when indented. */
+/** Attributes keep their order. Indented output ends with a newline. */
 export function formatXml(root: Element, format: XmlFormat = {}): string {
   const parts: string[] = [];
   write(root, format.indent, "", parts);
@@ -134,7 +128,7 @@ function write(node: Element, indent: string | undefined, margin: string, parts:
   const end = indent === undefined ? "" : "\n";
   const comment = commentText(node);
   if (comment !== undefined) {
-    // Two hyphens would end it.
+    // A comment must not contain two hyphens.
     parts.push(margin, "<!--", readable(comment).replaceAll("--", "- -").replace(/-$/, "- "), "-->", end);
     return;
   }
@@ -165,8 +159,8 @@ const ESCAPES: Readonly<Record<string, string>> = {
 };
 
 /**
- * An attribute value as it stands between double quotes; line ends and tabs as references, so that they survive. What XML has no character for
- * (older releases let it into a CIB) is replaced, so that the text can be read again.
+ * Escapes an attribute value, including line ends and tabs so that they survive parsing. Characters that XML cannot represent (older releases let them into
+ * a CIB) are replaced.
  */
 export function escapeXml(value: string): string {
   const fit = readable(value);

@@ -1,4 +1,4 @@
-// Scores and capacities as crm_simulate prints them, in the order in which the scheduler comes to them.
+// Formats scores and utilization as crm_simulate does.
 
 import { formatScore } from "../../model/values/score.ts";
 import type { AssignmentLine, CapacityLine, ScoreLine } from "../../services/scheduler/result.ts";
@@ -11,12 +11,10 @@ const STEP_NAMES: Readonly<Record<Exclude<ScoreLine["step"], "promotion">, strin
   bundle: "pcmk__bundle_assign",
 };
 
-/** Whether a line is about scores. */
 export function isScore(line: AssignmentLine): line is ScoreLine {
   return "score" in line;
 }
 
-/** One line in words. */
 export function assignmentText(line: AssignmentLine): string {
   return isScore(line) ? scoreText(line) : capacityText(line);
 }
@@ -36,7 +34,6 @@ function capacityText({ step, resource, node, amounts }: CapacityLine): string {
   return `${step === "original" ? "Original" : "Remaining"}: ${node} capacity:${list.join("")}`;
 }
 
-/** What the list of lines is called. */
 export function assignmentHeader(scores: boolean, utilization: boolean): string {
   if (!scores) return "Utilization Information";
   return utilization ? "Assignment Scores and Utilization Information" : "Assignment Scores";

@@ -1,5 +1,4 @@
-// What is told of a cluster beyond nodes and resources when it is asked for: attributes of nodes, counted failures and failed
-// operations. As data, and as the lines that crm_simulate prints.
+// The optional status sections (node attributes, fail counts, failed operations), as data and in crm_simulate's format.
 
 import { childNamed, childrenNamed } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -14,14 +13,13 @@ import { findResource } from "../../services/scheduler/state/tree.ts";
 import { Lines } from "./lines.ts";
 import { exitText, statusText } from "./result-text.ts";
 
-/** An attribute of a node; `expected` is what a ping resource on the node would make of it if all answered. */
+/** `expected` is the value that a ping resource would set if all its hosts responded. */
 export interface ShownAttribute {
   readonly name: string;
   readonly value: string;
   readonly expected?: number;
 }
 
-/** How often a resource failed on a node. */
 export interface ShownFailCount {
   readonly resource: string;
   readonly failCount: number;
@@ -30,7 +28,7 @@ export interface ShownFailCount {
   readonly lastFailure: number;
 }
 
-/** An operation that failed. Texts are those of the history. */
+/** A failed operation, with the history's own texts. */
 export interface ShownFailure {
   readonly operationKey: string;
   readonly node: string;
@@ -49,7 +47,7 @@ interface OfNode<Entry> {
   readonly entries: readonly Entry[];
 }
 
-/** What was asked for; undefined for what was not. */
+/** Sections that were not requested are undefined. */
 export interface Details {
   readonly nodeAttributes?: readonly OfNode<ShownAttribute>[];
   /** Undefined also when there is no status. */
@@ -57,13 +55,12 @@ export interface Details {
   readonly failures?: readonly ShownFailure[];
 }
 
-/** What is to be told. */
 export interface DetailOptions {
   readonly attributes: boolean;
   readonly failCounts: boolean;
 }
 
-/** Looks it all up in a cluster that was read and not yet planned. */
+/** The cluster must be unpacked, but not yet scheduled. */
 export function detailsOf(cluster: Cluster, options: DetailOptions): Details {
   const failCounts = options.failCounts ? shownFailCounts(cluster) : undefined;
   return {
@@ -92,7 +89,7 @@ function shownAttributes(cluster: Cluster): OfNode<ShownAttribute>[] {
   return shown;
 }
 
-/** What an attribute says when all hosts answer that a ping resource asks for it. */
+/** The attribute's value if all hosts of its ping resource respond. */
 function expectedScore(
   cluster: Cluster,
   node: Node,
@@ -152,7 +149,7 @@ function shownFailures(cluster: Cluster): ShownFailure[] {
   return shown;
 }
 
-/** The sections of all that was asked for, each after an empty line. */
+/** Each section starts with an empty line. */
 export function detailLines(details: Details): string[] {
   const out = new Lines();
   const { nodeAttributes = [], failCounts, failures = [] } = details;
@@ -214,7 +211,7 @@ function failureText(failure: ShownFailure): string {
 const DAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
-/** A moment in the time zone of this process, as the C library writes it: "Mon Nov 23 08:05:00 2026". */
+/** Local time in ctime format: "Mon Nov 23 08:05:00 2026". */
 function clockText(epochSeconds: number): string {
   const moment = new Date(epochSeconds * 1000);
   const clock = [moment.getHours(), moment.getMinutes(), moment.getSeconds()]

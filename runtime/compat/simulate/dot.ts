@@ -1,5 +1,4 @@
-// The plan as a drawing (Graphviz): what will be done in green, what cannot be done in red, what need not be
-// done (shown when asked for) in blue.
+// Renders the transition as a Graphviz graph: scheduled actions in green, unrunnable ones in red, optional ones (on request) in blue.
 
 import { actionMeta, actionUuid, hasFlag } from "../../services/scheduler/action/action.ts";
 import { type Action, type Cluster, Flag, Order } from "../../services/scheduler/state/state.ts";
@@ -25,7 +24,6 @@ function historyName(action: Action, historyId: string): string {
   return `${historyId}_${action.cancelTask ?? action.task}_${Number(actionMeta(action, "interval") ?? 0)}`;
 }
 
-/** How an action is drawn. */
 function styleOf(action: Action): { readonly text: string; readonly idle: boolean } {
   const font = hasFlag(action, Flag.Pseudo) ? "orange" : "black";
   const text = (style: string, color: string, fontColor: string) =>
@@ -38,10 +36,7 @@ function styleOf(action: Action): { readonly text: string; readonly idle: boolea
   return { text: text("dashed", "red", font), idle: false };
 }
 
-/**
- * The drawing of a planned cluster.
- * @param allActions also what need not be done, and what may not be done because nobody manages it
- */
+/** @param allActions include optional actions, and those of unmanaged resources */
 export function dotText(cluster: Cluster, allActions: boolean): string {
   const lines = [' digraph "g" {'];
   const drawn = new Set<Action>();

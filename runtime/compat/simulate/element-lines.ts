@@ -1,4 +1,4 @@
-// On which line of its text each element of a tree has its opening tag: for messages about a file that a person edits.
+// Maps elements to their source lines, for error messages.
 
 import type { Element } from "../../kernel/cib/element.ts";
 
@@ -6,7 +6,7 @@ const PART =
   /<!--[\s\S]*?-->|<!\[CDATA\[[\s\S]*?\]\]>|<\?[\s\S]*?\?>|<([A-Za-z_][\w.:-]*)(?:[^"'>]|"[^"]*"|'[^']*')*>/g;
 
 /**
- * Lines, from 1, on which the opening tags end.
+ * The 1-based line on which each opening tag ends.
  * @param tree an element of the document, the first of its name
  */
 export function elementLines(tree: Element, text: string): Map<Element, number> {

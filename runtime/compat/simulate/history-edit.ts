@@ -1,5 +1,4 @@
-// Results of operations that never ran, put into the state of a node as its executor would have put them there: an entry in
-// the history of the resource, and a counted failure.
+// Records simulated operation results in a node's state as its executor would: a history entry and a fail count.
 
 import { childrenNamed, type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { leadingInteger } from "../../model/values/score.ts";
@@ -17,23 +16,21 @@ const FAKE_COORDINATOR = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 const OK = 0;
 const NOT_RUNNING = 7;
 
-/** An operation and what came of it. */
 export interface FakeResult {
   readonly operation: string;
   readonly intervalMs: number;
-  /** The result that is wanted, and the one that came. */
+  /** The expected and the actual result. */
   readonly target: number;
   readonly result: number;
-  /** What a failure says. */
+  /** Used only for a failure. */
   readonly exitReason: string;
   readonly node: string;
   readonly nowEpochSeconds: number;
-  /** Parameters and meta attributes of the operation, where they are known; with what hashes them. */
+  /** The operation's parameters and meta attributes, if known. */
   readonly attributes?: Readonly<Record<string, string>>;
   readonly md5Hex: (text: string) => string;
 }
 
-/** What an entry of the history says of its resource. */
 export interface HistoryAgent {
   readonly class?: string | undefined;
   readonly provider?: string | undefined;
@@ -42,7 +39,7 @@ export interface HistoryAgent {
 
 const HISTORY_CLASSES = ["ocf", "stonith", "service", "systemd", "lsb"];
 
-/** Why no entry can be made for an agent; undefined when one can. */
+/** The error if no history entry can be created for this agent. */
 export function historyObjection(id: string, state: Element, agent: HistoryAgent): string | undefined {
   const kind = agent.class?.toLowerCase();
   if (kind === undefined || agent.type === undefined) {
@@ -53,7 +50,7 @@ export function historyObjection(id: string, state: Element, agent: HistoryAgent
   return undefined;
 }
 
-/** Under which of the ids a history has a resource; an entry that is there twice is nobody's. */
+/** The first of the ids that has exactly one history entry. */
 export function historyIdOf(state: Element, ids: readonly string[]): string | undefined {
   const counts = ids.map(() => 0);
   for (const lrm of state.children) {
@@ -67,7 +64,7 @@ export function historyIdOf(state: Element, ids: readonly string[]): string | un
   return ids.find((_, place) => counts[place] === 1);
 }
 
-/** Changes a resource's entry in the history of a node; one that is not there is made under the last of the ids. */
+/** Edits a resource's history entry on a node, creating it under the last id if needed. */
 export function editHistory(
   state: Element,
   ids: readonly string[],
@@ -93,13 +90,13 @@ export function editHistory(
   return wrap("lrm", wrap("lrm_resources", inList))(state);
 }
 
-/** The second of the newest result in a CIB's history; 0 without any. */
+/** The time of the newest result in a CIB's history; 0 if there is none. */
 export function newestChange(element: Element): number {
   const own = element.name === "lrm_rsc_op" ? leadingInteger(element.attributes["last-rc-change"] ?? "") : undefined;
   return element.children.reduce((newest, child) => Math.max(newest, newestChange(child)), own ?? 0);
 }
 
-/** Adds a result to a resource's entry, in the place that belongs to it. */
+/** Adds or replaces a result in a resource's history. */
 export function withResult(entry: Element, resource: string, ran: FakeResult): Element {
   const { operation, intervalMs, target, attributes = {} } = ran;
   const task = operation.startsWith("reload") ? "start" : operation;
@@ -129,7 +126,7 @@ export function withResult(entry: Element, resource: string, ran: FakeResult): E
     ...(ran.attributes === undefined
       ? {}
       : { "op-digest": ran.md5Hex(digestText(filterForDigest(new Map(Object.entries(attributes))))) }),
-    // An old entry keeps what nobody says anew.
+    // An existing entry keeps the attributes that are not set here.
     ...(migrates && ran.attributes !== undefined
       ? { migrate_source: attributes["CRM_meta_migrate_source"], migrate_target: attributes["CRM_meta_migrate_target"] }
       : {}),
@@ -146,7 +143,7 @@ export function withResult(entry: Element, resource: string, ran: FakeResult): E
   return changed;
 }
 
-/** Under which ids the history keeps an operation. */
+/** The ids of the <lrm_rsc_op> entries that record an operation. */
 function entryIds(ran: FakeResult, resource: string, key: string, failed: boolean): string[] {
   const { operation, intervalMs, attributes = {} } = ran;
   const about = attributes["CRM_meta_notify_operation"];
@@ -158,15 +155,14 @@ function entryIds(ran: FakeResult, resource: string, key: string, failed: boolea
   return [intervalMs > 0 ? key : `${resource}_last_0`];
 }
 
-/** A state with one more failure counted, and the attributes that say so. */
 export interface Counted {
   readonly state: Element;
   readonly attributes: readonly { readonly name: string; readonly value: string }[];
 }
 
 /**
- * Counts a failure where the result is one: success is none, and neither is a probe that finds nothing running.
- * @param fatal one failure is as bad as infinitely many
+ * Increments the fail count, unless the operation succeeded or is a probe that found nothing running.
+ * @param fatal set the count to INFINITY
  */
 export function countFailure(
   state: Element,
@@ -181,7 +177,7 @@ export function countFailure(
     .flatMap((section) => section.children)
     .flatMap((block) => childrenNamed(block, "nvpair"))
     .filter((pair) => pair.attributes["name"] === `fail-count-${suffix}`);
-  // What stands there twice, or as INFINITY, is no number to count on from.
+  // A duplicate or INFINITY value restarts the count at 0.
   const count = known.length === 1 ? (leadingInteger(known[0]?.attributes["value"] ?? "") ?? 0) : 0;
   const attributes = [
     { name: `fail-count-${suffix}`, value: fatal ? "INFINITY" : String(count + 1) },
@@ -191,7 +187,6 @@ export function countFailure(
   return { state: counted, attributes };
 }
 
-/** How an attribute that was put into a node's state is told. */
 export function attributeLine(state: Element, attribute: { readonly name: string; readonly value: string }): string {
   return `Injecting attribute ${attribute.name}=${attribute.value} into /node_state '${state.attributes["id"]}'`;
 }

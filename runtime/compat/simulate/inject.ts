@@ -1,5 +1,5 @@
-// Pretending that something happened before the plan is made: nodes come and go, tickets are granted, operations fail. Each
-// injection is a change of the CIB; the order is that of crm_simulate, whatever the order on the command line.
+// Injects events into a CIB before scheduling: node changes, tickets and operation results. They are applied in crm_simulate's order, not in that of the
+// command line.
 
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
 import { parseOperationKey } from "../../services/scheduler/state/operation-key.ts";
@@ -35,7 +35,6 @@ export interface OperationSpec {
   readonly result: number;
 }
 
-/** Takes a spec apart; undefined when it is none. */
 export function parseOperationSpec(text: string): OperationSpec | undefined {
   const match = /^([^@]+)@([^=]+)=([+-]?\d{1,9})$/.exec(text);
   const key = parseOperationKey(match?.[1] ?? "");
@@ -44,7 +43,6 @@ export function parseOperationSpec(text: string): OperationSpec | undefined {
   return { text, ...key, node, result: Number(match?.[3]) };
 }
 
-/** What is to be pretended. */
 export interface Injections {
   readonly quorum?: string;
   readonly watchdog?: string;
@@ -58,30 +56,29 @@ export interface Injections {
   readonly operations: readonly OperationSpec[];
 }
 
-/** Whether there is anything to do. Quorum alone is nothing: crm_simulate sets it only together with something else. */
+/** Quorum alone does not count: crm_simulate sets it only together with another injection. */
 export function hasInjections(injections: Injections): boolean {
   const { quorum: _, watchdog, ...lists } = injections;
   return watchdog !== undefined || Object.values(lists).some((list) => list.length > 0);
 }
 
-/** What injections need to know. */
 export interface InjectContext {
   readonly nowEpochSeconds: number;
   readonly md5Hex: (text: string) => string;
-  /** What runs a resource of that id (also an instance's); undefined for what is no resource. */
+  /** The agent of a resource or instance; undefined for an unknown id. */
   readonly agentOf: (resource: string) => HistoryAgent | undefined;
   readonly startFailureFatal: boolean;
 }
 
-/** A CIB in which something happened, and how that is told. */
+/** The modified CIB, and the lines that describe the changes. */
 export interface Injected {
   readonly cib: Element;
   readonly lines: readonly string[];
-  /** What could not be pretended, with the reason; the rest was. */
+  /** Injections that were skipped, with the reason. */
   readonly remarks: readonly string[];
 }
 
-/** The nodes of injections that the CIB does not know; nothing can happen to them. Those that come up are made. */
+/** The injections' nodes that the CIB lacks. None if a node is brought up, since missing nodes are then created. */
 export function unknownNodes(cib: Element, injections: Injections): string[] {
   if (injections.nodesUp.length > 0) return [];
   const named = [
@@ -93,7 +90,7 @@ export function unknownNodes(cib: Element, injections: Injections): string[] {
   return [...new Set(named.filter((name) => !known(name)))];
 }
 
-/** Makes it all happen. The nodes must be known (`unknownNodes`). */
+/** The nodes must be known (`unknownNodes`). */
 export function inject(cib: Element, injections: Injections, context: InjectContext): Injected {
   const lines: string[] = [];
   const remarks: string[] = [];
@@ -150,7 +147,7 @@ export function inject(cib: Element, injections: Injections, context: InjectCont
 const BOOTSTRAP = "cib-bootstrap-options";
 const WATCHDOG = "have-watchdog";
 
-/** Sets the option where it stands, or in the set that tools make for such options. */
+/** Updates the property in place, or adds it to the bootstrap set. */
 function withWatchdog(cib: Element, value: string): Element {
   return editChild(cib, "configuration", {}, (configuration) =>
     editChild(configuration, "crm_config", {}, (section) => {

@@ -1,6 +1,5 @@
-// Items of nested lists, as crm_simulate prints them: each level is two spaces further in, and starts with a star.
+// Builds nested lists in crm_simulate's format: a star for each item, and two spaces of indentation for each level.
 
-/** Collects lines. */
 export class Lines {
   readonly lines: string[] = [];
   #level = 1;

@@ -1,5 +1,4 @@
-// One simulation from beginning to end: the state now, what is pretended to happen, the plan, its running, the state
-// afterwards. As data, and line by line as crm_simulate prints it.
+// Runs one simulation: current status, injections, transition summary, execution, and revised status. The result is both data and crm_simulate's output.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -21,58 +20,49 @@ import { type RunResult, runTransition } from "./run-transition.ts";
 import { schemaNotices } from "./schema-notices.ts";
 import { countInstances, statusLines } from "./status-text.ts";
 
-/** What a simulation shall do, and what it needs from outside. */
 export interface SimulateOptions {
-  /** Now, where neither the CIB nor `date` says. Epoch seconds. */
+  /** The current time, used if neither the CIB nor `date` gives one. */
   readonly clockEpochSeconds: number;
   readonly md5Hex: (text: string) => string;
-  /** The text of the CIB: with it, the simulation says what the schema named has against it. */
+  /** The CIB's source text. If given, schema violations are reported. */
   readonly text?: string;
-  /** The moment to pretend, as text (ISO 8601). */
+  /** The simulated time (ISO 8601). */
   readonly date?: string;
-  /** The zone of times that name none, in the CIB and in `date`; without it, UTC. */
+  /** The default zone for times in the CIB and in `date`; UTC if absent. */
   readonly timeZone?: ZoneOffset;
-  /** What is to happen before the plan is made. */
   readonly injections?: Injections;
-  /** Make a plan. */
   readonly plan: boolean;
-  /** Run the plan, pretending that everything goes well, but for `failures`. */
+  /** Execute the transition; everything succeeds except `failures`. */
   readonly run: boolean;
   readonly failures?: readonly OperationSpec[];
-  /** Also work out the scores, without telling of them. */
+  /** Compute the scores without printing them. */
   readonly withScores?: boolean;
-  /** Tell of scores and of capacities between the state and the plan. */
   readonly showScores?: boolean;
   readonly showUtilization?: boolean;
-  /** Tell more of the state. */
   readonly details?: DetailOptions;
-  /** Tell only scores and capacities. */
+  /** Print only scores and utilization. */
   readonly quiet?: boolean;
 }
 
-/** A line of output. */
 export interface OutputLine {
   readonly stream: "out" | "err";
   readonly text: string;
 }
 
-/** All that a simulation gives. */
 export interface Simulation {
   readonly lines: readonly OutputLine[];
   readonly details: Details;
-  /** What was injected, in words. */
+  /** Descriptions of the injections. */
   readonly modifications: readonly string[];
-  /** The CIB that is planned for: after injections, before anything runs. */
+  /** The scheduler's input, after injections. */
   readonly input: Element;
-  /** The plan, where one was made. */
   readonly schedule?: Schedule;
-  /** The graph as XML, and as a drawing; made when asked for, empty without a plan. */
+  /** Lazy renderings of the graph; empty without a plan. */
   readonly graphXml: () => string;
   readonly dot: (allActions: boolean) => string;
-  /** How the plan went, where it was run, and what is the case afterwards. */
+  /** Present if the transition was executed. */
   readonly run?: RunResult;
   readonly detailsAfter?: Details;
-  /** The CIB at the end. */
   readonly after: Element;
 }
 
@@ -88,14 +78,13 @@ const NO_INJECTIONS: Injections = {
   ticketsActivated: [],
 };
 
-/** Says which moment a simulation is about. */
 function dateLine(cib: Element, date: string | undefined): string[] {
   if (date !== undefined) return [`Setting effective cluster time: ${date}`];
   const recorded = executionDate(cib);
   return recorded === undefined ? [] : [`Using the original execution date of: ${formatInstant(recorded)}`];
 }
 
-/** What is said before the state: that nothing is managed, or that something may not run. */
+/** The notices before the status: maintenance mode, and disabled or blocked resources. */
 function preamble(cluster: Cluster): string[] {
   const lines: string[] = [];
   if (cluster.properties.maintenance) {
@@ -113,11 +102,11 @@ function preamble(cluster: Cluster): string[] {
   return lines;
 }
 
-/** The least width of the columns, and the room that a longer name brings with it for those after it. */
+/** The minimum column width, and the padding that a longer name adds. */
 const NARROWEST = 5;
 const MARGIN = 2;
 
-/** The lines of the plan, in columns as wide as crm_simulate makes them. */
+/** The transition summary, with crm_simulate's column widths. */
 export function plannedLines(actions: readonly PlannedAction[]): string[] {
   let [subjectWidth, detailWidth] = [NARROWEST, NARROWEST];
   for (const { subject, detail } of actions) {
@@ -138,13 +127,12 @@ export function plannedLines(actions: readonly PlannedAction[]): string[] {
   return lines;
 }
 
-/** A simulation while it goes on: what it found out, and what it said of it. */
 class Simulator {
   readonly lines: OutputLine[] = [];
   readonly options: SimulateOptions;
   readonly details: DetailOptions;
   readonly injections: Injections;
-  /** Something was printed, so that a further section begins with an empty line. */
+  /** Whether the next section needs an empty line before it. */
   #printed = false;
 
   constructor(options: SimulateOptions) {
@@ -161,7 +149,7 @@ class Simulator {
     for (const text of texts) this.lines.push({ stream: "err", text });
   }
 
-  /** A complaint about an action stands behind the last item: headings wait for what comes below them. */
+  /** Inserts an error after the last item, because crm_simulate prints headings lazily. */
   #complainAfterItem(text: string): void {
     const last = this.lines.findLastIndex((line) => line.stream === "err" || line.text.startsWith("  "));
     this.lines.splice(last + 1, 0, { stream: "err", text });
@@ -176,13 +164,12 @@ class Simulator {
     if (!this.options.quiet) this.#print(...texts);
   }
 
-  /** The moment that is simulated. */
   #momentOf(cib: Element): number {
     const { date, timeZone, clockEpochSeconds } = this.options;
     return (date === undefined ? executionDate(cib) : parseInstant(date, timeZone)) ?? clockEpochSeconds;
   }
 
-  /** When what is pretended happens: at that moment, and never before anything that is recorded. */
+  /** The time of simulated events: never before the newest recorded one. */
   #eventMomentOf(cib: Element): number {
     return Math.max(this.#momentOf(cib), newestChange(cib));
   }
@@ -242,7 +229,7 @@ class Simulator {
     const schedule = exportSchedule(cluster);
     if (showScores || showUtilization) {
       this.#gap();
-      // Who asks for scores and nothing else gets them bare.
+      // With `quiet`, scores are printed without heading and bullets.
       const bare = quiet && showScores;
       if (!bare) this.#print(`${assignmentHeader(showScores, showUtilization)}:`);
       this.#tell(...cluster.notices.slice(known));
@@ -265,7 +252,7 @@ class Simulator {
       createNodes: this.injections.nodesUp.length > 0,
     });
     const terminated = () => this.#complain("Transition failed: terminated", "An invalid transition was produced");
-    // A list begins with its first item; that of a plan of which nothing can be done is only begun at its end.
+    // crm_simulate prints a list's heading with its first item, so an empty list's heading follows the error.
     const nothing = !result.complete && result.lines.length === 0;
     if (nothing) terminated();
     this.#gap();
@@ -286,7 +273,7 @@ class Simulator {
   }
 }
 
-/** Simulates. A date that is none is a bug of the caller. */
+/** The caller must have validated `options.date`. */
 export function simulate(cib: Element, options: SimulateOptions): Simulation {
   const simulator = new Simulator(options);
   const { cluster: first, details } = simulator.begin(cib);
@@ -307,7 +294,7 @@ export function simulate(cib: Element, options: SimulateOptions): Simulation {
   };
 }
 
-/** All lines as one text, those of both streams in the order in which they were written. */
+/** Joins the lines of one stream, or of both in order. */
 export function textOf(lines: readonly OutputLine[], stream?: OutputLine["stream"]): string {
   const wanted = stream === undefined ? lines : lines.filter((line) => line.stream === stream);
   return wanted.map(({ text }) => `${text}\n`).join("");

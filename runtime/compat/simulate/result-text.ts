@@ -1,5 +1,5 @@
-// Results of agents and of the executor in words.
-// Source of the words: what crm_simulate and crm_error of Pacemaker 3.0 print.
+// Names of exit codes and execution statuses.
+// Source of the texts: the output of crm_simulate and crm_error of Pacemaker 3.0.
 
 const EXIT_TEXTS: Readonly<Record<number, string>> = {
   0: "OK",
@@ -49,7 +49,7 @@ const EXIT_TEXTS: Readonly<Record<number, string>> = {
   255: "Error occurred",
 };
 
-/** What an agent's result (`rc-code`) means. */
+/** For `rc-code`. */
 export function exitText(code: number): string {
   const known = EXIT_TEXTS[code];
   if (known !== undefined) return known;
@@ -72,7 +72,7 @@ const STATUS_TEXTS: Readonly<Record<number, string>> = {
   11: "CIB secrets unavailable",
 };
 
-/** How far the executor came with an operation (`op-status`). */
+/** For `op-status`. */
 export function statusText(status: number): string {
   return STATUS_TEXTS[status] ?? "Unrecognized status (bug?)";
 }

@@ -1,5 +1,4 @@
-// Pretending that a transition runs, and everything goes as wanted but for what is to fail: what each action does to the
-// status section.
+// Simulates the execution of a transition on the status section. All actions succeed, except the injected failures.
 
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
 import { leadingInteger } from "../../model/values/score.ts";
@@ -24,40 +23,34 @@ import {
   withoutHistory,
 } from "./status-edit.ts";
 
-/** A synapse of this priority runs whatever happened before. */
+/** A synapse with this priority runs even after a failure. */
 const ALWAYS = 1_000_000;
 
-/** What the pretending needs to know. */
 export interface RunOptions {
   readonly nowEpochSeconds: number;
   readonly md5Hex: (text: string) => string;
-  /** Whether a resource is known under an id. */
   readonly knows: (id: string) => boolean;
-  /** Operations that are to fail. */
   readonly failures: readonly OperationSpec[];
-  /** One failed start is as bad as infinitely many (a failed stop always is). */
+  /** A failed start sets the fail count to INFINITY, as a failed stop always does. */
   readonly startFailureFatal: boolean;
-  /** Put nodes into the configuration that are not in it. */
+  /** Add missing nodes to the configuration. */
   readonly createNodes: boolean;
 }
 
-/** One line of what happened: an item of the list of actions, or a remark between them. */
 export interface RunLine {
   readonly kind: "item" | "remark" | "error";
   readonly text: string;
 }
 
-/** How a transition went. */
 export interface RunResult {
   readonly lines: readonly RunLine[];
   readonly cib: Element;
-  /** Nothing was left that waits for something that never comes. */
+  /** No action was left waiting. */
   readonly complete: boolean;
-  /** Those of the failures that no action met. */
+  /** The injected failures that matched no action. */
   readonly unmet: readonly OperationSpec[];
 }
 
-/** What goes on while a transition runs. */
 class Run {
   readonly lines: RunLine[] = [];
   readonly done = new Set<number>();
@@ -76,7 +69,7 @@ class Run {
   }
 }
 
-/** Runs all actions, each as soon as what it waits for is done. */
+/** Runs each action as soon as its inputs are done. */
 export function runTransition(cib: Element, graph: TransitionGraph, options: RunOptions): RunResult {
   const run = new Run(cib, options);
   let waiting = [...graph.synapses];
@@ -103,14 +96,14 @@ export function runTransition(cib: Element, graph: TransitionGraph, options: Run
   };
 }
 
-/** After a failure, only points of the plan and what must always run are gone on with. */
+/** After a failure, only pseudo-actions and those of the highest priority continue. */
 function mayRun(run: Run, synapse: Synapse): boolean {
   const always = synapse.priority >= ALWAYS;
   if (!synapse.inputs.every((id) => run.done.has(id) && (always || !run.failed.has(id)))) return false;
   return run.failed.size === 0 || always || synapse.action.kind === "pseudo";
 }
 
-/** Runs an action; false when it fails. */
+/** Returns false if the action fails. */
 function runAction(run: Run, action: GraphAction): boolean {
   const { node, operation } = action;
   if (action.kind === "pseudo") {
@@ -130,7 +123,7 @@ function runAction(run: Run, action: GraphAction): boolean {
   return true;
 }
 
-/** The node is down and clean, and whatever was there is gone. */
+/** Marks the node as cleanly down, and clears its history. */
 function fenceNode(cib: Element, name: string, options: NodeStateOptions): Element {
   const present = withNodeState(cib, name, options) ?? cib;
   const origin = { "crm-debug-origin": "systole simulate" };
@@ -196,7 +189,7 @@ interface Failure {
   readonly resource: string;
 }
 
-/** The first spec that means an operation, by one of the ids of its resource. Case is no difference. */
+/** The first spec that matches the operation under one of its resource's ids, ignoring case. */
 function failureFor(
   run: Run,
   ids: readonly string[],
@@ -213,7 +206,6 @@ function failureFor(
   return undefined;
 }
 
-/** Counts a failure while the transition runs, and tells of it. */
 function countRunFailure(run: Run, state: Element, resource: string, ran: FakeResult): Element {
   const fatal = ran.operation === "stop" || (ran.operation === "start" && run.options.startFailureFatal);
   const counted = countFailure(state, resource, ran, fatal);

@@ -1,9 +1,8 @@
-// What the schema that a CIB names has against it, told as the XML library of Pacemaker tells it: a CIB with something newer
-// than its schema works all the same, and the reader learns why there may be trouble elsewhere.
+// Reports schema violations as libxml2 does for Pacemaker. A CIB with features newer than its declared schema still works, but the reader learns why other
+// tools may reject it.
 //
-// Told is what came to constraints in the years of schemas 3.x; each schema from the named one on is tried until one takes
-// the CIB. Of several offences the library names the first. What it says of resources follows from its inner workings more
-// than from the CIB, and is not told.
+// Only the constraint features added in schemas 3.x are covered. Each schema from the declared one on is tried until one accepts the CIB, and only its first
+// violation is named. libxml2's messages about resources depend on its internals, and are not reproduced.
 
 import { withoutComments } from "../../kernel/cib/comment.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
@@ -12,7 +11,6 @@ import { elementLines } from "./element-lines.ts";
 const NONE =
   'Schema validation of configuration is disabled (support for validate-with set to "none" is deprecated and will be removed in a future release)';
 
-/** Schemas in order, each tried as long as the one before it refuses the CIB. */
 const SCHEMAS: readonly string[] = [
   ...["1.0", "1.2", "1.3"],
   ...Array.from({ length: 11 }, (_, minor) => `2.${minor}`),
@@ -20,7 +18,7 @@ const SCHEMAS: readonly string[] = [
   "4.0",
 ];
 
-/** Attributes, or values of them, that only schemas from one on take: element -> attribute -> the schema, or that by value. */
+/** Element -> attribute -> the first schema that accepts it, or that by value. */
 const KNOWN_SINCE: Readonly<Record<string, Readonly<Record<string, string | Readonly<Record<string, string>>>>>> =
   (() => {
     const role = { Promoted: "3.7", Unpromoted: "3.7" };
@@ -33,7 +31,7 @@ const KNOWN_SINCE: Readonly<Record<string, Readonly<Record<string, string | Read
     };
   })();
 
-/** An attribute that a schema does not take, and the elements from the constraint down to the one that has it. */
+/** A rejected attribute, with the path from the constraint to its element. */
 interface Offence {
   readonly path: readonly Element[];
   readonly attribute: string;
@@ -52,7 +50,6 @@ function newerAttribute(element: Element, schema: number): string | undefined {
   });
 }
 
-/** The first offence inside an element, itself included. */
 function offenceIn(element: Element, schema: number): Offence | undefined {
   const attribute = newerAttribute(element, schema);
   if (attribute !== undefined) return { path: [element], attribute };
@@ -71,14 +68,14 @@ function firstOffence(section: Element, schema: number): Offence | undefined {
   return undefined;
 }
 
-/** Says a sentence about the line of an element. */
+/** Formats a message with an element's line number. */
 type Say = (element: Element, sentence: string) => string;
 
 const failed = (parent: Element) => `Element ${parent.name} failed to validate content`;
 const extra = (parent: Element, child: Element) => `Element ${parent.name} has extra content: ${child.name}`;
 const invalid = (element: Element, attribute: string) => `Invalid attribute ${attribute} for element ${element.name}`;
 
-/** What is said of a constraint before it is called too much for its section. */
+/** The messages about a constraint that precede the "extra content" error of its section. */
 function constraintLines(offence: Offence, say: Say): string[] {
   const { path, attribute } = offence;
   const [constraint, ...inner] = path;
@@ -101,7 +98,7 @@ function constraintLines(offence: Offence, say: Say): string[] {
   return outermost === undefined ? lines : [...lines, say(outermost, failed(constraint))];
 }
 
-/** What one schema says; nothing when it takes the constraints. */
+/** One schema's messages; none if it accepts the constraints. */
 function refusal(constraints: Element, schema: number, say: Say): string[] {
   const [head] = constraints.children;
   const offence = firstOffence(constraints, schema);
@@ -109,7 +106,6 @@ function refusal(constraints: Element, schema: number, say: Say): string[] {
   return [...constraintLines(offence, say), say(head, extra(constraints, head))];
 }
 
-/** Lines about a CIB and its text; none when its schema has nothing against it. */
 export function schemaNotices(cib: Element, text: string): string[] {
   const named = cib.attributes["validate-with"];
   if (named === "none") return [NONE];

@@ -1,9 +1,9 @@
-// Changes of a CIB as a simulation makes them: states of nodes, their attributes, and the version that counts each change.
+// CIB edits for simulations: node states, transient attributes, and version counters.
 
 import { childNamed, type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { versionOf, withVersion } from "../../kernel/cib/version.ts";
 
-/** Replaces the child that fits, or appends one. */
+/** Replaces the first matching child, or appends a new one. */
 export function replaceChild(
   parent: Element,
   fits: (child: Element) => boolean,
@@ -18,7 +18,7 @@ export function replaceChild(
   return withChildren(parent, children);
 }
 
-/** The same for the first child of a name (and id, where given). */
+/** `replaceChild` by name, and by id if given. */
 export function editChild(
   parent: Element,
   name: string,
@@ -43,8 +43,8 @@ function sameElement(one: Element, other: Element): boolean {
 }
 
 /**
- * What comes after one change, under the next version: a new configuration raises `epoch` and begins `num_updates` anew,
- * anything else raises `num_updates`. What changes nothing keeps its version.
+ * Bumps the version: a configuration change increments `epoch` and resets `num_updates`, any other change increments `num_updates`. An unchanged CIB keeps
+ * its version.
  */
 export function changed(before: Element, after: Element): Element {
   if (sameElement(before, after)) return before;
@@ -55,12 +55,11 @@ export function changed(before: Element, after: Element): Element {
   return withVersion(after, { ...version, epoch: version.epoch + 1, numUpdates: 0 });
 }
 
-/** Changes the status section, which is made where there is none. */
 export function editStatus(cib: Element, change: (status: Element) => Element): Element {
   return editChild(cib, "status", {}, change);
 }
 
-/** The id of a node of that name, whatever kind of node it is; undefined where there is none. */
+/** The id of a cluster, remote or guest node. */
 export function nodeIdOf(cib: Element, name: string): string | undefined {
   const configuration = childNamed(cib, "configuration");
   const wanted = name.toLowerCase();
@@ -83,11 +82,9 @@ export function nodeIdOf(cib: Element, name: string): string | undefined {
   return state?.attributes["uname"];
 }
 
-/** How to come by the state of a node. */
 export interface NodeStateOptions {
-  /** Its id, where that is known already. */
   readonly id?: string;
-  /** Put nodes into the configuration that are not in it. */
+  /** Add missing nodes to the configuration. */
   readonly createNodes: boolean;
 }
 
@@ -95,12 +92,11 @@ function isState(child: Element): boolean {
   return child.name === "node_state";
 }
 
-/** The state of a node by its name. */
 export function findNodeState(cib: Element, name: string): Element | undefined {
   return childNamed(cib, "status")?.children.find((child) => isState(child) && child.attributes["uname"] === name);
 }
 
-/** A CIB in which the node has a state; undefined when nothing says which id the node would have. */
+/** Ensures that the node has a <node_state>; undefined if its id is unknown. */
 export function withNodeState(cib: Element, name: string, options: NodeStateOptions): Element | undefined {
   const known = options.createNodes ? withConfiguredNode(cib, name) : cib;
   if (findNodeState(known, name) !== undefined) return known;
@@ -128,7 +124,6 @@ function withConfiguredNode(cib: Element, name: string): Element {
   return changed(cib, added);
 }
 
-/** Changes the state of a node that has one. */
 export function editNodeState(cib: Element, name: string, change: (state: Element) => Element): Element {
   const edited = editStatus(cib, (status) => {
     const index = status.children.findIndex((child) => isState(child) && child.attributes["uname"] === name);
@@ -140,7 +135,7 @@ export function editNodeState(cib: Element, name: string, change: (state: Elemen
   return changed(cib, edited);
 }
 
-/** Takes the history and the passing attributes of a node away; each is a change of its own. */
+/** Removes a node's history and transient attributes, as two versioned changes. */
 export function withoutHistory(cib: Element, name: string): Element {
   return ["lrm", "transient_attributes"].reduce(
     (current, gone) =>
@@ -154,7 +149,7 @@ export function withoutHistory(cib: Element, name: string): Element {
   );
 }
 
-/** The attributes of a state that say a node is there, or is gone in good order. */
+/** The <node_state> attributes of an online and of a cleanly stopped node. */
 export const NODE_UP = { in_ccm: "true", crmd: "online", join: "member", expected: "member" } as const;
 export const NODE_DOWN = { in_ccm: "false", crmd: "offline", join: "down", expected: "down" } as const;
 
@@ -162,12 +157,10 @@ const NAME_START = ":A-Z_a-z\\u00c0-\\u00d6\\u00d8-\\u00f6\\u00f8-\\u037d\\u037f
 const NO_START = new RegExp(`^[^${NAME_START}]`);
 const NO_NAME = new RegExp(`[^${NAME_START}.0-9\\u00b7-]`, "g");
 
-/** What of a text may be an id in XML. */
 function asId(text: string): string {
   return text.replace(NO_START, "_").replace(NO_NAME, ".");
 }
 
-/** Sets a passing attribute in the state of a node. */
 export function withTransientAttribute(state: Element, name: string, value: string): Element {
   const owner = state.attributes["id"];
   const first = (parent: Element, kind: string, change: (child: Element) => Element) =>

@@ -1,4 +1,4 @@
-// The state of a cluster in words: nodes, then resources, in the form that crm_simulate prints.
+// Formats the status of nodes and resources as crm_simulate does.
 
 import { parseScore } from "../../model/values/score.ts";
 import { compareNames, compareText, isTrue } from "../../model/values/text.ts";
@@ -18,7 +18,6 @@ import {
 import { Lines } from "./lines.ts";
 import { exitText } from "./result-text.ts";
 
-/** Nodes and resources, without a heading. */
 export function statusLines(cluster: Cluster, showPending: boolean): string[] {
   const out = new Lines();
   if (cluster.sortedNodes.length > 0) {
@@ -125,7 +124,7 @@ function displayRole(resource: Resource): Role {
   return resource.role === Role.Started && topResource(resource).promotable ? Role.Unpromoted : resource.role;
 }
 
-/** What is wrong with the agent, when a probe said so. */
+/** The result of a probe that found the agent unusable. */
 function failedProbe(cluster: Cluster, resource: Resource, nodeName: string | undefined): string | undefined {
   const top = topResource(resource);
   const id = isClone(top) ? top.clone?.template.attributes["id"] : resource.id;
@@ -191,7 +190,6 @@ function remarksOf(resource: Resource, node: Node | undefined, showPending: bool
   return remarks;
 }
 
-/** Not to be started, says the configuration. */
 export function isDisabled(resource: Resource): boolean {
   const role = parseRole(resource.meta.get("target-role"));
   return role === Role.Stopped || (role === Role.Unpromoted && topResource(resource).promotable);
@@ -237,7 +235,7 @@ function viewInstances(clone: Resource, showPending: boolean): CloneView {
   const view: CloneView = { full: [], promoted: [], started: [], stopped: new Map() };
   for (const child of clone.children) {
     const partly = child.methods.active(child, false);
-    // What is active on no node that is known is not shown.
+    // An instance that is active on no known node is hidden.
     if (partly && child.activeNodes.length === 0) continue;
     if (clone.unique) {
       if (partly || !clone.removed) view.full.push(child);
@@ -296,7 +294,7 @@ function cloneText(cluster: Cluster, clone: Resource, out: Lines, showPending: b
   return true;
 }
 
-/** The nodes where no instance is, with what keeps it from there. */
+/** The nodes without an instance, each with its status text. */
 function stoppedNodes(cluster: Cluster, clone: Resource, role: Role): Map<string, string> {
   const stopped = new Map<string, string>();
   let nodes = cluster.sortedNodes.filter((node) => (clone.allowed.scores[node.index] ?? ABSENT) !== ABSENT);
@@ -336,7 +334,6 @@ function bundleText(cluster: Cluster, bundle: Resource, out: Lines, showPending:
   return true;
 }
 
-/** How many instances there are, how many of them are not to run, and how many nobody can help any more. */
 export function countInstances(cluster: Cluster): { total: number; disabled: number; blocked: number } {
   const sum = { total: 0, disabled: 0, blocked: 0 };
   const count = (resource: Resource): void => {

@@ -36,7 +36,6 @@ const ATTRIBUTE_OPTIONS: OptionNames = {
   },
 };
 
-/** Where an attribute stands. */
 type Scope = "status" | "nodes" | "crm_config";
 
 /** The node attribute of a promotion score: instances of a clone share the name. */
@@ -94,7 +93,7 @@ interface Place {
   readonly node: string;
 }
 
-/** A transient attribute, as it is or is about to be. */
+/** A transient attribute, including a pending write. */
 function transient(facts: ToolFacts, node: string, name: string): string | undefined {
   const pending = node === facts.self ? facts.pending(name) : undefined;
   if (pending !== undefined) return pending ?? undefined;
@@ -129,13 +128,13 @@ function write(
         : propertyEdits(facts.cib, name, wanted, true);
   if ("refused" in result) return fail(EXIT.error, `${tool}: ${result.refused}`);
   const why = value === null ? `delete ${name}` : `set ${name}`;
-  // The options and records of the cluster are not an agent's, whoever changes them.
+  // The cluster's options and records are never marked as agent-written.
   const isOption = name.startsWith("systole-") || (scope === "crm_config" && Object.hasOwn(CLUSTER_PROPERTIES, name));
   const edits = isOption ? result.edits : markedEdits(facts.cib, result.edits);
   return { code: EXIT.ok, wish: { wish: "change", edits, why } };
 }
 
-/** A property in a set of its own: agents keep theirs apart from those of the administrator. */
+/** Agents keep their properties in a named set, apart from the operator's. */
 function newProperty(cib: Element, set: string, name: string, value: string): CibEdit {
   const config = childNamed(childNamed(cib, "configuration"), "crm_config");
   const isThere = childNamed(config, "cluster_property_set", set) !== undefined;
@@ -163,7 +162,7 @@ const UPDATER_OPTIONS: OptionNames = {
   },
 };
 
-/** Transient attributes, with dampening. Private ones are no secret here: they stand with the others. */
+/** Transient attributes, with dampening. Private attributes are stored like all others. */
 export const attrdUpdater: Tool = ({ name: tool, words }, facts) => {
   const given = readOptions(words, UPDATER_OPTIONS);
   if (typeof given === "string") return fail(EXIT.usage, `${tool}: ${given}`);
@@ -181,7 +180,7 @@ export const attrdUpdater: Tool = ({ name: tool, words }, facts) => {
   return { code: EXIT.ok, wish: { wish: "attribute", node: found.name, name, value, dampeningMs } };
 };
 
-/** What no node has there is not; what only another one has, is empty. Agents evaluate the line as shell. */
+/** Fails if no node has the attribute, and prints an empty value if only others do. Agents evaluate the line as shell code. */
 function query(tool: string, name: string, node: string | undefined, facts: ToolFacts): ToolAnswer {
   const values = childrenNamed(childNamed(childNamed(facts.cib, "configuration"), "nodes"), "node").flatMap(
     ({ attributes }) => {

@@ -1,21 +1,20 @@
-// Reads the options of Pacemaker's tools as they are written in agents: `-N node`, `--node=node`, `--node node`, `-1X`, `-lreboot`.
+// Parses the options of Pacemaker's tools as agents write them: `-N node`, `--node=node`, `--node node`, `-1X`, `-lreboot`.
 
-/** The options of a tool: each name with its other names, one letter each or a word. */
+/** Maps each option to its space-separated aliases. */
 export interface OptionNames {
-  /** With a value. */
+  /** Options that take a value. */
   readonly values: Readonly<Record<string, string>>;
-  /** Without one. */
   readonly flags: Readonly<Record<string, string>>;
 }
 
-/** What was given: values by name; a flag has "". A value may be given with a flag as well, `--promotion=db`. */
+/** Values by name; "" for a flag, unless it has a value too (`--promotion=db`). */
 export type GivenOptions = ReadonlyMap<string, string>;
 
 function nameOf(options: Readonly<Record<string, string>>, word: string): string | undefined {
   return Object.keys(options).find((name) => name === word || options[name]?.split(" ").includes(word) === true);
 }
 
-/** The options in the order in which they were given; or, as a sentence, which one is unknown. What is no option is skipped. */
+/** The options in command-line order, or an error message for an unknown one. Positional arguments are skipped. */
 export function readOptions(words: readonly string[], { values, flags }: OptionNames): GivenOptions | string {
   const given = new Map<string, string>();
   const set = (name: string, value: string): void => {

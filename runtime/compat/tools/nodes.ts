@@ -1,9 +1,9 @@
-// crm_node and pacemakerd: which nodes there are, which of them are here, and what version this passes for.
+// crm_node and pacemakerd: node names, membership, and the emulated version.
 
 import { type OptionNames, readOptions } from "./command-words.ts";
 import { EXIT, fail, say, type Tool } from "./tool.ts";
 
-/** The release whose tools these are like; agents ask for it to choose their options. */
+/** The emulated release; agents query it to choose their options. */
 const PACEMAKER_VERSION = "2.1.5";
 
 const NODE_OPTIONS: OptionNames = {
@@ -11,7 +11,7 @@ const NODE_OPTIONS: OptionNames = {
   flags: { name: "n", "cluster-id": "i", list: "l", partition: "p", quorum: "q", verbose: "V", quiet: "Q" },
 };
 
-/** Of several questions the last one counts. */
+/** The last query option wins. */
 export const crmNode: Tool = ({ words }, { nodes, self, quorate }) => {
   const given = readOptions(words, NODE_OPTIONS);
   if (typeof given === "string") return fail(EXIT.usage, `crm_node: ${given}`);
@@ -36,7 +36,7 @@ export const crmNode: Tool = ({ words }, { nodes, self, quorate }) => {
   }
 };
 
-/** Agents look at the version before they trust `crm_node --name`. */
+/** Agents check the version before they trust `crm_node --name`. */
 export const pacemakerd: Tool = ({ words }) =>
   words.some((word) => word === "-$" || word === "--version")
     ? say(`Pacemaker ${PACEMAKER_VERSION}`)

@@ -84,7 +84,7 @@ function nodeElement(node: NodeStatus, { nodes }: ToolFacts): Element {
   });
 }
 
-/** An element for each place where it runs; with `inactive`, one where it runs nowhere. */
+/** One element for each active instance; with `inactive`, also one for a stopped resource. */
 function resourceElements(resource: ResourceStatus, facts: ToolFacts, inactive: boolean): Element[] {
   const { id, kind, managed, disabled, failed } = resource;
   if (kind === "primitive") {
@@ -155,7 +155,7 @@ export const cibadmin: Tool = ({ words }, { cib }) => {
 
 const STEP = /^(\/\/?)([\w.-]+|\*)((?:\[@[\w.:-]+=(?:'[^']*'|"[^"]*")\])*)/;
 
-/** The elements at a path such as `//node_state[@crmd='online']//nvpair`; undefined when it has anything else in it. */
+/** Evaluates a simple XPath such as `//node_state[@crmd='online']//nvpair`; undefined for unsupported syntax. */
 function select(cib: Element, path: string): Element[] | undefined {
   let found: Element[] = [element("document", {}, [cib])];
   let rest = path;

@@ -61,7 +61,7 @@ function parameter(cib: Element, id: string, home: OptionTarget, given: GivenOpt
   }
   if (wanted !== undefined) {
     const edits = setOption(cib, home, wanted, given.get("parameter-value") ?? "");
-    // What the administrator has configured stays in the configuration file: a new cluster needs it. Utilization is measured.
+    // Values that the operator configured stay in the configuration file, because a new cluster needs them. Utilization is measured.
     const isOwn = given.has("utilization") || (!given.has("meta") && readOption(home, wanted) === undefined);
     return wish({ edits: isOwn ? markedEdits(cib, edits) : edits, summary: "", notes: [] }, `set ${wanted} of ${id}`);
   }

@@ -1,4 +1,4 @@
-// All tools of Pacemaker that OCF agents call. The build makes a program of each name: runtime/build.mjs.
+// Dispatches the emulated Pacemaker tools. runtime/build.mjs creates an executable for each name.
 
 import { attrdUpdater, crmAttribute, crmMaster } from "./attributes.ts";
 import { crmNode, pacemakerd } from "./nodes.ts";
@@ -17,7 +17,6 @@ const TOOLS: Readonly<Record<string, Tool>> = {
   pacemakerd,
 };
 
-/** What a tool says. */
 export function answerTool(question: ToolQuestion, facts: ToolFacts): ToolAnswer {
   const tool = Object.hasOwn(TOOLS, question.name) ? TOOLS[question.name] : undefined;
   return tool?.(question, facts) ?? fail(EXIT.usage, `Systole has no tool ${question.name}.`);

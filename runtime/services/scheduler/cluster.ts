@@ -1,4 +1,4 @@
-// Stage: from a CIB to the scheduler's working state: what is configured, and what is the case now.
+// Stage: unpacks a CIB's configuration and status into the scheduler's working state.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { makeResolver } from "../../model/cib/attribute-sets.ts";
@@ -18,7 +18,7 @@ import type { Cluster } from "./state/state.ts";
 import { findNode } from "./state/tree.ts";
 import { VARIANTS } from "./variants.ts";
 
-/** A cluster that never had quorum must not fence: it may be the small half of one that is already running. */
+/** A partition that never had quorum must not fence: it may be the minority of a running cluster. */
 function withQuorumHistory(properties: Properties, cib: Element): Properties {
   const hadQuorum = (leadingInteger(cib.attributes["no-quorum-panic"] ?? "0") ?? 0) !== 0;
   const mayFence = hadQuorum || isTrue(cib.attributes["have-quorum"]);
@@ -119,7 +119,6 @@ function unpackTags(cluster: Cluster): void {
   }
 }
 
-/** Reads configuration and status; nothing is decided yet. */
 export function readCluster(written: Element, options: ScheduleOptions): RecordedCluster {
   const cib = upgradeCib(written);
   const cluster = makeCluster(cib, options);
@@ -144,7 +143,7 @@ export function readCluster(written: Element, options: ScheduleOptions): Recorde
   return cluster;
 }
 
-/** When the CIB itself says at which second it is to be looked at. */
+/** The CIB's execution-date attribute: the time at which to evaluate it. */
 export function executionDate(cib: Element): number | undefined {
   const text = cib.attributes["execution-date"];
   const value = text === undefined ? undefined : leadingInteger(text);

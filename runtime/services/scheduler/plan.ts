@@ -1,4 +1,4 @@
-// The stages of a run, one after the other: preferences, places, actions, orders, graph.
+// Runs the scheduler's stages in order: constraints, assignment, actions, orderings, graph.
 
 import { childNamed } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -29,7 +29,6 @@ import { roleText } from "./state/roles.ts";
 import { type Cluster, type Node, type NodeTable, ProbeMode, type Resource, Role } from "./state/state.ts";
 import { currentNode, topResource } from "./state/tree.ts";
 
-/** Decides everything. */
 export function planCluster(cluster: Cluster): void {
   applyHealth(cluster);
   unpackConstraints(cluster);
@@ -44,12 +43,12 @@ export function planCluster(cluster: Cluster): void {
   orderRemoteActions(cluster);
   scheduleFencing(cluster);
   applyOrderings(cluster);
-  // Before notifications are added, which are of no interest to people.
+  // Before notifications are added, which the summary omits.
   cluster.summary = summarize(cluster);
   collectGraph(cluster);
 }
 
-/** Nodes that are not well are avoided (node-health-strategy). */
+/** Applies node-health-strategy as location scores. */
 function applyHealth(cluster: Cluster): void {
   const { healthStrategy: strategy, healthBase, colors } = cluster.properties;
   if (strategy === "none") return;
@@ -138,7 +137,7 @@ function banAfterFailures(cluster: Cluster, resource: Resource, node: Node): voi
   cluster.explain?.failures(failed, resource);
 }
 
-/** Where discovery is exclusive, everything else is out of bounds. */
+/** With resource-discovery=exclusive, all other nodes are banned. */
 function banWhereNotProbed(resource: Resource, node: Node): void {
   if (!resource.exclusiveProbes && !topResource(resource).exclusiveProbes) return;
   for (const child of resource.children) banWhereNotProbed(child, node);
@@ -161,7 +160,7 @@ function assignAll(cluster: Cluster): void {
   showCapacities(cluster, "remaining");
 }
 
-/** With utilization, what is hardest to place comes first. */
+/** With utilization, the resources that are hardest to place go first. */
 function sortResources(cluster: Cluster): void {
   const nodes = sortNodes(cluster, undefined, undefined);
   const tables = new Map<Resource, NodeTable>();
@@ -214,7 +213,6 @@ function placements(resource: Resource, list: Placement[]): void {
   list.push(placement);
 }
 
-/** What others get to see. */
 export function exportSchedule(cluster: RecordedCluster): Schedule {
   const graph = exportGraph(cluster);
   cluster.explain?.exported(graph);

@@ -1,9 +1,9 @@
-// What goes into the scheduler and what comes out: the options of a run, the plan, and the reasons for it where they were asked for.
+// The scheduler's input and output types: options, the plan, and its optional explanation.
 
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
 import type { Cause, TransitionGraph } from "../transition.ts";
 
-/** What the function needs from outside, because it may not look at a clock or hash by itself. */
+/** The scheduler has no clock and no hash function of its own. */
 export interface ScheduleOptions {
   /** Now, for rules, failure timeouts and recurring starts. Epoch seconds, UTC. */
   readonly nowEpochSeconds: number;
@@ -15,44 +15,43 @@ export interface ScheduleOptions {
   readonly withScores?: boolean;
   /** Also return what nodes have and resources use up (utilization; off by default). */
   readonly withUtilization?: boolean;
-  /** Also return the reasons for each place and action (costs time and memory; off by default). */
+  /** Also return the reasons for each placement and action (costs time and memory; off by default). */
   readonly explain?: boolean;
-  /** Resources that run on each node besides those of the CIB: where all else is equal, the node with fewer is taken. */
+  /** The number of resources on each node that the CIB omits. They count in the tie-break between equal nodes. */
   readonly elsewhere?: Readonly<Record<string, number>>;
-  /** The CIB's secrets may have been blanked (a saved one): a change of secret parameters alone is none. */
+  /** The CIB's secrets may have been redacted, so a change of only secret parameters is ignored. */
   readonly secretsRemoved?: boolean;
 }
 
-/** What a resource instance is on a node. */
 export type PlacedRole = "Stopped" | "Started" | "Unpromoted" | "Promoted";
 
-/** Where one resource instance shall be. */
+/** The assignment of one resource instance. */
 export interface Placement {
   /** Instance id: the primitive's id, with `:N` for clone instances. */
   readonly resource: string;
-  /** Node name, absent when it shall be stopped. */
+  /** Node name; absent if the instance is to be stopped. */
   readonly node?: string;
   readonly role: PlacedRole;
   /** Names of the nodes where it is active now. */
   readonly activeOn: readonly string[];
-  /** It is promoted where it is active now. */
+  /** It is currently promoted. */
   readonly promotedNow?: true;
   readonly causes: readonly Cause[];
 }
 
-/** One line of "what will happen", as people read it. */
+/** One line of the transition summary. */
 export interface PlannedAction {
   /** Start, Stop, Restart, Recover, Move, Migrate, Promote, Demote, Reload, Fence, Leave, ... */
   readonly verb: string;
   /** The resource, or the node for Fence and Shutdown. */
   readonly subject: string;
-  /** From where to where, in words: "( node1 -> node2 )". */
+  /** Source and target: "( node1 -> node2 )". */
   readonly detail: string;
-  /** The cause in words, where there is one ("due to ..."). */
+  /** The cause, if known: "due to ...". */
   readonly reason?: string;
 }
 
-/** Something in the CIB that keeps a part of it from being used, or that people should know of. */
+/** An error or warning about the CIB. */
 export interface Problem {
   readonly severity: "error" | "warning";
   readonly code: string;
@@ -62,9 +61,8 @@ export interface Problem {
   readonly text: string;
 }
 
-/** One line of the table of scores. */
 export interface ScoreLine {
-  /** The step that gives it. */
+  /** The assignment step that produced it. */
   readonly step: "primitive" | "group" | "clone" | "bundle" | "promotion";
   readonly resource: string;
   /** Node name. */
@@ -73,7 +71,7 @@ export interface ScoreLine {
   readonly score: number;
 }
 
-/** A line about capacities: what a node has before anything is placed, what a resource uses up there, what is left at the end. */
+/** A line of the utilization table: a node's original or remaining capacity, or a resource's use of it. */
 export interface CapacityLine {
   readonly step: "original" | "used" | "remaining";
   /** The resource, for what is used. */
@@ -84,34 +82,33 @@ export interface CapacityLine {
   readonly amounts: readonly (readonly [name: string, amount: string])[];
 }
 
-/** What is told of the assignment, in the order in which it happens. */
 export type AssignmentLine = ScoreLine | CapacityLine;
 
-/** A reason. What it is about stands in the fields that it has. */
+/** A cause, with references to what it concerns. */
 export interface Reason extends Cause {
-  /** Id of the constraint that says so. */
+  /** Id of the responsible constraint. */
   readonly constraint?: string;
-  /** Id of another element of the CIB that says so: an nvpair, a rule, an entry of the history. */
+  /** Id of another responsible CIB element: an nvpair, a rule, a history entry. */
   readonly element?: string;
-  /** Name of the option that says so, by its value or by its default. */
+  /** Name of the responsible option, whether set or defaulted. */
   readonly option?: string;
-  /** Another resource that it comes from. */
+  /** Another resource involved. */
   readonly resource?: string;
   readonly node?: string;
   readonly score?: number;
   readonly ticket?: string;
-  /** Failures counted, and how many are allowed. */
+  /** The fail count and the migration threshold. */
   readonly count?: number;
   readonly threshold?: number;
-  /** When the reason ends by itself, or begins. */
+  /** When the reason expires, or takes effect. */
   readonly expiresInSeconds?: number;
-  /** Key of the action that it comes from. */
+  /** Key of the responsible action. */
   readonly action?: string;
-  /** Why that is so in turn. */
+  /** Underlying reasons. */
   readonly because?: readonly Reason[];
 }
 
-/** Something that has to happen before. */
+/** A prerequisite action. */
 export interface WaitExplanation {
   readonly operation: string;
   readonly operationKey: string;
@@ -119,74 +116,71 @@ export interface WaitExplanation {
   readonly node?: string;
   /** order, colocation, group, member (of a clone), bundle, container, guest (its node), fencing, unfencing, probe, capacity, leaving, needed. */
   readonly code: string;
-  /** Id of the order constraint that says so. */
+  /** Id of the responsible ordering constraint. */
   readonly constraint?: string;
 }
 
-/** One action of a resource or on a node. */
 export interface ActionExplanation {
   readonly operation: string;
   readonly operationKey: string;
   readonly node?: string;
-  /** To be done; needed and impossible; or done by another action (fencing stops, a migration starts). */
+  /** blocked: required but unrunnable. implied: done by another action, such as a stop by fencing. */
   readonly state: "planned" | "blocked" | "implied";
   readonly because: readonly Reason[];
   readonly waitsFor: readonly WaitExplanation[];
 }
 
-/** What one reason did to a score. */
+/** One reason's contribution to a score. */
 export interface ScoreStep {
-  /** What was added; the ends of the scale mean never and always. */
+  /** The delta, or ±INFINITY. */
   readonly change: number;
   /** The score after it. */
   readonly score: number;
   readonly reason: Reason;
 }
 
-/** What a node is for a resource instance. */
+/** A node's suitability for a resource instance. */
 export interface NodeExplanation {
   readonly node: string;
-  /** The score that decided; absent when the node was not in question at all. */
+  /** The deciding score; absent if the node was not allowed. */
   readonly score?: number;
   readonly steps: readonly ScoreStep[];
-  /** Why it is not here; absent for the node that was chosen. */
+  /** Why the node was not chosen. */
   readonly excluded?: Reason;
 }
 
-/** A resource instance, where it shall be, and why. */
+/** A resource instance's placement, and the reasons for it. */
 export interface InstanceExplanation {
   /** Instance id, with `:N` for instances of clones. */
   readonly resource: string;
   readonly node?: string;
   readonly role: string;
   readonly activeOn: readonly string[];
-  /** Of a clone or bundle: what there may be only so many of on a node. */
+  /** For a clone or bundle: the limit of instances on one node. */
   readonly room?: { readonly of: string; readonly most: number };
-  /** What speaks for this place, or why there is none. Never empty. */
+  /** Why it has this node, or none. Never empty. */
   readonly because: readonly Reason[];
-  /** By name. */
+  /** Sorted by name. */
   readonly nodes: readonly NodeExplanation[];
-  /** What is done with it, or cannot be; in the order in which it happens. */
+  /** Planned and blocked actions, in execution order. */
   readonly actions: readonly ActionExplanation[];
 }
 
-/** All that is to be said of a plan. */
 export interface ClusterExplanation {
   readonly instances: readonly InstanceExplanation[];
-  /** Fencing and clean leaving. */
+  /** Fencing and shutdowns. */
   readonly nodeActions: readonly ActionExplanation[];
 }
 
-/** The plan. */
 export interface Schedule {
   readonly graph: TransitionGraph;
   readonly placements: readonly Placement[];
   readonly summary: readonly PlannedAction[];
-  /** Scores and capacities; empty unless asked for. */
+  /** Scores and capacities; empty unless requested. */
   readonly assignment: readonly AssignmentLine[];
   readonly problems: readonly Problem[];
-  /** Does this partition have quorum, as the CIB says. */
+  /** Whether this partition has quorum, according to the CIB. */
   readonly quorate: boolean;
-  /** Why each instance is where it shall be, when that was asked for (`explain`). */
+  /** Present if `explain` was set. */
   readonly explanation?: ClusterExplanation;
 }

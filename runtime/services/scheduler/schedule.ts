@@ -1,14 +1,13 @@
-// CIB and time in, plan out: what should run where, and the graph of actions that leads there.
+// The scheduler's entry point: computes resource placement and the transition graph from a CIB and a time.
 //
-// A plain function: no clock, no I/O, nothing kept between calls. The same document at the same second gives the same plan
-// on every node, so any node that becomes coordinator continues where the last one left off.
+// It is a pure function: no clock, no I/O, no state between calls. The same document at the same second gives the same plan on every node, so a new coordinator
+// continues where the last one left off.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { readCluster } from "./cluster.ts";
 import { exportSchedule, planCluster } from "./plan.ts";
 import type { Schedule, ScheduleOptions } from "./result.ts";
 
-/** Decides what the cluster described by `cib` should do at that moment. */
 export function schedule(cib: Element, options: ScheduleOptions): Schedule {
   const cluster = readCluster(cib, options);
   planCluster(cluster);

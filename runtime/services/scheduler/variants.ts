@@ -1,4 +1,4 @@
-// The four kinds of resources, each with its own way of doing what all do.
+// The method tables of the four resource variants: primitive, group, clone and bundle.
 
 import { addAll, addThisWith, addWithThis } from "./constraints/colocation.ts";
 import { applyLocation } from "./constraints/location.ts";
@@ -67,7 +67,7 @@ const COMMON: Common = {
   shutdownLock: () => {},
 };
 
-/** Of the nodes where something is, the one that counts: the source of a migration, or the first that is well. */
+/** Picks the node that counts as current: a migration's source, or the first healthy one. */
 function activeAmong(resource: Resource, nodes: readonly Node[]): ActiveNode {
   let active: Node | undefined;
   let clean = 0;
@@ -252,5 +252,5 @@ function bundleActiveNode(bundle: Resource): ActiveNode {
   return activeAmong(bundle, [...new Set(containers.flatMap((container) => container.activeNodes))]);
 }
 
-/** The methods of each kind, by `Variant`. */
+/** Indexed by `Variant`. */
 export const VARIANTS: readonly [Methods, Methods, Methods, Methods] = [PRIMITIVE, GROUP, CLONE, BUNDLE];

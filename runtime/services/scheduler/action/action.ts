@@ -1,12 +1,12 @@
-// One action: its key, meta attributes, flags, reason. What was found out about several holds until one of them changes here.
+// Accessors for an action's key, meta attributes, flags and reason. Mutators bump `actionChanges`, which invalidates cached results.
 
 import type { Action, ActionMeta, Node } from "../state/state.ts";
 
-/** What probes add of their own: the result that is as expected. Shared, because there are as many as pairs of resource and node. */
+/** The expected results of probes. Shared, because there is one probe for each resource and node. */
 const EXPECT_STOPPED = new Map([["op_target_rc", "7"]]);
 const EXPECT_PROMOTED = new Map([["op_target_rc", "8"]]);
 
-/** Key of an action as the history and people know it. */
+/** The operation key, as in the history: RESOURCE_TASK_INTERVAL. */
 export function actionUuid(action: Action): string {
   return action.kind === undefined ? action.key : action.kind.uuid;
 }
@@ -22,12 +22,12 @@ export function setActionMeta(action: Action, name: string, value: string): void
   else meta.set(name, value);
 }
 
-/** Whether what an action adds of its own is what others add too. */
+/** True for the shared maps, which must be copied before a write. */
 export function isShared(meta: ActionMeta): boolean {
   return meta === EXPECT_STOPPED || meta === EXPECT_PROMOTED;
 }
 
-/** Says with what result a probe finds things as they should be. */
+/** Sets a probe's expected result. */
 export function expectResult(action: Action, result: "stopped" | "promoted"): void {
   const shared = result === "stopped" ? EXPECT_STOPPED : EXPECT_PROMOTED;
   if (action.meta === undefined) action.meta = shared;
@@ -51,7 +51,6 @@ export function clearFlag(action: Action, flag: number): void {
   action.cluster.actionChanges += 1;
 }
 
-/** An action that had no node gets one. */
 export function joinNode(action: Action, node: Node): void {
   action.node = node;
   action.cluster.actionChanges += 1;

@@ -1,6 +1,6 @@
-// Making actions: each operation of a resource on a node is one action however often it is asked for.
+// Creates actions. Each operation of a resource on a node is one action, however often it is requested.
 //
-// Fencing lives here too, because an action that cannot run may need it, and fencing is itself an action.
+// Fencing is here too, because an unrunnable action may require it, and fencing is itself an action.
 
 import type { NoQuorumPolicy } from "../../../model/cib/properties.ts";
 import { KEPT_STATE } from "../../../model/records/node-records.ts";
@@ -64,7 +64,7 @@ function newAction(
   return action;
 }
 
-/** Finds or makes the action of a resource with that key; it becomes mandatory unless `optional`. */
+/** Finds or creates the action of a resource with that key; it becomes required unless `optional`. */
 export function resourceAction(
   cluster: Cluster,
   resource: Resource,
@@ -79,7 +79,7 @@ export function resourceAction(
   if (action === undefined) {
     const kind = actionKind(cluster, resource, list, key, intervalMs, task, node);
     action = newAction(cluster, resource, kind, key, intervalMs, task, node, optional);
-    // A list that begins with an element is no larger than that; most keep it alone.
+    // An array literal allocates no spare capacity, and most lists keep a single element.
     if (list === undefined) resource.actionLists.push({ key, intervalMs, actions: [action], kinds: [kind] });
     else list.actions.push(action);
     resource.actions.push(action);
@@ -94,7 +94,7 @@ export function resourceAction(
   return action;
 }
 
-/** The same for an operation that runs once. */
+/** `resourceAction` for a non-recurring operation. */
 export function simpleAction(
   cluster: Cluster,
   resource: Resource,
@@ -120,7 +120,7 @@ function updateOptional(action: Action, optional: boolean): void {
   }
 }
 
-/** What the lack of quorum means for a resource. */
+/** The effective no-quorum-policy for a resource. */
 function quorumPolicyFor(cluster: Cluster, resource: Resource): NoQuorumPolicy {
   const policy = cluster.properties.noQuorumPolicy;
   if (cluster.quorate) return "ignore";
@@ -133,8 +133,8 @@ function quorumPolicyFor(cluster: Cluster, resource: Resource): NoQuorumPolicy {
 }
 
 /**
- * The start or promotion of a service that an offline node has left running (`stop --keep-services`). It is never carried out, but as an unrunnable
- * action it would stop everything that is ordered after it on other nodes. Pacemaker has no such record.
+ * True for the start or promotion of a resource that an offline node left running (`stop --keep-services`). It is never executed, but if it were unrunnable
+ * it would stop everything ordered after it on other nodes. Pacemaker has no such record.
  */
 function isKeptRunning({ task }: Action, resource: Resource, node: Node): boolean {
   if (node.online || resource.managed || (task !== "start" && task !== "promote")) return false;
@@ -182,7 +182,7 @@ function checkQuorum(cluster: Cluster, action: Action, resource: Resource): void
   }
 }
 
-/** An action without a resource: fencing, shutdown, points that others are ordered around. */
+/** An action without a resource: fencing, shutdown, or a pseudo-action. */
 function clusterAction(cluster: Cluster, key: string, task: string, node: Node | undefined, optional: boolean): Action {
   const known = cluster.singletons.get(key);
   const action = known ?? newAction(cluster, undefined, undefined, key, 0, task, node, optional);
@@ -192,7 +192,7 @@ function clusterAction(cluster: Cluster, key: string, task: string, node: Node |
   return action;
 }
 
-/** A point in the plan at which nothing is done. */
+/** Finds or creates a pseudo-action: an ordering point that executes nothing. */
 export function pseudoAction(cluster: Cluster, name: string): Action {
   const known = cluster.singletons.get(name);
   if (known !== undefined) return known;
@@ -201,7 +201,7 @@ export function pseudoAction(cluster: Cluster, name: string): Action {
   return action;
 }
 
-/** A point in the plan that belongs to a group, clone or bundle ("start of all of it"). */
+/** A pseudo-action of a group, clone or bundle. */
 export function resourcePseudoAction(
   cluster: Cluster,
   resource: Resource,
@@ -215,24 +215,20 @@ export function resourcePseudoAction(
   return action;
 }
 
-/** The clean leaving of a node. */
 export function shutdownAction(cluster: Cluster, node: Node): Action {
   return clusterAction(cluster, `do_shutdown-${node.name}`, "do_shutdown", node, false);
 }
 
-/** Forgets the counted failures of a resource on a node. */
 export function clearFailures(cluster: Cluster, resource: Resource, node: Node): Action {
   const action = simpleAction(cluster, resource, "clear_failcount", node, false);
   setActionMeta(action, "op_no_wait", "true");
   return action;
 }
 
-/** Removes what the history has of a resource on a node. */
 export function clearHistory(cluster: Cluster, resource: Resource, node: Node): void {
   simpleAction(cluster, resource, "lrm_delete", node, false);
 }
 
-/** Whether fencing this node is possible now. */
 export function canFence(cluster: Cluster, node: Node | undefined): boolean {
   const launcher = node === undefined ? undefined : launcherOf(node);
   if (launcher !== undefined) {
@@ -249,7 +245,7 @@ export function canFence(cluster: Cluster, node: Node | undefined): boolean {
   return true;
 }
 
-/** Marks a node as unclean, and plans its fencing as far as that is possible. */
+/** Marks a node unclean, and schedules its fencing if possible. */
 export function fenceNode(cluster: Cluster, node: Node, reason: string, priorityDelay: boolean): void {
   const launcher = launcherOf(node);
   if (launcher !== undefined) {
@@ -271,7 +267,7 @@ export function fenceNode(cluster: Cluster, node: Node, reason: string, priority
   }
 }
 
-/** Finds or makes the fencing (or with "on", unfencing) of a node. */
+/** Finds or creates the fencing (or with "on", unfencing) action of a node. */
 export function fenceAction(
   cluster: Cluster,
   node: Node,
@@ -311,7 +307,7 @@ export function fenceAction(
   return action;
 }
 
-/** A device must be switched on again for nodes before something may use it. */
+/** Schedules unfencing of a node, or of all nodes that may run the device. */
 export function triggerUnfencing(
   cluster: Cluster,
   resource: Resource | undefined,
@@ -331,7 +327,7 @@ export function triggerUnfencing(
   }
 }
 
-/** What the node behind a connection is called, when it was fenced instead of the connection. */
+/** The remote node of a connection resource. */
 export function remoteNodeOf(cluster: Cluster, connection: Resource): Node | undefined {
   return connection.remoteConnection ? findNode(cluster, connection.id) : undefined;
 }

@@ -1,5 +1,5 @@
-// Digests of operation parameters: did the configuration change since the operation ran?
-// Source of the form: op-digest, op-restart-digest, op-secure-digest in lrm_rsc_op; MD5 of " <parameters A="…" B="…"/>\n", names sorted.
+// Digests of operation parameters, to detect configuration changes since an operation ran.
+// Source of the format: op-digest, op-restart-digest, op-secure-digest in lrm_rsc_op; MD5 of " <parameters A="…" B="…"/>" and a newline, names sorted.
 
 import { readSets } from "../../../model/cib/attribute-sets.ts";
 import { BLOT } from "../../../model/secrets.ts";
@@ -32,7 +32,7 @@ function escapeAttribute(text: string): string {
     : text;
 }
 
-/** Whether the parameters of today may lack the secrets that the operation was run with. */
+/** True if the current parameters may lack the secrets that the operation ran with. */
 export function isWithoutSecrets(cluster: Cluster, { element }: HistoryOperation): boolean {
   return cluster.secretsRemoved || element.attributes["op-digest"] === BLOT;
 }
@@ -46,7 +46,7 @@ export function digestText(parameters: ReadonlyMap<string, string>): string {
   return `${text}/>\n`;
 }
 
-/** Name of a meta attribute among the parameters that an agent gets. */
+/** The name under which an agent receives a meta attribute. */
 export function metaName(name: string): string {
   return name.includes("-") ? `CRM_meta_${name.replaceAll("-", "_")}` : `CRM_meta_${name}`;
 }
@@ -55,7 +55,7 @@ const INTERVAL = metaName("interval");
 const TIMEOUT = metaName("timeout");
 const NEVER_DIGESTED = new Set(["id", "crm_feature_set", "op-digest", "on_node", "on_node_uuid", "pcmk_external_ip"]);
 
-/** Leaves out what is not a parameter of the agent; a recurring operation keeps its timeout. */
+/** Keeps only the agent's parameters, and the timeout of a recurring operation. */
 export function filterForDigest(all: ReadonlyMap<string, string>): Map<string, string> {
   const kept = new Map<string, string>();
   const interval = Number(all.get(INTERVAL) ?? 0);
@@ -67,13 +67,13 @@ export function filterForDigest(all: ReadonlyMap<string, string>): Map<string, s
   return kept;
 }
 
-/** The connection of a bundle's replica whose address is that of whatever machine its container is on. */
+/** True for a bundle connection whose address is that of its container's host. */
 export function needsRemoteName(cluster: Cluster, resource: Resource): boolean {
   if (!resource.remoteConnection) return false;
   return parametersOf(cluster, resource, undefined).get("addr")?.toLowerCase() === "#uname";
 }
 
-/** The name of that machine, where it is known. */
+/** The name of that host, if known. */
 export function bundleHostName(cluster: Cluster, resource: Resource): string | undefined {
   if (!needsRemoteName(cluster, resource)) return undefined;
   const replica = outermost(resource).bundle?.replicas.find((candidate) => candidate.remote === resource);
@@ -95,7 +95,7 @@ export function operationParameters(
   return values;
 }
 
-/** Parameters of an operation as it is configured now: all that its digests are made from. */
+/** The currently configured parameters that an operation's digests cover. */
 function digestedParameters(
   cluster: Cluster,
   resource: Resource,
@@ -112,14 +112,14 @@ function digestedParameters(
   };
   parametersOf(cluster, resource, node).forEach(add);
   operationParameters(cluster, config, node).forEach(add);
-  // All other meta attributes would be left out again.
+  // The filter would drop all other meta attributes.
   const meta = operationMeta(cluster, resource, node, task, intervalMs, config);
   add(meta.get("interval"), INTERVAL);
   add(meta.get("timeout"), TIMEOUT);
   return filterForDigest(all);
 }
 
-/** The digests of an operation as it is configured now, for comparison with what the history has. */
+/** Lazily computed digests of an operation's current configuration. */
 class ConfiguredDigests implements OperationDigests {
   verdict: OperationDigests["verdict"] = "match";
   readonly #cluster: Cluster;
@@ -168,7 +168,7 @@ class ConfiguredDigests implements OperationDigests {
   }
 
   secure(): string | undefined {
-    // Without a history it is for the record of an unfencing, which has it always.
+    // Without a history this is for an unfencing record, which always has a secure digest.
     const history = this.#history;
     if (history !== undefined && !isWithoutSecrets(this.#cluster, history)) return undefined;
     return secureDigest(this.#cluster, this.#resource, this.parameters(), this.#node, history);
@@ -192,7 +192,7 @@ function secureDigest(
   const old = compareVersions(version, SECURE_DIGEST_CHANGED) < 0;
   const secrets = history === undefined ? DEFAULT_SECRETS : words(history.element.attributes["op-secure-params"]);
   const kept = filterForDigest(old ? parametersOf(cluster, resource, node) : filtered);
-  // The later form keeps the timeout of a recurring operation, which the filter above needs its interval for.
+  // The newer format keeps a recurring operation's timeout, which the filter above dropped for lack of the interval.
   const timeout = filtered.get(TIMEOUT);
   if (!old && timeout !== undefined) kept.set(TIMEOUT, timeout);
   for (const name of secrets) kept.delete(name);
@@ -206,7 +206,7 @@ function words(text: string | undefined): string[] {
   return text === undefined ? [] : text.split(" ").filter((word) => word !== "");
 }
 
-/** Digest of those parameters whose change needs a restart; the history names them. */
+/** Digest of the parameters whose change requires a restart; the history lists them. */
 function restartDigest(cluster: Cluster, filtered: ReadonlyMap<string, string>, history: HistoryOperation): string {
   const list = history.element.attributes["op-force-restart"];
   if (list === undefined) return cluster.md5Hex(digestText(filtered));
@@ -214,7 +214,7 @@ function restartDigest(cluster: Cluster, filtered: ReadonlyMap<string, string>, 
   return cluster.md5Hex(digestText(new Map([...filtered].filter(([name]) => restarting.has(name)))));
 }
 
-/** The recorded restart digest; one that matches nothing when the operation is to run again anyway. */
+/** The recorded restart digest, or one that never matches if the operation is rescheduled. */
 export function restartDigestOf(history: HistoryOperation): string | undefined {
   return history.rescheduled ? "calculated-failure-timeout" : history.element.attributes["op-restart-digest"];
 }

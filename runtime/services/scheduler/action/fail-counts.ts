@@ -1,5 +1,5 @@
-// Counted failures: node attributes "fail-count-RESOURCE#OPERATION_INTERVAL" and "last-failure-…".
-// Source of the form: transient_attributes in the status section of any CIB.
+// Fail counts, from the node attributes "fail-count-RESOURCE#OPERATION_INTERVAL" and "last-failure-…".
+// Source of the format: transient_attributes in the status section of any CIB.
 
 import { childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { millisecondsToSeconds, parseIntervalMs } from "../../../model/values/duration.ts";
@@ -11,17 +11,16 @@ import { isBundled, stripInstance } from "../state/tree.ts";
 const ATTRIBUTE = /^(fail-count|last-failure)-([^#]+)#.+_\d+$/;
 const NONE: FailureCount = { count: 0, lastFailure: 0 };
 
-/** Which of the failures count. */
 export interface FailureOptions {
-  /** Not those that are older than failure-timeout. */
+  /** Exclude failures older than failure-timeout. */
   readonly effective?: boolean;
-  /** Also those of what the resource launches. */
+  /** Include the failures of launched resources. */
   readonly launched?: boolean;
-  /** The operation that is being looked at, when it is one. */
+  /** The history entry being unpacked, if any. */
   readonly operation?: HistoryOperation;
 }
 
-/** Reads a node's failures into tables by name, with and without the number of an instance. */
+/** Indexes a node's fail counts by resource, with and without the instance number. */
 function index(node: Node): void {
   const exact = new Map<string, { count: number; lastFailure: number }>();
   const anonymous = new Map<string, { count: number; lastFailure: number }>();
@@ -43,7 +42,6 @@ function index(node: Node): void {
   node.anonymousFailures = anonymous;
 }
 
-/** How often a resource failed on a node, and when last. */
 export function failureCount(
   cluster: Cluster,
   resource: Resource,
@@ -79,7 +77,7 @@ function configuredOperations(resource: Resource): readonly Element[] {
     .flatMap((child) => [...childrenNamed(child, "op")]);
 }
 
-/** A failure that blocks the resource must not be forgotten by time. */
+/** A failure with on-fail=block must not expire. */
 function blocksOnFailure(resource: Resource, node: Node, operation: HistoryOperation | undefined): boolean {
   const name = stripInstance(resource.id);
   for (const config of configuredOperations(resource)) {
@@ -107,7 +105,7 @@ function matchesFailure(name: string, config: Element, operation: HistoryOperati
   return sameText(operation.id, `${name}_${task}_${intervalMs}`) && operation.result !== operation.expected;
 }
 
-/** What a node's history has under an id. */
+/** A node's history entries with this resource id. */
 export function historyOf(node: Node, id: string) {
   if (node.historyById === undefined) {
     node.historyById = new Map();

@@ -1,4 +1,4 @@
-// What a fencing says besides whom it is about: the parameters that devices unfence with, and how long the better side waits.
+// Details of fencing actions: unfencing digests and priority-fencing-delay.
 
 import { millisecondsToSeconds } from "../../../model/values/duration.ts";
 import type { Cluster, Node, Resource } from "../state/state.ts";
@@ -15,7 +15,7 @@ function unfencingDevices(resources: readonly Resource[], found: Resource[]): Re
   return found;
 }
 
-/** With what parameters a node is (un)fenced, and whether they are others than it was last unfenced with. */
+/** The digests of the unfencing devices, and whether they changed since the node was last unfenced. */
 export function unfencingDigests(cluster: Cluster, node: Node): { all: string; secure: string; changed: boolean } {
   let all = "";
   let secure = "";
@@ -33,14 +33,14 @@ export function unfencingDigests(cluster: Cluster, node: Node): { all: string; s
   return { all, secure, changed };
 }
 
-/** Whether the priorities of what runs on the members say which of them is fenced later. */
+/** True if the members' resource priorities differ, so that one side's fencing is delayed. */
 export function priorityDecides(cluster: Cluster): boolean {
   if (cluster.properties.priorityFencingMs === 0) return false;
   const priorities = cluster.nodes.filter((node) => !node.remoteKind).map((node) => node.priority);
   return Math.min(...priorities) !== Math.max(...priorities);
 }
 
-/** Seconds by which the side with the more important resources is fenced later, when a cluster is split in halves. */
+/** The delay in seconds before fencing the higher-priority side of an even split. */
 export function priorityFencingDelay(cluster: Cluster, node: Node): number {
   if (node.remoteKind || node.online) return 0;
   const members = cluster.nodes.filter((other) => !other.remoteKind);

@@ -1,22 +1,21 @@
-// Finding the actions of a resource. One without a node that is met on the way to a node joins that node.
+// Looks up a resource's actions. A search by node assigns that node to the unassigned actions that it passes.
 
 import type { Action, ActionList, Node, Resource } from "../state/state.ts";
 import { joinNode } from "./action.ts";
 
 const NO_ACTIONS: readonly Action[] = [];
 
-/** The actions that have a key. */
 export function listOf(resource: Resource, key: string, intervalMs: number): ActionList | undefined {
   for (const list of resource.actionLists) if (list.key === key && list.intervalMs === intervalMs) return list;
   return undefined;
 }
 
-/** All actions of a resource with that key, oldest first. */
+/** Oldest first. */
 export function actionsWithKey(resource: Resource, key: string, intervalMs: number): readonly Action[] {
   return listOf(resource, key, intervalMs)?.actions ?? NO_ACTIONS;
 }
 
-/** All actions of a resource with that key, oldest first; one without a node joins the node asked for. */
+/** Like `actionsWithKey`, filtered by node. Unassigned actions are assigned to that node. */
 export function findActions(
   resource: Resource,
   key: string,
@@ -29,7 +28,6 @@ export function findActions(
   return actions.filter((action) => action.node === node);
 }
 
-/** The first of `findActions`. */
 export function findAction(
   resource: Resource,
   key: string,
@@ -43,7 +41,7 @@ export function findAction(
   return undefined;
 }
 
-/** The first on a node (or anywhere); those without a node that are met on the way join it. */
+/** The first action on `node`, or on any node if that is undefined. Assigns the unassigned actions before it. */
 export function firstOn(actions: readonly Action[], node: Node | undefined): Action | undefined {
   for (const action of actions) {
     if (node === undefined) return action;
@@ -53,7 +51,7 @@ export function firstOn(actions: readonly Action[], node: Node | undefined): Act
   return undefined;
 }
 
-/** All actions of a resource with that key on exactly that node, oldest first. */
+/** Like `findActions`, but assigns nothing. */
 export function findActionsOn(
   resource: Resource,
   key: string,
@@ -65,7 +63,6 @@ export function findActionsOn(
   return actions.length === 0 ? actions : actions.filter((action) => action.node === node);
 }
 
-/** The newest action of a resource that does a task (on a node). */
 export function newestAction(resource: Resource, task: string, node: Node | undefined): Action | undefined {
   for (let i = resource.actions.length - 1; i >= 0; i -= 1) {
     const action = resource.actions[i];

@@ -1,4 +1,4 @@
-// What the configuration says of an operation: its meta attributes, what it needs, what its failure leads to.
+// Operation configuration: meta attributes, requirements and on-fail handling.
 // Source of names and defaults: Pacemaker Explained, "Resource Operations".
 
 import { readSets } from "../../../model/cib/attribute-sets.ts";
@@ -58,7 +58,7 @@ function isPromotedRole(role: string | undefined): boolean {
   return lower === "promoted" || lower === "master";
 }
 
-/** The monitor that runs most often lends its timeout to probes. */
+/** Probes inherit the timeout of the most frequent monitor. */
 function mostFrequentMonitor(resource: Resource): OperationConfig | undefined {
   let best: OperationConfig | undefined;
   for (const operation of resource.operations) {
@@ -68,7 +68,7 @@ function mostFrequentMonitor(resource: Resource): OperationConfig | undefined {
   return best;
 }
 
-/** Meta attributes of an operation, complete with defaults. The same map for the same resource, name and interval. */
+/** An operation's meta attributes with defaults, cached by resource, name and interval. */
 export function operationMeta(
   cluster: Cluster,
   resource: Resource,
@@ -87,7 +87,7 @@ export function operationMeta(
   return meta;
 }
 
-/** Only a fence device's parameters make the configuration of an operation differ from node to node. */
+/** Only a fence device's parameters can make an operation's configuration differ by node. */
 function nodeThatMatters(resource: Resource, node: Node | undefined): Node | undefined {
   return resource.fenceDevice ? node : undefined;
 }
@@ -100,7 +100,7 @@ function configFor(resource: Resource, key: string, task: string, intervalMs: nu
 
 const NO_KINDS: readonly ActionKind[] = [];
 
-/** What all actions of a list (a new one where there is none yet) that do a task (on a node, where that matters) have in common. */
+/** The data shared by all actions of a list with the same task (and node, where that matters). */
 export function actionKind(
   cluster: Cluster,
   resource: Resource,
@@ -183,7 +183,7 @@ function readStartDelay(cluster: Cluster, meta: Map<string, string>, intervalMs:
   meta.set("start-delay", String((into <= 0 ? -into : intervalSeconds - into) * 1000));
 }
 
-/** Takes back an on-fail that makes no sense for the operation. */
+/** Resets an on-fail value that is invalid for the operation. */
 function checkOnFail(
   cluster: Cluster,
   resource: Resource,
@@ -218,7 +218,7 @@ function checkOnFail(
   if (config?.name !== "promote" && !promotedMonitor) reset();
 }
 
-/** A demote without an own on-fail is treated as the monitor of the promoted role is. */
+/** A demote without on-fail inherits that of the promoted role's monitor. */
 function copyPromotedOnFail(resource: Resource, meta: Map<string, string>): void {
   for (const operation of resource.operations) {
     const onFail = operation.element.attributes["on-fail"];
@@ -228,7 +228,6 @@ function copyPromotedOnFail(resource: Resource, meta: Map<string, string>): void
   }
 }
 
-/** What must be so before an operation may run. */
 export function operationNeeds(resource: Resource, name: string): Needs {
   if (name !== "start" && name !== "promote") return Needs.Nothing;
   if (resource.needsFencing) return Needs.Fencing;
@@ -261,7 +260,7 @@ function explicitOnFail(cluster: Cluster, resource: Resource, value: string | un
   }
 }
 
-/** What a failure of an operation leads to. */
+/** The effective on-fail policy of an operation. */
 export function onFailOf(
   cluster: Cluster,
   resource: Resource,
@@ -280,7 +279,7 @@ export function onFailOf(
   return OnFail.Restart;
 }
 
-/** The role a resource is to have after a failure; Started means: as before. */
+/** A resource's role after a failure; Started means unchanged. */
 export function roleAfterFailure(resource: Resource, name: string, onFail: OnFail): Role {
   if (onFail === OnFail.Stop) return Role.Stopped;
   if (onFail === OnFail.ResetRemote && resource.remoteReconnectMs !== 0) return Role.Stopped;

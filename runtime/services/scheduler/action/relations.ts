@@ -1,9 +1,9 @@
-// Relations: which of two actions comes first.
+// Ordering relations between actions.
 
 import { type Action, Flag, Order, type Relation } from "../state/state.ts";
 
 function isOrdered(first: Action, then: Action, flags: number): boolean {
-  // Each order is in both lists, so the shorter one is enough.
+  // Each relation is in both lists, so searching the shorter one suffices.
   if (then.beforeCount < first.afterCount) {
     for (let known = then.before; known !== undefined; known = known.olderBefore) {
       if (known.first === first && (known.made & flags) !== 0) return true;
@@ -16,7 +16,7 @@ function isOrdered(first: Action, then: Action, flags: number): boolean {
   return false;
 }
 
-/** Orders two actions. False when that order is there already. */
+/** Returns false if the relation already exists. */
 export function orderActions(first: Action | undefined, then: Action | undefined, flags: number): boolean {
   if (first === undefined || then === undefined || flags === Order.None) return false;
   if (isOrdered(first, then, flags)) return false;
@@ -36,7 +36,7 @@ export function orderActions(first: Action | undefined, then: Action | undefined
   first.afterCount += 1;
   then.before = relation;
   then.beforeCount += 1;
-  // Notifications are ordered while the graph is being made.
+  // Notifications are ordered while the graph is being built.
   if ((then.flags & Flag.InputsMerged) !== 0) then.inputs = [...then.inputs, relation];
   return true;
 }

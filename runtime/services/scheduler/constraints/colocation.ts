@@ -1,4 +1,4 @@
-// Colocation constraints: where one resource (the dependent) is, looked at from where another (the primary) is.
+// Unpacks colocation constraints, which place one resource (the dependent) relative to another (the primary).
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { INFINITY, parseScore } from "../../../model/values/score.ts";
@@ -9,7 +9,6 @@ import { isClone } from "../state/tree.ts";
 import { orderOperations } from "./orderings.ts";
 import { constraintResource, ignoreConstraint, isListName, membersOf, nameAsSet, setsOf, withSets } from "./sets.ts";
 
-/** What a colocation is made from. */
 export interface ColocationSpec {
   readonly id: string;
   readonly dependent: Resource | undefined;
@@ -22,7 +21,7 @@ export interface ColocationSpec {
   readonly explicit: boolean;
 }
 
-/** More important resources first; what contains others before what does not. */
+/** Higher priority first, then collectives before primitives. */
 function compareImportance(one: Resource, other: Resource): number {
   if (one.priority !== other.priority) return other.priority - one.priority;
   if (one.variant !== other.variant) return other.variant - one.variant;
@@ -30,7 +29,7 @@ function compareImportance(one: Resource, other: Resource): number {
   return compareText(one.id, other.id);
 }
 
-/** Puts an item before the first one that it does not come after. */
+/** Inserts before the first item that does not sort lower. */
 function insertSorted(
   list: Colocation[],
   item: Colocation,
@@ -44,19 +43,19 @@ function insertSorted(
   list.splice(place, 0, item);
 }
 
-/** Adds to what a resource is placed with, most important primary first. */
+/** Adds a colocation in which the resource is the dependent; sorted by primary. */
 export function addThisWith(list: Colocation[], colocation: Colocation): void {
   insertSorted(list, colocation, (one, other) => compareImportance(one.primary, other.primary));
 }
 
-/** Adds to what is placed with a resource, most important dependent first. */
+/** Adds a colocation in which the resource is the primary; sorted by dependent. */
 export function addWithThis(list: Colocation[], colocation: Colocation): void {
   insertSorted(list, colocation, (one, other) => compareImportance(one.dependent, other.dependent));
 }
 
 /**
- * Adds several at once. Into a list that has something already, Pacemaker puts the first of them as often as there are any
- * (seen in its plans when a member and its group both have colocations); scores depend on it, so it is kept.
+ * Adds several colocations. If the list is not empty, Pacemaker inserts the first one once for each of them (seen when a member and its group both have
+ * colocations). Scores depend on this, so it is reproduced.
  */
 export function addAll(
   list: Colocation[],
@@ -68,7 +67,6 @@ export function addAll(
   else if (first !== undefined) for (let i = 0; i < addition.length; i += 1) put(list, first);
 }
 
-/** Notes a colocation. */
 export function newColocation(cluster: Cluster, spec: ColocationSpec): void {
   const { dependent, primary, score } = spec;
   if (dependent === undefined || primary === undefined) {
@@ -101,7 +99,7 @@ export function newColocation(cluster: Cluster, spec: ColocationSpec): void {
   }
 }
 
-/** Of two that may never be together, the one leaves before the other comes. */
+/** With a mandatory anti-colocation, one resource must leave before the other arrives. */
 function orderApart(cluster: Cluster, first: Resource, firstRole: Role, then: Resource, thenRole: Role): void {
   const leaving =
     firstRole === Role.Promoted ? ["demote"] : firstRole === Role.Unpromoted ? ["stop", "promote"] : ["stop"];
@@ -112,12 +110,11 @@ function orderApart(cluster: Cluster, first: Resource, firstRole: Role, then: Re
   }
 }
 
-/** Whether the dependent may push the primary around. */
+/** Whether the dependent's preferences influence the primary. */
 function influenceOf(resource: Resource, text: string | undefined): boolean {
   return parseBoolean(text) ?? resource.critical;
 }
 
-/** Reads one rsc_colocation. */
 export function unpackColocation(cluster: Cluster, original: Element): void {
   const id = original.attributes["id"] ?? "";
   const constraint = asSets(cluster, original);
@@ -190,7 +187,7 @@ function unpackSimple(
   });
 }
 
-/** Resources of one set with each other. */
+/** Colocates the members of one set. */
 function colocateSet(cluster: Cluster, id: string, set: Element, whole: number, influence: string | undefined): void {
   const { id: setId = id, score: scoreText, role, ordering, sequential } = set.attributes;
   const score = scoreText === undefined ? whole : parseScore(scoreText, cluster.properties.colors);
@@ -213,8 +210,8 @@ function colocateSet(cluster: Cluster, id: string, set: Element, whole: number, 
     const resource = constraintResource(cluster, id);
     if (resource === undefined) return;
     if (score < 0) {
-      // Apart from each other: every one from every one before it. One that is named by its place in a clone stands for
-      // the clone, under another name than it was given, so nothing says where "before it" ends.
+      // Anti-colocates each member with all earlier ones. A member named as a clone instance resolves to the clone, whose id differs, so the loop does not stop
+      // at it.
       for (const other of ids) {
         if (other === resource.id) break;
         const primary = constraintResource(cluster, other);
@@ -228,7 +225,7 @@ function colocateSet(cluster: Cluster, id: string, set: Element, whole: number, 
   }
 }
 
-/** One set with the next. A set whose order counts is represented by its end that touches the other. */
+/** Colocates one set with the next. A sequential set is represented by its adjacent end. */
 function colocateSets(
   cluster: Cluster,
   id: string,
@@ -269,7 +266,7 @@ function colocateSets(
   }
 }
 
-/** Whether the wishes of the dependent count for the primary. */
+/** Whether the dependent's preferences count for the primary. */
 export function hasInfluence(colocation: Colocation, resource: Resource = colocation.primary): boolean {
   if (colocation.dependent.nestingAllowed && !resource.failed && resource.activeNodes.length === 1) return false;
   return colocation.influence || resource.activeNodes.length === 0;

@@ -1,4 +1,4 @@
-// Location constraints: how much a resource wants a node, by name or by a rule about the node's attributes.
+// Unpacks and applies location constraints, which score nodes by name or by rule.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { readResourcePattern } from "../../../model/values/pattern.ts";
@@ -14,7 +14,6 @@ import { constraintResource, ignoreConstraint, membersOf, nameAsSet, setsOf, wit
 
 type Matches = readonly (string | undefined)[];
 
-/** Reads one rsc_location. */
 export function unpackLocation(cluster: Cluster, original: Element): void {
   let constraint = original;
   if (!original.children.some((child) => child.name === "resource_set")) {
@@ -61,7 +60,7 @@ function unpackSimple(cluster: Cluster, constraint: Element): void {
   }
 }
 
-/** The role that a location is about: only the promoted one is special. */
+/** Only the promoted role restricts a location constraint. */
 function locationRole(text: string | undefined): Role | undefined {
   if (text === undefined) return Role.Unknown;
   const role = parseRole(text);
@@ -81,7 +80,7 @@ function locate(
   const scoreText = setScore ?? constraint.attributes["score"];
   if (nodeName === undefined || scoreText === undefined) {
     const rules = constraint.children.filter((child) => child.name === "rule");
-    // Several rules are as many constraints.
+    // Each rule acts as a separate constraint.
     for (const rule of rules) locateByRule(cluster, constraint, rule, resource, discovery, matches);
     return;
   }
@@ -150,7 +149,6 @@ function probeMode(text: string | undefined): ProbeMode {
   return sameText(text, "exclusive") ? ProbeMode.Exclusive : ProbeMode.Always;
 }
 
-/** Notes a preference. */
 export function newLocation(
   cluster: Cluster,
   id: string,
@@ -166,7 +164,7 @@ export function newLocation(
   resource.locations.push(location);
 }
 
-/** Applies a preference to a resource's own scores. */
+/** Applies a location constraint to a resource's own node scores. */
 export function applyLocation(resource: Resource, location: Location): void {
   if (location.role > Role.Unknown && location.role !== resource.nextRole) return;
   const { allowed } = resource;
@@ -180,7 +178,7 @@ export function applyLocation(resource: Resource, location: Location): void {
   }
 }
 
-/** All preferences, the newest first. */
+/** Applies all location constraints, newest first. */
 export function applyLocations(cluster: Cluster): void {
   for (let i = cluster.locations.length - 1; i >= 0; i -= 1) {
     const location = cluster.locations[i];

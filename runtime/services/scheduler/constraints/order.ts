@@ -1,4 +1,4 @@
-// Order constraints: what happens to one resource before something happens to another.
+// Unpacks ordering constraints.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { parseScore } from "../../../model/values/score.ts";
@@ -48,7 +48,6 @@ function symmetryOf(element: Element, parentKind: Kind, parentSymmetrical: strin
   return symmetric && kind !== "serialize" ? "symmetric" : "asymmetric";
 }
 
-/** Operations that bring something up. */
 function isUp(task: string): boolean {
   return task === "start" || task === "promote" || task === "migrate_from";
 }
@@ -61,7 +60,6 @@ function flagsFor(kind: Kind, first: string, symmetry: Symmetry): number {
   return Order.Ordered | Order.FirstImpliesThen | (isUp(first) ? Order.UnrunnableFirstBlocks : 0);
 }
 
-/** Reads one rsc_order. */
 export function unpackOrder(cluster: Cluster, original: Element): void {
   const id = original.attributes["id"] ?? "";
   const kind = kindOf(original);
@@ -120,7 +118,7 @@ function unpackSimple(cluster: Cluster, constraint: Element, id: string, kind: K
   orderOperations(cluster, then, thenInverse, first, firstInverse, flagsFor(kind, firstInverse, "inverse"));
 }
 
-/** How many instances of a clone must be up before what comes after it; 0: all of them. */
+/** The number of clone instances that must be up first; 0 means all. */
 function minimumInstances(resource: Resource, constraint: Element): number {
   if (!isClone(resource)) return 0;
   const minimum = resource.meta.get("clone-min");
@@ -152,7 +150,7 @@ function orderAfterSome(
   newOrdering(cluster, { action: met }, { resource: then, key: thenTask }, flags | Order.UnrunnableFirstBlocks);
 }
 
-/** Resources of one set, one after the other. False when the constraint cannot be used. */
+/** Orders the members of one set. Returns false if the constraint is invalid. */
 function orderSet(cluster: Cluster, set: Element, parentKind: Kind, parentSymmetrical: string | undefined): boolean {
   const { attributes } = set;
   const task = attributes["action"] ?? "start";
@@ -198,7 +196,6 @@ function resourcesOf(cluster: Cluster, set: Element): Resource[] | undefined {
   return found;
 }
 
-/** One set after another. */
 function orderSets(
   cluster: Cluster,
   id: string,
@@ -223,7 +220,7 @@ function orderSets(
     orderAfterAny(cluster, first.attributes["id"] ?? id, firsts, firstTask, thens, thenTask, flags);
     return true;
   }
-  // Where the order inside a set counts, its end that touches the other set stands for it.
+  // A sequential set is represented by its adjacent end.
   if (isTrue(first.attributes["sequential"]) && firsts.length > 0)
     firsts = inverse ? firsts.slice(0, 1) : firsts.slice(-1);
   if (isTrue(then.attributes["sequential"]) && thens.length > 0) thens = inverse ? thens.slice(-1) : thens.slice(0, 1);
@@ -233,7 +230,7 @@ function orderSets(
   return true;
 }
 
-/** A set after any one of another. */
+/** Orders a set after any one member of another (require-all=false). */
 function orderAfterAny(
   cluster: Cluster,
   setId: string,

@@ -1,16 +1,15 @@
-// Orders between operations, noted before the actions exist.
+// Records orderings between operations, before the actions exist.
 
 import { type Action, type Cluster, Order, type Ordering, type Resource } from "../state/state.ts";
 import { contains } from "../state/tree.ts";
 
-/** One side of an ordering: an operation of a resource by its name, or an action that exists. */
+/** One side of an ordering: a resource's operation by key, or an existing action. */
 export interface Side {
   readonly resource?: Resource | undefined;
   readonly key?: string | undefined;
   readonly action?: Action | undefined;
 }
 
-/** Notes an order. */
 export function newOrdering(cluster: Cluster, first: Side, then: Side, flags: number): void {
   const ordering: Ordering = {
     firstResource: first.resource ?? first.action?.resource,
@@ -27,7 +26,7 @@ export function newOrdering(cluster: Cluster, first: Side, then: Side, flags: nu
   orderMigrationEquivalents(cluster, ordering);
 }
 
-/** Notes that an action which no migration can replace comes before operations of a resource. */
+/** Orders an action before a resource's operation, without migration equivalents. */
 export function orderActionBefore(
   cluster: Cluster,
   first: Action,
@@ -49,7 +48,6 @@ export function orderActionBefore(
   return ordering;
 }
 
-/** Notes the order of two operations of resources. */
 export function orderOperations(
   cluster: Cluster,
   first: Resource,
@@ -69,7 +67,7 @@ export function orderStops(cluster: Cluster, first: Resource, then: Resource, fl
   orderOperations(cluster, first, "stop", then, "stop", flags);
 }
 
-/** A live migration takes the place of stop and start, so what is ordered with those is ordered with it. */
+/** A live migration replaces stop and start, so it inherits their orderings. */
 function orderMigrationEquivalents(cluster: Cluster, ordering: Ordering): void {
   const { firstResource: first, thenResource: then } = ordering;
   if (first === undefined || then === undefined || first === then) return;

@@ -1,11 +1,11 @@
-// Sets in constraints, and names in constraints that stand for several resources (tags and templates).
+// Expands the resource sets, tags and templates in constraints.
 
 import { type Element, element, withAttributes } from "../../../kernel/cib/element.ts";
 import { given } from "../../../kernel/objects.ts";
 import type { Cluster, Resource } from "../state/state.ts";
 import { findResource, topResource } from "../state/tree.ts";
 
-/** The resource that a constraint names; an instance by its name in the configuration stands for the whole clone. */
+/** The resource that a constraint names. An instance's configured id resolves to the whole clone. */
 export function constraintResource(cluster: Cluster, id: string | undefined): Resource | undefined {
   if (id === undefined) return undefined;
   const resource = findResource(cluster, id);
@@ -13,7 +13,7 @@ export function constraintResource(cluster: Cluster, id: string | undefined): Re
   return undefined;
 }
 
-/** Notes that a constraint is left out, and why. */
+/** Reports an ignored constraint. */
 export function ignoreConstraint(
   cluster: Cluster,
   id: string | undefined,
@@ -28,14 +28,14 @@ export function ignoreConstraint(
   });
 }
 
-/** Notes that a constraint is left out because of a name. As in Pacemaker, the member of a clone is only found while it has a history. */
+/** Reports a constraint with an unknown name. As in Pacemaker, a clone's member is found only while it has a history. */
 export function ignoreUnknownName(cluster: Cluster, id: string | undefined, name: string | undefined): void {
   const clone = constraintResource(cluster, `${name}:0`);
   if (clone === undefined) ignoreConstraint(cluster, id, `"${name}" is no resource, template or tag`);
   else ignoreConstraint(cluster, id, `${name} is inside ${topResource(clone).id}`, `Use ${topResource(clone).id}`);
 }
 
-/** What a name stands for: one resource, the members of a tag or template, or nothing. */
+/** Resolves a name to a resource, or to the members of a tag or template. */
 export function meaningOf(cluster: Cluster, id: string): Resource | readonly string[] | undefined {
   const resource = constraintResource(cluster, id);
   if (resource !== undefined) return resource;
@@ -49,9 +49,9 @@ function isList(meaning: Resource | readonly string[]): meaning is readonly stri
 }
 
 /**
- * The sets of a constraint, references followed, tags replaced by what they stand for; undefined when a reference leads nowhere.
- * Tags are looked at in sets that are written in the constraint: not in those made of a tag, nor in those of another
- * constraint. A member that means nothing leaves all sets as they are, and whoever reads them stops at it.
+ * A constraint's sets with references resolved and tags expanded; undefined for a dangling reference.
+ * Tags are expanded only in sets written in the constraint itself, not in generated or referenced ones. An unknown member leaves all sets unexpanded, and
+ * callers stop at it.
  */
 export function setsOf(cluster: Cluster, constraint: Element, original: Element): Element[] | undefined {
   const written = constraint.children.filter((child) => child.name === "resource_set");
@@ -91,9 +91,9 @@ function expandTags(cluster: Cluster, constraint: Element, sets: readonly Elemen
 }
 
 /**
- * Replaces a name that stands for several resources by a set.
- * @param alsoSingle make a set of a single resource too (the other side became one)
- * @returns the set, "plain" when nothing needs to change, undefined when the name means nothing
+ * Converts a tag or template to a set.
+ * @param alsoSingle convert a single resource too, because the other side became a set
+ * @returns the set, "plain" if nothing needs to change, or undefined for an unknown name
  */
 export function nameAsSet(
   cluster: Cluster,
@@ -117,14 +117,14 @@ export function nameAsSet(
   return element("resource_set", { id, ...extra }, [element("resource_ref", { id })]);
 }
 
-/** Whether a name stands for several resources. */
+/** True for a tag or template. */
 export function isListName(cluster: Cluster, id: string | undefined): boolean {
   if (id === undefined) return false;
   const meaning = meaningOf(cluster, id);
   return meaning !== undefined && isList(meaning);
 }
 
-/** The same constraint with sets instead of names. */
+/** Replaces a constraint's resource attributes with sets. */
 export function withSets(constraint: Element, removed: readonly string[], sets: readonly Element[]): Element {
   const attributes: Record<string, undefined> = {};
   for (const name of removed) attributes[name] = undefined;
@@ -132,7 +132,6 @@ export function withSets(constraint: Element, removed: readonly string[], sets: 
   return { name: stripped.name, attributes: stripped.attributes, children: [...stripped.children, ...sets] };
 }
 
-/** Ids of the resources in a set. */
 export function membersOf(set: Element): string[] {
   return set.children.filter((child) => child.name === "resource_ref").map((child) => child.attributes["id"] ?? "");
 }

@@ -1,4 +1,4 @@
-// Ticket constraints: a resource may run only while its site holds a ticket.
+// Unpacks and applies ticket constraints: a resource may run only while its site holds a ticket.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { INFINITY } from "../../../model/values/score.ts";
@@ -8,7 +8,6 @@ import { constraintRole } from "../state/roles.ts";
 import { type Cluster, type Resource, Role, type Ticket, type TicketConstraint } from "../state/state.ts";
 import { constraintResource, ignoreConstraint, membersOf, nameAsSet, setsOf, withSets } from "./sets.ts";
 
-/** Reads one rsc_ticket. */
 export function unpackTicket(cluster: Cluster, original: Element): void {
   const { id, ticket: name, rsc, "rsc-role": role, "loss-policy": policy } = original.attributes;
   if (!name) {
@@ -37,7 +36,7 @@ export function unpackTicket(cluster: Cluster, original: Element): void {
   else newTicketConstraint(cluster, id, resource, ticket, role, policy);
 }
 
-/** A ticket that nobody ever granted is not granted. */
+/** An unknown ticket is created as not granted. */
 function ticketNamed(cluster: Cluster, name: string): Ticket {
   let ticket = cluster.tickets.get(name);
   if (ticket === undefined) {
@@ -98,7 +97,7 @@ function applyTicket(cluster: Cluster, resource: Resource, constraint: TicketCon
   cluster.explain?.ticket(resource, constraint);
 }
 
-/** The ticket is gone while the resource runs. */
+/** Applies the loss-policy to an active resource. */
 function loseTicket(cluster: Cluster, resource: Resource, constraint: TicketConstraint): void {
   const { role } = constraint;
   const concerned = role === Role.Unknown || role === resource.role;
@@ -122,7 +121,7 @@ function loseTicket(cluster: Cluster, resource: Resource, constraint: TicketCons
   }
 }
 
-/** Nothing of a clone may be promoted without the tickets for that. */
+/** Bans promotion of a clone that lacks a required ticket. */
 export function requirePromotionTickets(cluster: Cluster, clone: Resource): void {
   for (const constraint of clone.tickets) {
     const { ticket, role } = constraint;

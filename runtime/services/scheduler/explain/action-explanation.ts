@@ -1,4 +1,4 @@
-// What is to be done with a resource, what would be to be done and cannot be, and what each of these waits for.
+// Explains a resource's planned and blocked actions, and what each waits for.
 
 import { given } from "../../../kernel/objects.ts";
 import { actionUuid, hasFlag } from "../action/action.ts";
@@ -11,15 +11,14 @@ import { actionCause } from "./causes/action-cause.ts";
 import { fencingImpossible, impossibleWhy } from "./causes/dependency.ts";
 import type { Recorder } from "./recorder.ts";
 
-/** More than these are not listed for one action. */
 const MAX_WAITS = 12;
-/** Points of the plan that are passed on the way to what is waited for. */
+/** Bounds the search through pseudo-actions. */
 const MAX_PASSED = 300;
 
 const ORDER = ["demote", "migrate_to", "stop", "migrate_from", "start", "promote"];
 const SILENT = new Set(["notify", "monitor"]);
 
-/** Of a primitive: in the order in which they happen. */
+/** A primitive's actions, in execution order. */
 export function explainActions(cluster: Cluster, recorder: Recorder, resource: Resource): ActionExplanation[] {
   const planned = resource.actions.filter(
     (action) => hasFlag(action, Flag.InGraph) && !SILENT.has(action.task) && isSomething(action),
@@ -37,7 +36,7 @@ export function explainActions(cluster: Cluster, recorder: Recorder, resource: R
   return list.sort((one, other) => rank(one) - rank(other));
 }
 
-/** Fencing and leaving, done or impossible. */
+/** Planned and blocked fencing and shutdowns. */
 export function explainNodeActions(cluster: Cluster, recorder: Recorder): ActionExplanation[] {
   const isOfNode = (action: Action) => action.task === "stonith" || action.task === "do_shutdown";
   const list = cluster.graphed
@@ -57,7 +56,7 @@ export function explainNodeActions(cluster: Cluster, recorder: Recorder): Action
   return list;
 }
 
-/** A stop that fencing does and a start that a migration does count, other points of the plan do not. */
+/** Pseudo-actions count only if they replace a real step, such as a stop implied by fencing or a start by migration. */
 function isSomething(action: Action): boolean {
   if (!hasFlag(action, Flag.Pseudo)) return true;
   return ORDER.includes(action.task);
@@ -95,7 +94,7 @@ function impliedBy(action: Action): Reason {
   return { code: "fencing", text: `fencing ${name} does that`, node: name };
 }
 
-/** Steps that the resource would have to take and cannot. */
+/** Required actions that are unrunnable. */
 function blockedActions(resource: Resource): Action[] {
   const blocked: Action[] = [];
   const { assigned, nextRole } = resource;
@@ -123,7 +122,7 @@ function isStopped(resource: Resource, node: Node): boolean {
   return stop !== undefined && hasFlag(stop, Flag.InGraph);
 }
 
-/** What an action waits for, through all points of the plan to what is really done. */
+/** The real actions that an action waits for, looking through pseudo-actions. */
 function waits(recorder: Recorder, action: Action): WaitExplanation[] {
   const list: WaitExplanation[] = [];
   const passed = new Set<Action>([action]);

@@ -1,5 +1,4 @@
-// Notes about actions, taken where orders are read and where one action makes another necessary or impossible: which constraint an
-// order comes from, and what followed from what. Afterwards the way from an action to its first cause can be walked.
+// Records which constraint each ordering comes from, and which action made another required or unrunnable, so that an action can be traced to its root cause.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { given } from "../../../kernel/objects.ts";
@@ -7,22 +6,21 @@ import { hasFlag } from "../action/action.ts";
 import { type Action, type ActionRecorder, Flag, type Ordering, type Resource, Variant } from "../state/state.ts";
 import { contains } from "../state/tree.ts";
 
-/** More actions than these are not looked at on the way to a cause. */
+/** Bounds the search for a cause. */
 const MAX_VISITED = 200;
 
-/** What an action does to another. */
 export type Effect = "needed" | "impossible";
 
 interface Note {
   readonly effect: Effect;
   readonly from: Action;
-  /** The constraint, where it is no order. */
+  /** Set for a colocation. */
   readonly constraint?: string;
 }
 
-/** Where an action's necessity or impossibility comes from. */
+/** The action that made another one required or unrunnable. */
 export interface Origin {
-  /** Of another resource, or of a node. */
+  /** An action of another resource, or of a node. */
   readonly from: Action;
   readonly effect: Effect;
   /** Ids of the constraints on the way, nearest first. */
@@ -45,16 +43,15 @@ const ORIGINAL: Readonly<Record<string, string>> = {
   migrate_from: "start",
 };
 
-/** The operation that a point of the plan belongs to; the halves of a migration count as stop and start. */
+/** Maps a pseudo-action's task to its operation. The halves of a migration count as stop and start. */
 export function plainTask(task: string): string {
   return ORIGINAL[task] ?? task;
 }
 
-/** See the head of the file. */
 export class ActionNotes implements ActionRecorder {
   readonly #notes = new Map<Action, Note[]>();
   readonly #orders = new Map<string, OrderNote[]>();
-  /** Points that wait for some of several, and the constraint that wants them. */
+  /** "One or more" pseudo-actions, with their constraints. */
   readonly #points = new Map<Action, string>();
   #reading: string | undefined;
   readonly #colocations = new Set<string>();
@@ -68,12 +65,11 @@ export class ActionNotes implements ActionRecorder {
     return this.#reading;
   }
 
-  /** "order db-then-web", "colocation db-not-with-web". */
   kindOf(constraint: string): "order" | "colocation" {
     return this.#colocations.has(constraint) ? "colocation" : "order";
   }
 
-  /** The actions that make this one impossible, of whatever resource. */
+  /** The actions of any resource that make this one unrunnable. */
   hindering(action: Action): Action[] {
     return (this.#notes.get(action) ?? []).filter(({ effect }) => effect === "impossible").map(({ from }) => from);
   }
@@ -97,7 +93,7 @@ export class ActionNotes implements ActionRecorder {
     this.#notes.set(action, list);
   }
 
-  /** Ids of the order constraints between two actions, in either direction, of what they belong to as well. */
+  /** Ids of the ordering constraints between two actions or their ancestors, in either direction. */
   constraintsBetween(one: Action, other: Action): string[] {
     const [point, pointThen] = [this.#points.get(one), this.#points.get(other)];
     if (point !== undefined || pointThen !== undefined) return [point ?? pointThen ?? ""];
@@ -121,7 +117,7 @@ export class ActionNotes implements ActionRecorder {
     }
   }
 
-  /** The nearest action of another resource, or of a node, that made this one necessary or impossible. */
+  /** The nearest action of another resource, or of a node, that made this one required or unrunnable. */
   originOf(action: Action, effect: Effect): Origin | undefined {
     const waiting: { readonly action: Action; readonly constraints: readonly string[] }[] = [
       { action, constraints: [] },
@@ -143,7 +139,7 @@ export class ActionNotes implements ActionRecorder {
     return undefined;
   }
 
-  /** What was noted of an action; of what stands for several, that of its parts; of a point, what it waits for. */
+  /** An action's recorded causes. Otherwise a collective's member actions, or a pseudo-action's inputs. */
   #before(action: Action, effect: Effect, origin: Action): Note[] {
     const noted = (this.#notes.get(action) ?? []).filter((note) => note.effect === effect);
     const { resource } = action;
@@ -162,7 +158,6 @@ export class ActionNotes implements ActionRecorder {
   }
 }
 
-/** What a collective consists of. */
 export function partsOf(resource: Resource): Resource[] {
   if (resource.bundle !== undefined) {
     return resource.bundle.replicas.flatMap(({ container, child, ip, remote }) =>
@@ -172,20 +167,20 @@ export function partsOf(resource: Resource): Resource[] {
   return resource.children;
 }
 
-/** A resource and what it stands in, innermost first. */
+/** A resource and its ancestors, innermost first. */
 export function layers(resource: Resource | undefined): Resource[] {
   const list: Resource[] = [];
   for (let part = resource; part !== undefined; part = part.parent) list.push(part);
   return list;
 }
 
-/** Belongs to something else than the resource that is asked about and what that stands in. */
+/** True unless `from` belongs to the queried resource or one of its ancestors. */
 function isForeign(from: Action, asked: Action): boolean {
   if (from.resource === undefined) return from.task === "stonith" || from.task === "do_shutdown";
   return asked.resource !== undefined && from.resource !== asked.resource && !contains(from.resource, asked.resource);
 }
 
-/** The primitive's action behind one that stands for several: the first that is as it says. */
+/** The first primitive action with this effect behind a collective's action. */
 export function primitiveAction(action: Action, effect: Effect): Action {
   const { resource } = action;
   if (resource === undefined || resource.variant === Variant.Primitive) return action;

@@ -1,8 +1,7 @@
-// Actions and what they wait for, in a few words.
+// Formats actions and what they wait for.
 
 import type { ActionExplanation, WaitExplanation } from "../result.ts";
 
-/** More are counted, not named. */
 const MAX_NAMED = 6;
 
 const DONE: Readonly<Record<string, string>> = { stonith: "fencing", do_shutdown: "leaving", monitor: "probe" };
@@ -17,7 +16,6 @@ export function actionText(actions: readonly ActionExplanation[]): string {
   return actions.map(({ operation, node }) => (node === undefined ? operation : `${operation} on ${node}`)).join(", ");
 }
 
-/** Undefined when there is nothing to wait for. */
 export function waitsText(waits: readonly WaitExplanation[]): string | undefined {
   const probes = waits.filter(({ operation }) => operation === "monitor");
   const others = waits.filter(({ operation }) => operation !== "monitor");

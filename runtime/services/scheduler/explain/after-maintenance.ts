@@ -1,4 +1,4 @@
-// What will happen as soon as a maintenance ends: the plan without it beside the plan with it.
+// Predicts what happens when maintenance ends, by comparing the plans with and without it.
 
 import { applyEdits } from "../../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
@@ -12,7 +12,7 @@ import type { Schedule } from "../result.ts";
 import { type Effect, effectsOf } from "./remedies/effects.ts";
 import type { Planner } from "./remedies/trials.ts";
 
-/** What ends every maintenance: of the cluster, of nodes and of resources. */
+/** Ends all maintenance: of the cluster, of nodes and of resources. */
 function endingEdits(cib: Element): CibEdit[] {
   const nodes = childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node");
   const names = nodes.flatMap(({ attributes }) => attributes["uname"] ?? []);
@@ -24,7 +24,6 @@ function endingEdits(cib: Element): CibEdit[] {
   ];
 }
 
-/** Empty when nothing is in maintenance, or nothing waits for its end. */
 export function afterMaintenance(cib: Element, plan: Schedule, planner: Planner): Effect[] {
   const edits = endingEdits(cib);
   const ended = edits.length === 0 ? undefined : applyEdits(cib, edits);

@@ -1,4 +1,4 @@
-// Says once what holds for several nodes: "n2 and n3 are offline".
+// Merges reasons that apply to several nodes: "n2 and n3 are offline".
 
 import type { Reason } from "../result.ts";
 import type { InstanceReport, NodeReport } from "./report.ts";
@@ -7,7 +7,7 @@ const PLACE = "\u0001";
 
 const PLURAL: Readonly<Record<string, string>> = { is: "are", was: "were", has: "have" };
 
-/** A reason with a mark where its node's name stands. */
+/** A reason's text with a placeholder for the node name. */
 function pattern(reason: Reason): string {
   const { text, node } = reason;
   if (node === undefined) return text;
@@ -17,7 +17,7 @@ function pattern(reason: Reason): string {
   return words.replace(new RegExp(`(?<![\\w.-])${name}(?![\\w-])`, "g"), PLACE);
 }
 
-/** What was said of one node, of several of them; undefined when they are not what the sentence is about. */
+/** Pluralises the predicate; undefined if the node is not the subject. */
 function inPlural(text: string): string | undefined {
   const [, verb = "", rest = ""] = new RegExp(`^${PLACE} (is|was|has) (.*)$`, "s").exec(text) ?? [];
   if (verb === "") return undefined;
@@ -34,13 +34,12 @@ function filled(text: string, reasons: readonly Reason[]): string {
   return `${plural === undefined ? text : `${PLACE} ${plural}`}${idsOf(reasons)}`.replaceAll(PLACE, names);
 }
 
-/** The elements that say so, each of its own node. */
 function idsOf(reasons: readonly Reason[]): string {
   const ids = [...new Set(reasons.flatMap((reason) => ownId(reason) ?? []))];
   return ids.length === 0 ? "" : ` (${ids.join(", ")})`;
 }
 
-/** The id at the end of what is said of a node. */
+/** The element id at the end of a reason's text. */
 function ownId({ text, element }: Reason): string | undefined {
   return element !== undefined && text.endsWith(` (${element})`) ? element : undefined;
 }
@@ -49,7 +48,7 @@ function joined(names: readonly string[]): string {
   return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names[names.length - 1]}`;
 }
 
-/** Reasons that differ in the node only become one. */
+/** Merges reasons that differ only in the node. */
 export function mergedReasons(reasons: readonly Reason[]): Reason[] {
   const groups = new Map<string, Reason[]>();
   for (const reason of reasons) {
@@ -70,15 +69,15 @@ export function mergedReasons(reasons: readonly Reason[]): Reason[] {
   });
 }
 
-/** Nodes of which the same is to be said; without a text for that where it runs. */
+/** Nodes with the same explanation. The chosen node has no text. */
 export interface AlikeNodes {
   readonly names: readonly string[];
-  /** The first of them, for all. */
+  /** The first node, as a representative. */
   readonly node: NodeReport;
   readonly text: string | undefined;
 }
 
-/** The nodes that were not taken, those together of which the same is true. */
+/** The rejected nodes, grouped by explanation. */
 export function explainedNodes({ nodes }: InstanceReport): AlikeNodes[] {
   const groups = new Map<string, NodeReport[]>();
   for (const node of nodes) {

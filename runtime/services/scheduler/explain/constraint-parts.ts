@@ -1,11 +1,10 @@
-// Rules and sets: which constraint each belongs to, and when the dates of a rule change what it says.
+// Maps rules and resource sets to their constraints, and finds when a date rule next changes.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { ruleHolds } from "../../../model/values/rule.ts";
 import { ruleInput } from "../state/attributes.ts";
 import type { Cluster, PartOfConstraint } from "../state/state.ts";
 
-/** All rules and sets, by id. */
 export function partsOfConstraints(cluster: Cluster): ReadonlyMap<string, PartOfConstraint> {
   const parts = new Map<string, PartOfConstraint>();
   const section = childNamed(childNamed(cluster.cib, "configuration"), "constraints");
@@ -34,7 +33,7 @@ function changesAt(cluster: Cluster, rule: Element): number | undefined {
   const note = (at: number) => {
     if (at > cluster.now && at < (first ?? at + 1)) first = at;
   };
-  // What stands beside the date may hold on some nodes only, and then nobody looks at the date on the others.
+  // Other terms may short-circuit the date on some nodes, so all nodes are evaluated.
   for (const node of cluster.sortedNodes) {
     ruleHolds(rule, ruleInput(cluster, { nodeAttributes: node.attributes, changesAt: note }));
   }

@@ -1,24 +1,23 @@
-// What a plan does to resources that run, and why: a sentence each, for the history.
+// Describes how a plan disrupts running resources and why, one sentence each, for the event history.
 
 import type { ActionExplanation, InstanceExplanation, Reason, Schedule } from "../result.ts";
 
-/** More in one plan are counted. */
+/** Further ones are only counted. */
 const MAX_TOLD = 100;
 
-/** One resource instance that does not stay as it is. */
 export interface Disturbance {
   readonly text: string;
   readonly resource?: string;
-  /** Where it runs before. */
+  /** The node on which it ran. */
   readonly node?: string;
 }
 
-/** Causes of a fence: the node does not respond. */
+/** Fencing causes that mean the node stopped responding. */
 const LOST: ReadonlySet<string> = new Set(["node-lost", "manager-lost"]);
 const STOPS: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to"]);
 const TELLING: ReadonlySet<string> = new Set([...STOPS, "start", "promote"]);
 
-/** The plan must have been made with its reasons. */
+/** The plan must have been computed with `explain`. */
 export function disturbances(plan: Schedule): Disturbance[] {
   const fences = plan.explanation?.nodeActions ?? [];
   const lost = new Set(fences.filter(({ because }) => LOST.has(because[0]?.code ?? "")).map(({ node }) => node));
@@ -35,7 +34,7 @@ function disturbanceOf(instance: InstanceExplanation, lost: ReadonlySet<string |
   const { resource, activeOn, node } = instance;
   const actions = instance.actions.filter(({ operation, state }) => TELLING.has(operation) && state !== "blocked");
   if (!actions.some(({ operation }) => STOPS.has(operation))) return [];
-  // That a fence stops it says less than why it starts elsewhere.
+  // The reason for the start elsewhere is more informative than the stop implied by fencing.
   const because = actions.find(({ state, because }) => state === "planned" && because.length > 0) ?? actions[0];
   const [from = node] = activeOn;
   const why = because?.state === "implied" ? `, because ${from} is fenced` : reasonText(because?.because[0]);

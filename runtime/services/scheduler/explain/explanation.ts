@@ -1,5 +1,4 @@
-// Brings what was noted while deciding into one picture: for each resource instance what speaks for its place, and for each other
-// node what spoke against that.
+// Assembles the recorded reasons: for each resource instance, why its node was chosen and why the others were not.
 
 import { given } from "../../../kernel/objects.ts";
 import { addScores, formatScore, INFINITY } from "../../../model/values/score.ts";
@@ -14,7 +13,7 @@ import { contributionsOn, scoreFor, unmanagedWhy, whyNotOn, whyNowhere } from ".
 import { nodeReason } from "./reason.ts";
 import type { Contribution, Recorder } from "./recorder.ts";
 
-/** Explains all instances, and leaves the reasons of each with it. */
+/** Also stores each instance's reasons in its `causes`. */
 export function explainCluster(cluster: Cluster, recorder: Recorder): ClusterExplanation {
   const list: InstanceExplanation[] = [];
   const visit = (resource: Resource): void => {
@@ -56,7 +55,7 @@ function roomOf(resource: Resource): Pick<InstanceExplanation, "room"> {
   return top.clone === undefined ? {} : { room: { of: stripInstance(resource.id), most: top.clone.cloneNodeMax } };
 }
 
-/** What an entry added; from or to an end of the scale it is that end. */
+/** A contribution's delta; ±INFINITY if it reached that. */
 function changeOf({ before, after }: Contribution): number {
   if (after >= INFINITY || after <= -INFINITY) return after;
   return before === undefined || before <= -INFINITY ? after : addScores(after, -before);
@@ -144,7 +143,7 @@ function nothingSpecial(resource: Resource, node: Node): Reason {
   return { code: "best-score", text: `${node.name} has the best score`, node: node.name };
 }
 
-/** Having to be with something shows in the other nodes' scores, not in that of its node. */
+/** A mandatory colocation shows in the other nodes' scores, not in the chosen node's. */
 function mandatoryPartners(recorder: Recorder, resource: Resource, node: Node): Reason[] {
   const reasons: Reason[] = [];
   for (const entry of recorder.contributions.get(resource) ?? []) {
@@ -155,7 +154,7 @@ function mandatoryPartners(recorder: Recorder, resource: Resource, node: Node): 
   return reasons;
 }
 
-/** Of the instance that the resource stands in. */
+/** The promotion reason of the enclosing clone instance. */
 function promotionOf(recorder: Recorder, resource: Resource): Reason | undefined {
   for (let part: Resource | undefined = resource; part !== undefined; part = part.parent) {
     const reason = recorder.promotions.get(part);

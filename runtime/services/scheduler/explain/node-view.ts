@@ -1,24 +1,21 @@
-// A node by itself: what it runs, what comes and goes, what it could run, and what it cannot.
+// The view from one node: which resources it runs, gains, loses, could run and cannot run.
 
 import { formatScore } from "../../../model/values/score.ts";
 import { sameText } from "../../../model/values/text.ts";
 import type { InstanceExplanation } from "../result.ts";
 
-/** What a node is for the resources. Ids of instances. */
+/** Lists of instance ids. */
 export interface NodeView {
   readonly node: string;
-  /** Stays. */
   readonly runs: readonly string[];
-  /** Is to come. */
   readonly comes: readonly string[];
-  /** Is to leave or to stop. */
+  /** Moving away or stopping. */
   readonly leaves: readonly string[];
-  /** May run there, and is to be elsewhere or nowhere; with the score. */
+  /** Allowed here, but assigned elsewhere or nowhere. */
   readonly could: readonly { readonly resource: string; readonly score: number }[];
   readonly cannot: readonly string[];
 }
 
-/** Looks at all instances from one node. */
 export function nodeView(name: string, all: readonly InstanceExplanation[]): NodeView {
   const is = (node: string | undefined) => sameText(node, name);
   const here = all.filter((one) => one.activeOn.some(is));
@@ -41,7 +38,6 @@ export function nodeView(name: string, all: readonly InstanceExplanation[]): Nod
   };
 }
 
-/** The same in words. */
 export function nodeViewTexts({ node, runs, comes, leaves, could, cannot }: NodeView): string[] {
   const line = (what: string, list: readonly string[]) =>
     list.length === 0 ? [] : [`${node} ${what} ${list.join(", ")}`];

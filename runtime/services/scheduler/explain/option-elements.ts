@@ -1,4 +1,4 @@
-// Which element of the CIB says something: the nvpair behind a meta attribute, a cluster property or a node attribute.
+// Finds the nvpair behind a meta attribute, cluster property or node attribute.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { propertyNames } from "../../../model/cib/properties.ts";
@@ -6,7 +6,7 @@ import { sameText } from "../../../model/values/text.ts";
 import type { Cluster, Node, Resource } from "../state/state.ts";
 import { layers } from "./action-notes.ts";
 
-/** The pair with that name, and of several that with the value that counts. */
+/** The id of the pair with that name, preferring one with the effective value. */
 function pairIn(
   cluster: Cluster,
   owner: Element | undefined,
@@ -21,10 +21,10 @@ function pairIn(
   return (pairs.find(({ attributes }) => attributes["value"] === value) ?? pairs[0])?.attributes["id"];
 }
 
-/** The nvpair of a meta attribute: of the resource, of what it stands in, or of the defaults. */
+/** Searches the resource, its ancestors, then the defaults. */
 export function metaElement(cluster: Cluster, resource: Resource, name: string): string | undefined {
   for (const part of layers(resource)) {
-    // The clone in a bundle is nowhere written.
+    // A bundle's clone is implicit, and has no element.
     if (part.parent?.bundle !== undefined && part.clone !== undefined) continue;
     const own = pairIn(cluster, part.config, "meta_attributes", name, resource.meta.get(name));
     if (own !== undefined) return own;
@@ -32,7 +32,6 @@ export function metaElement(cluster: Cluster, resource: Resource, name: string):
   return pairIn(cluster, cluster.resourceDefaults, "meta_attributes", name, resource.meta.get(name));
 }
 
-/** The nvpair of a cluster property. */
 export function propertyElement(cluster: Cluster, name: string): string | undefined {
   const section = childNamed(childNamed(cluster.cib, "configuration"), "crm_config");
   for (const alias of propertyNames(name)) {
@@ -42,7 +41,7 @@ export function propertyElement(cluster: Cluster, name: string): string | undefi
   return undefined;
 }
 
-/** The nvpair of a node attribute: permanent, or until the node leaves. */
+/** Searches permanent attributes, then transient ones. */
 export function nodeAttributeElement(cluster: Cluster, node: Node, name: string): string | undefined {
   const nodes = childNamed(childNamed(cluster.cib, "configuration"), "nodes");
   const own = childrenNamed(nodes, "node").find(({ attributes }) => attributes["id"] === node.id);
@@ -58,7 +57,6 @@ export function nodeAttributeElement(cluster: Cluster, node: Node, name: string)
   return undefined;
 }
 
-/** The id as it stands behind what is said. */
 export function idText(id: string | undefined): string {
   return id === undefined ? "" : ` (${id})`;
 }

@@ -1,5 +1,4 @@
-// Reasons: why a score is what it is, why an action is in the plan. Data for programs, and a clause for people that reads well
-// behind "because", where "it" is the resource that the reason is about.
+// Builds the reasons for scores and actions. Each has a code, data, and a clause that follows "because", in which "it" is the resource concerned.
 
 import { given } from "../../../kernel/objects.ts";
 import { ocfResultText } from "../../../model/cib/ocf-codes.ts";
@@ -25,12 +24,12 @@ import { collectNodes, isClone, isGroup, outermost } from "../state/tree.ts";
 import { idText, metaElement, nodeAttributeElement } from "./option-elements.ts";
 
 const TIMED_OUT = 2;
-/** More of an agent's words stands in `systole status`. */
+/** `systole status` shows the full exit reason. */
 const MAX_SAID = 300;
-/** More nodes than these are counted, not named. */
+/** Above this, nodes are counted instead of named. */
 const MAX_NAMES = 4;
 
-/** A node that cannot be used; undefined when it can. */
+/** Why a node is unavailable; undefined if it is available. */
 export function nodeReason(cluster: Cluster, node: Node): Reason | undefined {
   const about = { node: node.name };
   const { name } = node;
@@ -54,7 +53,6 @@ export function nodeReason(cluster: Cluster, node: Node): Reason | undefined {
   return undefined;
 }
 
-/** A preference for or against a node. */
 export function locationReason(cluster: Cluster, location: Location, node: Node, score: number): Reason {
   if (location.id === cluster.properties.healthStrategy) return healthReason(cluster, location, node, score);
   const rule = cluster.explain?.partOf(location.id);
@@ -100,7 +98,6 @@ function healthReason(cluster: Cluster, location: Location, node: Node, score: n
   };
 }
 
-/** Too many failures. */
 export function failuresReason(cluster: Cluster, resource: Resource, node: Node): Reason {
   const { count, lastFailure } = failureCount(cluster, resource, node, { effective: true, launched: true });
   const threshold = resource.banAfterFailures;
@@ -145,7 +142,7 @@ export function ticketReason({ ticket, id, role }: TicketConstraint): Reason {
   };
 }
 
-/** Where a resource, or the instances of it that have a role, are to be. A bundle is where its containers are. */
+/** The assigned nodes of a resource, or of its instances in a role. For a bundle, those of its containers. */
 export function placesOf(resource: Resource, role: Role): Node[] {
   const places: Node[] = [];
   const any = role <= Role.Started;
@@ -161,7 +158,7 @@ export function placesOf(resource: Resource, role: Role): Node[] {
   return places;
 }
 
-/** Where a resource, or the instances of it that have a role, are now. */
+/** Like `placesOf`, for the current nodes. */
 function placesNow(resource: Resource, role: Role): Node[] {
   if (resource.bundle !== undefined) {
     return resource.bundle.replicas.flatMap(({ container, child }) =>
@@ -172,7 +169,7 @@ function placesNow(resource: Resource, role: Role): Node[] {
   return role <= Role.Started || resource.role === role ? resource.activeNodes : [];
 }
 
-/** The same in words. What is not so yet is to be so. */
+/** "is on n1", "is to be on n2", "is stopped". */
 function whereabouts(resource: Resource, role: Role = Role.Unknown): string {
   const places = placesOf(resource, role);
   const now = placesNow(resource, role);
@@ -186,20 +183,19 @@ function whereabouts(resource: Resource, role: Role = Role.Unknown): string {
   return names.length <= MAX_NAMES ? `${is} on ${names.join(" and ")}` : `${is} on ${names.length} nodes`;
 }
 
-/** The resource that is meant by a constraint with a role. */
 function partnerText(resource: Resource, role: Role): string {
   if (role <= Role.Started) return resource.id;
   return `the ${roleText(role).toLowerCase()} instance of ${resource.id}`;
 }
 
-/** The constraint that a colocation comes from, which can be one of its sets. */
+/** The ids of a colocation's constraint, and of its resource set if it comes from one. */
 function colocationIds(cluster: Cluster, { id, explicit }: Colocation): { constraint?: string; element?: string } {
   if (!explicit) return {};
   const whole = cluster.explain?.partOf(id)?.constraint;
   return whole === undefined ? { constraint: id } : { constraint: whole, element: id };
 }
 
-/** What it means for the dependent that the primary is where it is. */
+/** A colocation's effect on the dependent. */
 export function withReason(cluster: Cluster, colocation: Colocation): Reason {
   const { primary, dependent, score } = colocation;
   const ids = colocationIds(cluster, colocation);
@@ -227,7 +223,7 @@ export function withReason(cluster: Cluster, colocation: Colocation): Reason {
   };
 }
 
-/** Of an interleaved clone, each instance goes with one instance of the other, and this node has another. */
+/** For an interleaved clone: this instance is paired with the primary's instance on another node. */
 export function besideReason(cluster: Cluster, colocation: Colocation, instance: Resource): Reason | undefined {
   const { primary, score } = colocation;
   const places = placesOf(primary, colocation.primaryRole);
@@ -243,7 +239,7 @@ export function besideReason(cluster: Cluster, colocation: Colocation, instance:
   };
 }
 
-/** What it means for the primary that something wants to be with it. */
+/** A colocation's effect on the primary. */
 export function dependentReason(cluster: Cluster, colocation: Colocation, node: Node, better: boolean): Reason {
   const { dependent, score } = colocation;
   const ids = colocationIds(cluster, colocation);
@@ -255,14 +251,14 @@ export function dependentReason(cluster: Cluster, colocation: Colocation, node: 
   return { code: "dependent", text: `${dependent.id}, which ${verb}, ${wish}${origin}`, ...about };
 }
 
-/** A node has as many instances of a clone as it may. */
+/** For a node that has reached clone-node-max. */
 export function roomReason(clone: string, perNode: number, node: Node): Reason {
   const count = perNode === 1 ? "an instance" : `${perNode} instances`;
   const text = `${node.name} has ${count} of ${clone} already (at most ${perNode} on a node)`;
   return { code: "clone-node-max", text, resource: clone, node: node.name };
 }
 
-/** That a resource, or what contains it, is not to run. */
+/** Set if the resource or an ancestor has target-role=Stopped. */
 export function targetRoleReason(cluster: Cluster, resource: Resource): Reason | undefined {
   for (let part: Resource | undefined = resource; part !== undefined; part = part.parent) {
     if (!sameText(part.meta.get("target-role"), "Stopped")) continue;
@@ -277,14 +273,13 @@ export function targetRoleReason(cluster: Cluster, resource: Resource): Reason |
   return undefined;
 }
 
-/** The last failed operation of a resource (on a node, when one is given). */
 function lastFailed(cluster: Cluster, resource: Resource, node?: Node): FailedOperation | undefined {
   return cluster.failed.findLast(
     (failed) => failed.resource === resource && (node === undefined || failed.node === node),
   );
 }
 
-/** What the agent said of a failure, and what kind of failure that is. */
+/** The agent's exit reason and the kind of failure. */
 function errorWords({ operation }: FailedOperation): string {
   const { result, status, element } = operation;
   const kind = status === TIMED_OUT ? "timed out" : ocfResultText(result ?? -1);
@@ -297,7 +292,7 @@ function lastError(cluster: Cluster, resource: Resource, node: Node): string | u
   return failed === undefined ? undefined : errorWords(failed);
 }
 
-/** What the last failed operation of a resource was (on a node, when one is given). */
+/** Describes a resource's last failed operation, optionally on one node. */
 export function failureReason(cluster: Cluster, resource: Resource, node?: Node): Reason | undefined {
   const found = lastFailed(cluster, resource, node);
   if (found === undefined) return undefined;

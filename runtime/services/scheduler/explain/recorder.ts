@@ -1,7 +1,7 @@
-// Takes note of reasons where decisions are made, when somebody asked for them. Without that there is no recorder at all.
+// Records reasons as the scheduler decides. It exists only if an explanation was requested.
 //
-// Scores are noted as differences: whoever changes a table of scores says afterwards why, and what differs from the table as it
-// was known before is put down to that reason. So the noted contributions always add up to the score that decided.
+// Scores are recorded as differences: code that changes a score table reports why afterwards, and everything that differs from the last snapshot is attributed
+// to that reason. So the contributions always add up to the deciding score.
 
 import { given } from "../../../kernel/objects.ts";
 import { formatRoughDuration } from "../../../model/values/duration.ts";
@@ -44,39 +44,39 @@ import {
   withReason,
 } from "./reason.ts";
 
-/** What a reason did to the score of a resource on a node. */
+/** One reason's effect on a resource's score on a node. */
 export interface Contribution {
   readonly node: Node;
-  /** Undefined when the node was not in question before. */
+  /** Undefined if the node was not allowed before. */
   readonly before: number | undefined;
   readonly after: number;
   readonly reason: Reason;
 }
 
-/** How a place was chosen. */
+/** The outcome of an assignment. */
 export interface Choice {
   readonly node: Node | undefined;
   /** Absent when the best score alone decided. */
   readonly tie?: Reason;
-  /** The final scores by node index, ABSENT where a node was not in question. */
+  /** The final scores by node index; ABSENT for nodes that were not allowed. */
   readonly scores: readonly number[];
 }
 
 type Why = (resource: Resource, node: Node, better: boolean) => Reason;
 
-/** See the head of the file; what each method is told stands in the interface. */
+/** The methods are documented in `ReasonRecorder`. */
 export class Recorder implements ReasonRecorder {
   readonly contributions = new Map<Resource, Contribution[]>();
   readonly choices = new Map<Resource, Choice>();
-  /** Of a promotable clone's instances: why promoted, or why not. */
+  /** Why each instance of a promotable clone was or was not promoted. */
   readonly promotions = new Map<Resource, Reason>();
   readonly actions = new ActionNotes();
-  /** What was found out about actions already. */
+  /** Memoized causes. */
   readonly causes = new Map<Action, Reason>();
   readonly impossible = new Map<Action, Reason[]>();
-  /** Of resources whose parameters are not those they run with. */
+  /** Resources whose parameters have changed. */
   readonly changed = new Map<Resource, ParameterChange>();
-  /** What speaks for and against promoting an instance, beside its promotion score. */
+  /** Contributions to an instance's promotion priority, besides its promotion score. */
   readonly #wishes = new Map<Resource, Reason[]>();
   readonly #inPlan = new Set<number>();
   readonly #cluster: () => Cluster;
@@ -91,12 +91,12 @@ export class Recorder implements ReasonRecorder {
     this.changed.set(resource, change);
   }
 
-  /** The plan is made: of what was meant to be in it, some may have been left out. */
+  /** Records the final graph, from which some actions may have been dropped. */
   exported({ synapses }: TransitionGraph): void {
     for (const { action } of synapses) this.#inPlan.add(action.id);
   }
 
-  /** Why an action was left out although nothing else speaks against it; undefined when it is in the plan. */
+  /** Why an action was dropped from the graph; undefined if it is in it. */
   leftOut(action: Action): Reason | undefined {
     if (this.#inPlan.has(action.id)) return undefined;
     const problem = this.#cluster().problems.find(
@@ -122,7 +122,7 @@ export class Recorder implements ReasonRecorder {
     return this.#parts.get(id);
   }
 
-  /** Puts all that changed in the scores of a resource and of what is in it down to a reason. */
+  /** Attributes all score changes of a resource and its descendants to a reason. */
   note(resource: Resource, why: Why): void {
     const { scores } = resource.allowed;
     const before = this.#known.get(resource);
@@ -139,7 +139,6 @@ export class Recorder implements ReasonRecorder {
     for (const child of resource.children) this.note(child, why);
   }
 
-  /** What nodes begin with, before anything speaks for or against them. */
   #isBeginning(node: Node, score: number): boolean {
     return score === node.baseScore || (score === 0 && this.#cluster().properties.symmetric);
   }
@@ -158,7 +157,7 @@ export class Recorder implements ReasonRecorder {
     for (const entry of list) {
       const now = scoreOf(resource.allowed, entry.node);
       const reached = scores.get(entry.node.index) ?? entry.before;
-      // The entries of a node lead from one score to the next; those behind the present score are taken back.
+      // A node's entries form a chain of scores; those after the current score are dropped.
       if (reached === now && entry.after !== now) continue;
       scores.set(entry.node.index, entry.after);
       kept.push(entry);
@@ -184,7 +183,7 @@ export class Recorder implements ReasonRecorder {
 
   hopeless(banned: Resource, failed: Resource): void {
     this.note(banned, (_resource, node) => {
-      // What failed on one node can be forbidden on all.
+      // A failure on one node can ban all nodes.
       const found = failureReason(this.#cluster(), failed, node) ?? failureReason(this.#cluster(), failed);
       const text =
         found === undefined
@@ -236,7 +235,7 @@ export class Recorder implements ReasonRecorder {
     put(instance);
   }
 
-  /** The resources are read: what is in their scores by now came with them, before anything spoke for or against a node. */
+  /** Records the initial scores, after the resources are unpacked. */
   laidDown(): void {
     for (const resource of this.#cluster().resources) this.discovery(resource);
   }
@@ -317,7 +316,6 @@ export class Recorder implements ReasonRecorder {
     return { code, text: `${others.join(" and ")} would do as well, but ${why}`, node: chosen.name };
   }
 
-  /** What decides between equals. */
   #tieBreaker(
     resource: Resource,
     equal: readonly Node[],
@@ -336,7 +334,7 @@ export class Recorder implements ReasonRecorder {
     if (placement === "balanced" && others.every((node) => compareCapacities(whole, node) < 0)) {
       return ["tie-capacity", `${chosen.name} has more capacity left (placement-strategy balanced)`];
     }
-    // The resource itself counts by now.
+    // The count already includes this resource.
     const count = chosen.assignedCount - 1;
     const fewest = others.some((node) => node.assignedCount > count);
     return fewest
@@ -404,7 +402,6 @@ export class Recorder implements ReasonRecorder {
   }
 }
 
-/** A cluster whose recorder can be asked. */
 export interface RecordedCluster extends Cluster {
   readonly explain: Recorder | undefined;
 }

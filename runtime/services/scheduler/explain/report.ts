@@ -1,4 +1,4 @@
-// What `systole explain` shows: the reasons of the plan, the actions they lead to, and what would change them.
+// Builds the report of `systole explain`: placement reasons, actions, and remedies.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { findResource } from "../../../model/edits/plan.ts";
@@ -12,22 +12,20 @@ import { type Goal, isPromotable } from "./remedies/goal.ts";
 import { firstMissing, MAX_NODES, remedyFor } from "./remedies/remedy.ts";
 import { type ChangeReport, type Planned, Searches } from "./remedies/searches.ts";
 
-/** What is to be explained; everything when nothing is named. */
+/** Without a resource or node, everything is explained. */
 export interface ReportRequest extends Planned {
   /** Primitive, instance, group, clone or bundle. */
   readonly resource?: string;
   readonly node?: string;
-  /** Only why it is so, and of something that does not run, one change that would let it. */
+  /** Only the reasons, and one remedy for a resource that does not run. */
   readonly brief?: true;
 }
 
-/** A node, and what would change what it is for a resource. */
 export interface NodeReport extends NodeExplanation {
   /** Empty where nothing was searched for. */
   readonly changes: readonly ChangeReport[];
 }
 
-/** One resource instance. */
 export interface InstanceReport extends Omit<InstanceExplanation, "nodes"> {
   readonly nodes: readonly NodeReport[];
 }
@@ -35,19 +33,19 @@ export interface InstanceReport extends Omit<InstanceExplanation, "nodes"> {
 export interface ExplainReport {
   readonly cib: Element;
   readonly instances: readonly InstanceReport[];
-  /** Fencing and clean leaving. */
+  /** Fencing and shutdowns. */
   readonly nodeActions: readonly ActionExplanation[];
-  /** When only a node was asked for: what it runs, could run, and cannot run. */
+  /** Present if only a node was requested. */
   readonly nodeView?: NodeView;
-  /** For so many more wishes no change was searched for, because there are too many at once. */
+  /** The number of remedy searches skipped for lack of budget. */
   readonly unanswered: number;
-  /** What waits for the end of a maintenance. */
+  /** The effects of ending maintenance. */
   readonly afterMaintenance: readonly Effect[];
-  /** The explanations of all instances, for following causes from one to the next. */
+  /** All instances, for following chains of causes. */
   readonly all: readonly InstanceExplanation[];
 }
 
-/** Ids of the resource and of all in it; undefined when there is no such resource. */
+/** Ids of a resource and its descendants; undefined if it does not exist. */
 function idsIn(cib: Element, id: string): ReadonlySet<string> | undefined {
   const ids = new Set<string>();
   const collect = (element: Element, inside: boolean): void => {
@@ -61,7 +59,7 @@ function idsIn(cib: Element, id: string): ReadonlySet<string> | undefined {
   return ids.size === 0 ? undefined : ids;
 }
 
-/** The report; undefined when there is no such resource. */
+/** Undefined if the resource does not exist. */
 export function explainReport(request: ReportRequest): ExplainReport | undefined {
   const { cib, resource, node } = request;
   const plan = request.schedule(cib, { explain: true });
@@ -107,10 +105,10 @@ export function explainReport(request: ReportRequest): ExplainReport | undefined
   };
 }
 
-/** Codes of what keeps a resource off a node until somebody forgets it. */
+/** Codes of bans that last until a cleanup. */
 const FAILED_THERE: ReadonlySet<string> = new Set(["failures", "failed-for-good"]);
 
-/** Of all nodes, only those that an instance is to leave or has failed on, and the one where the first that is missing could run. */
+/** Keeps only the nodes that an instance leaves or has failed on, and the node of the remedy for the first missing instance. */
 function withRemedy(cib: Element, wanted: readonly InstanceExplanation[], searches: Searches): InstanceReport[] {
   const missing = firstMissing(cib, wanted);
   const remedy = missing === undefined ? undefined : remedyFor(missing, searches);
@@ -130,9 +128,9 @@ function withRemedy(cib: Element, wanted: readonly InstanceExplanation[], search
 
 const IN_VAIN: ReadonlySet<string> = new Set(["remote-node", "bundle-node", "container"]);
 
-/** What is worth asking of a resource and a node. */
+/** The goals worth searching for. */
 function goalsOf(cib: Element, one: InstanceExplanation, each: NodeExplanation, asked: boolean): Goal[] {
-  // What a bundle brings along is nowhere in the CIB, and what a node is cannot be changed.
+  // A bundle's implicit resources are not in the CIB, and a node's type cannot be changed.
   if ("refused" in findResource(cib, one.resource)) return [];
   if (IN_VAIN.has(each.excluded?.code ?? "")) return [];
   if (each.excluded !== undefined) return ["runs"];
@@ -140,7 +138,7 @@ function goalsOf(cib: Element, one: InstanceExplanation, each: NodeExplanation, 
   return asked ? [...goals, "absent"] : goals;
 }
 
-/** The explanation of what a reason points at; of several instances or members, that on the same node. */
+/** The explanation of the resource that a reason refers to, preferring the instance on the same node. */
 export function followReason(
   report: ExplainReport,
   reason: Reason,

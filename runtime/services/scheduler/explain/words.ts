@@ -1,4 +1,4 @@
-// The report of `systole explain` in words.
+// Formats the report of `systole explain`.
 
 import { given } from "../../../kernel/objects.ts";
 import type { ActionExplanation, InstanceExplanation, Reason } from "../result.ts";
@@ -11,16 +11,14 @@ import { OBSTACLES } from "./remedies/obstacles.ts";
 import type { SmallestChange } from "./remedies/smallest-change.ts";
 import { type ExplainReport, followReason, type InstanceReport, type NodeReport } from "./report.ts";
 
-/** Causes of causes are followed so far. */
+/** Maximum length of a chain of causes. */
 const MAX_DEPTH = 9;
 
-/** A line, and how deep it stands. */
 export interface ReportLine {
   readonly depth: number;
   readonly text: string;
 }
 
-/** All lines of a report. */
 export function reportLines(report: ExplainReport): ReportLine[] {
   const lines: ReportLine[] = [];
   const offered = new Set<string>();
@@ -54,7 +52,7 @@ function nodeActionLines(report: ExplainReport, action: ActionExplanation): Repo
   return [...causeLines(report, `${node} ${what}`, because, 0), ...waitLines(action, 1, step)];
 }
 
-/** "SAID because REASON", and below it the causes of that. */
+/** "STATEMENT because REASON", followed by the nested causes. */
 function causeLines(report: ExplainReport, said: string, because: readonly Reason[], depth: number): ReportLine[] {
   const merged = mergedReasons(because);
   const [first] = merged;
@@ -93,7 +91,7 @@ function situation({ resource, node, role, activeOn, actions }: InstanceExplanat
   return `${resource} is to move from ${now} to ${node}${promoted}`;
 }
 
-/** What a resource that cannot go where it should does meanwhile. */
+/** Describes a resource whose start or stop is blocked. */
 function hindered({ resource, node, activeOn, actions }: InstanceExplanation): string | undefined {
   const blocked = actions.filter(({ state }) => state === "blocked");
   const now = activeOn.join(" and ");
@@ -110,7 +108,7 @@ function hindered({ resource, node, activeOn, actions }: InstanceExplanation): s
   return undefined;
 }
 
-/** @param offered changes that were told already, of another instance of the same resource */
+/** @param offered changes already printed for another instance of the same resource */
 function instanceLines(report: ExplainReport, instance: InstanceReport, offered: Set<string>): ReportLine[] {
   const told = new Set([instance.resource]);
   const why = (depth: number) =>
@@ -133,7 +131,7 @@ function instanceLines(report: ExplainReport, instance: InstanceReport, offered:
   return lines;
 }
 
-/** What is to be done, where several steps have one cause in one line. */
+/** Actions with the same cause share a line. */
 function actionLines(report: ExplainReport, instance: InstanceReport, stuck: boolean): ReportLine[] {
   const lines: ReportLine[] = [];
   const blocked = instance.actions.filter(({ state }) => state === "blocked");
@@ -165,7 +163,7 @@ function waitLines(action: ActionExplanation, depth: number, name: string | unde
   return [{ depth, text: `${name === undefined ? "waits" : `${name} waits`} for ${text}` }];
 }
 
-/** A reason, and behind it the reasons of what it points at. */
+/** A reason, followed by the reasons of the resource that it refers to. */
 function reasonLines(
   report: ExplainReport,
   reason: Reason,
@@ -187,7 +185,7 @@ function reasonLines(
 }
 
 function nodeLines(instance: InstanceReport, { names, node, text }: AlikeNodes, offered: Set<string>): ReportLine[] {
-  // What holds for every node was said already.
+  // A reason common to all nodes was already printed.
   const said = instance.node === undefined && instance.because.some((reason) => reason.text === node.excluded?.text);
   const were = names.length > 1 ? "were" : "was";
   const lines: ReportLine[] =
@@ -204,7 +202,7 @@ function nodeLines(instance: InstanceReport, { names, node, text }: AlikeNodes, 
   return lines;
 }
 
-/** What would change it, and what would happen besides. */
+/** A remedy and its side effects. */
 interface ChangeText {
   readonly text: string;
   readonly besides?: string;
@@ -223,7 +221,7 @@ function changeTexts(node: NodeReport, names: readonly string[]): ChangeText[] {
     if (change === undefined)
       return { text: `no small change was found to ${wish}${none === undefined ? "" : `: ${none.text}`}` };
     const parts = change.parts.map(({ text, command }) => (command === undefined ? text : `${text} (${command})`));
-    // Somebody has made each constraint for a reason, which this search does not know.
+    // Each constraint exists for a reason that the search does not know.
     const deleted = change.parts.flatMap(({ deletes }) => deletes ?? []);
     const lead =
       deleted.length === 0

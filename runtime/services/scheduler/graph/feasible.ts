@@ -1,6 +1,5 @@
-// Stage: what of the graph can happen at all. Orders that contradict each other make actions wait for one another for ever, and
-// an action may wait for one that is not in the plan. Such actions would never start, nor would what waits for them: they are
-// taken out, so that a plan can always be carried out to its end, and it is said why.
+// Stage: removes the actions that could never start, because they wait in a cycle or for an action outside the graph, and all that wait for them. A transition
+// can then always complete. The cause is reported as a problem.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { given } from "../../../kernel/objects.ts";
@@ -8,15 +7,15 @@ import type { Synapse } from "../../transition.ts";
 import { actionUuid } from "../action/action.ts";
 import type { Cluster } from "../state/state.ts";
 
-/** So many actions are named in a message; the rest is counted. */
+/** Further actions are only counted. */
 const MAX_NAMED = 5;
-/** In place of the number of actions that one waits for: it is not in the plan. */
+/** Marks an action outside the graph, in place of its input count. */
 const NOT_PLANNED = -1;
 
-/** The synapses whose turn comes. */
+/** The synapses that can fire, by topological sort. */
 export function feasible(cluster: Cluster, synapses: readonly Synapse[]): readonly Synapse[] {
   const waiting = new Int32Array(cluster.nextActionId).fill(NOT_PLANNED);
-  // Where in `followers` those that wait for an action begin; they end where those of the next action begin.
+  // Each action's offset in `followers`; its followers end at the next action's offset.
   const begins = new Int32Array(cluster.nextActionId + 1);
   for (const { action, inputs } of synapses) {
     waiting[action.id] = inputs.length;
@@ -89,7 +88,7 @@ function complain(cluster: Cluster, never: readonly Synapse[], waiting: Int32Arr
   });
 }
 
-/** One way round: from an action to one of those that it waits for, until it comes back to one that was met before. */
+/** Finds one cycle by following inputs until an action repeats. */
 function circle(never: readonly Synapse[]): Synapse[] {
   const byId = new Map(never.map((synapse) => [synapse.action.id, synapse]));
   const path: Synapse[] = [];
@@ -103,7 +102,7 @@ function circle(never: readonly Synapse[]): Synapse[] {
   return at === undefined ? path : path.slice(path.indexOf(at)).reverse();
 }
 
-/** Orders that speak of at least two of these resources. */
+/** Ids of the orderings that name at least two of these resources. */
 function contradicting(cluster: Cluster, ids: ReadonlySet<string>): string[] {
   const section = childNamed(childNamed(cluster.cib, "configuration"), "constraints");
   const count = (element: Element): number => {

@@ -1,4 +1,4 @@
-// Stage: the plan as a graph of actions, in the terms of the controller.
+// Stage: builds the transition graph for the controller.
 
 import { given } from "../../../kernel/objects.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
@@ -20,7 +20,7 @@ import { type Action, type Cluster, Flag, type Node, type Resource, Variant } fr
 import { currentNode, findNode, isGuestNode, launcherOf } from "../state/tree.ts";
 import { feasible } from "./feasible.ts";
 
-/** Adds a resource's actions and those of all in it. */
+/** Adds the actions of a resource and its descendants. */
 export function addResourceToGraph(cluster: Cluster, resource: Resource): void {
   for (let i = resource.actions.length - 1; i >= 0; i -= 1) {
     const action = resource.actions[i];
@@ -29,7 +29,7 @@ export function addResourceToGraph(cluster: Cluster, resource: Resource): void {
   for (const child of resource.children) child.methods.addToGraph(child);
 }
 
-/** Adds a clone's actions, after its notifications were made. */
+/** Creates a clone's notifications, and adds its actions. */
 export function addCloneToGraph(cluster: Cluster, clone: Resource): void {
   for (let i = clone.actions.length - 1; i >= 0; i -= 1) {
     const action = clone.actions[i];
@@ -40,7 +40,7 @@ export function addCloneToGraph(cluster: Cluster, clone: Resource): void {
   addResourceToGraph(cluster, clone);
 }
 
-/** Adds a bundle's actions: what runs inside, then the containers with address and connection. */
+/** Adds the bundled resource's actions, then those of each replica's IP address, container and connection. */
 export function addBundleToGraph(_cluster: Cluster, bundle: Resource): void {
   const child = bundle.bundle?.child;
   child?.methods.addToGraph(child);
@@ -63,9 +63,9 @@ function changedMaintenance(cluster: Cluster): Node[] {
   return cluster.sortedNodes.filter((node) => node.remoteKind && node.maintenance !== node.remoteMaintenance);
 }
 
-/** Marks all that is to be done. */
+/** Marks all actions that belong in the graph. */
 export function collectGraph(cluster: Cluster): void {
-  // Rules in parameters that are first looked at for the graph are not in it any more.
+  // Parameter rules first evaluated while building the graph do not affect its recheck-by attribute.
   cluster.announcedRecheckAt = cluster.recheckAt;
   for (const resource of cluster.resources) resource.methods.addToGraph(resource);
   if (changedMaintenance(cluster).length > 0) setFlag(pseudoAction(cluster, "maintenance_nodes"), Flag.AlwaysInGraph);
@@ -75,7 +75,6 @@ export function collectGraph(cluster: Cluster): void {
   }
 }
 
-/** The graph as the controller gets it. */
 export function exportGraph(cluster: RecordedCluster): TransitionGraph {
   const { properties } = cluster;
   const planned: Synapse[] = [];
@@ -112,7 +111,7 @@ export function exportGraph(cluster: RecordedCluster): TransitionGraph {
   };
 }
 
-/** What is left out because its turn never comes, and what it waits for that nobody planned. */
+/** The dropped synapses, and the unscheduled actions that they wait for. */
 function neverDone(
   cluster: RecordedCluster,
   planned: readonly Synapse[],
@@ -153,7 +152,7 @@ function kindOf(action: Action): GraphAction["kind"] {
   return task === "do_shutdown" || task === "clear_failcount" || task === "lrm_delete" ? "cluster" : kind;
 }
 
-/** The key under which the history has the operation, for an instance known there by another id. */
+/** The operation key for an instance whose history uses another id. */
 function historyKey(action: Action, historyId: string): string {
   if (action.task === "notify") {
     return `${historyId}_${actionMeta(action, "notify_type")}_notify_${actionMeta(action, "notify_operation")}_0`;
@@ -164,7 +163,7 @@ function historyKey(action: Action, historyId: string): string {
 function exportAction(cluster: RecordedCluster, action: Action): GraphAction {
   const { resource, kind: shared, task } = action;
   const kind = kindOf(action);
-  // Points of the plan are nowhere, except for the fencing of guests.
+  // Pseudo-actions have no node, except for the fencing of guests.
   const node = kind === "pseudo" && task !== "stonith" ? undefined : action.node;
   const uuid = shared === undefined ? action.key : shared.uuid;
   const historyId = resource?.historyId;
@@ -185,7 +184,7 @@ function exportAction(cluster: RecordedCluster, action: Action): GraphAction {
     ...(task === "stonith" && priorityDecides(cluster) ? { priorityDecides: true } : {}),
   };
   if (cluster.explain === undefined) {
-    // The fence history names the cause, also of a plan that nobody explains.
+    // The fencing history needs the cause even without `explain`.
     if (task !== "stonith" || node === undefined) return exported;
     return { ...exported, cause: fencingReason(node, action.reason, actionMeta(action, "stonith_action")) };
   }
@@ -205,7 +204,7 @@ function primitiveOf(resource: Resource): GraphPrimitive {
   return resource.exported;
 }
 
-/** How the executor knows a resource. */
+/** The resource as the executor identifies it. */
 function makePrimitive(resource: Resource): GraphPrimitive {
   const { historyId: known, configId, meta } = resource;
   let { id } = resource;
@@ -220,7 +219,7 @@ function makePrimitive(resource: Resource): GraphPrimitive {
   return { id, longId, class: meta.get("class") ?? "", provider: meta.get("provider"), type: meta.get("type") ?? "" };
 }
 
-/** Which nodes are gone after an action. */
+/** The nodes that are down after an action. */
 function downedBy(cluster: Cluster, action: Action, node: Node): string[] | undefined {
   if (action.task === "do_shutdown") return [node.id];
   if (action.task === "stonith") {
@@ -253,7 +252,7 @@ function putMeta(cluster: Cluster, all: Attributes, name: string, value: string)
 
 const NOT_EXPORTED = "";
 
-/** Most actions of a kind have the same attributes, which are made once. */
+/** Most actions of a kind have the same attributes, so they are cached. */
 function sharedAttributes(cluster: Cluster, action: Action): Readonly<Record<string, string>> {
   const { kind, resource, node, meta, extra } = action;
   const same =
@@ -272,7 +271,6 @@ function sharedAttributes(cluster: Cluster, action: Action): Readonly<Record<str
   return attributes;
 }
 
-/** Parameters and meta attributes, by name. */
 function attributesOf(cluster: Cluster, action: Action): Readonly<Record<string, string>> {
   const all = cluster.graphAttributes;
   all.clear();
@@ -294,7 +292,7 @@ function attributesOf(cluster: Cluster, action: Action): Readonly<Record<string,
   return all.sorted();
 }
 
-/** Parameters on the action's node; the address of a connection to a container is that of the container's host. */
+/** Parameters on the action's node. A bundle connection's address is that of its container's host. */
 function parametersFor(cluster: Cluster, action: Action, resource: Resource): ReadonlyMap<string, string> {
   const parameters = parametersOf(cluster, resource, action.node);
   if (!resource.remoteConnection) return parameters;
@@ -302,7 +300,6 @@ function parametersFor(cluster: Cluster, action: Action, resource: Resource): Re
   return address === undefined ? parameters : new Map([...parameters, ["addr", address]]);
 }
 
-/** Meta attributes that a primitive adds to each of its actions. */
 export function primitiveGraphMeta(resource: Resource, attributes: Attributes): void {
   const instance = resource.meta.get("clone");
   if (instance !== undefined) attributes.set("CRM_meta_clone", instance);
@@ -315,7 +312,6 @@ export function primitiveGraphMeta(resource: Resource, attributes: Attributes): 
   if (address !== undefined) attributes.set("pcmk_external_ip", address);
 }
 
-/** Meta attributes that a clone adds to each action of it. */
 export function cloneGraphMeta(clone: Resource, attributes: Attributes): void {
   const data = clone.clone;
   if (data === undefined) return;
@@ -330,7 +326,7 @@ export function cloneGraphMeta(clone: Resource, attributes: Attributes): void {
   attributes.set("CRM_meta_master_node_max", String(data.promotedNodeMax));
 }
 
-/** Something in a guest is told on which machine that is. */
+/** Actions on a guest node get the name of its physical host. */
 function addHostMeta(cluster: Cluster, action: Action, resource: Resource, all: Attributes): void {
   const launcher = action.node === undefined ? undefined : launcherOf(action.node);
   if (launcher === undefined || !isGuestNode(action.node)) return;

@@ -1,4 +1,4 @@
-// The plan as people read it: one line for each resource that changes, and for each node that is fenced or leaves.
+// Summarises the transition: one line for each resource that changes, and for each node that is fenced or shut down.
 
 import { given } from "../../../kernel/objects.ts";
 import { actionMeta, hasFlag } from "../action/action.ts";
@@ -8,7 +8,7 @@ import { roleText } from "../state/roles.ts";
 import { type Action, type Cluster, Flag, type Node, type Resource, Role } from "../state/state.ts";
 import { currentNode, isGuestNode, launcherOf } from "../state/tree.ts";
 
-/** All lines, nodes first. */
+/** Nodes come first. */
 export function summarize(cluster: Cluster): PlannedAction[] {
   const lines: PlannedAction[] = [];
   for (let i = cluster.actions.length - 1; i >= 0; i -= 1) {
@@ -146,7 +146,7 @@ function item(
   return { verb, subject: resource.id, detail, ...given({ reason }) };
 }
 
-/** "node1 -> node2", with roles where there is more than running or not. */
+/** "node1 -> node2", with roles for promotable resources. */
 function detailOf(resource: Resource, origin: Node | undefined, destination: Node | undefined): string {
   const showRole = resource.role > Role.Started || resource.nextRole > Role.Unpromoted;
   const [role, nextRole] = [roleText(resource.role), roleText(resource.nextRole)];

@@ -1,4 +1,4 @@
-// Stage: actions of groups, clones and bundles: points that others are ordered around, and what these come to.
+// Stage: creates the pseudo-actions of groups, clones and bundles, and derives their flags from their members'.
 
 import { isTrue } from "../../../model/values/text.ts";
 import { clearFlag, hasFlag, setFlag } from "../action/action.ts";
@@ -15,12 +15,11 @@ const DONE_NAMES: Readonly<Record<string, string>> = {
   demoted: "demote",
 };
 
-/** What a task of a collective is called for one of its parts: a primitive has no "running", only "start". */
+/** Maps a collective's task to a member's: a primitive has no "running", only "start". */
 function taskFor(part: Resource, task: string): string {
   return isPrimitive(part) ? (DONE_NAMES[task] ?? task) : task;
 }
 
-/** Makes the actions of a group. */
 export function createGroupActions(cluster: Cluster, group: Resource): void {
   for (const member of group.children) member.methods.createActions(member);
   const tasks = ["start", "running", "stop", "stopped"];
@@ -53,7 +52,7 @@ function checkInstance(instance: Resource, states: InstanceStates): void {
   states.restarting ||= starting && stopping;
 }
 
-/** Makes the actions of instances, and the points around them. */
+/** Creates the instances' actions, and the pseudo-actions around them. */
 export function createInstanceActions(cluster: Cluster, collective: Resource, instances: readonly Resource[]): void {
   const states: InstanceStates = { starting: false, stopping: false, restarting: false, active: false };
   for (const instance of instances) {
@@ -83,7 +82,6 @@ function checkRoleChange(resource: Resource, change: { promoting: boolean; demot
   }
 }
 
-/** Makes the actions of a clone. */
 export function createCloneActions(cluster: Cluster, clone: Resource): void {
   createInstanceActions(cluster, clone, clone.children);
   if (!clone.promotable) return;
@@ -105,7 +103,6 @@ export function createCloneActions(cluster: Cluster, clone: Resource): void {
   for (const instance of clone.children) instance.priority = clone.priority;
 }
 
-/** Makes the actions of a bundle. */
 export function createBundleActions(cluster: Cluster, bundle: Resource): void {
   const data = bundle.bundle;
   if (data === undefined) return;
@@ -128,7 +125,7 @@ export function createBundleActions(cluster: Cluster, bundle: Resource): void {
 
 const ALL = Flag.Optional | Flag.Runnable | Flag.Pseudo;
 
-/** Flags of a group's action, from those of its members; what they settle is kept in the action itself. */
+/** Derives the flags of a group's action from its members', and updates the action. */
 export function groupActionFlags(action: Action, node: Node | undefined): number {
   let flags: number = ALL;
   const group = action.resource;
@@ -152,7 +149,7 @@ export function groupActionFlags(action: Action, node: Node | undefined): number
   return flags;
 }
 
-/** What a notification of a collective is about. */
+/** The task of a collective's action; for a notification, the task that it announces. */
 export function originalTask(action: Action): string {
   const { resource } = action;
   const first = resource?.children[0];
@@ -163,7 +160,7 @@ export function originalTask(action: Action): string {
   return first === undefined ? task : taskFor(first, task);
 }
 
-/** Flags of an action of a clone or bundle, from those of its instances. */
+/** Derives the flags of a clone's or bundle's action from its instances'. */
 export function collectiveActionFlags(action: Action, instances: readonly Resource[], node: Node | undefined): number {
   let flags: number = ALL;
   let anyRunnable = false;
@@ -197,7 +194,7 @@ const KNOWN_TASKS = new Set([
   "do_shutdown",
 ]);
 
-/** Flags of a bundle's action: roles are a matter of what runs inside, all else of the containers. */
+/** For a bundle, role changes depend on the bundled resource, and all else on the containers. */
 export function bundleActionFlags(action: Action, node: Node | undefined): number {
   const data = action.resource?.bundle;
   const inner = data?.child;

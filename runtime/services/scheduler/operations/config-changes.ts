@@ -1,4 +1,4 @@
-// Stage: what changed in the configuration since operations ran: agents, parameters, operations that are no longer wanted.
+// Stage: handles configuration changes since operations ran: agents, parameters, and removed operations.
 
 import { BLOT } from "../../../model/secrets.ts";
 import { formatInterval } from "../../../model/values/duration.ts";
@@ -22,7 +22,6 @@ import {
 import { isActiveOn, isAnonymousClone, resourcesMatching, topResource } from "../state/tree.ts";
 import { reschedule, scheduleCancel } from "./recurring.ts";
 
-/** Compares the history of all nodes with the configuration. */
 export function handleConfigChanges(cluster: Cluster): void {
   for (const node of cluster.sortedNodes) {
     if (!node.maintenance && !nodeUsable(node)) continue;
@@ -70,7 +69,7 @@ function compareOperation(cluster: Cluster, resource: Resource, node: Node, oper
   }
 }
 
-/** Another class, provider or type is another program: what the old one left must be cleaned away. */
+/** A changed class, provider or type is another agent, so the old one's state must be cleaned up. */
 function agentChanged(
   cluster: Cluster,
   resource: Resource,
@@ -91,7 +90,7 @@ function agentChanged(
   return changed;
 }
 
-/** Removes a resource from a node's executor, between its stop and a start. */
+/** Deletes a resource from a node's executor, between its stop and start. */
 export function scheduleCleanup(cluster: Cluster, resource: Resource, node: Node, optional: boolean): void {
   if (resource.failed || node.unclean || !node.online) return;
   const flag = optional ? Order.FirstImpliesThen : Order.Ordered;
@@ -100,7 +99,7 @@ export function scheduleCleanup(cluster: Cluster, resource: Resource, node: Node
   orderOperations(cluster, resource, "delete", resource, "start", flag);
 }
 
-/** Compares one operation with its configuration; true when something has to be done about it. */
+/** Compares one operation with its configuration. Returns true if it has changed. */
 export function checkOperation(cluster: Cluster, resource: Resource, node: Node, operation: HistoryOperation): boolean {
   const { intervalMs } = operation;
   if (intervalMs > 0 && operationConfig(resource, operation.task, intervalMs, false) === undefined) {
@@ -122,7 +121,7 @@ export function checkOperation(cluster: Cluster, resource: Resource, node: Node,
       );
       return false;
     }
-    // Nothing is left to compare.
+    // Redaction left nothing to compare.
     if (secure === undefined && operation.element.attributes["op-digest"] === BLOT) return false;
   }
   if (digests.verdict !== "match" && intervalMs === 0)
@@ -153,7 +152,6 @@ function forceRestart(cluster: Cluster, resource: Resource, task: string, interv
   triggerUnfencing(cluster, resource, node, "Device parameters changed");
 }
 
-/** Tells the agent its new parameters without stopping the service. */
 function scheduleReload(cluster: Cluster, resource: Resource, node: Node): void {
   if (!resource.managed || resource.failed) return;
   if (resource.startPending) {
@@ -168,7 +166,7 @@ function scheduleReload(cluster: Cluster, resource: Resource, node: Node): void 
   }
 }
 
-/** Checks that had to wait until the hosts of bundles were known. */
+/** Runs the checks that had to wait until bundle hosts were assigned. */
 export function runDelayedChecks(cluster: Cluster): void {
   for (const { resource, node, operation, kind } of cluster.parameterChecks.slice().reverse()) {
     let clear = false;
@@ -184,7 +182,6 @@ export function runDelayedChecks(cluster: Cluster): void {
   }
 }
 
-/** Failures of what no longer exists are forgotten. */
 export function clearRemovedFailures(cluster: Cluster): void {
   for (const resource of cluster.resources) {
     if (!resource.removed) continue;

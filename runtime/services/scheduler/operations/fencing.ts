@@ -1,4 +1,4 @@
-// Stage: who is fenced and who may leave, and what waits for that.
+// Stage: schedules fencing and node shutdowns, and orders other actions around them.
 
 import { clearFlag, hasFlag, setActionMeta, setFlag } from "../action/action.ts";
 import { canFence, fenceAction, shutdownAction } from "../action/actions.ts";
@@ -19,7 +19,7 @@ import {
 } from "../state/tree.ts";
 import { notifyAfterFencing } from "./notify.ts";
 
-/** Plans fencing and shutdowns; the coordinator goes last. */
+/** The coordinator goes last. */
 export function scheduleFencing(cluster: Cluster): void {
   const managed = cluster.resources.some((resource) => anyIn(resource, (part) => part.managed));
   let coordinatorDown: Action | undefined;
@@ -59,7 +59,7 @@ function noteUnfenceable(cluster: Cluster, node: Node): void {
   });
 }
 
-/** The cause and the remedy. Nobody without quorum is told to confirm by hand: it is most often they who are cut off. */
+/** Never suggests manual confirmation without quorum: most often it is this partition that is cut off. */
 function whyUnfenceable(cluster: Cluster, name: string): string {
   const { fencingEnabled, noQuorumPolicy } = cluster.properties;
   if (!cluster.quorate && noQuorumPolicy !== "ignore")
@@ -85,7 +85,7 @@ function orderCoordinatorLast(
   }
 }
 
-/** A node leaves when everything on it has stopped. */
+/** A node shuts down after all its resources have stopped. */
 function planShutdown(cluster: Cluster, node: Node): Action {
   const down = shutdownAction(cluster, node);
   for (let i = cluster.actions.length - 1; i >= 0; i -= 1) {
@@ -100,7 +100,7 @@ function planShutdown(cluster: Cluster, node: Node): Action {
   return down;
 }
 
-/** A guest is fenced by stopping what launches it. */
+/** A guest is fenced by stopping its launcher. */
 function fenceGuest(cluster: Cluster, node: Node): void {
   const launcher = launcherOf(node);
   const stop = launcher === undefined ? undefined : newestAction(launcher, "stop", undefined);
@@ -118,7 +118,7 @@ function fenceGuest(cluster: Cluster, node: Node): void {
   orderVsFencing(cluster, fencing);
 }
 
-/** What starts waits for the fencing; what would have to stop there is stopped by it. */
+/** Starts wait for the fencing; stops on the target are implied by it. */
 function orderVsFencing(cluster: Cluster, fencing: Action): void {
   for (const resource of cluster.resources) orderResource(cluster, resource, fencing);
 }
@@ -145,7 +145,7 @@ function orderStarts(resource: Resource, fencing: Action, node: Node): void {
     if (action.needs === Needs.Fencing) {
       orderActions(fencing, action, Order.Ordered);
     } else if (action.task === "start" && has(resource.allowed, node) && !knownOn(resource, node)) {
-      // Nobody knows whether it runs there.
+      // It may be running there.
       orderActions(fencing, action, Order.Ordered | Order.UnrunnableFirstBlocks);
     }
   }

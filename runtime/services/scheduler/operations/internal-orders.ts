@@ -1,4 +1,4 @@
-// Stage: orders that nobody writes down: stop before start, members of a group one by one, a clone around its instances.
+// Stage: implicit constraints: stop before start, group members in sequence, a clone around its instances.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { newColocation } from "../constraints/colocation.ts";
@@ -10,7 +10,6 @@ import { type Cluster, Order, type Replica, type Resource, Role } from "../state
 import { guestConnectionIn, topResource } from "../state/tree.ts";
 import { orderRestartVsUnfencing } from "./unfencing.ts";
 
-/** A resource that cannot run on remote nodes. */
 function avoidRemoteNodes(cluster: Cluster, resource: Resource): void {
   const { scores } = resource.allowed;
   for (let i = 0; i < scores.length; i += 1) {
@@ -18,7 +17,7 @@ function avoidRemoteNodes(cluster: Cluster, resource: Resource): void {
   }
 }
 
-/** Orders within one primitive, and between it and what launches it. */
+/** Implicit constraints within a primitive, and between it and its launcher. */
 export function orderPrimitive(cluster: Cluster, resource: Resource): void {
   if (!resource.managed) return;
   const own = (first: string, then: string, flags: number) =>
@@ -38,7 +37,7 @@ export function orderPrimitive(cluster: Cluster, resource: Resource): void {
   if (resource.remoteConnection || resource.fenceDevice) avoidRemoteNodes(cluster, resource);
 }
 
-/** What is launched by another resource: inside of the guest it makes, or beside it. */
+/** Places a launched resource inside its launcher's guest node, or beside the launcher. */
 function orderLaunched(cluster: Cluster, resource: Resource, launcher: Resource): void {
   let connection: Resource | undefined;
   if (resource.remoteConnection) {
@@ -68,7 +67,6 @@ function orderLaunched(cluster: Cluster, resource: Resource, launcher: Resource)
   });
 }
 
-/** Orders within a group. */
 export function orderGroup(cluster: Cluster, group: Resource): void {
   orderOperations(cluster, group, "stop", group, "stopped", Order.UnrunnableFirstBlocks);
   orderOperations(cluster, group, "stopped", group, "start", Order.Ordered);
@@ -152,7 +150,6 @@ function orderAfterMember(cluster: Cluster, previous: Resource, member: Resource
   }
 }
 
-/** Orders within a clone. */
 export function orderClone(cluster: Cluster, clone: Resource): void {
   orderOperations(cluster, clone, "stopped", clone, "start", Order.Ordered);
   orderOperations(cluster, clone, "start", clone, "running", Order.UnrunnableFirstBlocks);
@@ -180,7 +177,7 @@ export function orderClone(cluster: Cluster, clone: Resource): void {
   if (clone.promotable) orderPromotable(cluster, clone, ordered);
 }
 
-/** Down before up, everywhere. */
+/** Stops and demotions come before starts and promotions. */
 function orderRoleChanges(cluster: Cluster, resource: Resource): void {
   const pairs = [
     ["stopped", "start"],
@@ -213,7 +210,6 @@ function orderPromotable(cluster: Cluster, clone: Resource, ordered: boolean): v
   }
 }
 
-/** Orders within a bundle. */
 export function orderBundle(cluster: Cluster, bundle: Resource): void {
   for (const replica of bundle.bundle?.replicas ?? []) orderReplica(cluster, bundle, replica);
   const child = bundle.bundle?.child;

@@ -1,18 +1,17 @@
-// Stage: live migration in place of stop and start.
+// Stage: replaces stop and start with a live migration.
 
 import { setActionMeta, setFlag } from "../action/action.ts";
 import { simpleAction } from "../action/actions.ts";
 import { orderOperations } from "../constraints/orderings.ts";
 import { type Action, type Cluster, Flag, type Node, Order, type Resource } from "../state/state.ts";
 
-/** Whether a resource can move without being stopped. */
 export function canMigrate(resource: Resource, current: Node | undefined): boolean {
   if (!resource.migratable || !resource.managed || resource.failed || resource.startPending) return false;
   if (current === undefined || current.unclean) return false;
   return resource.assigned !== undefined && !resource.assigned.unclean;
 }
 
-/** What is left on the source of a migration that ended must be stopped there. */
+/** Stops the resource on the source of each dangling migration. */
 export function abortDanglingMigrations(cluster: Cluster, resource: Resource): void {
   for (const source of resource.danglingMigrationSources) {
     setFlag(simpleAction(cluster, resource, "stop", source, false), Flag.MigrationAbort);
@@ -24,7 +23,7 @@ function addSides(action: Action, source: Node, target: Node): void {
   setActionMeta(action, "migrate_target", target.name);
 }
 
-/** Makes the two halves of a migration, and ties stop and start to them. */
+/** Creates migrate_to and migrate_from, and orders stop and start after them. */
 export function createMigration(cluster: Cluster, resource: Resource, current: Node): void {
   const target = resource.assigned;
   if (target === undefined) return;

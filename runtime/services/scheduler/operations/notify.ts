@@ -1,4 +1,4 @@
-// Stage: notifications: instances of a clone are told before and after others of it change.
+// Stage: notifies a clone's instances before and after other instances change.
 // Source of names and keys: Pacemaker Administration, "notify"; transition graphs of clones with notify="true".
 
 import { compareText } from "../../../model/values/text.ts";
@@ -20,7 +20,7 @@ import {
 } from "../state/state.ts";
 import { currentNode, launcherOf, topResource } from "../state/tree.ts";
 
-/** No name: agents get a single space. */
+/** Agents receive an empty list as a single space. */
 const NOTHING = " ";
 
 function newData(operation: string): NotifyData {
@@ -52,7 +52,7 @@ function pseudo(cluster: Cluster, resource: Resource, about: Action, task: strin
   return action;
 }
 
-/** The points between which the notifications for one kind of change happen. */
+/** Creates the pseudo-actions that enclose the notifications for one operation. */
 function notifyPoints(
   cluster: Cluster,
   resource: Resource,
@@ -92,7 +92,6 @@ function notifyPoints(
   return data;
 }
 
-/** Notifications around starts and stops. */
 export function addStartStopNotifications(
   cluster: Cluster,
   clone: Resource,
@@ -114,7 +113,6 @@ export function addStartStopNotifications(
   }
 }
 
-/** Notifications around promotions. */
 export function addPromotionNotifications(cluster: Cluster, clone: Resource, promote: Action, promoted: Action): void {
   const notify = clone.clone?.notify;
   if (notify === undefined || notify.promote !== undefined) return;
@@ -122,7 +120,7 @@ export function addPromotionNotifications(cluster: Cluster, clone: Resource, pro
   if (data !== undefined) notify.promote = data;
 }
 
-/** Notifications around demotions; what all of them wait for. */
+/** Also orders the notifications of the four operations among each other. */
 export function addDemotionNotifications(cluster: Cluster, clone: Resource, demote: Action, demoted: Action): void {
   const notify = clone.clone?.notify;
   if (notify === undefined || notify.demote !== undefined) return;
@@ -136,7 +134,6 @@ export function addDemotionNotifications(cluster: Cluster, clone: Resource, demo
   orderActions(notify.demote?.postDone, notify.stop?.pre, Order.Ordered);
 }
 
-/** Makes all notifications of a clone. */
 export function createNotifications(cluster: Cluster, clone: Resource): void {
   const notify = clone.clone?.notify;
   if (notify === undefined) return;
@@ -149,7 +146,7 @@ export function createNotifications(cluster: Cluster, clone: Resource): void {
   }
 }
 
-/** Who is what, and what will happen to whom. */
+/** Collects the instances by current role and by pending action. */
 function collect(resource: Resource, withActions: boolean, data: NotifyData): void {
   data.allowed ??= resource.allowed;
   if (resource.children.length > 0) {
@@ -187,9 +184,9 @@ function listFor(data: NotifyData, task: string): NotifyEntry[] | undefined {
   }
 }
 
-/** Names of resources and their nodes, each resource once. */
+/** Space-separated lists of resources and of their nodes, without duplicate resources. */
 function namesOf(entries: NotifyEntry[], withNodes: boolean): [string, string] {
-  // Entries were gathered in the opposite order of how they shall tie.
+  // Ties are broken in reverse order of collection.
   const sorted = [...entries].reverse().sort((one, other) => {
     const byId = compareText(one.resource.id, other.resource.id);
     if (byId !== 0) return byId;
@@ -245,7 +242,7 @@ function addKeys(cluster: Cluster, clone: Resource, data: NotifyData): void {
   }
 }
 
-/** The machine that a guest is on. */
+/** A guest's host, or the node itself. */
 function hostName(node: Node): string {
   const launcher = launcherOf(node);
   if (launcher === undefined || launcher.activeNodes.length === 0) return node.name;
@@ -256,7 +253,6 @@ function addData(action: Action, data: NotifyData): void {
   for (const [name, value] of data.keys) setActionMeta(action, name, value);
 }
 
-/** One notification of one instance. */
 function newNotification(
   cluster: Cluster,
   resource: Resource,
@@ -294,7 +290,7 @@ function newPostNotification(cluster: Cluster, resource: Resource, node: Node, d
 
 const CHANGES = new Set(["start", "stop", "promote", "demote"]);
 
-/** Makes the notifications for one kind of change. */
+/** Creates the notifications for one operation. */
 function createFor(cluster: Cluster, resource: Resource, data: NotifyData): void {
   if (resource.children.length > 0) {
     for (const child of resource.children) createFor(cluster, child, data);
@@ -316,7 +312,7 @@ function createFor(cluster: Cluster, resource: Resource, data: NotifyData): void
 function notifyLeaving(cluster: Cluster, resource: Resource, data: NotifyData): void {
   const stop = newestAction(resource, "stop", undefined);
   for (const node of resource.activeNodes) {
-    // Whoever is fenced is not told anything.
+    // Instances on a fenced node are not notified.
     if (stop !== undefined && hasFlag(stop, Flag.Pseudo) && (node.unclean || node.remoteReset)) continue;
     newNotification(cluster, resource, node, data.pre, data.preDone, data);
     if (data.operation === "demote" || stop === undefined || hasFlag(stop, Flag.Optional)) {
@@ -338,7 +334,7 @@ function notifyComing(cluster: Cluster, resource: Resource, data: NotifyData): v
   newPostNotification(cluster, resource, node, data);
 }
 
-/** The others are told when an instance was stopped by fencing its node. */
+/** Notifies the other instances of a stop implied by fencing. */
 export function notifyAfterFencing(cluster: Cluster, stop: Action, resource: Resource, fencing: Action): void {
   const data = notifyPoints(cluster, resource, "stop", undefined, fencing);
   if (data === undefined) return;

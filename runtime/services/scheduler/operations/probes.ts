@@ -1,4 +1,4 @@
-// Stage: finding out what runs where nobody has looked yet, before anything is started.
+// Stage: schedules probes, which discover each resource's state on a node before anything is started.
 
 import { isTrue } from "../../../model/values/text.ts";
 import { actionMeta, clearFlag, expectResult, hasFlag } from "../action/action.ts";
@@ -39,7 +39,6 @@ import { orderAfterProbe } from "./internal-orders.ts";
 import { connectionFailed } from "./remote-orders.ts";
 import { orderVsUnfencing } from "./unfencing.ts";
 
-/** Makes the probes of all resources on all nodes that can answer. */
 export function scheduleProbes(cluster: Cluster): void {
   for (const node of cluster.sortedNodes) {
     if (!node.online) {
@@ -57,14 +56,14 @@ function probeAll(resources: readonly Resource[], node: Node): boolean {
   return any;
 }
 
-/** What can be on a remote node: no devices, no further connections. */
+/** Fence devices and remote connections cannot run on remote nodes. */
 function impossibleOn(cluster: Cluster, resource: Resource, node: Node): boolean {
   if (!node.remoteKind) return false;
   if (resource.fenceDevice || resource.remoteConnection) return true;
   return isGuestNode(node) && guestConnectionIn(cluster, resource) !== undefined;
 }
 
-/** Makes the probe of a primitive (or of all in a group). False when none is needed. */
+/** Probes a primitive, or all members of a group. Returns false if no probe is needed. */
 export function probePrimitive(cluster: Cluster, resource: Resource, node: Node): boolean {
   if (!cluster.properties.startupProbes || impossibleOn(cluster, resource, node)) return false;
   if (resource.children.length > 0) return probeAll(resource.children, node);
@@ -83,17 +82,14 @@ export function probePrimitive(cluster: Cluster, resource: Resource, node: Node)
   const blocks = !hasFlag(probe, Flag.Runnable) && whole.activeNodes.length === 0;
   const flags = Order.Ordered | (blocks ? Order.UnrunnableFirstBlocks : 0);
   orderBeforeStart(cluster, probe, whole, flags);
-  // Reloads are known before probes are made.
+  // Reloads are scheduled before probes.
   if (actionsWithKey(whole, "reload-agent", 0).length > 0) {
     orderActionBefore(cluster, probe, whole, "reload-agent", Order.Ordered);
   }
   return true;
 }
 
-/**
- * Orders a probe before the start. Of most resources there is a probe on each node and nothing else is said of the start in
- * between, so one note is enough for all of them.
- */
+/** Orders a probe before the start. Most resources have a probe on each node and no other ordering of the start in between, so one ordering covers them all. */
 function orderBeforeStart(cluster: Cluster, probe: Action, whole: Resource, flags: number): void {
   const known = whole.probeOrdering;
   if (known !== undefined && known.flags === flags) {
@@ -115,7 +111,7 @@ function makeProbe(cluster: Cluster, resource: Resource, node: Node): Action {
   return probe;
 }
 
-/** A guest that is not up, or will not stay up, has nothing running in it that will stay. */
+/** A guest that is down or about to stop is not probed: nothing in it will keep running. */
 function guestCannotAnswer(cluster: Cluster, top: Resource, node: Node): boolean {
   const guest = launcherOf(node);
   if (guest === undefined) return false;
@@ -140,7 +136,7 @@ function anyProbed(resource: Resource, node: Node): boolean {
   return resource.children.some((child) => anyProbed(child, node));
 }
 
-/** Makes the probes of a clone: one for each node is enough where instances are alike. */
+/** An anonymous clone needs only one probe for each node. */
 export function probeClone(clone: Resource, node: Node): boolean {
   if (clone.exclusiveProbes) {
     if (!has(clone.allowed, node) || clone.allowed.probes[node.index] !== ProbeMode.Exclusive) {
@@ -157,7 +153,6 @@ export function probeClone(clone: Resource, node: Node): boolean {
   return child?.methods.createProbe(child, node) ?? false;
 }
 
-/** Makes the probes of a bundle. */
 export function probeBundle(cluster: Cluster, bundle: Resource, node: Node): boolean {
   let any = false;
   for (const replica of bundle.bundle?.replicas ?? []) {
@@ -196,7 +191,7 @@ function probeReplica(cluster: Cluster, bundle: Resource, replica: Replica, node
   return any;
 }
 
-/** Orders probes before what their answers could change. */
+/** Orders probes before the actions that their results could change. */
 export function orderProbes(cluster: Cluster): void {
   for (const resource of cluster.resources) orderStarts(cluster, resource);
   for (const ordering of cluster.orderings) orderBeforeStops(ordering);
@@ -207,10 +202,10 @@ function orderStarts(cluster: Cluster, resource: Resource): void {
     for (const child of resource.children) orderStarts(cluster, child);
     return;
   }
-  // What follows is the same for all probes of a resource: what is ordered here leads nowhere from a probe.
+  // Shared by all probes of a resource: the orderings added here do not change it.
   const known: Restarts[] = [];
   for (const probe of findActions(resource, "monitor", 0, undefined)) {
-    // Relations that this adds are newer and need not be visited.
+    // Relations added by this loop are newer and need no visit.
     for (let relation = probe.after; relation !== undefined; relation = relation.olderAfter) {
       orderInstanceStarts(probe, relation);
       if (probe.task !== "monitor") continue;
@@ -221,7 +216,7 @@ function orderStarts(cluster: Cluster, resource: Resource): void {
   }
 }
 
-/** What must not stop before what comes before an action has been looked at, because it would restart with that action. */
+/** The stops of the resources that would restart with `after`. They must wait for the probe. */
 interface Restarts {
   readonly after: Action;
   readonly stops: readonly Action[];
@@ -251,7 +246,7 @@ function orderInstanceStarts(probe: Action, relation: Relation): void {
   }
 }
 
-/** What must restart because of a start that follows a probe must not stop before the probe either. */
+/** Collects the stops of the restarts that depend on a start after a probe. */
 function collectRestarts(cluster: Cluster, from: Resource, after: Action, visited: Action[], stops: Action[]): void {
   if (hasFlag(after, Flag.Visited)) return;
   after.flags |= Flag.Visited;
@@ -304,7 +299,7 @@ function probeMatters(probe: Action, then: Action): boolean {
   return true;
 }
 
-/** What waits for a stop waits for the probe that may find something to stop. */
+/** Whatever waits for a stop also waits for the probe that may find something to stop. */
 function orderBeforeStops(ordering: Ordering): void {
   const { firstAction: first, thenAction: then, firstResource, thenResource, flags } = ordering;
   if (flags === Order.None || firstResource === undefined || firstResource === thenResource) return;

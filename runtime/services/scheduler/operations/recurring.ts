@@ -1,4 +1,4 @@
-// Stage: operations that run again and again: started where the resource is, cancelled where its role is another.
+// Stage: starts recurring operations where the resource runs, and cancels those for another role.
 
 import { NOT_RECURRING } from "../../../model/operations.ts";
 import { actionMeta, clearFlag, hasFlag, setActionMeta, setFlag } from "../action/action.ts";
@@ -45,7 +45,6 @@ function asRecurring(resource: Resource, operation: OperationConfig): Recurring 
   return { name, intervalMs, role };
 }
 
-/** Makes the recurring operations of a primitive. */
 export function createRecurring(cluster: Cluster, resource: Resource): void {
   if (resource.blocked || resource.maintenance) return;
   const node = resource.assigned;
@@ -61,7 +60,7 @@ export function createRecurring(cluster: Cluster, resource: Resource): void {
   }
 }
 
-/** Whether it runs there already, and goes on running. */
+/** True if the operation already runs on the node and need not be restarted. */
 function mayBeOptional(resource: Resource, node: Node | undefined, start: Action, recurring: Recurring): boolean {
   if (node === undefined) return false;
   if ((resource.methods.actionFlags(start, undefined) & Flag.Optional) === 0) return false;
@@ -100,7 +99,7 @@ function recurWhereActive(
   }
 }
 
-/** A monitor for the role that the resource leaves ends before that. */
+/** Cancels a monitor before the resource leaves its role. */
 function cancelForRole(cluster: Cluster, resource: Resource, node: Node | undefined, recurring: Recurring): void {
   const cancel = cancelAction(cluster, resource, recurring.name, recurring.intervalMs, node);
   let before: string | undefined;
@@ -115,7 +114,7 @@ function cancelForRole(cluster: Cluster, resource: Resource, node: Node | undefi
   }
 }
 
-/** Monitors that watch that the resource is NOT running, on all other nodes. */
+/** Schedules monitors for the Stopped role on all other nodes. */
 function recurWhereInactive(cluster: Cluster, resource: Resource, node: Node | undefined, recurring: Recurring): void {
   if (recurring.role !== Role.Stopped || !resource.unique) return;
   const { name, intervalMs } = recurring;
@@ -161,7 +160,6 @@ function orderAfterStops(cluster: Cluster, resource: Resource, node: Node, actio
   }
 }
 
-/** Ends a recurring operation. */
 export function cancelAction(
   cluster: Cluster,
   resource: Resource,
@@ -177,7 +175,7 @@ export function cancelAction(
   return action;
 }
 
-/** Ends a recurring operation that the configuration does not want any more. */
+/** Cancels a recurring operation that is no longer wanted. */
 export function scheduleCancel(
   cluster: Cluster,
   resource: Resource,
@@ -191,7 +189,7 @@ export function scheduleCancel(
   newOrdering(cluster, { resource, key: "stop" }, { resource, action: cancel }, Order.Ordered);
 }
 
-/** Starts a recurring operation anew, with other parameters. */
+/** Restarts a recurring operation with new parameters. */
 export function reschedule(cluster: Cluster, resource: Resource, name: string, intervalMs: number, node: Node): void {
   triggerUnfencing(cluster, resource, node, "Device parameters changed (reschedule)");
   setFlag(resourceAction(cluster, resource, name, intervalMs, name, node, true), Flag.Reschedule);

@@ -1,4 +1,4 @@
-// Stage: what happens on a remote or guest node is ordered with the connection to it.
+// Stage: orders the actions on a remote or guest node relative to its connection.
 
 import { hasFlag } from "../action/action.ts";
 import { fenceNode } from "../action/actions.ts";
@@ -28,7 +28,7 @@ function stateOf(node: Node, connection: Resource): ConnectionState {
   return connection.activeNodes.length > 1 && migrating ? "resting" : "alive";
 }
 
-/** Nothing can be done on that remote node any more, not even stopping what runs there. */
+/** True if the connection is unrecoverable, so that not even a stop can run on the node. */
 export function connectionFailed(node: Node): boolean {
   return isRemoteMachine(node) && node.remote !== undefined && stateOf(node, node.remote) === "failed";
 }
@@ -51,7 +51,7 @@ function thenStop(cluster: Cluster, first: Action, then: Resource, extra: number
   );
 }
 
-/** Ending somewhere, for whatever reason, counts as a stop. */
+/** Both halves of a migration count as a stop. */
 function kindOf(action: Action): string {
   return action.task === "migrate_to" || action.task === "migrate_from" ? "stop" : action.task;
 }
@@ -118,7 +118,7 @@ function orderInGuest(cluster: Cluster, action: Action, node: Node, connection: 
       break;
     case "stop":
     case "demote":
-      // A failed container stops what is in it by itself.
+      // Recovering a failed container stops its contents anyway.
       if (!launcher.failed) thenStop(cluster, action, connection, 0);
       break;
     default:
@@ -127,7 +127,6 @@ function orderInGuest(cluster: Cluster, action: Action, node: Node, connection: 
   }
 }
 
-/** Orders all actions on remote and guest nodes. */
 export function orderRemoteActions(cluster: Cluster): void {
   if (!cluster.haveRemoteNodes) return;
   for (let i = cluster.actions.length - 1; i >= 0; i -= 1) {
@@ -156,7 +155,7 @@ function orderRemoteAction(cluster: Cluster, action: Action, resource: Resource)
   else orderOnRemote(cluster, action, node, connection);
 }
 
-/** The machine whose executor reaches a remote node, at the time of an action. */
+/** The cluster node that hosts a remote node's connection when the action runs. */
 export function routerFor(action: Action, notifiedTask: string | undefined): Node | undefined {
   const { node } = action;
   const connection = node?.remote;

@@ -1,4 +1,4 @@
-// Stage: which operations take a resource from what it is to its value.
+// Stage: creates the actions that take a primitive from its current role to its next one.
 
 import { clearFlag, hasFlag, setFlag, setReason } from "../action/action.ts";
 import { fenceAction, simpleAction } from "../action/actions.ts";
@@ -9,7 +9,7 @@ import { abortDanglingMigrations, canMigrate, createMigration } from "./migratio
 import { createRecurring } from "./recurring.ts";
 import { isUnfenced, orderVsUnfencing } from "./unfencing.ts";
 
-/** The next role on the way from one to another. Rows: from; columns: to. */
+/** The next role on the way to a target role. Rows: from; columns: to. */
 const NEXT_STEP: readonly (readonly Role[])[] = [
   [Role.Unknown, Role.Stopped, Role.Stopped, Role.Stopped, Role.Stopped],
   [Role.Stopped, Role.Stopped, Role.Started, Role.Unpromoted, Role.Unpromoted],
@@ -60,7 +60,7 @@ function runStep(
   }
 }
 
-/** Where it is meant to be, while its unexpected doubles elsewhere are stopped. */
+/** True for the instance that stays under multiple-active=stop_unexpected. */
 function isExpected(resource: Resource, node: Node | undefined): boolean {
   return (
     resource.stopUnexpected && resource.restarting && resource.nextRole > Role.Stopped && resource.assigned === node
@@ -117,7 +117,7 @@ function demoteOn(cluster: Cluster, resource: Resource, optional: boolean): void
   }
 }
 
-/** Down to stopped and up again to what it was: needed, or only possible, depending on what others do. */
+/** Schedules a stop and a return to the current role. The actions stay optional unless something requires them. */
 function restart(
   cluster: Cluster,
   resource: Resource,
@@ -179,7 +179,7 @@ function assess(cluster: Cluster, resource: Resource): Situation {
     current === source &&
     assigned === target
   ) {
-    // A migration that was begun goes on.
+    // A partial migration continues.
   } else if (source !== undefined || target !== undefined) {
     situation.needStop = true;
     resource.partialMigrationSource = undefined;
@@ -194,7 +194,7 @@ function assess(cluster: Cluster, resource: Resource): Situation {
 }
 
 function reactToMultiple(cluster: Cluster, resource: Resource, situation: Situation, count: number): void {
-  // Of a clone that was deleted nobody knows any more that it was one: its instances are stopped, which is all that is wanted.
+  // A deleted clone's instances look multiply active. They are simply stopped, which is correct.
   if (!resource.removed) {
     const decides = `(multiple-active="${resource.multipleActive}" decides what is done)`;
     const text = resource.halfMigrated
@@ -209,7 +209,6 @@ function reactToMultiple(cluster: Cluster, resource: Resource, situation: Situat
   }
 }
 
-/** Makes the actions of a primitive. */
 export function createPrimitiveActions(cluster: Cluster, resource: Resource): void {
   if (resource.nextRole === Role.Unknown) {
     resource.nextRole = resource.assigned === undefined ? Role.Stopped : Role.Started;

@@ -1,4 +1,4 @@
-// Unfencing: devices that must let a node in again (a storage switch, say) before something there may use what they guard.
+// Unfencing: a device such as a storage switch must readmit a node before resources there can use what it guards.
 
 import { fenceAction, triggerUnfencing } from "../action/actions.ts";
 import { orderActions } from "../action/relations.ts";
@@ -11,7 +11,7 @@ export function isUnfenced(node: Node): boolean {
   return value !== undefined && value !== "0";
 }
 
-/** Orders an action after the unfencing of its node, where it needs that. */
+/** Orders an action after the unfencing of its node, if it requires that. */
 export function orderVsUnfencing(
   cluster: Cluster,
   resource: Resource,

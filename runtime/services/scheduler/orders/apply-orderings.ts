@@ -1,4 +1,4 @@
-// Stage: orders become relations of actions, now that all actions are known.
+// Stage: turns orderings into relations between actions, once all actions exist.
 
 import { clearFlag, hasFlag } from "../action/action.ts";
 import { simpleAction } from "../action/actions.ts";
@@ -19,7 +19,6 @@ import {
 import { graphHasLoop } from "./graph-inputs.ts";
 import { blockDependents, updateForOrderings } from "./update-actions.ts";
 
-/** Applies all orders and what follows from them. */
 export function applyOrderings(cluster: Cluster): void {
   for (const ordering of cluster.orderings) {
     const { firstResource, thenResource } = ordering;
@@ -41,7 +40,7 @@ export function applyOrderings(cluster: Cluster): void {
   if (cluster.haveRemoteNodes || cluster.properties.placement !== "default") newestFirst(dropInvalid);
 }
 
-/** Finds (or makes, where it would have an effect) the earlier actions of an order. */
+/** Finds the first actions of an ordering, creating one if it could have an effect. */
 function orderFirst(cluster: Cluster, resource: Resource, ordering: Ordering): void {
   const { firstAction, alike, thenResource } = ordering;
   if (firstAction !== undefined) {
@@ -85,7 +84,7 @@ function makesGuest(resource: Resource | undefined, node: Node | undefined): boo
   return node?.remote?.launcher === resource;
 }
 
-/** Takes back orders that cannot be: inside before outside, or a circle around a migration. */
+/** Drops invalid relations: a guest's content before its launcher, or a cycle through a migration. */
 function dropInvalid(action: Action): void {
   for (let relation = action.before; relation !== undefined; relation = relation.olderBefore) {
     if (isInvalid(action, relation)) relation.flags = Order.None;

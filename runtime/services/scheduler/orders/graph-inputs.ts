@@ -1,10 +1,9 @@
-// Which actions are in the plan, and which of them wait for which.
+// Decides which actions belong in the transition graph, and which inputs they wait for.
 
 import { actionMeta, hasFlag } from "../action/action.ts";
 import { type Action, Flag, Order, type Relation } from "../state/state.ts";
 import { isClone, isGuestNode } from "../state/tree.ts";
 
-/** Whether an action is to be done. */
 export function belongsInGraph(action: Action): boolean {
   if (!hasFlag(action, Flag.Runnable)) return false;
   if (hasFlag(action, Flag.Optional) && !hasFlag(action, Flag.AlwaysInGraph)) return false;
@@ -26,7 +25,6 @@ function isStop(action: Action): boolean {
   return action.intervalMs === 0 && (action.key === "stop" || action.key.endsWith("_stop"));
 }
 
-/** Whether an action waits for another that is ordered before it. */
 export function waitsFor(action: Action, relation: Relation): boolean {
   if (relation.graphed) return true;
   const input = relation.first;
@@ -57,7 +55,7 @@ export function waitsFor(action: Action, relation: Relation): boolean {
   return !hasFlag(input, Flag.Optional) || planned || belongsInGraph(input);
 }
 
-/** Room on a node must be made only for what comes to that node. */
+/** A load_stopped ordering applies only to actions that come to that node. */
 function waitsForLoad(action: Action, relation: Relation): boolean {
   const input = relation.first;
   const { resource } = action;
@@ -69,10 +67,7 @@ function waitsForLoad(action: Action, relation: Relation): boolean {
   return !drop;
 }
 
-/**
- * Whether following what an action waits for, from one of its relations on, leads back to where it began. Each action is
- * looked at once: from where there was no way back the first time, there is none.
- */
+/** True if following inputs from `relation` leads back to `start`. Each action is visited once. */
 export function graphHasLoop(start: Action, action: Action, relation: Relation, visited = new Set<Action>()): boolean {
   const input = relation.first;
   if (visited.has(input) || !waitsFor(action, relation)) return false;
@@ -88,7 +83,7 @@ function byFirst(one: Relation, other: Relation): number {
   return one.first.id - other.first.id;
 }
 
-/** Of all that is ordered before an action, makes one relation of several to the same action, sorted by the action's number. */
+/** Sets an action's `inputs`: its incoming relations, deduplicated and sorted by action id. */
 export function mergeInputs(action: Action): void {
   if ((action.flags & Flag.InputsMerged) !== 0) return;
   action.flags |= Flag.InputsMerged;
@@ -106,17 +101,17 @@ export function mergeInputs(action: Action): void {
     previous = id;
     inputs.push(relation);
   }
-  // The newest order is mostly that with the newest action.
+  // The newest relation is usually the one with the newest action.
   if (sorted) inputs.reverse();
   else if (inputs.length > FEW_INPUTS) mergeSorted(inputs.sort(byFirst));
   else mergeSorted(sortFew(inputs.reverse()));
   action.inputs = inputs;
 }
 
-/** So few are sorted where they are, which needs no memory and is quick because they are nearly sorted. */
+/** Up to this many are insertion-sorted, which allocates nothing and is fast on nearly sorted input. */
 const FEW_INPUTS = 64;
 
-/** Of several with one number, the last comes first. */
+/** Equal ids end up in reverse order. */
 function sortFew(inputs: Relation[]): Relation[] {
   for (let from = 1; from < inputs.length; from += 1) {
     const moved = inputs[from];

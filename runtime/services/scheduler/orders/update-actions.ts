@@ -1,6 +1,6 @@
-// Stage: what follows from the orders: an action that must happen makes others happen, one that cannot happen stops others.
+// Stage: propagates action flags along orderings: a required action makes others required, an unrunnable one blocks others.
 //
-// Done by passing news along the orders until there is none, because what is decided late can change what was decided early.
+// It iterates to a fixed point, because a late change can affect an earlier decision.
 
 import { assert } from "../../../kernel/assert.ts";
 import { INFINITY } from "../../../model/values/score.ts";
@@ -23,10 +23,10 @@ import {
 } from "../state/state.ts";
 import { contains, isBundled, isClone, isGroup, onlyNode, topResource } from "../state/tree.ts";
 
-/** What changed, as bits. */
+/** Bit flags: which of the two actions changed. */
 export const Changed = { None: 0, First: 1, Then: 2 } as const;
 
-/** How deep news may travel before it is taken for a circle. */
+/** Deeper recursion is taken to be a cycle. */
 const MAX_DEPTH = 20_000;
 
 function flagsForOrdering(action: Action, node: Node | undefined): number {
@@ -34,7 +34,7 @@ function flagsForOrdering(action: Action, node: Node | undefined): number {
   if (resource === undefined || resource.variant === Variant.Primitive) return action.flags;
   const flags = flagsOn(action, resource, undefined);
   if (node === undefined || resource.variant !== Variant.Clone) return flags;
-  // On that node it may not be possible, but elsewhere it is, and that counts for a clone.
+  // A clone's action counts as runnable if it is runnable on any node.
   const onNode = flagsOn(action, resource, node);
   return (flags & Flag.Runnable) !== 0 ? onNode | Flag.Runnable : onNode;
 }
@@ -50,7 +50,7 @@ function flagsOn(action: Action, resource: Resource, node: Node | undefined): nu
     }
   }
   const flags = resource.methods.actionFlags(action, node);
-  // Finding out can itself change actions; then it is too early to remember.
+  // Computing the flags can itself change actions; the result is then not cached.
   if (cluster.actionChanges === before) rememberFlags(action, before, node, flags);
   return flags;
 }
@@ -84,7 +84,7 @@ const COMPLETION: Readonly<Record<string, string>> = {
   demoted: "demoted",
 };
 
-/** What waits for a group or clone waits for all of it: for the point where it is done, notifications included. */
+/** Maps a collective's action to its completion pseudo-action, notifications included. */
 function completionOf(action: Action): Action {
   const { resource } = action;
   if (resource === undefined || resource.variant < Variant.Group) return action;
@@ -101,8 +101,8 @@ function completionOf(action: Action): Action {
 }
 
 /**
- * Whether one kind of order can change anything, by the earlier action's flags. Most orders are between things that
- * happen anyway, so it pays to ask first. What is said in pairs of instances may add orders, whatever the flags.
+ * Fast check whether an ordering type can have an effect, given the first action's flags; most cannot. Interleaving may add relations regardless of the
+ * flags.
  */
 function mayAct(first: Action, then: Action, flags: number, type: number): boolean {
   if (type === Order.FirstImpliesThen && (flags & Flag.Optional) === 0) return true;
@@ -117,7 +117,7 @@ function isCollective(resource: Resource | undefined): boolean {
   return resource !== undefined && resource.variant >= Variant.Clone;
 }
 
-/** Applies one kind of order to a resource's action, if the order is of that kind. */
+/** Applies one ordering type to a resource's action, if the relation has that type. */
 function applyKind(
   kind: number,
   relation: Relation,
@@ -132,7 +132,6 @@ function applyKind(
   return resource.methods.updateOrdered(first, then, node, flags, filter, kind);
 }
 
-/** Lets one order do what its kind says. */
 function applyRelation(first: Action, then: Action, firstFlags: number, thenFlags: number, relation: Relation): number {
   let changed: number = Changed.None;
   let { node } = then;
@@ -170,7 +169,7 @@ function applyRelation(first: Action, then: Action, firstFlags: number, thenFlag
   return changed | applyGraphed(first, then, firstFlags, thenFlags, relation);
 }
 
-/** Orders that are about whether the later action is possible at all. */
+/** Applies the ordering types that affect whether `then` is runnable. */
 function applyRunnable(
   first: Action,
   then: Action,
@@ -240,7 +239,7 @@ function groupNode(action: Action): Node | undefined {
   return action.node;
 }
 
-/** Brings an action in line with all that comes before it, and passes on what that changes. */
+/** Updates an action from all its incoming relations, and propagates the changes. */
 export function updateForOrderings(cluster: Cluster, then: Action): void {
   cluster.updateDepth += 1;
   assert(cluster.updateDepth <= MAX_DEPTH, `orders around ${actionUuid(then)} run in a circle`);
@@ -257,7 +256,7 @@ export function updateForOrderings(cluster: Cluster, then: Action): void {
       if (single) {
         relation = relation.olderBefore;
       } else {
-        // Nothing follows; but what stands for several is to know its own flags.
+        // These relations change nothing, but a collective must still compute its flags.
         const { nodes, next } = sequenceRun(relation);
         for (const node of nodes) flagsForOrdering(then, node);
         relation = next;
@@ -278,14 +277,14 @@ export function updateForOrderings(cluster: Cluster, then: Action): void {
   cluster.updateDepth -= 1;
 }
 
-/** Whether only the sequence of the two matters, of which the earlier one stands for itself alone. */
+/** True for a plain ordering whose first action does not belong to a collective. */
 function isSequence(relation: Relation): boolean {
   if ((relation.flags & ~Order.Ordered) !== 0) return false;
   const { resource } = relation.first;
   return resource === undefined || resource.variant === Variant.Primitive;
 }
 
-/** From an order that is a sequence, all such orders up to one that is not; an order that became one stays one. */
+/** The run of consecutive plain orderings from this one on. A plain ordering stays plain, so the run is cached. */
 function sequenceRun(from: Relation): SequenceRun {
   if (from.run !== undefined) return from.run;
   const nodes: (Node | undefined)[] = [];
@@ -360,7 +359,7 @@ function clearBecause(action: Action, flag: number, cause: Action): void {
   if (action.resource !== cause.resource) setReason(action, reasonFrom(cause, flag), false);
 }
 
-/** An order in one direction only: nothing has to be undone when the first cannot be done. */
+/** With an asymmetric ordering, nothing is stopped because `first` is unrunnable. */
 function applyAsymmetric(first: Action, then: Action): void {
   const { resource } = then;
   if (resource === undefined || hasFlag(first, Flag.Runnable)) return;
@@ -374,7 +373,7 @@ function applyAsymmetric(first: Action, then: Action): void {
   clearBecause(then, Flag.Runnable, first);
 }
 
-/** Stop and start of the same thing: a start that must be done needs the stop, a stop that cannot be done prevents the start. */
+/** For a restart: a required start requires the stop, and an unrunnable stop blocks the start. */
 function applyRestart(first: Action, then: Action, filter: number): void {
   const { resource } = then;
   const restart = (filter & Flag.Optional) !== 0 && !hasFlag(then, Flag.Optional);
@@ -390,7 +389,7 @@ function applyRestart(first: Action, then: Action, filter: number): void {
   if (!hasFlag(first, Flag.Optional) && !hasFlag(first, Flag.Runnable)) clearBecause(then, Flag.Runnable, first);
 }
 
-/** What one kind of order does to two actions of which at least the later belongs to a resource. */
+/** Applies one ordering type to two actions, of which at least `then` belongs to a resource. */
 export function updateOrdered(
   cluster: Cluster,
   first: Action,
@@ -458,7 +457,7 @@ function markBlocked(cluster: Cluster, resource: Resource, task: string, cause: 
   for (const child of resource.children) markBlocked(cluster, child, task, cause, colocation);
 }
 
-/** What must be with something that cannot start cannot start either. */
+/** Blocks the resources that must be colocated with one that cannot start or be promoted. */
 export function blockDependents(cluster: Cluster, action: Action): void {
   if (hasFlag(action, Flag.Runnable) || action.resource === undefined) return;
   const isStart = action.task === "start";

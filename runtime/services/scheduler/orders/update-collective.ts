@@ -1,4 +1,4 @@
-// What an order does to a group, clone or bundle: to the point that stands for it, and to each of its parts.
+// Applies an ordering to a group, clone or bundle: to its pseudo-action, and to each member.
 
 import { isTrue } from "../../../model/values/text.ts";
 import { newestAction } from "../action/find-actions.ts";
@@ -10,7 +10,6 @@ import { type Action, type Cluster, Flag, type Node, Order, type Resource, Role,
 import { insideContainer } from "../state/tree.ts";
 import { Changed, updateForOrderings, updateOrdered } from "./update-actions.ts";
 
-/** For a group: itself and all members. */
 export function updateGroup(
   cluster: Cluster,
   first: Action,
@@ -21,7 +20,7 @@ export function updateGroup(
   type: number,
 ): number {
   let changed = updateOrdered(cluster, first, then, flags, filter, type);
-  // The order may be that of the group being first, in which case `then` belongs to something else.
+  // If the group is the first side of the ordering, `then` belongs to another resource.
   for (const member of then.resource?.children ?? []) {
     const part = newestAction(member, then.task, node);
     if (part !== undefined) changed |= member.methods.updateOrdered(first, part, node, flags, filter, type);
@@ -33,12 +32,12 @@ function mayInterleave(first: Action, then: Action): boolean {
   const [one, other] = [first.resource, then.resource];
   if (one === undefined || other === undefined || one === other) return false;
   if (one.variant < Variant.Clone || other.variant < Variant.Clone) return false;
-  // Whoever depends decides; when things go down that is the one that was first up.
+  // The dependent's interleave setting decides. For stops and demotions, that is the first side.
   const down = /(^|_)(stop|demote)$/.test(then.key) && then.intervalMs === 0;
   return isTrue((down ? one : other).meta.get("interleave"));
 }
 
-/** For a clone or bundle: itself and all instances, or only those pairs that are together. */
+/** Applies an ordering to all instances, or with interleaving to each pair on the same node. */
 export function updateInstances(
   cluster: Cluster,
   first: Action,
@@ -79,7 +78,7 @@ function updateInstance(
 
 const ROLE_TASKS = new Set(["promote", "promoted", "demote", "demoted"]);
 
-/** The action of one instance; roles of a bundle's replica are a matter of what runs inside. */
+/** An instance's action. For a bundle replica, role changes are those of the bundled resource. */
 function actionOf(
   whole: Action,
   instance: Resource,

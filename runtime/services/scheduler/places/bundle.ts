@@ -1,4 +1,4 @@
-// Stage: placing a bundle: containers like instances of a clone, each with its address and connection, then what runs inside.
+// Stage: assigns a bundle: the containers like clone instances, each with its IP address and connection, then the bundled resource.
 
 import { addScores, INFINITY } from "../../../model/values/score.ts";
 import { addAll, addThisWith, addWithThis, newColocation } from "../constraints/colocation.ts";
@@ -23,7 +23,6 @@ import { assignInstances, compareInstances } from "./instances.ts";
 import { showScores } from "./score-lines.ts";
 import { thresholdReached } from "./thresholds.ts";
 
-/** Places a bundle. */
 export function assignBundle(
   cluster: Cluster,
   bundle: Resource,
@@ -31,7 +30,7 @@ export function assignBundle(
   stopIfFail: boolean,
 ): undefined {
   const data = bundle.bundle;
-  // What is inside may be configured to be placed with the bundle: it cannot ask for that while it is being placed itself.
+  // The bundled resource may be colocated with the bundle itself, which would recurse.
   if (data === undefined || bundle.assigning) return;
   bundle.assigning = true;
   showScores(cluster, "bundle", bundle);
@@ -90,7 +89,7 @@ function assignReplica(cluster: Cluster, replica: Replica, prefer: Node | undefi
   if (parent !== undefined) parent.assigning = false;
 }
 
-/** A colocation with a bundle as the primary: its containers stand for it. */
+/** Applies a colocation whose primary is a bundle, represented by its containers. */
 export function applyWithBundle(
   cluster: Cluster,
   dependent: Resource,
@@ -122,7 +121,7 @@ export function applyWithBundle(
   return delta;
 }
 
-/** Whether a bundle's colocations count for something in it. */
+/** Whether a bundle's colocations apply to one of its parts. */
 function countsFor(bundle: Resource, origin: Resource): boolean {
   if (origin === bundle || origin.replicaContainer) return true;
   const inner = bundle.bundle?.child;

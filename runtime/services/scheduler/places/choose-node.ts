@@ -1,4 +1,4 @@
-// Which node comes first: the order of nodes for placing one resource, and the act of assigning.
+// Ranks the nodes for a resource, and assigns it to one.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { compareText } from "../../../model/values/text.ts";
@@ -9,7 +9,6 @@ import { currentNode, isGuestNode, isUniqueClone } from "../state/tree.ts";
 import { showUse } from "./score-lines.ts";
 import { banTooSmall, compareCapacities, consumeCapacity, releaseCapacity } from "./utilization.ts";
 
-/** Nodes of a table, best first. */
 export function sortNodes(cluster: Cluster, table: NodeTable | undefined, active: Node | undefined): Node[] {
   const nodes: Node[] = [];
   const { placement } = cluster.properties;
@@ -37,7 +36,7 @@ export function sortNodes(cluster: Cluster, table: NodeTable | undefined, active
   return placement === "balanced" ? nodes.sort(compare) : sortInPlace(nodes, compare);
 }
 
-/** There are few nodes, and many lists of them to sort: this needs no memory. */
+/** Insertion sort: the lists are short and many, and it allocates nothing. */
 function sortInPlace(nodes: Node[], compare: (one: Node, other: Node) => number): Node[] {
   for (let from = 1; from < nodes.length; from += 1) {
     const moved = nodes[from];
@@ -53,7 +52,7 @@ function sortInPlace(nodes: Node[], compare: (one: Node, other: Node) => number)
   return nodes;
 }
 
-/** Assigns a resource to the best node that it may use. False when there is none. */
+/** Assigns a resource to its best allowed node. Returns false if there is none. */
 export function assignBest(
   cluster: Cluster,
   resource: Resource,
@@ -78,7 +77,7 @@ export function assignBest(
   return resource.assigned !== undefined;
 }
 
-/** Of nodes that are equally good, the one where it runs. */
+/** Prefers the current node among those with the best score. */
 function stayIfEqual(resource: Resource, nodes: readonly Node[], best: Node): Node {
   const { allowed } = resource;
   const score = scoreOf(allowed, best);
@@ -95,9 +94,9 @@ function stayIfEqual(resource: Resource, nodes: readonly Node[], best: Node): No
 }
 
 /**
- * Assigns a resource and all in it to a node (undefined: to none, which stops it if `stopIfFail`).
- * @param force even to a node that it may not use
- * @returns whether that is another node than before
+ * Assigns a resource and its descendants to a node, or to none, which stops it if `stopIfFail`.
+ * @param force assign even to a banned node
+ * @returns whether the assignment changed
  */
 export function assign(
   cluster: Cluster,
@@ -149,7 +148,6 @@ function stopInstead(resource: Resource): void {
   }
 }
 
-/** Takes an assignment back. */
 export function unassign(resource: Resource): void {
   const old = resource.assigned;
   resource.unassigned = true;

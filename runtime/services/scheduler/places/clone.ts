@@ -1,4 +1,4 @@
-// Stage: placing a clone, and what is placed with it.
+// Stage: assigns a clone, and applies colocations with it.
 
 import { addScores, INFINITY } from "../../../model/values/score.ts";
 import { isTrue } from "../../../model/values/text.ts";
@@ -22,7 +22,6 @@ import { assignInstances, compareInstances } from "./instances.ts";
 import { addPromotionScores, placeWithPromotable, promoteWithPromotable, setInstanceRoles } from "./promotion.ts";
 import { showScores } from "./score-lines.ts";
 
-/** Places a clone's instances. */
 export function assignClone(
   cluster: Cluster,
   clone: Resource,
@@ -46,14 +45,13 @@ export function assignClone(
   clone.assigning = false;
 }
 
-/** Whether the instances of the dependent can each follow one of the primary. */
 function canInterleave(colocation: Colocation): boolean {
   const { dependent, primary } = colocation;
   if (dependent.variant <= Variant.Group || !isTrue(dependent.meta.get("interleave"))) return false;
   return dependent.methods.maxPerNode(dependent) === primary.methods.maxPerNode(primary);
 }
 
-/** A colocation with a clone as the primary. */
+/** Applies a colocation whose primary is a clone. */
 export function applyWithClone(
   cluster: Cluster,
   dependent: Resource,

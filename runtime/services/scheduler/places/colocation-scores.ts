@@ -1,4 +1,4 @@
-// What colocations do to scores: a resource looks at where others are, or would like to be.
+// Applies colocations to node scores and promotion priorities.
 
 import { addScores, INFINITY } from "../../../model/values/score.ts";
 import { sameText } from "../../../model/values/text.ts";
@@ -25,10 +25,10 @@ import {
   topResource,
 } from "../state/tree.ts";
 
-/** In place of a score while it is being gathered: no longer counts, but shall not be banned. */
+/** Placeholder for a positive score that colocations have cancelled out; it must not become a ban. */
 const SPENT = -100 * INFINITY;
 
-/** The attribute by which two resources are together, as it is for a resource on a node. */
+/** The value of a colocation's node attribute, for a resource on a node. */
 export function colocationAttribute(
   node: Node | undefined,
   name: string,
@@ -58,12 +58,12 @@ export function thisWithColocations(resource: Resource): readonly Colocation[] {
   return list;
 }
 
-/** A container stands for what runs inside, where roles are asked for. */
+/** For roles, a container is represented by its bundled resource. */
 function forRole(resource: Resource): Resource {
   return resource.replicaContainer ? (insideContainer(resource) ?? resource) : resource;
 }
 
-/** What a colocation has to say about the dependent: where it is placed, whether it is promoted, or nothing. */
+/** What a colocation affects in the dependent: its location, its role, or nothing. */
 export function colocationAffects(
   dependent: Resource,
   primary: Resource,
@@ -83,7 +83,7 @@ export function colocationAffects(
   return "location";
 }
 
-/** A colocation applied to a single dependent, the primary being a single resource too. */
+/** Applies a colocation between two primitives. */
 export function applyToPrimitive(
   cluster: Cluster,
   dependent: Resource,
@@ -119,7 +119,7 @@ function applyToScores(cluster: Cluster, dependent: Resource, primary: Resource,
   if (score <= -INFINITY || score >= INFINITY || anyUsable(cluster, work)) dependent.allowed = work;
 }
 
-/** Whether a node is "the same place" as the primary's. */
+/** True if the node has the same value of the colocation attribute as the primary's node. */
 function sameValue(
   node: Node,
   attribute: string,
@@ -128,7 +128,7 @@ function sameValue(
   primaryNode: Node,
 ): boolean {
   if (attribute === "#uname" && node === primaryNode) {
-    // The common case; a guest may stand for its host, though.
+    // Fast path; a guest may represent its host, though.
     if (!node.remoteKind) return true;
   }
   return sameText(colocationAttribute(node, attribute, dependent), value);
@@ -154,7 +154,7 @@ function applyToPriority(dependent: Resource, primary: Resource, colocation: Col
   return delta;
 }
 
-/** Scores of a source; a later member of a group has no preferences of its own, so those of its group count. */
+/** A source's node scores. A later group member has no location preferences of its own, so the group's apply. */
 function sourceScores(cluster: Cluster, colocation: Colocation, source: Resource): readonly number[] {
   const { parent, allowed } = source;
   if (source !== colocation.dependent || !colocation.explicit || !isGroup(parent) || source === parent.children[0]) {
@@ -170,7 +170,7 @@ function sourceScores(cluster: Cluster, colocation: Colocation, source: Resource
   return scores;
 }
 
-/** Best of the scores on a usable node where the attribute has that value. */
+/** The best score among the available nodes with this attribute value. */
 function bestScore(
   cluster: Cluster,
   scores: readonly number[],
@@ -197,7 +197,7 @@ function allowedOnOne(resource: Resource): boolean {
   return count === 1;
 }
 
-/** A number as C keeps it in a float, where Pacemaker does so. */
+/** Rounds to a C float, where Pacemaker computes with one. */
 const single = Math.fround;
 
 function addMatching(
@@ -210,11 +210,11 @@ function addMatching(
   onlyPositive: boolean,
 ): NodeTable {
   const { attribute } = colocation;
-  // Mostly nothing changes, and then there is no need for a table of its own.
+  // Copy on write: usually nothing changes.
   let result = table;
   let { scores } = table;
   const wishes = sourceScores(cluster, colocation, source);
-  // Without guests a node's name is its own and nobody else's, so there is nothing to search.
+  // Without guests, #uname matches only the node itself, so no search is needed.
   const byName = attribute === "#uname" && !cluster.haveRemoteNodes;
   for (let i = 0; i < scores.length; i += 1) {
     const old = scores[i] ?? ABSENT;
@@ -224,7 +224,7 @@ function addMatching(
       ? Math.max(-INFINITY, nodeUsable(node) ? (wishes[i] ?? ABSENT) : ABSENT)
       : bestScore(cluster, wishes, source, attribute, colocationAttribute(node, attribute, target));
     if (factor < 0 && score < 0) {
-      // Avoiding a place that the other cannot use anyway is worth something only if it must be in one place.
+      // Avoiding a node that the other cannot use anyway matters only if it is restricted to one node.
       const sticky = colocation.primary.stickiness >= -score;
       if (sticky || !hasInfluence(colocation) || !allowedOnOne(colocation.dependent)) continue;
     }
@@ -247,9 +247,9 @@ function addMatching(
 }
 
 /**
- * Adds to a table what a resource, and those colocated with it, would make of it.
- * @param nodes the table, or undefined to begin with the source's own
- * @returns the new table (the old one when nothing was added)
+ * Adds the preferences of a resource, and of those colocated with it, to a table.
+ * @param nodes the table, or undefined to start from the source's own
+ * @returns the new table, or the old one if nothing was added
  */
 export function addColocatedScores(
   cluster: Cluster,
@@ -307,7 +307,7 @@ function addFurther(
   return work;
 }
 
-/** Lets the wishes of a dependent count for its primary. */
+/** Adds a dependent's preferences to its primary's scores. */
 export function addDependentScores(colocation: Colocation, primary: Resource): void {
   if (!hasInfluence(colocation)) return;
   const { dependent } = colocation;
@@ -317,7 +317,7 @@ export function addDependentScores(colocation: Colocation, primary: Resource): v
   if (table !== undefined) primary.allowed = table;
 }
 
-/** Bans the dependent from all nodes but some; to theirs, scores are added (of a node that is there twice, the last). */
+/** Bans the dependent from all nodes but `nodes`, and adds `scoresToAdd` to those (the last one for a duplicate node). */
 export function intersectNodes(
   cluster: Cluster,
   dependent: Resource,
@@ -335,7 +335,7 @@ export function intersectNodes(
   }
 }
 
-/** Everything that has to be where a resource is. */
+/** All resources that are transitively and mandatorily colocated with this one. */
 export function colocatedWith(resource: Resource, originOrSelf: Resource | undefined, list: Resource[]): Resource[] {
   const origin = originOrSelf ?? resource;
   if (list.includes(resource)) return list;

@@ -1,4 +1,4 @@
-// Interleaving: which instance of one clone goes with which of another.
+// Interleaving: pairs the instances of two clones or bundles.
 
 import { sameText } from "../../../model/values/text.ts";
 import { type Cluster, type Node, type Resource, Role } from "../state/state.ts";
@@ -11,7 +11,7 @@ export function instancesOf(collective: Resource): readonly Resource[] {
   return collective.bundle?.replicas.map((replica) => replica.container) ?? collective.children;
 }
 
-/** Whether an instance is (or with `current`, was) in a role on a node. */
+/** True if an instance is assigned to (or with `current`, active on) the node in the role. */
 export function instanceMatches(
   instance: Resource,
   node: Node,
@@ -28,7 +28,7 @@ export function instanceMatches(
   return sameText(theirs, colocationAttribute(node, attribute, instance));
 }
 
-/** The instance that is where another resource is, or would best be. */
+/** The instance on the resource's node, or on its best allowed node. */
 export function findCompatible(
   cluster: Cluster,
   resource: Resource,
@@ -48,14 +48,14 @@ export function findCompatible(
   return undefined;
 }
 
-/** The machine behind a bundle's node; other nodes are machines themselves. */
+/** The host of a bundle node; any other node itself. */
 function hostOf(node: Node | undefined): Node | undefined {
   if (node === undefined || !isBundleNode(node)) return node;
   const container = launcherOf(node);
   return container === undefined ? undefined : onlyNode(container, "assigned");
 }
 
-/** The container of a bundle on the machine where another resource is, or would best be. */
+/** The bundle's container on the resource's host, or on its best allowed host. */
 export function findContainer(cluster: Cluster, resource: Resource, bundle: Resource): Resource | undefined {
   const on = (node: Node | undefined) =>
     node === undefined

@@ -1,4 +1,4 @@
-// Stage: placing a group: its members one after the other, each with the one before it.
+// Stage: assigns a group's members in order, each colocated with the previous one.
 
 import { addScores, INFINITY } from "../../../model/values/score.ts";
 import { addAll, addThisWith, addWithThis } from "../constraints/colocation.ts";
@@ -12,7 +12,6 @@ export function lastMember(group: Resource): Resource | undefined {
   return group.children[group.children.length - 1];
 }
 
-/** Places a group. */
 export function assignGroup(
   cluster: Cluster,
   group: Resource,
@@ -40,7 +39,7 @@ export function assignGroup(
   return group.group?.colocated ? node : undefined;
 }
 
-/** A colocation that a group takes part in is one of its first or last member. */
+/** A group's colocation applies to its first or last member. */
 export function applyGroupColocation(
   dependent: Resource,
   primary: Resource,
@@ -80,7 +79,7 @@ function applyWithGroup(dependent: Resource, primary: Resource, colocation: Colo
   return delta;
 }
 
-/** A preference of the group counts once: with its first member, if all are in one place. */
+/** In a colocated group, only the first member gets the score, so that it counts once. */
 export function applyGroupLocation(group: Resource, location: Location): void {
   const { nodes } = location;
   applyLocation(group, location);
@@ -100,7 +99,7 @@ export function groupColocated(group: Resource, origin: Resource | undefined, li
   return found;
 }
 
-/** What is placed with a group is placed with its last member. */
+/** Colocations with a group as the primary apply to its last member. */
 export function withGroup(group: Resource, origin: Resource, list: Colocation[]): void {
   if (origin !== group && origin !== lastMember(group)) return;
   addAll(list, group.withThis, addWithThis);
@@ -111,7 +110,7 @@ export function withGroup(group: Resource, origin: Resource, list: Colocation[])
   }
 }
 
-/** What a group is placed with concerns its first member; later ones follow it, unless it is out of our hands. */
+/** Colocations with a group as the dependent apply to its first member. Later ones follow it, unless an earlier one is unmanaged. */
 export function groupWith(group: Resource, origin: Resource, list: Colocation[]): void {
   if (group === origin || origin === group.children[0]) {
     addAll(list, group.thisWith, addThisWith);

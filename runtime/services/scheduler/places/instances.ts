@@ -1,4 +1,4 @@
-// Stage: placing the instances of a clone (or the replicas of a bundle): which instance is served first, how many go where.
+// Stage: assigns the instances of a clone or the replicas of a bundle: their order, and how many go to each node.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { hasInfluence } from "../constraints/colocation.ts";
@@ -9,7 +9,7 @@ import { anyIn, currentNode } from "../state/tree.ts";
 import { unassign } from "./choose-node.ts";
 import { thisWithColocations, withThisColocations } from "./colocation-scores.ts";
 
-/** The table that counts for an instance: its clone's. */
+/** The parent's table, which holds the instance counts. */
 function sharedTable(instance: Resource): NodeTable {
   return (instance.parent ?? instance).allowed;
 }
@@ -20,7 +20,6 @@ function instanceNumber(resource: Resource): number {
   return Number.parseInt(id.slice((colon >= 0 ? colon : id.lastIndexOf("-")) + 1), 10) || 0;
 }
 
-/** By number. */
 export function compareNumbers(one: Resource, other: Resource): number {
   return instanceNumber(one) - instanceNumber(other);
 }
@@ -31,8 +30,8 @@ function stillAllowed(instance: Resource, node: Node | undefined): boolean {
 }
 
 /**
- * Which of two instances is placed first: that which has most to lose by coming second.
- * @param wishes what others want of each instance, kept while one list is sorted
+ * Orders instances for assignment: the one with the most to lose goes first.
+ * @param scoreCache colocation scores, cached during one sort
  */
 export function compareInstances(one: Resource, other: Resource, wishes: Map<Resource, number>): number {
   const [left, right] = [one.methods.activeNode(one), other.methods.activeNode(other)];
@@ -74,7 +73,7 @@ function didFail(resource: Resource): boolean {
   return anyIn(resource, (part) => part.failed);
 }
 
-/** How much others want an instance to be where it is. */
+/** The colocation score of an instance on its current node. */
 function colocatedScore(instance: Resource, wishes: Map<Resource, number>): number {
   const known = wishes.get(instance);
   if (known !== undefined) return known;
@@ -111,7 +110,7 @@ function canRun(instance: Resource, node: Node, perNode: number): boolean {
   return score >= 0 && (table.counts[node.index] ?? 0) < perNode;
 }
 
-/** Takes nodes out of question that the clone as a whole cannot use, or has filled. */
+/** Bans the nodes that the clone cannot use, or has filled. */
 function banUnavailable(cluster: Cluster, instance: Resource, perNode: number): void {
   const { scores } = instance.allowed;
   for (let i = 0; i < scores.length; i += 1) {
@@ -152,7 +151,7 @@ function backUp(resource: Resource, list: Backup[]): Backup[] {
   return list;
 }
 
-/** Tries to leave an instance where it is, as long as there is room for those that would have to take its other places. */
+/** Tries to keep an instance on its current node, provided that enough instances remain for the nodes that it would prefer. */
 function assignEarly(cluster: Cluster, instance: Resource, current: Node, perNode: number, available: number): boolean {
   if (!usableIn(instance.allowed, current)) return false;
   const parent = instance.parent;
@@ -189,7 +188,7 @@ function preferredNode(instance: Resource, optimal: number): Node | undefined {
   return node;
 }
 
-/** Places instances, at most `total` of them and `perNode` on each node. */
+/** Assigns at most `total` instances, and at most `perNode` to each node. */
 export function assignInstances(
   cluster: Cluster,
   collective: Resource,

@@ -1,4 +1,4 @@
-// Stage: placing a single resource: colocations first, then the best node that is left.
+// Stage: assigns a primitive: applies its colocations, then picks the best remaining node.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { banEverywhere } from "../state/location-scores.ts";
@@ -13,7 +13,7 @@ function isMandatory(colocation: Colocation): boolean {
   return Math.abs(colocation.score) >= INFINITY;
 }
 
-/** Lets the place of the primary count; wishes that would leave no node are taken back. */
+/** Applies the primary's placement. An optional colocation that would leave no node is reverted. */
 function applyThisWith(cluster: Cluster, resource: Resource, colocation: Colocation): void {
   const { primary, score } = colocation;
   const revocable = colocation.dependentRole >= Role.Promoted || (score < 0 && score > -INFINITY);
@@ -24,7 +24,7 @@ function applyThisWith(cluster: Cluster, resource: Resource, colocation: Colocat
   cluster.explain?.placedWith(resource, colocation);
 }
 
-/** A remote node is up as soon as its connection has a place. */
+/** A remote node counts as online as soon as its connection is assigned. */
 function connectionAssigned(cluster: Cluster, connection: Resource): void {
   const node = findNode(cluster, connection.id);
   if (node === undefined) return;
@@ -36,7 +36,6 @@ function connectionAssigned(cluster: Cluster, connection: Resource): void {
   }
 }
 
-/** Places a primitive. */
 export function assignPrimitive(
   cluster: Cluster,
   resource: Resource,
@@ -57,7 +56,7 @@ export function assignPrimitive(
   return resource.assigned;
 }
 
-/** What must be goes before what is only wished. */
+/** Mandatory colocations go before optional ones. */
 function applyColocations(cluster: Cluster, resource: Resource): void {
   const thisWith = thisWithColocations(resource);
   const withThis = withThisColocations(resource);
@@ -83,7 +82,7 @@ function limitByRole(cluster: Cluster, resource: Resource): void {
 }
 
 function place(cluster: Cluster, resource: Resource, prefer: Node | undefined, stopIfFail: boolean): void {
-  // Without a device to fence with, nothing may be changed in a cluster that wants fencing.
+  // With fencing enabled but no fence device, nothing may be changed.
   if (cluster.properties.fencingEnabled && !cluster.haveFencing) resource.managed = false;
   if (!resource.managed) {
     resource.nextRole = resource.role;

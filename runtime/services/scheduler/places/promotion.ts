@@ -1,4 +1,4 @@
-// Stage: which instances of a promotable clone are promoted.
+// Stage: chooses which instances of a promotable clone are promoted.
 
 import { addScores, INFINITY, parseScore } from "../../../model/values/score.ts";
 import { sameText } from "../../../model/values/text.ts";
@@ -24,7 +24,7 @@ import { findCompatible } from "./compatible.ts";
 import { compareInstances } from "./instances.ts";
 import { showPromotion } from "./score-lines.ts";
 
-/** Whether what a node says of promoting a resource is meant for this instance. */
+/** Whether a node's promotion score applies to this instance. */
 function scoreApplies(resource: Resource, node: Node): boolean {
   const allowed = scoreOf(resource.allowed, node) >= 0;
   const id = stripInstance(resource.id);
@@ -44,7 +44,7 @@ function scoreApplies(resource: Resource, node: Node): boolean {
   return allowed && (wasProbed(resource, node) || isActiveOn(resource, node));
 }
 
-/** The agents' own wish (node attribute master-RESOURCE); undefined when there is none. */
+/** The score that the agent has set (node attribute master-RESOURCE), if any. */
 function promotionScore(cluster: Cluster, resource: Resource, node: Node): number | undefined {
   if (resource.children.length > 0) {
     let sum: number | undefined;
@@ -66,7 +66,7 @@ function promotionScore(cluster: Cluster, resource: Resource, node: Node): numbe
   return value === undefined ? undefined : (parseScore(value, cluster.properties.colors) ?? 0);
 }
 
-/** Lets instances prefer nodes where they would be promoted. */
+/** Adds promotion scores to the instances' node scores. */
 export function addPromotionScores(cluster: Cluster, clone: Resource): void {
   if (clone.clone === undefined || clone.clone.promotionScoresAdded) return;
   clone.clone.promotionScoresAdded = true;
@@ -105,7 +105,7 @@ function applyPromotedLocations(
   }
 }
 
-/** How much an instance is worth promoting where it is. */
+/** Computes an instance's promotion priority on its assigned node. */
 function setPriority(cluster: Cluster, clone: Resource, instance: Resource): void {
   if (instance.methods.state(instance, true) === Role.Started) markUnpromoted(instance);
   const chosen = onlyNode(instance, "assigned");
@@ -126,7 +126,7 @@ function setPriority(cluster: Cluster, clone: Resource, instance: Resource): voi
   instance.promotionPriority = next === Role.Promoted ? INFINITY : instance.priority;
 }
 
-/** Where those want to be that want to be with the promoted instance. */
+/** Adds the preferences of a resource that is colocated with the promoted role. */
 function applyToPromoted(clone: Resource, colocation: Colocation): void {
   if (colocation.primaryRole !== Role.Promoted || !hasInfluence(colocation)) return;
   const { dependent } = colocation;
@@ -164,7 +164,7 @@ function comparePromotable(one: Resource, other: Resource, wishes: Map<Resource,
   return roles !== 0 ? roles : compareInstances(one, other, wishes);
 }
 
-/** The node on which an instance can be promoted. */
+/** The instance's node, if it can be promoted there. */
 function promotionNode(resource: Resource): Node | undefined {
   for (const child of resource.children) if (promotionNode(child) === undefined) return undefined;
   const node = onlyNode(resource, "assigned");
@@ -198,7 +198,6 @@ function markNextPromoted(resource: Resource): void {
   for (const child of resource.children) markNextPromoted(child);
 }
 
-/** Decides which instances are promoted. */
 export function setInstanceRoles(cluster: Cluster, clone: Resource): void {
   for (let i = 0; i < clone.allowed.counts.length; i += 1) clone.allowed.counts[i] = 0;
   for (const child of clone.children) setPriority(cluster, clone, child);
@@ -221,7 +220,7 @@ export function setInstanceRoles(cluster: Cluster, clone: Resource): void {
   }
 }
 
-/** Places a dependent by where instances with a role are. */
+/** Scores a dependent's nodes by where the primary's instances have the colocation's role. */
 export function placeWithPromotable(
   cluster: Cluster,
   primary: Resource,
@@ -265,7 +264,7 @@ function addWhereEqual(
   }
 }
 
-/** Raises or takes away a dependent's wish to be promoted, by where instances with a role are. */
+/** Adjusts a dependent's promotion priority by where the primary's instances have the colocation's role. */
 export function promoteWithPromotable(
   cluster: Cluster,
   primary: Resource,

@@ -1,4 +1,4 @@
-// The table of scores and that of capacities, for those who ask for them.
+// Records the score and utilization tables, if they were requested.
 
 import { compareNames } from "../../../model/values/text.ts";
 import type { ScoreLine } from "../result.ts";
@@ -6,7 +6,6 @@ import { ABSENT } from "../state/node-table.ts";
 import type { Cluster, Node, Resource } from "../state/state.ts";
 import { isBundleNode, onlyNode } from "../state/tree.ts";
 
-/** Notes the scores of a resource and of all in it, as they are at a step. */
 export function showScores(cluster: Cluster, step: ScoreLine["step"], resource: Resource): void {
   if (cluster.scores === undefined || resource.removed) return;
   const nodes = cluster.nodes.filter((node) => (resource.allowed.scores[node.index] ?? ABSENT) !== ABSENT);
@@ -18,7 +17,6 @@ export function showScores(cluster: Cluster, step: ScoreLine["step"], resource: 
   for (const child of resource.children) showScores(cluster, step, child);
 }
 
-/** Notes how much an instance is worth promoting. */
 export function showPromotion(cluster: Cluster, resource: Resource): void {
   cluster.scores?.push({
     step: "promotion",
@@ -28,17 +26,16 @@ export function showPromotion(cluster: Cluster, resource: Resource): void {
   });
 }
 
-/** Notes what each node has, or has left. */
 export function showCapacities(cluster: Cluster, step: "original" | "remaining"): void {
   if (cluster.capacities === undefined) return;
   for (const node of cluster.sortedNodes) {
-    // The node that a bundle's container is has no capacity of its own.
+    // A bundle node has no capacity of its own.
     if (isBundleNode(node)) continue;
     cluster.capacities.push({ step, node: node.name, amounts: [...node.utilization] });
   }
 }
 
-/** Notes what a resource uses up on the node that it was just assigned to. */
+/** Records a resource's utilization on the node that it was just assigned to. */
 export function showUse(cluster: Cluster, resource: Resource, node: Node): void {
   if (cluster.capacities === undefined) return;
   const amounts = [...resource.utilization];

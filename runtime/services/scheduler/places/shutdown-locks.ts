@@ -1,4 +1,4 @@
-// Shutdown locks: what ran on a node that was shut down cleanly waits for it, for as long as shutdown-lock-limit allows.
+// Shutdown locks: a resource waits for its cleanly shut down node, for up to shutdown-lock-limit.
 
 import { millisecondsToSeconds } from "../../../model/values/duration.ts";
 import { INFINITY, leadingInteger } from "../../../model/values/score.ts";
@@ -8,19 +8,18 @@ import { addLocation } from "../state/location-scores.ts";
 import type { Cluster, Node, Resource } from "../state/state.ts";
 import { nodeAttribute } from "../state/tree.ts";
 
-/** When a node was asked to shut down. */
 function shutdownTime(cluster: Cluster, node: Node): number {
   const text = nodeAttribute(node, "shutdown", undefined, "current");
   return (text === undefined ? 0 : (leadingInteger(text) ?? 0)) || cluster.now;
 }
 
-/** Locks a resource to its node, or lets it go. */
+/** Applies or clears a resource's shutdown lock. */
 export function lockToNode(cluster: Cluster, resource: Resource): void {
   if (resource.fenceDevice || resource.remoteConnection) return;
   const [only] = resource.activeNodes;
   if (resource.lockNode !== undefined) {
     if (resource.activeNodes.length > 0) {
-      // It runs again: the lock has done its duty.
+      // It is active again, so the lock is obsolete.
       clearHistory(cluster, resource, resource.lockNode);
       resource.lockNode = undefined;
       resource.lockTime = 0;

@@ -1,4 +1,4 @@
-// Utilization: what resources use up of what nodes have (placement-strategy other than "default").
+// Utilization: node capacities and resource requirements (placement-strategy other than "default").
 
 import { INFINITY, leadingInteger } from "../../../model/values/score.ts";
 import { clearFlag } from "../action/action.ts";
@@ -22,17 +22,16 @@ function change(table: Map<string, string>, by: ReadonlyMap<string, string>, sig
   }
 }
 
-/** Takes what a resource uses from a node's capacity. */
 export function consumeCapacity(node: Node, resource: Resource): void {
   change(node.utilization, resource.utilization, -1);
 }
 
-/** Adds what a resource uses to a table (a node's capacity, or a sum). */
+/** Adds a resource's utilization to a table: a node's capacity, or a sum. */
 export function releaseCapacity(table: Map<string, string>, resource: Resource): void {
   change(table, resource.utilization, 1);
 }
 
-/** Less than 0 when the first node has more left, in more respects. */
+/** Negative if the first node has more capacity left in more attributes. */
 export function compareCapacities(one: Node, other: Node): number {
   let result = 0;
   for (const [name, value] of one.utilization) {
@@ -53,8 +52,8 @@ function fits(node: Node, needed: ReadonlyMap<string, string>): boolean {
 }
 
 /**
- * Bans a resource from nodes that have too little left for it and what must be with it.
- * @returns the node that has most left, when none has enough for all of them
+ * Bans a resource from nodes with too little capacity for it and its colocated resources.
+ * @returns the node with the most capacity, if none fits them all
  */
 export function banTooSmall(cluster: Cluster, resource: Resource): Node | undefined {
   if (cluster.properties.placement === "default") return undefined;
@@ -76,7 +75,7 @@ export function banTooSmall(cluster: Cluster, resource: Resource): Node | undefi
   return anyFits ? undefined : largestOf(cluster, resource, usable);
 }
 
-/** The node with most left; of several, that which comes first in a hash table of all that are allowed. */
+/** The node with the most capacity. Ties follow Pacemaker's hash table order. */
 function largestOf(cluster: Cluster, resource: Resource, usable: readonly Node[]): Node | undefined {
   const byId = new Map(usable.map((node) => [node.id, node]));
   let largest: Node | undefined;
@@ -96,7 +95,7 @@ function loadStopped(cluster: Cluster, node: Node): Action {
   return action;
 }
 
-/** What leaves a node makes room before something else comes. */
+/** Resources must leave a node before others start there. */
 export function orderByLoad(cluster: Cluster, resource: Resource, allowed: readonly Node[]): void {
   for (const node of resource.activeNodes) {
     newOrdering(cluster, { resource, key: "stop" }, { action: loadStopped(cluster, node) }, Order.IfOnSameNodeOrTarget);

@@ -1,11 +1,11 @@
-// Noting that a resource runs on a node, and what follows when it should not run there, or runs on several.
+// Records that a resource is active on a node, and handles unmanaged and multiply active resources.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { addLocation, replaceWithBan } from "../state/location-scores.ts";
 import { type Cluster, type Node, type Resource, Role, Variant } from "../state/state.ts";
 import { isBundle, isGroup } from "../state/tree.ts";
 
-/** Adds a node to those where a resource (and what contains it) is active. */
+/** Also updates the resource's ancestors. */
 export function addActive(cluster: Cluster, resource: Resource, node: Node, failed: boolean): void {
   if (resource.activeNodes.includes(node)) return;
   resource.activeNodes.push(node);
@@ -18,7 +18,7 @@ export function addActive(cluster: Cluster, resource: Resource, node: Node, fail
     }
   }
   if (!resource.managed) {
-    // Nobody may move it, so it wants to be nowhere else.
+    // An unmanaged resource is pinned to its node.
     addLocation(resource, node, INFINITY);
     cluster.explain?.because(resource, "unmanaged", "it is not managed, so it stays as it is");
     for (let parent = resource.parent; parent !== undefined; parent = parent.parent) parent.activeNodes.push(node);
@@ -53,7 +53,7 @@ function block(resource: Resource): void {
   resource.blocked = true;
 }
 
-/** A node is as important as what runs on it; the promoted role counts one more. */
+/** A node's fencing priority is the sum of its resources' priorities; the promoted role adds one. */
 function addPriority(resource: Resource, node: Node, failed: boolean): void {
   if (resource.priority === 0 || failed) return;
   const priority = resource.priority + (resource.role === Role.Promoted ? 1 : 0);

@@ -1,5 +1,4 @@
-// Stage: bundles. A bundle is written as one thing and stands for several: for each replica a container, an address, a
-// connection to the executor inside, the node that this makes, and an instance of what runs there.
+// Stage: expands bundles. Each replica gets a container, an IP address, a remote connection, a guest node, and an instance of the bundled resource.
 // Source of the parts and their parameters: Pacemaker Explained, "Bundles", and transition graphs of clusters with bundles.
 
 import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
@@ -16,7 +15,7 @@ const REMOTE_PORT = "3121";
 const REMOTE_KEY = "/etc/pacemaker/authkey";
 const BUNDLE_LOGS = "/var/log/pacemaker/bundles";
 const REMOTE_EXECUTOR = "/usr/sbin/pacemaker-remoted";
-/** How much an instance wants the node that its own container is. */
+/** An instance's score for its own container's node. */
 const OWN_NODE_SCORE = 500;
 
 type Unpack = (
@@ -55,7 +54,7 @@ function problem(cluster: Cluster, code: string, id: string, text: string): void
   cluster.problems.push({ severity: "error", code, element: id, text });
 }
 
-/** Reads a bundle; false when it cannot be used. */
+/** Returns false if the bundle is invalid. */
 export function unpackBundle(cluster: Cluster, bundle: Resource, unpack: Unpack): boolean {
   const spec = readSpec(cluster, bundle);
   if (spec === undefined) return false;
@@ -178,7 +177,7 @@ function readMounts(bundle: Resource): Mount[] {
   return mounts;
 }
 
-/** The clone of what runs inside. */
+/** Creates the implicit clone of the bundled resource. */
 function unpackInside(
   cluster: Cluster,
   bundle: Resource,
@@ -200,7 +199,7 @@ function unpackInside(
   return unpack(cluster, element("clone", { id }, [meta, primitive]), bundle);
 }
 
-/** The next address after one; undefined at the end of what a bundle may count through. */
+/** The next IP address; undefined at the end of the usable range. */
 function nextAddress(address: string): string | undefined {
   const parts = /^(\d+)\.(\d+)\.(\d+)\.(\d+)$/.exec(address)?.slice(1).map(Number);
   if (parts === undefined) return undefined;
@@ -209,7 +208,6 @@ function nextAddress(address: string): string | undefined {
   return four > 253 ? `${one}.${two}.${three + 1}.1` : `${one}.${two}.${three}.${four + 1}`;
 }
 
-/** What may stand in an XML id. */
 function safeId(text: string): string {
   return text.replace(/[^A-Za-z0-9._-]/g, ".");
 }
@@ -235,7 +233,7 @@ function makeReplica(
     if (!makeConnection(cluster, bundle, spec, replica, draft.child, unpack)) return undefined;
     if (draft.address !== undefined) draft.child.meta.set("external-ip", draft.address);
     if (replica.remote !== undefined) replica.remote.nestingAllowed = true;
-    // What the inner resource uses up, the machine of its container must have.
+    // The bundled resource's utilization counts against the container's host.
     const none = container.utilization;
     container.utilization = draft.child.utilization;
     draft.child.utilization = none;
@@ -305,7 +303,7 @@ function addressElement(spec: BundleSpec, offset: number, address: string): Elem
   ]);
 }
 
-/** The connection to the executor inside the container, and the node that this is. */
+/** Creates a replica's remote connection and guest node. */
 function makeConnection(
   cluster: Cluster,
   bundle: Resource,

@@ -1,5 +1,5 @@
-// Which of two recorded operations is the newer one, and which of all still say something about the present.
-// Source of the rules: call-id counts up on one node's executor; across nodes and restarts only times and transitions help.
+// Parses history entries and sorts them by age.
+// Source of the rules: call-id increases within one node's executor; across nodes and restarts only timestamps and transition numbers help.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
@@ -13,7 +13,7 @@ function integer(text: string | undefined): number | undefined {
   return text === undefined ? undefined : leadingInteger(text);
 }
 
-/** The third number of a transition key, ACTION:TRANSITION:EXPECTED:COORDINATOR; -1 when the text is none. */
+/** The third field of a transition key, ACTION:TRANSITION:EXPECTED:COORDINATOR; -1 if it is malformed. */
 function expectedResult(key: string): number {
   let at = 0;
   for (let part = 0; ; part += 1) {
@@ -31,7 +31,6 @@ function expectedResult(key: string): number {
   }
 }
 
-/** Reads one lrm_rsc_op. */
 export function readOperation(element: Element): HistoryOperation {
   const { attributes } = element;
   const key = attributes["transition-key"];
@@ -57,7 +56,7 @@ function parseIntervalMsOf(text: string | undefined): number {
   return value !== undefined && value >= 0 ? value : parseIntervalMs(text);
 }
 
-/** Less than 0 when `one` is older, more when it is newer, 0 when that cannot be told. */
+/** Negative if `one` is older, positive if it is newer, 0 if unknown. */
 export function compareAge(one: HistoryOperation, other: HistoryOperation): number {
   const sameNode = sameText(one.element.attributes["on_node"], other.element.attributes["on_node"]);
   if (sameNode && one.id === other.id) return 0;
@@ -94,7 +93,7 @@ export function sortedOperations(entry: HistoryResource): readonly HistoryOperat
   return entry.sorted;
 }
 
-/** Where in the sorted operations the present life of the resource begins, and where its last stop is; -1 for none. */
+/** The indexes of the resource's last start and last stop in the sorted history; -1 for none. */
 export function activeRange(sorted: readonly HistoryOperation[]): { start: number; stop: number } {
   let stop = -1;
   let start = -1;

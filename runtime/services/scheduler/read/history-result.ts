@@ -1,4 +1,4 @@
-// What one recorded operation says: it was wanted and went well, it failed, it is still going on, or it is too old to matter.
+// Applies one history entry to a resource's state: a success, a failure, a pending operation, or an expired result.
 // Source of the codes: OCF result codes (rc-code) and Pacemaker's execution status (op-status).
 
 import { millisecondsToSeconds } from "../../../model/values/duration.ts";
@@ -55,7 +55,7 @@ function isRecordedProbe(operation: HistoryOperation): boolean {
   return isProbe(operation.task, operation.intervalMs);
 }
 
-/** A probe that failed because the agent or what it needs is missing: surely not running, but not allowed there either. */
+/** A probe that failed because the agent or a dependency is missing: the resource is stopped there, and banned. */
 export function maskedProbe(operation: HistoryOperation): boolean {
   if (!isRecordedProbe(operation)) return false;
   const { result, status } = operation;
@@ -67,7 +67,6 @@ function setActive(judged: Judged): void {
   resource.role = topResource(resource).promotable ? Role.Unpromoted : Role.Started;
 }
 
-/** Takes one operation of a resource's history into account. */
 export function applyOperation(state: HistoryState, operation: HistoryOperation): void {
   if (operation.id === "" || !AFFECTING.has(operation.task)) return;
   const { status, result } = operation;
@@ -87,7 +86,7 @@ export function applyOperation(state: HistoryState, operation: HistoryOperation)
   else applyFailure(judged);
 }
 
-/** Whether a failure is so old that it no longer counts. */
+/** True if the failure has expired. May schedule clearing of the fail count. */
 function checkExpiry(judged: Judged): boolean {
   const { state, operation } = judged;
   const { cluster, resource, node } = state;
@@ -127,7 +126,7 @@ function tellsRole(result: number): boolean {
   );
 }
 
-/** While a remote node waits for its fencing, the failure of its connection must not be forgotten. */
+/** A connection's failure must not expire while its remote node awaits fencing. */
 function timeoutSuspended(judged: Judged): boolean {
   const { cluster, resource } = judged.state;
   const { operation } = judged;
@@ -159,7 +158,7 @@ function clearExpired(judged: Judged): void {
   }
 }
 
-/** Makes of what the agent answered what it means here. */
+/** Remaps the agent's result and the execution status to their effective values. */
 function remap(judged: Judged, expired: boolean): void {
   const { state, operation } = judged;
   const original = judged.result;
@@ -227,7 +226,7 @@ function remapResult(judged: Judged, expired: boolean): void {
   }
 }
 
-/** A stop that can never work on a node that cannot be fenced: nothing can be done any more. */
+/** A hard stop failure on a node that cannot be fenced blocks the resource. */
 function blockIfStopFailed(judged: Judged): void {
   const { cluster, resource, node } = judged.state;
   if (judged.operation.task !== "stop" || canFence(cluster, node)) return;
@@ -235,7 +234,7 @@ function blockIfStopFailed(judged: Judged): void {
   resource.blocked = true;
 }
 
-/** Deals with a result that is too old; true when nothing more follows from it. */
+/** Handles an expired result. Returns true if it is to be ignored. */
 function dropExpired(judged: Judged, original: number): boolean {
   const { state, operation } = judged;
   const { resource, node } = state;
@@ -261,7 +260,7 @@ function maskProbe(judged: Judged): void {
   judged.state.cluster.explain?.hopeless(banned, resource);
 }
 
-/** Keeps a failure for people to see. */
+/** Adds a failure to those shown in the status. */
 function recordFailure(judged: Judged): void {
   const { cluster, resource, node } = judged.state;
   if (!node.online) return;
@@ -270,7 +269,7 @@ function recordFailure(judged: Judged): void {
   cluster.failed.push({ resource, node, key, operation: judged.operation });
 }
 
-/** A failure after the operation was last asked for is newer than what it is still doing. */
+/** True if the same operation has failed since this pending entry was recorded. */
 function failureIsNewer(judged: Judged): boolean {
   const { lastFailure } = judged.state;
   const { operation } = judged;
@@ -281,7 +280,7 @@ function failureIsNewer(judged: Judged): boolean {
   return failed !== undefined && asked !== undefined && failed >= asked;
 }
 
-/** When the result came (epoch seconds): what does not say so counts as long ago, what says nonsense not at all. */
+/** last-rc-change in epoch seconds: 0 if absent, undefined if malformed. */
 function changeOf(operation: HistoryOperation): number | undefined {
   return operation.element.attributes["last-rc-change"] === undefined ? 0 : operation.changedAt;
 }
@@ -304,7 +303,7 @@ function applyPending(judged: Judged): void {
   resource.pendingNode = node;
 }
 
-/** What an operation that went as wanted says of the role. */
+/** Updates the role after a successful operation. */
 function updateRole(judged: Judged, result: number): void {
   const { state, operation } = judged;
   const { resource } = state;
@@ -351,7 +350,7 @@ function roleAfterSuccess(judged: Judged): boolean {
   }
 }
 
-/** A later success makes up for an earlier failure, unless that was so grave that it needs an administrator. */
+/** A later success clears an earlier failure, unless its on-fail policy requires an operator. */
 function clearPastFailure(judged: Judged): void {
   const { state } = judged;
   const grave: readonly OnFail[] = [OnFail.Stop, OnFail.Ban, OnFail.Standby, OnFail.Fence];

@@ -1,4 +1,4 @@
-// Stage: what the history of a node says of each resource: where it is, in what role, and what has to follow from failures.
+// Stage: unpacks a node's operation history: each resource's location and role, and the recovery from failures.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { millisecondsToSeconds } from "../../../model/values/duration.ts";
@@ -38,7 +38,6 @@ import type { HistoryState } from "./judged.ts";
 import { createNode } from "./nodes.ts";
 import { createInstance, createRemoved, linkRemoteNode, targetRoleOf } from "./resources.ts";
 
-/** Reads all that is recorded of a node. */
 export function unpackNodeHistory(cluster: Cluster, node: Node, state: Element): void {
   const section = childNamed(childNamed(state, "lrm"), "lrm_resources");
   if (section === undefined) return;
@@ -97,7 +96,7 @@ function unpackHistoryResource(cluster: Cluster, node: Node, entry: HistoryResou
   return resource;
 }
 
-/** Something that runs although the configuration does not know it. */
+/** Creates an orphan: a resource that is in the history but not in the configuration. */
 function removedResource(cluster: Cluster, entry: HistoryResource): Resource | undefined {
   const resource = createRemoved(cluster, entry.id, entry.element);
   if (resource?.remoteConnection) {
@@ -120,7 +119,7 @@ function readShutdownLock(cluster: Cluster, resource: Resource, node: Node, entr
   }
 }
 
-/** The resource, or of an anonymous clone the instance, that an entry of the history is about. */
+/** The resource, or the anonymous clone's instance, that a history entry belongs to. */
 function findForHistory(cluster: Cluster, node: Node, id: string): Resource | undefined {
   let resource = findResource(cluster, id);
   let parent: Resource | undefined;
@@ -148,7 +147,7 @@ function findForHistory(cluster: Cluster, node: Node, id: string): Resource | un
   return resource;
 }
 
-/** Chooses which instance of an anonymous clone is the one on a node: they are all alike, but none can be in two places. */
+/** Picks an anonymous clone's instance for a node. Instances are interchangeable, but none can be on two nodes. */
 function instanceFor(cluster: Cluster, node: Node, clone: Resource, id: string): Resource | undefined {
   let found: Resource | undefined;
   let inactive: Resource | undefined;
@@ -161,7 +160,7 @@ function instanceFor(cluster: Cluster, node: Node, clone: Resource, id: string):
       if (places[0] !== node) continue;
       found = partOfInstance(child, id);
       if (found !== undefined && found.activeNodes.length > 0) {
-        // Two entries for the same node: the second belongs to an instance of its own.
+        // A second entry for the same node belongs to another instance.
         skipInactive = true;
         found = undefined;
       }
@@ -177,14 +176,14 @@ function instanceFor(cluster: Cluster, node: Node, clone: Resource, id: string):
   return added === undefined ? undefined : partOfInstance(added, id);
 }
 
-/** An instance on a node that is down need not keep a number from one that is up. */
+/** An instance on a node that is down must not take a number from one that is up. */
 function mayBeLeftOut(cluster: Cluster, instance: Resource, node: Node, clone: Resource): boolean {
   if (instance.needsFencing || isGuestNode(node)) return false;
   if (node.online && !node.unclean) return false;
   return clone.clone?.cloneMax !== cluster.nodes.length;
 }
 
-/** Recurring operations that run now need not be started. */
+/** Creates optional actions for the recurring operations that are already active. */
 function noteRecurring(cluster: Cluster, node: Node, resource: Resource, sorted: readonly HistoryOperation[]): void {
   if (!node.online) return;
   const range = activeRange(sorted);
@@ -213,7 +212,7 @@ function markProbed(resource: Resource, node: Node): void {
   }
 }
 
-/** Draws the conclusions from a resource's state on a node. */
+/** Acts on a resource's final state on a node. */
 function settle(state: HistoryState): void {
   const { cluster, resource, node } = state;
   const active = resource.role > Role.Stopped;
@@ -244,7 +243,7 @@ function fail(resource: Resource): void {
   resource.stopIfFailed = true;
 }
 
-/** Something is thought to run on a node that is not there: it must not start elsewhere before that node is surely off. */
+/** A resource that may be active on a lost node must not start elsewhere until that node is fenced. */
 function fenceForActive(cluster: Cluster, resource: Resource, node: Node): void {
   if (isGuestNode(node)) {
     fail(resource);

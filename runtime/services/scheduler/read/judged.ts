@@ -1,8 +1,7 @@
-// The history of one resource on one node while it is read, and one operation of it while it is judged.
+// State for unpacking one resource's history on one node.
 
 import type { Cluster, HistoryOperation, Node, OnFail, Resource } from "../state/state.ts";
 
-/** What the operations of one resource on one node come to. */
 export interface HistoryState {
   readonly cluster: Cluster;
   readonly resource: Resource;
@@ -11,7 +10,7 @@ export interface HistoryState {
   onFail: OnFail;
 }
 
-/** One operation while it is being judged. */
+/** A history entry with its remapped status and result. */
 export interface Judged {
   readonly state: HistoryState;
   readonly operation: HistoryOperation;

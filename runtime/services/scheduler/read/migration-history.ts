@@ -1,4 +1,4 @@
-// What is left of a live migration: it may have ended well, stopped half-way, or failed on either side.
+// Unpacks the history of a live migration, which may be complete, partial, or failed on either side.
 
 import { childNamed, childrenNamed } from "../../../kernel/cib/element.ts";
 import { sameText } from "../../../model/values/text.ts";
@@ -15,7 +15,7 @@ const UNKNOWN = 193;
 const DONE = 0;
 const PENDING = -1;
 
-/** Operations of a resource on a node as they stand in the CIB, whether or not the node was read yet. */
+/** A resource's operations on a node, whether or not that node has been unpacked yet. */
 function operationsOf(cluster: Cluster, id: string, nodeName: string): readonly HistoryOperation[] {
   const node = findNode(cluster, nodeName);
   if (node !== undefined && node.name === nodeName && node.unpacked && node.history.length > 0) {
@@ -54,7 +54,6 @@ function onlyOperation(
   return only.result === result && only.status === DONE ? only : undefined;
 }
 
-/** Nothing is known of the resource on that node. */
 function unknownOn(cluster: Cluster, resource: Resource, nodeName: string): boolean {
   return !operationsOf(cluster, resource.id, nodeName).some(
     (operation) => operation.element.attributes["rc-code"] !== undefined && operation.result !== UNKNOWN,
@@ -62,8 +61,8 @@ function unknownOn(cluster: Cluster, resource: Resource, nodeName: string): bool
 }
 
 /**
- * Whether `one` came after `other`, which may be on another node. The transitions of one coordinator say so exactly; the times are in whole seconds, and of
- * two clocks.
+ * Whether `one` came after `other`, which may be on another node. Transition numbers of one coordinator are exact; timestamps are whole seconds from two
+ * clocks.
  */
 function isNewer(one: HistoryOperation, other: HistoryOperation): boolean {
   const [later, earlier] = [parseTransitionKey(one.transitionKey ?? ""), parseTransitionKey(other.transitionKey ?? "")];
@@ -100,7 +99,7 @@ function newerStateAfter(
   return movedAfter(cluster, id, nodeName, operation) || stoppedAfter(cluster, id, nodeName, operation);
 }
 
-/** Names of both sides; undefined when they do not fit where the operation is recorded. */
+/** Source and target; undefined if they do not match the node that recorded the operation. */
 function sides(
   operation: HistoryOperation,
   sourceNode: Node | undefined,
@@ -119,13 +118,13 @@ function cannotMigrate(resource: Resource): void {
   resource.migratable = false;
 }
 
-/** After a failure, it may run on the other side, too. */
+/** After a failure, the resource may be active on the other side too. */
 function activeThere(cluster: Cluster, resource: Resource, node: Node, failed: boolean): void {
   resource.halfMigrated = true;
   addActive(cluster, resource, node, failed);
 }
 
-/** The source sent the resource away: it is on the target if that took it, or on both if that is not known yet. */
+/** After a successful migrate_to, the resource is on the target if migrate_from succeeded, and on both if that is pending. */
 export function migrateToSucceeded(judged: Judged): void {
   const { cluster, resource, node } = judged.state;
   const names = sides(judged.operation, node, undefined);
@@ -139,7 +138,7 @@ export function migrateToSucceeded(judged: Judged): void {
   const targetNewer = newerStateAfter(cluster, resource.id, target, judged.operation, from);
   if (sourceNewer && targetNewer) return;
   if (fromResult === 0 && fromStatus === DONE) {
-    // The target has it; what is left on the source must be cleaned away by a stop.
+    // Dangling migration: the source still needs a stop.
     resource.role = Role.Stopped;
     resource.danglingMigrationSources.unshift(node);
     return;
@@ -165,7 +164,7 @@ export function migrateToSucceeded(judged: Judged): void {
   }
 }
 
-/** The source failed to send it away: it may be on either side. */
+/** After a failed migrate_to, the resource may be on either side. */
 export function migrateToFailed(judged: Judged): void {
   const { cluster, resource, node } = judged.state;
   const names = sides(judged.operation, node, undefined);
@@ -181,7 +180,7 @@ export function migrateToFailed(judged: Judged): void {
   }
 }
 
-/** The target failed to take it: the source may still have it. */
+/** After a failed migrate_from, the resource may still be on the source. */
 export function migrateFromFailed(judged: Judged): void {
   const { cluster, resource, node } = judged.state;
   const names = sides(judged.operation, undefined, node);

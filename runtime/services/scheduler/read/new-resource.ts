@@ -1,4 +1,4 @@
-// A resource before anything is known of it but its element.
+// Constructs a resource with default state from its element.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
@@ -47,7 +47,7 @@ function readOperations(cluster: Cluster, config: Element): OperationConfig[] {
   return operations;
 }
 
-/** All that is not known at first is there too: a record whose shape never changes is quick to reach into. */
+/** Initialises every field, so that all resources have the same hidden class. */
 class NewResource implements Resource {
   readonly cluster: Cluster;
   readonly id: string;
@@ -159,7 +159,7 @@ class NewResource implements Resource {
   }
 }
 
-/** Makes it; it is not yet known to the cluster. */
+/** Does not register the resource with the cluster. */
 export function newResource(
   cluster: Cluster,
   config: Element,

@@ -1,4 +1,4 @@
-// Stage: the nodes of the configuration, and those that remote connections and guests bring with them.
+// Stage: unpacks the configured nodes, and creates remote and guest nodes.
 
 import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
 import { readSets } from "../../../model/cib/attribute-sets.ts";
@@ -8,7 +8,7 @@ import { ruleInput } from "../state/attributes.ts";
 import { type Cluster, type Node, ProbeMode } from "../state/state.ts";
 import { findNode, nodeAttribute } from "../state/tree.ts";
 
-/** Makes a node and files it under its names. */
+/** Creates a node and indexes it. */
 export function createNode(cluster: Cluster, id: string, name: string, remoteKind: boolean, score: number): Node {
   const node: Node = {
     index: cluster.nodes.length,
@@ -53,7 +53,6 @@ export function createNode(cluster: Cluster, id: string, name: string, remoteKin
   return node;
 }
 
-/** Reads <nodes>. */
 export function unpackNodes(cluster: Cluster): void {
   const section = childNamed(childNamed(cluster.cib, "configuration"), "nodes");
   for (const entry of section?.children ?? []) {
@@ -89,13 +88,13 @@ export function unpackNodes(cluster: Cluster): void {
   }
 }
 
-/** A node of which nothing was heard yet may be running something: unclean, unless startup fencing is off. */
+/** An unseen node may be running resources, so it is unclean unless startup-fencing is off. */
 export function assumeUnseen(cluster: Cluster, node: Node): void {
   if (node.remoteKind && node.remote === undefined) return;
   node.unclean = cluster.properties.startupFencing;
 }
 
-/** Adds a set of node attributes; with `overwrite`, they are stronger than what is there. */
+/** With `overwrite`, the new values replace existing ones. */
 export function readNodeAttributes(cluster: Cluster, node: Node, from: Element | undefined, overwrite: boolean): void {
   const { attributes } = node;
   attributes.set("#uname", node.name);
@@ -124,7 +123,6 @@ export function readNodeAttributes(cluster: Cluster, node: Node, from: Element |
   }
 }
 
-/** The agent that connects to a node which runs only an executor. */
 export function isRemoteConnection(config: Element): boolean {
   const { class: resourceClass, provider, type } = config.attributes;
   return (
@@ -134,7 +132,7 @@ export function isRemoteConnection(config: Element): boolean {
   );
 }
 
-/** The connection that a guest's meta attributes ask for, as if it stood in the configuration. */
+/** The settings of an implicit connection resource. */
 export interface ConnectionSpec {
   readonly name: string;
   readonly container?: string | undefined;
@@ -145,7 +143,7 @@ export interface ConnectionSpec {
   readonly port?: string | undefined;
 }
 
-/** Makes the resource that connects to a remote or guest node. */
+/** Builds the element of an implicit connection resource. */
 export function connectionElement(spec: ConnectionSpec): Element {
   const { name } = spec;
   const pair = (set: string, key: string, value: string | undefined) =>
@@ -197,8 +195,8 @@ function guestSpec(config: Element): ConnectionSpec | undefined {
 }
 
 /**
- * Makes the nodes behind remote connections and guests.
- * @returns the connections that guests need, to be treated like configured resources
+ * Creates the remote and guest nodes.
+ * @returns the guests' implicit connections, to be unpacked like configured resources
  */
 export function unpackRemoteNodes(cluster: Cluster, resources: Element | undefined): Element[] {
   const made: Element[] = [];
@@ -224,13 +222,11 @@ export function unpackRemoteNodes(cluster: Cluster, resources: Element | undefin
   return made;
 }
 
-/** Someone asked this node to leave the cluster. */
 export function shutdownRequested(node: Node): boolean {
   const value = nodeAttribute(node, "shutdown", undefined, "current");
   return value !== undefined && value !== "0";
 }
 
-/** A node attribute that says yes. */
 export function attributeIsTrue(node: Node, name: string): boolean {
   return isTrue(nodeAttribute(node, name, undefined, "current"));
 }

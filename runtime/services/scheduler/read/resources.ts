@@ -1,4 +1,4 @@
-// Stage: resources of the configuration: templates, meta attributes, groups and clones with their instances.
+// Stage: unpacks the configured resources: templates, meta attributes, groups, and clones with their instances.
 
 import { type Element, element, withAttributes } from "../../../kernel/cib/element.ts";
 import { readSets } from "../../../model/cib/attribute-sets.ts";
@@ -29,7 +29,7 @@ function problem(cluster: Cluster, code: string, id: string, text: string): void
   cluster.problems.push({ severity: "error", code, element: id, text });
 }
 
-/** Reads <resources> and what guests add; highest priority first. */
+/** Unpacks <resources> and the guests' implicit connections, and sorts them by priority. */
 export function unpackResources(cluster: Cluster, section: Element | undefined, made: readonly Element[]): void {
   const existing = new Set<string>();
   for (const config of [...(section?.children ?? []), ...made]) {
@@ -47,7 +47,7 @@ export function unpackResources(cluster: Cluster, section: Element | undefined, 
       if (!cluster.templates.has(id)) cluster.templates.set(id, []);
       continue;
     }
-    // A guest whose connection has the id of a resource that exists already cannot be made.
+    // A guest's connection is skipped if a resource already has its id.
     if (existing.has(id) && made.includes(config)) continue;
     existing.add(id);
     const resource = unpackResource(cluster, config, undefined);
@@ -61,7 +61,7 @@ export function unpackResources(cluster: Cluster, section: Element | undefined, 
   numberResources(cluster);
 }
 
-/** Notes the place of each top resource in the list. */
+/** Sets each top-level resource's `position`. */
 export function numberResources(cluster: Cluster): void {
   for (let i = 0; i < cluster.resources.length; i += 1) {
     const resource = cluster.resources[i];
@@ -90,7 +90,6 @@ function linkLauncher(cluster: Cluster, resource: Resource): void {
   launcher.launched.push(resource);
 }
 
-/** Ties a connection to its node. */
 export function linkRemoteNode(cluster: Cluster, resource: Resource): void {
   if (!resource.remoteConnection) return;
   const node = findNode(cluster, resource.id);
@@ -101,8 +100,8 @@ export function linkRemoteNode(cluster: Cluster, resource: Resource): void {
 }
 
 /**
- * Makes a resource and everything in it.
- * @param instance number of the clone instance that it is (part of)
+ * Unpacks a resource and its descendants.
+ * @param instance the number of the clone instance that it belongs to
  */
 export function unpackResource(
   cluster: Cluster,
@@ -124,7 +123,7 @@ export function unpackResource(
     );
     return undefined;
   }
-  // The instance number counts as an attribute of the element, where meta attributes look first.
+  // The instance number becomes an XML attribute, which takes precedence among meta attributes.
   const config = instance === undefined ? merged : withAttributes(merged, { clone: instance });
   const resource = newResource(cluster, config, configId, variant, parent, instance);
   const { class: resourceClass, provider, type } = config.attributes;
@@ -249,7 +248,7 @@ function readLimits(cluster: Cluster, resource: Resource): void {
   }
 }
 
-/** The role that the administrator allows at most; undefined when that is no limit. */
+/** The role limit from target-role; undefined if there is none. */
 export function targetRoleOf(cluster: Cluster, resource: Resource): Role | undefined {
   const value = resource.meta.get("target-role");
   if (value === undefined || value.toLowerCase() === "started" || value.toLowerCase() === "default") return undefined;
@@ -264,7 +263,7 @@ export function targetRoleOf(cluster: Cluster, resource: Resource): Role | undef
     return undefined;
   }
   if (role > Role.Started) {
-    // Promoted is what a promotable clone does anyway; for anything else the role makes no sense.
+    // Promoted is the default for a promotable clone, and meaningless for other resources.
     if (!topResource(resource).promotable || role > Role.Unpromoted) return undefined;
   }
   return role;
@@ -288,7 +287,6 @@ function unpackVariant(cluster: Cluster, resource: Resource, instance: string | 
   }
 }
 
-/** What kinds of agents can do. */
 function canBeUnique(resourceClass: string | undefined): boolean {
   return resourceClass?.toLowerCase() === "ocf" || resourceClass?.toLowerCase() === "stonith";
 }
@@ -380,7 +378,7 @@ function unpackClone(cluster: Cluster, resource: Resource): boolean {
   return true;
 }
 
-/** Makes one more instance of a clone; above clone-max it counts as removed. */
+/** Adds a clone instance; above clone-max it is an orphan. */
 export function createInstance(cluster: Cluster, clone: Resource): Resource | undefined {
   const data = clone.clone;
   if (data === undefined) return undefined;
@@ -399,7 +397,7 @@ function markRemoved(resource: Resource): void {
   for (const child of resource.children) markRemoved(child);
 }
 
-/** A resource of which only the history knows. */
+/** Creates an orphan from its history entry. */
 export function createRemoved(cluster: Cluster, id: string, entry: Element): Resource | undefined {
   const kept: Record<string, string | undefined> = { ...entry.attributes, id };
   const resource = unpackResource(cluster, element("primitive", kept), undefined);

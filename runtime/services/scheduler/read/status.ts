@@ -1,4 +1,4 @@
-// Stage: the status section: who is up, who must be fenced, which tickets are granted; then, node by node, what runs there.
+// Stage: unpacks the status section: node states, required fencing and tickets, then each node's history.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { KEPT_STATE } from "../../../model/records/node-records.ts";
@@ -12,7 +12,6 @@ import { currentNode, findNode, isGuestNode, isRemoteMachine } from "../state/tr
 import { unpackNodeHistory } from "./history.ts";
 import { attributeIsTrue, readNodeAttributes, shutdownRequested } from "./nodes.ts";
 
-/** Reads <status>. */
 export function unpackStatus(cluster: Cluster): void {
   const status = childNamed(cluster.cib, "status");
   const states = childrenNamed(status, "node_state");
@@ -20,7 +19,7 @@ export function unpackStatus(cluster: Cluster): void {
     if (entry.name === "tickets") unpackTickets(cluster, entry);
     else if (entry.name === "node_state") unpackNodeState(cluster, entry);
   }
-  // What runs on a remote node is only known once its connection is, so pass until nothing new is learned.
+  // A remote node's history can be read only once its connection's state is known, so iterate to a fixed point.
   while (unpackHistories(cluster, states, false)) {}
   unpackHistories(cluster, states, cluster.properties.fencingEnabled);
   for (const container of cluster.stopNeeded) {
@@ -71,7 +70,7 @@ function unpackNodeState(cluster: Cluster, state: Element): void {
   }
 }
 
-/** When the node became a member (epoch seconds), 0 when it is none, -1 when that is not recorded. */
+/** When the node became a member (epoch seconds); 0 if it is not one, -1 if not recorded. */
 function memberSince(cluster: Cluster, state: Element): number {
   const text = state.attributes["in_ccm"];
   if (text === undefined) return -1;
@@ -81,7 +80,7 @@ function memberSince(cluster: Cluster, state: Element): number {
   return when === undefined || when < 0 ? -1 : when;
 }
 
-/** When the node's manager came up, 0 when it is down; 1 when only that it is up is recorded. */
+/** When the node's controller came up; 0 if it is down, 1 if it is up without a timestamp. */
 function managerSince(state: Element): number {
   const text = state.attributes["crmd"];
   if (text === undefined || sameText(text, "offline")) return 0;
@@ -157,7 +156,7 @@ function decideWithFencing(cluster: Cluster, node: Node, state: Element, member:
   return member > 0;
 }
 
-/** Reads what is recorded of each node that can be judged now; true when something was read. */
+/** Unpacks the history of each node that is ready. Returns true if there was one. */
 function unpackHistories(cluster: Cluster, states: readonly Element[], fencing: boolean): boolean {
   let learned = false;
   for (const state of states) {
@@ -188,7 +187,7 @@ function canBeJudged(cluster: Cluster, node: Node): boolean {
   return cluster.properties.fencingEnabled || cluster.properties.shutdownLock || node.online || hasKeptServices;
 }
 
-/** Whether a node that is reached through a connection is up, from what is known of the connection. */
+/** Derives a remote or guest node's state from its connection. */
 function decideRemoteOnline(node: Node): void {
   const connection = node.remote;
   if (connection === undefined) {

@@ -1,10 +1,10 @@
-// Resource templates: what a primitive has from the template that it names.
+// Expands resource templates.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { withTemplate } from "../../../model/cib/resources.ts";
 import type { Cluster } from "../state/state.ts";
 
-/** A primitive with the content of its template; undefined, with a problem, when there is no such template. */
+/** Reports a problem and returns undefined if the template does not exist. */
 export function expandTemplate(cluster: Cluster, original: Element): Element | undefined {
   const reference = original.attributes["template"];
   const { id } = original.attributes;

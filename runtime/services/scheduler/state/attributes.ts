@@ -1,11 +1,10 @@
-// Attribute sets within a run of the scheduler: the input of their rules, and the parameters of a resource on a node.
+// Evaluates attribute sets during a scheduler run: rule input, and resource parameters by node.
 
 import { hasParameterRules, readParameters } from "../../../model/cib/resources.ts";
 import type { RuleInput } from "../../../model/values/rule.ts";
 import { leadingInteger } from "../../../model/values/score.ts";
 import type { Cluster, Node, Resource } from "./state.ts";
 
-/** Rule input with the time filled in; the caller adds what else the rule may look at. */
 export function ruleInput(cluster: Cluster, more: Partial<RuleInput> = {}): RuleInput {
   const { nodeAttributes, parameters, meta, resourceClass, provider, type, operation, intervalMs, matches } = more;
   return {
@@ -25,14 +24,14 @@ export function ruleInput(cluster: Cluster, more: Partial<RuleInput> = {}): Rule
   };
 }
 
-/** The state should be looked at again at that second. */
+/** Requests another scheduler run by that second. */
 export function recheckBy(cluster: Cluster, epochSeconds: number): void {
   if (epochSeconds > cluster.now && (cluster.recheckAt === 0 || epochSeconds < cluster.recheckAt)) {
     cluster.recheckAt = epochSeconds;
   }
 }
 
-/** Parameters of a resource on a node (rules may look at the node), those of its parents where it has none of its own. */
+/** A resource's parameters on a node, including inherited ones. Cached. */
 export function parametersOf(
   cluster: Cluster,
   resource: Resource,
@@ -50,7 +49,6 @@ export function parametersOf(
   return values;
 }
 
-/** A whole number, at least `minimum`. */
 export function integerAtLeast(text: string | undefined, minimum: number): number {
   const value = text === undefined ? minimum : (leadingInteger(text) ?? minimum);
   return Math.min(Math.max(value, minimum), 2_147_483_647);

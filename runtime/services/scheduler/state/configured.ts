@@ -1,4 +1,4 @@
-// What the configuration says, read once: options of the cluster, operations, groups, tickets.
+// Types for unpacked configuration: operations, groups, tickets.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Role } from "./kinds.ts";
@@ -36,8 +36,8 @@ export interface TicketConstraint {
 export interface PartOfConstraint {
   /** Id of the constraint. */
   readonly constraint: string;
-  /** Of a rule; absent when no date in it lies ahead. */
+  /** For a rule; absent if none of its dates lies ahead. */
   readonly changesInSeconds?: number;
-  /** Node attributes that a rule asks about. */
+  /** The node attributes that a rule reads. */
   readonly attributes: readonly string[];
 }

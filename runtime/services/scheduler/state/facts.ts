@@ -1,19 +1,18 @@
-// Plain values of the working state: they know of no other object.
+// The parts of the working state that refer to no nodes, resources or actions.
 
 import type { Cause, GraphPrimitive } from "../../transition.ts";
 import type { FailureCount, HistoryResource, OperationDigests } from "./history-records.ts";
 import type { MultipleActive, ProbeMode, Role } from "./kinds.ts";
 
-/** Which nodes something may be on, and how much it wants to. Arrays by node index. */
+/** A resource's allowed nodes and their scores, as arrays by node index. */
 export interface NodeTable {
   /** ABSENT where the node is not in the table. */
   scores: number[];
   probes: ProbeMode[];
-  /** Instances already placed there. */
+  /** Instances already assigned there. */
   counts: number[];
 }
 
-/** What is known of a node in plain values. */
 export interface NodeFacts {
   readonly index: number;
   readonly id: string;
@@ -21,7 +20,7 @@ export interface NodeFacts {
   readonly remoteKind: boolean;
   readonly attributes: Map<string, string>;
   readonly utilization: Map<string, string>;
-  /** Score and probe mode that tables made from now on begin with. */
+  /** The initial score and probe mode in new tables. */
   baseScore: number;
   baseProbe: ProbeMode;
   online: boolean;
@@ -38,7 +37,7 @@ export interface NodeFacts {
   remoteFenced: boolean;
   remoteMaintenance: boolean;
   unpacked: boolean;
-  /** How many resources are assigned here, and which. */
+  /** The number of resources assigned here. */
   assignedCount: number;
   /** Sum of the priorities of what is active here (priority-fencing-delay). */
   priority: number;
@@ -49,7 +48,6 @@ export interface NodeFacts {
   readonly digests: Map<string, OperationDigests>;
 }
 
-/** What is known of a resource in plain values. */
 export interface ResourceFacts {
   managed: boolean;
   blocked: boolean;
@@ -87,14 +85,14 @@ export interface ResourceFacts {
   failureExpirationMs: number;
   remoteReconnectMs: number;
   multipleActive: MultipleActive;
-  /** Where it is in the list of all resources, to find the first of several with a name. */
+  /** Index among the top-level resources, to find the first of several with one name. */
   position: number;
 
   role: Role;
   nextRole: Role;
-  /** Key under which the history has it, where that differs from the id. */
+  /** Its id in the history, if that differs. */
   historyId: string | undefined;
-  /** Score of the assigned node in the table at the moment of assigning. */
+  /** The assigned node's score at the time of assignment. */
   assignedScore: number;
   allowed: NodeTable;
   probed: Uint8Array | undefined;
@@ -102,27 +100,26 @@ export interface ResourceFacts {
   pendingAction: string | undefined;
   lockTime: number;
   causes: Cause[];
-  /** How the executor knows it. */
+  /** Cached form for the transition graph. */
   exported: GraphPrimitive | undefined;
 }
 
-/** How scores of colocated resources are gathered. */
+/** Options for `addColocatedScores`. */
 export interface ScoreOptions {
   readonly thisWith: boolean;
   readonly active: boolean;
   readonly nonnegative: boolean;
 }
 
-/** Meta attributes by name. */
 export type ActionMeta = ReadonlyMap<string, string>;
 
-/** Attributes in the graph of those actions of a kind that add the same of their own. */
+/** Cached graph attributes, shared by the actions of a kind with the same own meta attributes. */
 export interface ExportedAttributes {
   readonly own: ActionMeta | undefined;
   readonly attributes: Readonly<Record<string, string>>;
 }
 
-/** Flags of an action that stands for several, each with the count of changes (`actionChanges`) for which it holds. */
+/** Cached flags of a collective's action, each with the value of `actionChanges` for which it is valid. */
 export interface WholeFlags {
   at: number;
   flags: number;

@@ -1,25 +1,23 @@
-// The attributes of one action of the graph while they are collected: few, and the order matters, so two lists and no hash.
+// A reusable builder for one graph action's attributes. They are few and ordered, so it uses two arrays instead of a map.
 
-/** Names with values; of a name there is one. */
 export class Attributes {
-  // Beyond the count lies what was there the time before: lists that shrink give their memory back, and want it again at once.
+  // Entries beyond the count are stale. The arrays are never shrunk, to avoid reallocation.
   readonly #names: string[] = [];
   readonly #values: string[] = [];
   #count = 0;
 
-  /** Adds a value; one that is there stays. */
+  /** Keeps an existing value. */
   put(name: string, value: string): void {
     if (this.#placeOf(name) < 0) this.#add(name, value);
   }
 
-  /** Adds a value, instead of one that is there. */
+  /** Replaces an existing value. */
   set(name: string, value: string): void {
     const place = this.#placeOf(name);
     if (place >= 0) this.#values[place] = value;
     else this.#add(name, value);
   }
 
-  /** Begins anew. */
   clear(): void {
     this.#count = 0;
   }
@@ -35,7 +33,7 @@ export class Attributes {
     this.#count += 1;
   }
 
-  /** All of them, by the numbers of the names' characters. Mostly they come in that order. */
+  /** Sorts by code unit, with an insertion sort because the names mostly arrive in order. */
   sorted(): Readonly<Record<string, string>> {
     const names = this.#names;
     const values = this.#values;

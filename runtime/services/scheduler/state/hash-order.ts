@@ -1,12 +1,10 @@
-// The order in which a hash table of names gives them back. Where several nodes are equally good and nothing else decides,
-// Pacemaker takes the first one that it meets in such a table, and crm_simulate lists capacities in its order; so that the
-// same node is taken here and the same lines are printed, the table is walked alike.
-// Source of the form: GLib's GHashTable (open addressing, probes further apart each time); hash of strings as before GLib 2.28.
+// Reproduces the iteration order of GLib's hash table. Pacemaker breaks some ties between nodes by that order, and crm_simulate lists capacities in it.
+// Source: GLib's GHashTable (open addressing, quadratic probing); the string hash of GLib before 2.28.
 
 const SMALLEST_SHIFT = 3;
-/** How far the largest prime below 2^n lies from it, from n = 3 on; it ends where a Set (2^24 names) is full. */
+/** The distance from 2^n to the largest prime below it, from n = 3 up to the capacity of a Set (2^24). */
 const BELOW_POWER = [1, 3, 1, 3, 1, 5, 3, 3, 9, 3, 1, 3, 19, 15, 1, 5, 1, 3, 9, 3, 15, 3, 39] as const;
-/** Hashes 0 and 1 mean free and removed, so names have others. */
+/** Hashes 0 and 1 mark free and deleted slots. */
 const FIRST_HASH = 2;
 const utf8 = new TextEncoder();
 
@@ -31,19 +29,18 @@ function shiftFor(size: number): number {
   return Math.max(SMALLEST_SHIFT, Math.floor(size).toString(2).length);
 }
 
-/** Where a name would like to be in a table of that size. */
 function wish(name: string, shift: number): number {
   return (Math.imul(hashOf(name), 11) >>> 0) % ((1 << shift) - (BELOW_POWER[shift - SMALLEST_SHIFT] ?? 0));
 }
 
-/** A place that is not taken, from a wish on. */
+/** The first free slot from `from` on. */
 function probe(from: number, shift: number, isTaken: (place: number) => boolean): number {
   let place = from;
   for (let step = 1; isTaken(place); step += 1) place = (place + step) & ((1 << shift) - 1);
   return place;
 }
 
-/** The same names in a table of another size: each goes where it would like to be, and pushes on whoever is there. */
+/** Rehashes in place: each name moves to its new slot, and evicts the occupant. */
 function resized(old: readonly (string | undefined)[], shift: number): (string | undefined)[] {
   const slots = [...old, ...Array<string | undefined>((1 << shift) - old.length).fill(undefined)];
   const settled = new Set<number>();
@@ -61,7 +58,7 @@ function resized(old: readonly (string | undefined)[], shift: number): (string |
   return slots;
 }
 
-/** Names in the order in which a table gives them back that they were put into one after the other. */
+/** The iteration order after inserting the names one by one. */
 export function hashOrder(names: readonly string[]): string[] {
   let shift = SMALLEST_SHIFT;
   let slots = Array<string | undefined>(1 << shift).fill(undefined);

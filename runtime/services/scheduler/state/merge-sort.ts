@@ -1,7 +1,6 @@
-// Sorting where not every two items can be compared: then the outcome depends on which pairs are looked at, so the way is
-// fixed here. Halves (the first one the smaller) are sorted, then merged; the first half wins where there is no difference.
+// A merge sort with a fixed sequence of comparisons, for comparators that are not total orders, where the result depends on it. The first half is the smaller
+// one, and wins ties.
 
-/** The items in order; like any stable sort where the comparison is a true order. */
 export function mergeSort<Item>(items: readonly Item[], compare: (one: Item, other: Item) => number): Item[] {
   if (items.length < 2) return [...items];
   const middle = items.length >> 1;

@@ -1,27 +1,25 @@
-// Names of operations and of what a transition did, in Pacemaker's form: RESOURCE_OPERATION_INTERVAL,
-// ACTION:TRANSITION:EXPECTED:UUID and STATUS:CODE;KEY.
-// Source of the form: `operation_key`, `transition-key` and `transition-magic` in the lrm_rsc_op elements of any CIB.
+// Formats and parses Pacemaker's operation keys (RESOURCE_OPERATION_INTERVAL), transition keys (ACTION:TRANSITION:EXPECTED:UUID) and transition magic
+// (STATUS:CODE;KEY).
+// Source of the formats: `operation_key`, `transition-key` and `transition-magic` in the lrm_rsc_op elements of any CIB.
 
-/** An operation key taken apart. */
 export interface OperationKey {
   readonly resource: string;
   readonly operation: string;
   readonly intervalMs: number;
 }
 
-/** The key under which an operation stands in the graph and in the history. */
 export function operationKey(resource: string, operation: string, intervalMs: number): string {
   return `${resource}_${operation}_${intervalMs}`;
 }
 
-/** The key of a notification about an operation: RESOURCE_KIND_notify_OPERATION_0, kind pre, post, confirmed-pre, … */
+/** `kind` is pre, post, confirmed-pre or confirmed-post. */
 export function notifyKey(resource: string, kind: string, operation: string): string {
   return `${resource}_${kind}_notify_${operation}_0`;
 }
 
 const NOTIFY_SUFFIX = /^(.+)_(pre|post)_notify_([a-z-]+)$/;
 
-/** Takes a key apart; undefined when it is none. Resource names may contain underscores and "migrate_to" has one itself. */
+/** Undefined if malformed. Resource ids may contain underscores, and so does "migrate_to". */
 export function parseOperationKey(key: string): OperationKey | undefined {
   const intervalStart = key.lastIndexOf("_");
   const intervalText = key.slice(intervalStart + 1);
@@ -40,7 +38,7 @@ export function parseOperationKey(key: string): OperationKey | undefined {
   return { resource: rest.slice(0, operationStart), operation: rest.slice(operationStart + 1), intervalMs };
 }
 
-/** Which action of which transition of which coordinator an operation was, and what result was wanted. */
+/** Identifies the transition action that ran an operation, and its expected result. */
 export interface TransitionKey {
   readonly transition: number;
   readonly action: number;
@@ -49,12 +47,10 @@ export interface TransitionKey {
   readonly coordinator: string;
 }
 
-/** ACTION:TRANSITION:EXPECTED:COORDINATOR. */
 export function formatTransitionKey(key: TransitionKey): string {
   return `${key.action}:${key.transition}:${key.expectedResult}:${key.coordinator.padEnd(36)}`;
 }
 
-/** Takes a transition key apart; undefined when it is none. */
 export function parseTransitionKey(text: string): TransitionKey | undefined {
   const match = /^(-?\d+):(-?\d+):(-?\d+):(\S.{0,63})$/.exec(text);
   if (match === null) return undefined;
@@ -66,7 +62,7 @@ export function parseTransitionKey(text: string): TransitionKey | undefined {
   };
 }
 
-/** How an operation that a transition asked for went. */
+/** A transition key with the operation's outcome. */
 export interface TransitionMagic {
   /** Execution status: 0 done, 1 cancelled, 2 timed out, 3 not supported, 4 error, -1 pending … (`op-status`). */
   readonly status: number;
@@ -75,12 +71,10 @@ export interface TransitionMagic {
   readonly key: TransitionKey;
 }
 
-/** STATUS:RESULT;KEY. */
 export function formatTransitionMagic(magic: TransitionMagic): string {
   return `${magic.status}:${magic.result};${formatTransitionKey(magic.key)}`;
 }
 
-/** Takes a transition magic apart; undefined when it is none. */
 export function parseTransitionMagic(text: string): TransitionMagic | undefined {
   const match = /^(-?\d+):(-?\d+);(.*)$/.exec(text);
   const key = match === null ? undefined : parseTransitionKey(match[3] ?? "");

@@ -1,17 +1,15 @@
-// Warnings about attribute sets that a resource borrows from outside of itself by id-ref: they are ignored.
+// Drops, with a warning, attribute sets whose id-ref points outside their resource.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { given } from "../../../kernel/objects.ts";
 import { withoutForeignSets } from "../../../model/cib/resources.ts";
 import type { Cluster } from "./state.ts";
 
-/** Whether anything inside borrows by id-ref. */
 export function hasReferences(section: Element | undefined): boolean {
   if (section === undefined) return false;
   return section.children.some((child) => child.attributes["id-ref"] !== undefined || hasReferences(child));
 }
 
-/** A resource without the sets that it borrows from elsewhere. */
 export function withOwnReferences(cluster: Cluster, config: Element): Element {
   if (!cluster.hasReferences) return config;
   const { id } = config.attributes;

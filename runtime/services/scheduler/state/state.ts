@@ -1,10 +1,9 @@
-// The scheduler's working state: what one run knows and decides. Made from a CIB, thrown away with the plan.
+// The scheduler's working state, built from a CIB and discarded after one run.
 //
-// Everything is reached by reference or by a small integer (a node's index), never by searching for a name, because a
-// run touches each pair of resource and node several times. Mutable on purpose: nothing of it leaves the run.
+// Everything is reached by reference or by node index, never by name lookup, because a run touches each pair of resource and node several times. It is mutable
+// on purpose: none of it leaves the run.
 //
-// Cluster, nodes, resources, actions and what binds them know one another, so they stand in one file. What is a plain value stands
-// in facts.ts, configured.ts and history-records.ts.
+// These types refer to one another, so they share a file. Self-contained ones are in facts.ts, configured.ts and history-records.ts.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Properties } from "../../../model/cib/properties.ts";
@@ -39,34 +38,34 @@ export interface Cluster {
   readonly variants: readonly [Methods, Methods, Methods, Methods];
   readonly properties: Properties;
   readonly quorate: boolean;
-  /** There is something that could fence. */
+  /** There is a fence device or a watchdog. */
   haveFencing: boolean;
   haveRemoteNodes: boolean;
-  /** Something in <resources> borrows by id-ref. */
+  /** Something in <resources> has an id-ref. */
   readonly hasReferences: boolean;
   readonly unfencing: boolean;
   /** By index. */
   readonly nodes: Node[];
-  /** By name; numbers in names as numbers. */
+  /** In natural order of their names. */
   sortedNodes: Node[];
   readonly nodeByName: Map<string, Node>;
   readonly nodeById: Map<string, Node>;
   coordinator: Node | undefined;
-  /** Top resources, highest priority first. */
+  /** Top-level resources, highest priority first. */
   resources: Resource[];
   readonly resourcesById: Map<string, Resource[]>;
   readonly resourcesByHistoryId: Map<string, Resource[]>;
   nextSerial: number;
-  /** Template or tag id -> ids of what refers to it. */
+  /** Template or tag id -> ids of its resources. */
   readonly templates: Map<string, string[]>;
   readonly tags: Map<string, string[]>;
   readonly tickets: Map<string, Ticket>;
   readonly resolve: (element: Element) => Element | undefined;
-  /** A rule says at what second (since the epoch) it will hold or no longer hold. */
+  /** Called by a rule with the epoch second at which its result changes. */
   readonly changesAt: (epochSeconds: number) => void;
-  /** Names of meta attributes as the graph has them; "" for those that it does not have. */
+  /** Cache of the meta attributes' names in the graph; "" for those not exported. */
   readonly metaNames: Map<string, string>;
-  /** Where those of one action are collected, one after the other. */
+  /** Scratch space, reused for each action. */
   readonly graphAttributes: Attributes;
   readonly resourceDefaults: Element | undefined;
   readonly operationDefaults: Element | undefined;
@@ -82,21 +81,21 @@ export interface Cluster {
   readonly stopNeeded: Resource[];
   readonly failed: FailedOperation[];
   recheckAt: number;
-  /** The same as it was known before the graph was made: what Pacemaker writes into the graph. */
+  /** `recheckAt` before the graph was built, which is the value that Pacemaker writes into it. */
   announcedRecheckAt: number;
   readonly problems: Problem[];
-  /** For scores and for capacities, where they are asked for: the same list, so that the lines stand in order. */
+  /** Set if requested. Both are the same list, so that the lines stay in order. */
   readonly scores: AssignmentLine[] | undefined;
   readonly capacities: AssignmentLine[] | undefined;
-  /** Takes note of reasons, for those who ask for them. */
+  /** Set if an explanation was requested. */
   readonly explain: ReasonRecorder | undefined;
-  /** Remarks for people who watch: those of reading go before the state, those of planning before the plan. */
+  /** Informational messages: those from unpacking are printed before the state, the others before the plan. */
   readonly notices: string[];
   graphed: Action[];
   summary: readonly PlannedAction[];
-  /** How deep news of changed actions travels at the moment. */
+  /** The current recursion depth of `updateForOrderings`. */
   updateDepth: number;
-  /** Counts changes of actions: what was found out about actions holds while this number stays. */
+  /** Counts changes to actions; cached flags are valid while it is unchanged. */
   actionChanges: number;
 }
 
@@ -119,7 +118,6 @@ export interface CloneData {
   notify: Partial<Record<"start" | "stop" | "promote" | "demote", NotifyData>>;
 }
 
-/** One replica of a bundle. */
 export interface Replica {
   readonly offset: number;
   readonly address: string | undefined;
@@ -137,7 +135,7 @@ export interface BundleData {
   readonly replicas: Replica[];
 }
 
-/** Pseudo actions around the notifications of one kind, and what the notifications carry. */
+/** The pseudo-actions around one operation's notifications, and the data that they carry. */
 export interface NotifyData {
   readonly operation: string;
   pre: Action | undefined;
@@ -171,7 +169,7 @@ export interface Resource extends ResourceFacts {
   readonly serial: number;
   readonly variant: Variant;
   readonly methods: Methods;
-  /** With what its template says. */
+  /** Merged with its template. */
   readonly config: Element;
   readonly resourceClass: string | undefined;
   readonly provider: string | undefined;
@@ -201,9 +199,9 @@ export interface Resource extends ResourceFacts {
 
   /** Newest last. */
   actions: Action[];
-  /** The same by key and interval. */
+  /** The same actions, by key and interval. */
   readonly actionLists: ActionList[];
-  /** Orders of its probes before its start, where one note holds them all. */
+  /** The shared ordering of its probes before its start. */
   probeOrdering: Ordering | undefined;
   thisWith: Colocation[];
   withThis: Colocation[];
@@ -214,7 +212,7 @@ export interface Resource extends ResourceFacts {
   bundle: BundleData | undefined;
 }
 
-/** What the four kinds of resources do differently. Called through the resource, so that the files need not know each other. */
+/** The behaviour that differs by resource variant. Calling through the resource avoids import cycles. */
 export interface Methods {
   assign(resource: Resource, prefer: Node | undefined, stopIfFail: boolean): Node | undefined;
   createActions(resource: Resource): void;
@@ -246,26 +244,26 @@ export interface Methods {
   graphMeta(resource: Resource, attributes: Attributes): void;
   addUtilization(resource: Resource, origin: Resource, all: readonly Resource[], sum: Map<string, string>): void;
   shutdownLock(resource: Resource): void;
-  /** Something of it runs (or with `all`, all of it). */
+  /** True if any part is active, or with `all`, every part. */
   active(resource: Resource, all: boolean): boolean;
   state(resource: Resource, current: boolean): Role;
   activeNode(resource: Resource): ActiveNode;
   maxPerNode(resource: Resource): number;
 }
 
-/** The node where a resource counts as active, and on how many it is. */
+/** The node where a resource counts as active, and the number of its active and clean nodes. */
 export interface ActiveNode {
   readonly node: Node | undefined;
   readonly all: number;
   readonly clean: number;
 }
 
-/** An order between operations, to be applied when all actions are known. */
+/** An ordering between operations, applied once all actions exist. */
 export interface Ordering {
   readonly firstResource: Resource | undefined;
   readonly firstKey: string | undefined;
   readonly firstAction: Action | undefined;
-  /** Further actions, newer than the first one, of which the same was said right after. */
+  /** Further, newer first actions with the same ordering. */
   alike: Action[] | undefined;
   readonly thenResource: Resource | undefined;
   readonly thenKey: string | undefined;
@@ -282,7 +280,7 @@ export interface Colocation {
   readonly primaryRole: Role;
   readonly attribute: string;
   readonly influence: boolean;
-  /** Written in the configuration, not made by a group or bundle. */
+  /** Configured, not implied by a group or bundle. */
   readonly explicit: boolean;
 }
 
@@ -304,7 +302,7 @@ export interface OperationMeta {
   readonly meta: ActionMeta;
 }
 
-/** What all actions of one operation of a resource have in common, made once, so that each of them costs little. */
+/** The data shared by all actions of one operation of a resource, which keeps each action small. */
 export interface ActionKind {
   readonly task: string;
   /** The node, where the configuration of the operation can differ from node to node (fence devices). */
@@ -312,10 +310,8 @@ export interface ActionKind {
   /** RESOURCE_KEY_INTERVAL. */
   readonly uuid: string;
   readonly operation: OperationConfig | undefined;
-  /** What the configuration comes to. */
   readonly meta: ActionMeta;
   readonly needs: Needs;
-  /** Parameters and meta attributes as the graph has them, by what an action adds of its own. */
   exported: ExportedAttributes[] | undefined;
 }
 
@@ -328,28 +324,28 @@ export interface ActionList {
   readonly kinds: ActionKind[];
 }
 
-/** An order of two actions: one record in the lists of both. The lists are chained, the newest order first. */
+/** An ordering of two actions. It is a member of two linked lists, each newest first. */
 export interface Relation {
   readonly first: Action;
   readonly then: Action;
-  /** The order as it was made. */
+  /** The original flags. */
   readonly made: number;
-  /** What is left of it. */
+  /** The flags still in effect. */
   flags: number;
   graphed: boolean;
-  /** The next older order in `then.before`. */
+  /** The next relation in `then.before`. */
   readonly olderBefore: Relation | undefined;
-  /** The next older order in `first.after`. */
+  /** The next relation in `first.after`. */
   readonly olderAfter: Relation | undefined;
-  /** What follows in `then.before` from here on that matters for the sequence alone, once that was looked at. */
+  /** Cache of the plain orderings from here on in `then.before`. */
   run: SequenceRun | undefined;
 }
 
-/** Orders that stand one behind the other and of which nothing follows but the sequence. */
+/** Consecutive plain orderings, which propagate no flags. */
 export interface SequenceRun {
-  /** The nodes of the earlier actions, each once, in the order in which they are met. */
+  /** The distinct nodes of the first actions, in list order. */
   readonly nodes: readonly (Node | undefined)[];
-  /** The next older order that is of another kind. */
+  /** The first relation after the run. */
   readonly next: Relation | undefined;
 }
 
@@ -358,7 +354,7 @@ export interface Action {
   readonly cluster: Cluster;
   readonly resource: Resource | undefined;
   readonly kind: ActionKind | undefined;
-  /** What is done; a cancellation keeps the key of what it cancels. */
+  /** The operation to execute; a cancellation keeps the key of what it cancels. */
   task: string;
   /** The part of the key between resource and interval, or the whole key where there is no resource. */
   readonly key: string;
@@ -368,25 +364,23 @@ export interface Action {
   flags: number;
   needs: Needs;
   reason: string | undefined;
-  /** This action's own, stronger than those of its kind; may be shared with other actions. */
+  /** Overrides the meta attributes of its kind; may be shared with other actions. */
   meta: Map<string, string> | undefined;
-  /** Parameters of its operation alone. */
+  /** The operation's own parameters. */
   extra: ReadonlyMap<string, string> | undefined;
-  /** Orders in which this action is the later one, and how many. */
+  /** Incoming relations. */
   before: Relation | undefined;
   beforeCount: number;
-  /** Orders in which this action is the earlier one, and how many. */
+  /** Outgoing relations. */
   after: Relation | undefined;
   afterCount: number;
-  /** All of `before` by the number of the earlier action, each of these once; made for the graph. */
+  /** `before`, deduplicated and sorted by action id, for the graph. */
   inputs: readonly Relation[];
-  /** How many earlier actions must be possible, and how many are, where not all must be. */
+  /** For "one or more" orderings: how many first actions must be runnable, and how many are. */
   minimum: { readonly required: number; runnable: number } | undefined;
-  /** What was found out of the parts that this action stands for, which takes long. */
   wholeFlags: WholeFlags | undefined;
 }
 
-/** A result that people should see (a failure). */
 export interface FailedOperation {
   readonly resource: Resource;
   readonly node: Node;
@@ -394,7 +388,7 @@ export interface FailedOperation {
   readonly operation: HistoryOperation;
 }
 
-/** A check of parameters that has to wait until a bundle's host is known. */
+/** A parameter check that is deferred until a bundle's host is assigned. */
 export interface ParameterCheck {
   readonly resource: Resource;
   readonly node: Node;
@@ -402,66 +396,61 @@ export interface ParameterCheck {
   readonly kind: "active" | "last-failure";
 }
 
-/**
- * Who takes note of reasons. A stage says what it did, right after it; whatever differs in the scores since the last note is put
- * down to that.
- */
+/** Records reasons. A stage reports each step right after it; all score changes since the previous report are attributed to that step. */
 export interface ReasonRecorder {
   readonly actions: ActionRecorder;
-  /** The constraint that a rule or set belongs to, and when its dates change what it says. */
+  /** The constraint that a rule or set belongs to, and when its date rules next change. */
   partOf(id: string): PartOfConstraint | undefined;
-  /** For what has no method of its own. */
+  /** For reasons without a method of their own. */
   because(resource: Resource, code: string, text: string, about?: Partial<Reason>): void;
   location(location: Location): void;
   stickiness(resource: Resource): void;
   ticket(resource: Resource, constraint: TicketConstraint): void;
-  /** It waits for the node that it ran on. */
+  /** A shutdown lock. */
   locked(resource: Resource, node: Node, until: number | undefined): void;
   failures(banned: Resource, failed: Resource): void;
-  /** A result that cannot become better by trying again there. */
+  /** A hard failure, which a retry on that node cannot fix. */
   hopeless(banned: Resource, failed: Resource): void;
   parametersChanged(resource: Resource, change: ParameterChange): void;
-  /** What else is in the scores before a place is sought came with the resource itself. */
+  /** Attributes the remaining score changes to resource-discovery or the resource's type. */
   discovery(resource: Resource): void;
-  /** The dependent of a colocation looks at its primary. */
+  /** A colocation was applied to its dependent. */
   placedWith(dependent: Resource, colocation: Colocation): void;
-  /** The primary of a colocation hears the wishes of its dependent. */
+  /** A dependent's preferences were added to its primary. */
   wanted(primary: Resource, colocation: Colocation): void;
-  /** @param needed what it and those that go with it use up, or it alone */
+  /** @param needed the utilization of the resource, alone or with its colocated resources */
   capacity(resource: Resource, needed: ReadonlyMap<string, string>): void;
-  /** The best of the nodes was taken. */
+  /** The best node was chosen. */
   chose(resource: Resource, nodes: readonly Node[], preferred: Node | undefined): void;
-  /** A place that was not searched for. */
+  /** The node was dictated, not chosen. */
   placed(resource: Resource, code: string, text: string): void;
-  /** It is not to run: because somebody said so, or because of what happened to it. */
+  /** The resource must stop, by configuration or after a failure. */
   stopped(resource: Resource): void;
-  /** The clone's own table and room bound its instances. */
+  /** An instance was restricted by its clone's scores and clone-node-max. */
   noRoom(instance: Resource, perNode: number): void;
-  /** All instances that the clone may have are placed. */
+  /** clone-max is reached. */
   tooMany(instance: Resource, total: number): void;
-  /** The scores of an instance were put back to what they were. */
+  /** An instance's scores were rolled back. */
   takeBack(instance: Resource): void;
-  /** A dependent that finds no instance to be with. */
+  /** A dependent found no instance to be colocated with. */
   withoutPartner(dependent: Resource, colocation: Colocation): void;
-  /** An interleaved instance that finds none of what it is ordered after beside it. */
+  /** An interleaved instance found no partner on its node to be ordered after. */
   alone(instance: Resource, first: Action, then: Action): void;
-  /** What agents say of being promoted, as a wish for nodes. */
+  /** Promotion scores were added to the node scores. */
   promotionScores(instance: Resource): void;
   promotionLocation(instance: Resource, location: Location, node: Node, score: number): void;
   promotionColocation(instance: Resource, colocation: Colocation, before: number): void;
   promotionTicket(clone: Resource, constraint: TicketConstraint): void;
-  /** Whether an instance is promoted. */
   promotion(instance: Resource, chosen: boolean, room: boolean, frozen: boolean): void;
 }
 
-/** The same for orders, and for what follows from one action for another. */
+/** Records the origin of orderings, and the effects of actions on each other. */
 export interface ActionRecorder {
-  /** Id of the constraint that is being read. */
+  /** Id of the constraint being unpacked. */
   readonly constraint: string | undefined;
-  /** Orders that are made from here on come from this constraint. */
+  /** Attributes the following orderings to this constraint. */
   reads(constraint: Element | undefined): void;
-  /** An order was made. */
   ordered(ordering: Ordering): void;
-  /** One action made another necessary, or impossible. */
+  /** One action made another required or unrunnable. */
   follows(action: Action, effect: "needed" | "impossible", from: Action, constraint?: string): void;
 }

@@ -1,4 +1,4 @@
-// Questions about how resources and nodes hang together: parents, instances, guests, where something is.
+// Queries on the resource tree and on nodes: ancestors, instances, guests, and locations.
 
 import { type Cluster, type Node, type Resource, Variant } from "./state.ts";
 
@@ -26,26 +26,24 @@ export function isUniqueClone(resource: Resource | undefined): resource is Resou
   return isClone(resource) && resource.unique;
 }
 
-/** The outermost resource that contains this one, a bundle not counted. */
+/** The outermost ancestor, not counting a bundle. */
 export function topResource(resource: Resource): Resource {
   let top = resource;
   while (top.parent !== undefined && top.parent.variant !== Variant.Bundle) top = top.parent;
   return top;
 }
 
-/** The outermost resource that contains this one. */
 export function outermost(resource: Resource): Resource {
   let top = resource;
   while (top.parent !== undefined) top = top.parent;
   return top;
 }
 
-/** Inside a bundle, or one. */
+/** True for a bundle too. */
 export function isBundled(resource: Resource): boolean {
   return outermost(resource).variant === Variant.Bundle;
 }
 
-/** Whether `ancestor` contains `resource`. */
 export function contains(ancestor: Resource, resource: Resource): boolean {
   for (let parent = resource.parent; parent !== undefined; parent = parent.parent) {
     if (parent === ancestor) return true;
@@ -53,7 +51,7 @@ export function contains(ancestor: Resource, resource: Resource): boolean {
   return false;
 }
 
-/** A guest of another resource (a container or virtual machine), rather than a machine. */
+/** A container or virtual machine that another resource launches. */
 export function isGuestNode(node: Node | undefined): boolean {
   return node?.remote?.launcher !== undefined && node.remoteKind;
 }
@@ -62,22 +60,21 @@ export function isBundleNode(node: Node): boolean {
   return isGuestNode(node) && node.remote !== undefined && isBundled(node.remote);
 }
 
-/** A machine reached through a remote connection. */
+/** A remote node that is not a guest. */
 export function isRemoteMachine(node: Node | undefined): boolean {
   return node?.remoteKind === true && node.remote?.launcher === undefined;
 }
 
-/** What launches the guest that this node is. */
+/** The resource that launches a guest node. */
 export function launcherOf(node: Node): Resource | undefined {
   return node.remoteKind ? node.remote?.launcher : undefined;
 }
 
-/** Where a resource counts as active now. */
 export function currentNode(resource: Resource): Node | undefined {
   return resource.methods.activeNode(resource).node;
 }
 
-/** Adds the nodes of a resource and all in it to a list, each once. */
+/** Adds the distinct nodes of a resource and its descendants to a list. */
 export function collectNodes(resource: Resource, kind: "current" | "assigned" | "pending", list: Node[]): void {
   if (resource.children.length > 0) {
     for (const child of resource.children) collectNodes(child, kind, list);
@@ -95,7 +92,7 @@ function addOnce(node: Node | undefined, list: Node[]): void {
   if (node !== undefined && !list.includes(node)) list.push(node);
 }
 
-/** The one node where a resource (and all in it) is; undefined when there are none or several. */
+/** The single node of a resource and its descendants; undefined if there are none or several. */
 export function onlyNode(resource: Resource, kind: "current" | "assigned"): Node | undefined {
   if (resource.children.length === 0) {
     if (kind === "assigned") return resource.assigned;
@@ -106,35 +103,34 @@ export function onlyNode(resource: Resource, kind: "current" | "assigned"): Node
   return list.length === 1 ? list[0] : undefined;
 }
 
-/** Whether a condition holds for a resource or anything in it. */
 export function anyIn(resource: Resource, condition: (resource: Resource) => boolean): boolean {
   return condition(resource) || resource.children.some((child) => anyIn(child, condition));
 }
 
-/** The id without the number of an instance: "a:12" -> "a". */
+/** "a:12" -> "a". */
 export function stripInstance(id: string): string {
   const colon = /^(.+):\d*$/.exec(id);
   return colon?.[1] ?? id;
 }
 
-/** A node by name, letters of either case alike. */
+/** Case-insensitive. */
 export function findNode(cluster: Cluster, name: string | undefined): Node | undefined {
   return name === undefined ? undefined : cluster.nodeByName.get(name.toLowerCase());
 }
 
-/** The replica of its bundle that a container stands for: what runs inside. */
+/** The bundled resource's instance in this container. */
 export function insideContainer(instance: Resource): Resource | undefined {
   const bundle = outermost(instance).bundle;
   return bundle?.replicas.find((replica) => replica.container === instance)?.child;
 }
 
-/** Has a meta attribute with that name said, among what a resource launches, that a guest node is in it? */
+/** The guest connection that a resource launches, if any. */
 export function guestConnectionIn(cluster: Cluster, resource: Resource | undefined): Resource | undefined {
   if (resource === undefined || !cluster.haveRemoteNodes) return undefined;
   return resource.launched.find((launched) => launched.remoteConnection);
 }
 
-/** A node attribute; with target "host" for a guest, that of the machine where its container is. */
+/** A node attribute. With target "host" on a guest node, that of its container's host. */
 export function nodeAttribute(
   node: Node | undefined,
   name: string,
@@ -148,7 +144,7 @@ export function nodeAttribute(
   return host?.attributes.get(name);
 }
 
-/** Resources with that id, or recorded in the history under it; the first one found from the top. */
+/** The first resource with this id or history id. */
 export function findResource(cluster: Cluster, id: string): Resource | undefined {
   const byId = cluster.resourcesById.get(id);
   const byHistory = cluster.resourcesByHistoryId.get(id);
@@ -172,7 +168,7 @@ function comesBefore(one: Resource, other: Resource): boolean {
   return difference < 0 || (difference === 0 && one.serial < other.serial);
 }
 
-/** All resources with that id, or recorded in the history under it. Last one first, as it happens. */
+/** All resources with this id or history id, last first. */
 export function resourcesMatching(cluster: Cluster, id: string): Resource[] {
   const found = new Set<Resource>(cluster.resourcesById.get(id) ?? []);
   for (const resource of cluster.resourcesByHistoryId.get(id) ?? []) {
@@ -182,7 +178,6 @@ export function resourcesMatching(cluster: Cluster, id: string): Resource[] {
   return [...found].sort((one, other) => (comesBefore(one, other) ? 1 : -1));
 }
 
-/** Remembers that the history has a resource under another id. */
 export function setHistoryId(cluster: Cluster, resource: Resource, id: string | undefined): void {
   resource.historyId = id;
   if (id === undefined) return;

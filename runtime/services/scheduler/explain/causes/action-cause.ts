@@ -1,4 +1,4 @@
-// Why an action is in the plan, from what was noted while it was made: a clause that reads well behind "because".
+// Derives an action's cause from the recorded notes, as a clause that follows "because".
 
 import { given } from "../../../../kernel/objects.ts";
 import { formatRoughDuration } from "../../../../model/values/duration.ts";
@@ -20,12 +20,12 @@ import { agentDiffers, changedParameters } from "./parameter-cause.ts";
 import { attraction, missingEverywhere } from "./place-cause.ts";
 import { roleLimit } from "./promotion-cause.ts";
 
-/** There are as many probes as pairs of resource and node, so they share their cause. */
+/** Shared, because there is one probe for each resource and node. */
 const PROBE: Reason = { code: "probe", text: "it is not known yet whether it runs there" };
-/** What stands for a cause that is looked for already, on the way round. */
+/** Placeholder while a cause is being computed, to break cycles. */
 const CIRCULAR: Reason = { code: "circular", text: "each follows from the other" };
 
-/** Why an action is in the plan, found once; undefined for points at which nothing is done. */
+/** Memoized. Undefined for pseudo-actions. */
 export function actionCause(cluster: Cluster, recorder: Recorder, action: Action): Reason | undefined {
   if (action.task === "monitor" && action.resource !== undefined) return monitorReason(action.intervalMs);
   const known = recorder.causes.get(action);
@@ -124,7 +124,6 @@ function monitorReason(intervalMs: number): Reason {
   return intervalMs === 0 ? PROBE : { code: "monitor", text: `it is to be watched every ${intervalMs / 1000} s` };
 }
 
-/** Why a resource is started, stopped or moved. */
 function changeReason(cluster: Cluster, recorder: Recorder, resource: Resource, action: Action): Reason {
   const { assigned } = resource;
   const current = currentNode(resource);
@@ -173,7 +172,7 @@ function startReason(cluster: Cluster, recorder: Recorder, resource: Resource, a
   return { code: "not-running", text: "it should run and is stopped", resource: resource.configId };
 }
 
-/** What is thought to have failed although nothing of it did: because of where it runs. */
+/** For a resource that counts as failed because of where it runs. */
 function lostReason(resource: Resource): Reason {
   const guest = resource.activeNodes.find((node) => isGuestNode(node));
   const inside = guest === undefined ? undefined : launcherOf(guest);
@@ -182,7 +181,7 @@ function lostReason(resource: Resource): Reason {
   return { code: "guest-failed", text, resource: inside.id, node: guest.name };
 }
 
-/** What failed before is started again, which says more than that it does not run. */
+/** A previous failure explains a start better than "is stopped" does. */
 function lostWith(resource: Resource, cluster: Cluster): Reason | undefined {
   return resource.failed ? failureReason(cluster, resource) : undefined;
 }
@@ -269,7 +268,7 @@ function restartReason(cluster: Cluster, recorder: Recorder, resource: Resource,
   return { code: "restart", text: "it has to be restarted", resource: resource.id };
 }
 
-/** What a live migration that was not finished leaves behind. */
+/** For the cleanup after an unfinished live migration. */
 function migrationReason(resource: Resource, action: Action): Reason | undefined {
   const [source] = resource.danglingMigrationSources;
   if (source !== undefined) {

@@ -1,4 +1,4 @@
-// Why an action is needed or impossible that another action makes so: by order, by colocation, or because they belong together.
+// Explains an action that another one makes required or unrunnable: by ordering, colocation or membership.
 
 import { given } from "../../../../kernel/objects.ts";
 import { commandLine } from "../../../../model/command-line.ts";
@@ -14,7 +14,7 @@ import { nodeReason } from "../reason.ts";
 import type { Recorder } from "../recorder.ts";
 import { unmanagedWhy, whyNowhere } from "./nowhere.ts";
 
-/** Causes of causes are followed so far. */
+/** Maximum length of a chain of causes. */
 const MAX_DEPTH = 6;
 
 const CANNOT: Readonly<Record<string, string>> = {
@@ -32,7 +32,7 @@ const DOES: Readonly<Record<string, string>> = {
   monitor: "is probed",
 };
 
-/** What happens to a resource, in a word or three. */
+/** "starts on n1", "restarts", "moves to n2". */
 function happening(resource: Resource, action: Action): string {
   const task = plainTask(action.task);
   const [current, assigned] = [currentNode(resource), resource.assigned];
@@ -42,7 +42,7 @@ function happening(resource: Resource, action: Action): string {
   return current === assigned ? "restarts" : `moves to ${assigned.name}`;
 }
 
-/** "db, on which it depends (order db-then-web)," and what it is to the resource that asks. */
+/** Names the other resource and its relation: "db, on which it depends (order db-then-web),". */
 function partner(recorder: Recorder, asking: Action, other: Resource, origin: Origin): string {
   const ids = origin.constraints.map((id) => `${recorder.actions.kindOf(id)} ${id}`).join(", ");
   if (ids !== "") return `${other.id}, on which it depends (${ids}),`;
@@ -63,7 +63,7 @@ function partner(recorder: Recorder, asking: Action, other: Resource, origin: Or
   return `${other.id}, which it needs,`;
 }
 
-/** What would have kept a healthy resource from being restarted by the start of another. */
+/** A hint on how to keep a healthy resource from being restarted by another's start. */
 function spared(asking: Action, other: Resource, from: Action): string {
   const own = asking.resource;
   if (own === undefined || own.activeNodes.length === 0 || plainTask(from.task) !== "start") return "";
@@ -78,7 +78,6 @@ function spared(asking: Action, other: Resource, from: Action): string {
   return "";
 }
 
-/** The reason that lies in another action; undefined when there is none. */
 export function dependencyReason(
   cluster: Cluster,
   recorder: Recorder,
@@ -112,7 +111,7 @@ export function dependencyReason(
   };
 }
 
-/** Reasons speak of "it": where that is a part of what was named, it is said which. */
+/** Prefixes reasons with the member's id if their "it" is a member of the named resource. */
 function inner(named: Resource, part: Resource | undefined, reasons: readonly Reason[]): Reason[] {
   if (part === undefined || part === named) return [...reasons];
   return reasons.map((reason) => ({ ...reason, text: `${part.id}: ${reason.text}` }));
@@ -145,11 +144,11 @@ function fencingDependency(
   };
 }
 
-/** Why an action that would be needed cannot be done. Never empty. */
+/** Why a required action is unrunnable. Never empty. */
 export function impossibleWhy(cluster: Cluster, recorder: Recorder, action: Action, depth = 0): Reason[] {
   const known = recorder.impossible.get(action);
   if (known !== undefined) return known;
-  // What comes back to this action on the way has nothing to add.
+  // Breaks cycles.
   recorder.impossible.set(action, [{ code: "circular", text: "each waits for the other" }]);
   const found = findImpossible(cluster, recorder, action, depth);
   recorder.impossible.set(action, found);
@@ -217,7 +216,7 @@ function notPromotable(resource: Resource): Reason {
   return { code: "not-promotable", text: `${id} is not promotable. ${remedy}`, resource: id, option: "promotable" };
 }
 
-/** Nothing of a collective has that action, so what keeps its parts from running keeps it from that. */
+/** No member has this action, so the reasons are those that keep the members from running. */
 function partsBlocked(cluster: Cluster, recorder: Recorder, resource: Resource): Reason[] {
   let part = resource;
   for (let next = partsOf(part)[0]; next !== undefined; next = partsOf(part)[0]) part = next;
@@ -228,19 +227,16 @@ function stopOn(resource: Resource, index: number): Action | undefined {
   return resource.actions.find((one) => one.task === "stop" && one.node?.index === index);
 }
 
-/** Whether there is no quorum, and that is not ignored. */
 export function lacksQuorum({ quorate, properties }: Cluster): boolean {
   return !quorate && properties.noQuorumPolicy !== "ignore";
 }
 
-/** The lack of quorum, and what it means. */
 export function noQuorum(cluster: Cluster): Reason {
   const id = propertyElement(cluster, "no-quorum-policy");
   const text = `this partition has no quorum (no-quorum-policy ${cluster.properties.noQuorumPolicy})${idText(id)}`;
   return { code: "no-quorum", text, option: "no-quorum-policy", ...given({ element: id }) };
 }
 
-/** Why a node cannot be fenced. */
 export function fencingImpossible(cluster: Cluster, node: Node | undefined): Reason {
   const { fencingEnabled } = cluster.properties;
   const id = propertyElement(cluster, "fencing-enabled");

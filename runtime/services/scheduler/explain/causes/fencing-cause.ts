@@ -1,4 +1,4 @@
-// Why a node is fenced, in words for people. The scheduler's own texts are those that Pacemaker prints, for comparison.
+// Translates the scheduler's fencing reasons, which match Pacemaker's texts, into codes and clear messages.
 
 import type { Reason } from "../../result.ts";
 import type { Node } from "../../state/state.ts";
@@ -6,7 +6,7 @@ import { launcherOf } from "../../state/tree.ts";
 
 type Words = readonly [code: string, text: (node: string, subject: string) => string];
 
-/** By the scheduler's text; in those that name a resource, it stands in front. */
+/** Keyed by the scheduler's text, without the leading resource id that some have. */
 const BY_TEXT: Readonly<Record<string, Words>> = {
   "peer is no longer part of the cluster": ["node-lost", (node) => `${node} was lost and may still run resources`],
   "peer process is no longer available": ["manager-lost", (node) => `the cluster manager on ${node} no longer answers`],
@@ -58,7 +58,7 @@ const BY_TEXT: Readonly<Record<string, Words>> = {
   "Device parameters changed (reschedule)": ["device-changed", () => "the parameters of a fence device have changed"],
 };
 
-/** Why a node is switched off, restarted or (operation "on") let in again. */
+/** Why a node is fenced, or (operation "on") unfenced. */
 export function fencingReason(node: Node, text: string | undefined, operation: string | undefined): Reason {
   const about = { node: node.name };
   const inside = launcherOf(node);

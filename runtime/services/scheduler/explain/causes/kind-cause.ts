@@ -1,10 +1,9 @@
-// What keeps a resource off a node by what the two are: connections and remote nodes, bundles, too little room.
+// Reasons that follow from the type of resource and node: remote nodes, bundles, and capacity.
 
 import type { Reason } from "../../result.ts";
 import type { Node, Resource } from "../../state/state.ts";
 import { isBundleNode, outermost, topResource } from "../../state/tree.ts";
 
-/** What lies in the kinds of the resource and of the node. */
 export function kindReason(resource: Resource, node: Node): Reason {
   const about = { node: node.name };
   const connection = node.remote;
@@ -34,12 +33,11 @@ function remoteReason(resource: Resource, node: Node): Reason | undefined {
   return { code: "remote-node", text, node: node.name };
 }
 
-/** What a connection to a remote or guest node has against other such nodes. */
+/** A connection resource cannot run on a remote or guest node. */
 export function connectionReason(resource: Resource, node: Node): Reason | undefined {
   return resource.remoteConnection ? remoteReason(resource, node) : undefined;
 }
 
-/** What is missing on the node. */
 export function capacityReason(resource: Resource, node: Node, needed: ReadonlyMap<string, string>): Reason {
   const left = (name: string) => Number.parseInt(node.utilization.get(name) ?? "0", 10) || 0;
   const short = [...needed].filter(([name, value]) => Number.parseInt(value, 10) > left(name));

@@ -1,4 +1,4 @@
-// Why a resource is nowhere, or stays as it is: what holds for all nodes, or what each of them has against it.
+// Explains why a resource is unassigned or unmanaged: by a cluster-wide reason, or one for each node.
 
 import { given } from "../../../../kernel/objects.ts";
 import { commandLine } from "../../../../model/command-line.ts";
@@ -20,27 +20,26 @@ function noDevice(cluster: Cluster): Reason {
   return about("no-fence-device", "fencing-enabled", text, id);
 }
 
-/** What was noted of a resource's score on a node. */
 export function contributionsOn(recorder: Recorder, resource: Resource, node: Node): Contribution[] {
   return (recorder.contributions.get(resource) ?? []).filter((entry) => entry.node === node);
 }
 
-/** The score that decided; undefined where the node was not in question. */
+/** The deciding score; undefined if the node was not allowed. */
 export function scoreFor(recorder: Recorder, resource: Resource, node: Node): number | undefined {
   const score = recorder.choices.get(resource)?.scores[node.index] ?? resource.allowed.scores[node.index] ?? ABSENT;
   return score === ABSENT ? undefined : score;
 }
 
-/** What took a node out of question, as it was noted; of several, the first that forbade it. */
+/** The first recorded reason that banned a node. */
 export function recordedBan(cluster: Cluster, recorder: Recorder, resource: Resource, node: Node): Reason | undefined {
   const entries = contributionsOn(recorder, resource, node);
   const forbidding = entries.find((entry) => entry.after <= -INFINITY) ?? entries.find((entry) => entry.after < 0);
   if (forbidding?.reason.code !== "dependent") return forbidding?.reason;
-  // What the dependent has against the node says more than that it has something.
+  // The dependent's own reason is more specific.
   return dependentAgainst(cluster, resource, node) ?? forbidding.reason;
 }
 
-/** Why nothing may be done about a resource; empty when it is managed. */
+/** Why a resource is unmanaged; empty if it is managed. */
 export function unmanagedWhy(cluster: Cluster, resource: Resource): Reason[] {
   const { fencingEnabled, maintenance } = cluster.properties;
   if (fencingEnabled && !cluster.haveFencing) return [noDevice(cluster)];
@@ -70,7 +69,7 @@ function removedWhy(cluster: Cluster, resource: Resource): Reason {
   return { ...about("removed", option, text, id), resource: resource.id };
 }
 
-/** The same for a failure, a lost ticket or a second place that forbids all further action. */
+/** Why a resource is blocked: a failure, a lost ticket, or multiple-active=block. */
 function blockedWhy(cluster: Cluster, resource: Resource): Reason[] {
   if (!resource.blocked) return [];
   for (const part of layers(resource)) {
@@ -92,7 +91,7 @@ function blockedWhy(cluster: Cluster, resource: Resource): Reason[] {
   return [{ ...failure, text }];
 }
 
-/** In a group or bundle, what blocks one member blocks all. */
+/** In a group or bundle, one blocked member blocks all. */
 function blockedWithSibling(cluster: Cluster, resource: Resource): Reason[] {
   const sibling = resource.parent?.children.find((one) => one !== resource && one.activeNodes.length > 1);
   if (sibling === undefined) return [];
@@ -120,7 +119,7 @@ function about(code: string, option: string, text: string, id: string | undefine
   return { code, text, option, ...given({ element: id }) };
 }
 
-/** What keeps a resource off a node: as it was noted, or else as the state tells. */
+/** Why a resource cannot run on a node: the recorded reason, or else one derived from the state. */
 export function whyNotOn(cluster: Cluster, recorder: Recorder, resource: Resource, node: Node): Reason | undefined {
   const unusable = nodeReason(cluster, node);
   if (unusable !== undefined) return unusable;
@@ -129,7 +128,7 @@ export function whyNotOn(cluster: Cluster, recorder: Recorder, resource: Resourc
   return noted ?? exclusionReason(cluster, resource, node);
 }
 
-/** Why a resource is nowhere. Never empty. */
+/** Why a resource is unassigned. Never empty. */
 export function whyNowhere(cluster: Cluster, recorder: Recorder, resource: Resource): Reason[] {
   const asked = targetRoleReason(cluster, resource);
   if (asked !== undefined) return [asked];
@@ -150,7 +149,6 @@ export function whyNowhere(cluster: Cluster, recorder: Recorder, resource: Resou
   return [general ?? { code: "no-node", text: "no node is left that may run it" }];
 }
 
-/** All is to be stopped. */
 export function stopAllReason(cluster: Cluster): Reason {
   const id = propertyElement(cluster, "stop-all-resources");
   return about("stop-all", "stop-all-resources", `stop-all-resources is true${idText(id)}`, id);

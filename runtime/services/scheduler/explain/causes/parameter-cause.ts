@@ -1,4 +1,4 @@
-// Which parameter changed. The history keeps digests only; the way back to a name is by what a digest covers.
+// Infers which parameter changed. The history has only digests, so names are deduced from what each digest covers.
 
 import { given } from "../../../../kernel/objects.ts";
 import { RESTART_REQUESTED } from "../../../../model/edits/restart.ts";
@@ -8,20 +8,20 @@ import type { Cluster, HistoryResource, ParameterChange, Resource } from "../../
 import { currentNode } from "../../state/tree.ts";
 import type { Recorder } from "../recorder.ts";
 
-/** What is recorded of a resource where it runs. */
+/** The resource's history on its current node. */
 function historyHere(resource: Resource): readonly HistoryResource[] {
   const ids = [resource.id, resource.historyId, resource.configId];
   return (currentNode(resource)?.history ?? []).filter((entry) => ids.includes(entry.id));
 }
 
-/** Another class, provider or type than that which was started. */
+/** True if class, provider or type differ from those that were started. */
 export function agentDiffers(resource: Resource): boolean {
   return historyHere(resource).some(({ element }) =>
     ["class", "provider", "type"].some((name) => element.attributes[name] !== resource.config.attributes[name]),
   );
 }
 
-/** What was found to have changed, as narrowly as that can be told. */
+/** Names the changed parameters as precisely as possible. */
 export function changedParameters(cluster: Cluster, recorder: Recorder, resource: Resource): Reason {
   const change = recorder.changed.get(resource);
   const about = {
@@ -42,7 +42,7 @@ export function changedParameters(cluster: Cluster, recorder: Recorder, resource
   return { ...about, text: `${which} changed since it was started` };
 }
 
-/** Without the parameter that was added, the digest is the old one. */
+/** Finds the parameter without which the digest equals the recorded one. */
 function addedParameter(cluster: Cluster, { operation, digests }: ParameterChange): string | undefined {
   const recorded = operation.element.attributes["op-digest"];
   const parameters = digests.parameters();
@@ -52,7 +52,7 @@ function addedParameter(cluster: Cluster, { operation, digests }: ParameterChang
   });
 }
 
-/** The agent's list of those that need a restart bounds which one it can be. */
+/** The agent's list of non-reloadable parameters narrows the candidates. */
 function restartNames({ operation, digests }: ParameterChange): string[] {
   if (digests.verdict !== "restart" || restartDigestOf(operation) === undefined) return [];
   const list = operation.element.attributes["op-force-restart"]?.trim() ?? "";

@@ -1,4 +1,4 @@
-// Why a resource may not be on a node, or nowhere at all: the first thing that forbids it, the gravest first.
+// Derives from the final state why a resource is banned from a node, trying the most serious reasons first.
 
 import { given } from "../../../../kernel/objects.ts";
 import { formatScore, INFINITY } from "../../../../model/values/score.ts";
@@ -22,7 +22,7 @@ import {
 import type { Contribution, Recorder } from "../recorder.ts";
 import { connectionReason, kindReason } from "./kind-cause.ts";
 
-/** What keeps a resource off a node; undefined when nothing forbids it there. */
+/** Undefined if the resource may run on the node. */
 export function exclusionReason(cluster: Cluster, resource: Resource, node: Node): Reason | undefined {
   const unusable = nodeReason(cluster, node);
   if (unusable !== undefined) return unusable;
@@ -51,7 +51,7 @@ export function exclusionReason(cluster: Cluster, resource: Resource, node: Node
   );
 }
 
-/** A node that is in no table of the resource's. */
+/** For a node that is not among the resource's allowed nodes. */
 function notInQuestion(cluster: Cluster, resource: Resource, node: Node): Reason {
   if (cluster.properties.symmetric) return kindReason(resource, node);
   const id = propertyElement(cluster, "symmetric-cluster");
@@ -63,13 +63,12 @@ function notInQuestion(cluster: Cluster, resource: Resource, node: Node): Reason
   };
 }
 
-/** What a node begins with, before anything speaks for or against it. */
 function baseScore({ name, baseScore: score }: Node): Reason | undefined {
   if (score >= 0) return undefined;
   return { code: "base-score", text: `the score of ${name} itself is ${formatScore(score)}`, node: name, score };
 }
 
-/** Only what belongs into a bundle runs inside of it. */
+/** Only a bundle's own resource runs on its nodes. */
 function insideBundle(resource: Resource, node: Node): Reason | undefined {
   const connection = node.remote;
   if (connection === undefined || !isBundleNode(node)) return undefined;
@@ -121,14 +120,13 @@ function colocationAgainst(cluster: Cluster, resource: Resource, node: Node): Re
   return undefined;
 }
 
-/** With a placement strategy, what nothing else forbids is a matter of capacity. */
+/** With a placement strategy, a ban without another cause is due to capacity. */
 function noCapacity(cluster: Cluster, resource: Resource, node: Node): Reason | undefined {
   if (cluster.properties.placement === "default" || resource.utilization.size === 0) return undefined;
   const text = `${node.name} has too little capacity left for it`;
   return { code: "utilization", text, node: node.name };
 }
 
-/** A clone has as many instances there as it may. */
 function instancesEnough(resource: Resource, node: Node): Reason | undefined {
   for (let part: Resource | undefined = resource; part !== undefined; part = part.parent) {
     const { clone, allowed, id } = part;
@@ -138,7 +136,7 @@ function instancesEnough(resource: Resource, node: Node): Reason | undefined {
   return undefined;
 }
 
-/** What speaks most for moving from one node to another, of all that was noted. */
+/** The recorded reason that most favours `to` over `from`. */
 export function attraction(recorder: Recorder, resource: Resource, from: Node, to: Node): Reason | undefined {
   const entries = recorder.contributions.get(resource) ?? [];
   const sum = (node: Node, key: string) =>
@@ -161,7 +159,7 @@ function gain({ before, after }: Contribution): number {
   return after - (before ?? 0);
 }
 
-/** What has to be with a resource, however many constraints lie between, may forbid a node to it. */
+/** A ban on any transitively colocated dependent also bans the resource. */
 export function dependentAgainst(cluster: Cluster, resource: Resource, node: Node): Reason | undefined {
   for (const other of resource.methods.colocated(resource, undefined, [])) {
     if (other === resource || contains(other, resource)) continue;
@@ -172,7 +170,7 @@ export function dependentAgainst(cluster: Cluster, resource: Resource, node: Nod
       failedForGood(cluster, other, node);
     if (reason === undefined) continue;
     const text = `${other.id} has to be with it and may not run on ${node.name}: ${reason.text.replace(/^its /, "the ")}`;
-    // What a node is stays as it is, whoever has it against the node.
+    // The remote-node code is kept, because no change can remedy it.
     const code = reason.code === "remote-node" ? reason.code : "dependent";
     return { ...reason, code, text, resource: other.id };
   }
@@ -184,7 +182,7 @@ function failedForGood(cluster: Cluster, resource: Resource, node: Node): Reason
   return failure === undefined ? undefined : { ...failure, code: "failed-for-good" };
 }
 
-/** What is missing everywhere alike: a ticket, or what it must be with. */
+/** A reason common to all nodes: a missing ticket or an inactive primary. */
 export function missingEverywhere(cluster: Cluster, resource: Resource): Reason | undefined {
   return ticketMissing(resource) ?? missingPrimary(cluster, resource);
 }

@@ -1,4 +1,4 @@
-// Why an instance of a promotable clone is promoted, or is not.
+// Explains why an instance of a promotable clone is or is not promoted.
 
 import { given } from "../../../../kernel/objects.ts";
 import { formatScore, INFINITY } from "../../../../model/values/score.ts";
@@ -18,16 +18,15 @@ import { layers } from "../action-notes.ts";
 import { idText, metaElement, nodeAttributeElement } from "../option-elements.ts";
 import { nodeReason } from "../reason.ts";
 
-/** What was found when the instance had its turn. */
+/** The state when the instance was considered for promotion. */
 export interface PromotionTurn {
   readonly chosen: boolean;
-  /** Fewer than promoted-max were promoted by then. */
+  /** Fewer than promoted-max instances had been chosen. */
   readonly room: boolean;
   /** Without quorum, nothing more is promoted. */
   readonly frozen: boolean;
 }
 
-/** What an agent says of being promoted on a node. */
 export function promotionScoreReason(instance: Resource, node: Node): Reason {
   const primitive = firstPrimitive(instance);
   const names = [`master-${primitive.id}`, `master-${stripInstance(primitive.id)}`];
@@ -43,7 +42,6 @@ function firstPrimitive(resource: Resource): Resource {
   return child === undefined ? resource : firstPrimitive(child);
 }
 
-/** See the head of the file. */
 export function promotionReason(
   cluster: Cluster,
   instance: Resource,
@@ -73,7 +71,7 @@ export function promotionReason(
   return notPossible(cluster, instance, node);
 }
 
-/** The target-role that keeps an instance from being promoted, of the outermost that has it: what is inside inherits it. */
+/** The target-role that prevents promotion, attributed to the outermost resource that has it. */
 export function roleLimit(cluster: Cluster, instance: Resource): Reason | undefined {
   const parts = layers(instance);
   const limits = (part: Resource) => ["Unpromoted", "Slave", "Stopped"].some((role) => isRole(part, role));

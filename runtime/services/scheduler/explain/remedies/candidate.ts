@@ -1,35 +1,33 @@
-// One thing that could be changed to get what is wished for.
+// Candidate changes for the remedy search.
 
 import type { CibEdit } from "../../../../kernel/messages.ts";
 import { given } from "../../../../kernel/objects.ts";
 import type { EditResult } from "../../../../model/edits/plan.ts";
 
-/** One thing that could be changed to get what is wished for. */
 export interface Proposal {
   readonly edits: readonly CibEdit[];
-  /** What it is, as a clause: "clear the fail-count of db on n1". */
+  /** As a clause: "clear the fail-count of db on n1". */
   readonly text: string;
-  /** The command that does it (and perhaps a little more). */
+  /** The command that makes this change, and possibly more. */
   readonly command?: string;
   /** Id of the constraint that it deletes. */
   readonly deletes?: string;
-  /** Makes room for more, which something else may take as well: together with everything else it can do harm. */
+  /** Raises a limit, which other resources may use too: harmful in combination with everything else. */
   readonly widens?: boolean;
-  /** Of those with the same word, each takes the others back. */
+  /** Proposals with the same key are mutually exclusive. */
   readonly instead?: string;
 }
 
-/** A proposal, with how much a person gives up by it: 1 for what passes anyway, 20 for what puts data at risk. */
+/** A proposal with its cost: from 1 for transient state to 20 for a risk to data. */
 export interface Candidate extends Proposal {
   readonly weight: number;
 }
 
-/** Gives each the same weight. */
 export function weighed(weight: number, proposals: readonly Proposal[]): Candidate[] {
   return proposals.map((proposal) => ({ ...proposal, weight }));
 }
 
-/** Adds a proposal, where the edits are possible and change something. */
+/** Adds a proposal unless its edits are refused or empty. */
 export function offer(list: Proposal[], result: EditResult, text: string, command?: string, instead?: string): void {
   if ("refused" in result || result.edits.length === 0) return;
   list.push({ edits: result.edits, text, ...given({ command, instead }) });

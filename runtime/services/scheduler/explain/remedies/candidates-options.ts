@@ -1,4 +1,4 @@
-// Options of resources and of the cluster that could be changed to bring a resource to a node: one candidate an option.
+// Candidate changes of resource and cluster options, one for each option.
 
 import { childrenNamed, type Element, element } from "../../../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../../../kernel/messages.ts";
@@ -12,7 +12,7 @@ import { isTrue } from "../../../../model/values/text.ts";
 import { type Candidate, offer, type Proposal, weighed } from "./candidate.ts";
 import type { Neighbour } from "./neighbours.ts";
 
-/** Meta attributes that can keep a resource off a node, or on another. */
+/** Meta attributes that can keep a resource off a node, or pin it to another. */
 const HINDERING = [
   "is-managed",
   "maintenance",
@@ -22,7 +22,7 @@ const HINDERING = [
   "multiple-active",
 ];
 
-/** The resource and what it stands in, each with its path. */
+/** The resource and its ancestors, with their paths. */
 function layers(place: ResourcePlace): { readonly element: Element; readonly path: CibPath }[] {
   const outer = place.parents.map((parent, i) => ({
     element: parent,
@@ -31,7 +31,6 @@ function layers(place: ResourcePlace): { readonly element: Element; readonly pat
   return [{ element: place.element, path: place.path }, ...outer];
 }
 
-/** Options of a resource and of what it stands in. */
 export function resourceOptions(cib: Element, neighbour: Neighbour): Proposal[] {
   const list: Proposal[] = [];
   for (const { element: part, path } of layers(neighbour.place)) {
@@ -55,12 +54,11 @@ export function resourceOptions(cib: Element, neighbour: Neighbour): Proposal[] 
   return list;
 }
 
-/** More room for a resource: more instances of what it stands in. */
+/** Proposals to raise the instance limits of an enclosing clone or bundle. */
 export function roomOptions(cib: Element, neighbour: Neighbour): Proposal[] {
   return layers(neighbour.place).flatMap(({ element: part, path }) => moreInstances(cib, part, path));
 }
 
-/** One instance more of a clone or a bundle, altogether or on one node. */
 function moreInstances(cib: Element, part: Element, path: CibPath): Proposal[] {
   const id = part.attributes["id"] ?? "";
   if (part.name === "bundle") {
@@ -72,7 +70,7 @@ function moreInstances(cib: Element, part: Element, path: CibPath): Proposal[] {
   }
   if (part.name !== "clone" && part.name !== "master") return [];
   const home = metaTarget({ element: part, path });
-  // Two instances that nothing tells apart have no place on one node.
+  // Anonymous instances cannot share a node.
   const unique = isTrue(readOption(home, "globally-unique"));
   return ["clone-max", ...(unique ? ["clone-node-max"] : [])].flatMap((option): Proposal[] => {
     const now = readOption(home, option);
@@ -81,7 +79,7 @@ function moreInstances(cib: Element, part: Element, path: CibPath): Proposal[] {
   });
 }
 
-/** One more than now. */
+/** Increments an option. */
 function raised(cib: Element, home: OptionTarget, id: string, option: string): Proposal[] {
   const more = Number(readOption(home, option) ?? 1) + 1;
   if (Number.isNaN(more)) return [];
@@ -89,7 +87,7 @@ function raised(cib: Element, home: OptionTarget, id: string, option: string): P
   return [{ edits: setOption(cib, home, option, String(more)), text: `raise ${option} of ${id} to ${more}`, command }];
 }
 
-/** A target-role that keeps an instance from being promoted. */
+/** Proposals to delete a target-role that prevents promotion. */
 export function promotedRole(neighbour: Neighbour): Proposal[] {
   return layers(neighbour.place).flatMap(({ element: part, path }): Proposal[] => {
     const id = part.attributes["id"] ?? "";
@@ -101,7 +99,7 @@ export function promotedRole(neighbour: Neighbour): Proposal[] {
   });
 }
 
-/** More promoted instances at once, which not every service can stand. */
+/** Proposals to allow more promoted instances, which not every service tolerates. */
 export function morePromoted(cib: Element, neighbour: Neighbour): Proposal[] {
   const list: Proposal[] = [];
   for (const { element: part, path } of layers(neighbour.place)) {
@@ -126,7 +124,6 @@ export function morePromoted(cib: Element, neighbour: Neighbour): Proposal[] {
   return list;
 }
 
-/** Defaults that hold for all resources. */
 export function defaultOptions(cib: Element): Proposal[] {
   const home = defaultsTarget(cib);
   return ["target-role", ...HINDERING].flatMap((option): Proposal[] => {
@@ -138,7 +135,7 @@ export function defaultOptions(cib: Element): Proposal[] {
   });
 }
 
-/** More room on the node: what it has, and what the resource and those beside it need. */
+/** Proposals to raise a node's capacity by what the resource and its neighbours need. */
 export function capacities(neighbours: readonly Neighbour[], node: AnyNode): Proposal[] {
   const { element: entry } = node;
   if (entry === undefined) return [];
@@ -181,18 +178,18 @@ export function capacities(neighbours: readonly Neighbour[], node: AnyNode): Pro
   });
 }
 
-/** Properties that can keep everything where it is, or off. */
+/** Properties that can freeze or stop all resources. */
 const PASSING = ["maintenance-mode", "stop-all-resources", "is-managed-default"];
 const LASTING = ["node-health-strategy", "shutdown-lock", "symmetric-cluster"];
-/** Without these, nodes are filled beyond what they have, or run what others run too. */
+/** Without these, nodes are overcommitted or resources run twice. */
 const GUARDING = ["placement-strategy", "no-quorum-policy"];
 
-/** Properties of the whole cluster, the riskiest last. Switching fencing off is never among them. */
+/** Proposals to delete cluster properties, the riskiest last. Disabling fencing is never proposed. */
 export function clusterOptions(cib: Element): Candidate[] {
   const deleted = (names: readonly string[]): Proposal[] => {
     const list: Proposal[] = [];
     for (const name of names) {
-      // What other programs wrote is taken back too, if this one knows the option.
+      // Properties that other tools wrote are included, if they are known here.
       const command = commandLine("property", "delete", name);
       offer(list, propertyEdits(cib, name, undefined, true), `delete the property ${name}`, command);
     }

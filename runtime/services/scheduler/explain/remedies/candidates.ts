@@ -1,5 +1,4 @@
-// Changes of a CIB that could bring a resource to a node: what a person would try, the gentlest first. None of them is known to
-// help; the search in smallest-change.ts finds that out by trying.
+// Lists the CIB changes that might bring a resource to a node, least invasive first. The search in smallest-change.ts tests which of them help.
 
 import { childNamed, childrenNamed, type Element, element } from "../../../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../../../kernel/messages.ts";
@@ -23,11 +22,10 @@ import {
 import { type Goal, isPromotable } from "./goal.ts";
 import { type Neighbour, neighboursOf, referencedIds } from "./neighbours.ts";
 
-/** More failed resources than these are not looked at for what put a node in standby. */
+/** Bounds the failed resources considered as the cause of an on-fail=standby. */
 const MAX_FAILED = 4;
 const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
 
-/** All that could be tried, gentlest first. */
 export function candidatesFor(
   cib: Element,
   neighbours: readonly Neighbour[],
@@ -41,7 +39,7 @@ export function candidatesFor(
   const state = nodeState(cib, node.id);
   const promoted = goal === "promoted";
   const [moves, others] = locations(cib, neighbours, node);
-  // A remote node has the name of its connection, and is there when that runs.
+  // A remote node is named after its connection, and is online when that runs.
   const connection = neighboursOf(cib, node.name).slice(0, 1);
   const beside = neighbours.slice(1);
   return [
@@ -90,7 +88,7 @@ export function candidatesFor(
   ];
 }
 
-/** What takes a resource off a node, the gentlest first. */
+/** Candidates that take a resource off a node. */
 function against(cib: Element, own: Neighbour, node: AnyNode): Candidate[] {
   const list: Proposal[] = [];
   const { id, movable } = own;
@@ -115,7 +113,7 @@ function against(cib: Element, own: Neighbour, node: AnyNode): Candidate[] {
   ];
 }
 
-/** Where a preference does not suffice, because it is held where it is, it can be forbidden there. */
+/** Bans the current node, for a resource that is pinned too strongly for a preference to move it. */
 function leaving(cib: Element, { movable }: Neighbour, node: AnyNode): Proposal[] {
   const moved = moveEdits(cib, movable, {});
   if ("refused" in moved) return [];
@@ -125,7 +123,7 @@ function leaving(cib: Element, { movable }: Neighbour, node: AnyNode): Proposal[
   return [{ edits: moved.edits, text: `forbid ${from} to ${movable}`, command, instead: moveOf(movable) }];
 }
 
-/** A failure with on-fail=standby of something else keeps all off the node, for as long as it is recorded. */
+/** Another resource's failure with on-fail=standby bans the node for as long as it is in the history. */
 function failStandby(neighbours: readonly Neighbour[], node: AnyNode, state: Element | undefined): Proposal[] {
   const known = neighbours.flatMap(primitivesOf);
   return historyOf(state)
@@ -140,7 +138,7 @@ function failStandby(neighbours: readonly Neighbour[], node: AnyNode, state: Ele
     .slice(0, MAX_FAILED);
 }
 
-/** What is recorded of each resource on a node, with the path below the node's state. */
+/** A node's resource histories, with their paths below <node_state>. */
 function historyOf(state: Element | undefined): { readonly entry: Element; readonly path: CibPath }[] {
   return childrenNamed(state, "lrm").flatMap((lrm) =>
     childrenNamed(lrm, "lrm_resources").flatMap((section) =>
@@ -160,7 +158,6 @@ function statePath(node: AnyNode): CibPath {
   return [{ name: "status" }, { name: "node_state", id: node.id }];
 }
 
-/** Attributes that last until the node leaves. */
 function transientPairs(
   node: AnyNode,
   state: Element | undefined,
@@ -175,7 +172,6 @@ function transientPairs(
   );
 }
 
-/** Each primitive of a resource, by the ids under which failures and history know it. */
 function primitivesOf(neighbour: Neighbour): string[] {
   const collect = (part: Element): string[] =>
     part.name === "primitive" ? [part.attributes["id"] ?? ""] : part.children.flatMap(collect);
@@ -200,7 +196,7 @@ function clearFailures(neighbour: Neighbour, node: AnyNode, state: Element | und
   return [{ edits, text, command: commandLine("resource", "cleanup", neighbour.id, "--node", node.name) }];
 }
 
-/** A failure that does not pass by itself stands in the history. */
+/** A hard failure remains in the history. */
 function forgetHistory(neighbour: Neighbour, node: AnyNode, state: Element | undefined): Proposal[] {
   const primitives = primitivesOf(neighbour);
   const edits = historyOf(state)
@@ -211,7 +207,7 @@ function forgetHistory(neighbour: Neighbour, node: AnyNode, state: Element | und
   return [{ edits, text, command: commandLine("resource", "cleanup", neighbour.id, "--node", node.name) }];
 }
 
-/** After a stop that failed, nothing may be done any more, wherever that was. Most likely it still runs there. */
+/** A failed stop blocks the resource, on whichever node it happened. It probably still runs there. */
 function unblock(cib: Element, neighbour: Neighbour): Proposal[] {
   const primitives = primitivesOf(neighbour);
   const states = childrenNamed(childNamed(cib, "status"), "node_state");
@@ -236,7 +232,6 @@ function unblock(cib: Element, neighbour: Neighbour): Proposal[] {
   });
 }
 
-/** Neither done, nor found stopped or promoted. */
 function isFailure(result: string | undefined): boolean {
   return !["0", "7", "8", undefined].includes(result);
 }
@@ -279,9 +274,9 @@ function nodeStates(cib: Element, node: AnyNode, state: Element | undefined): Pr
   return list;
 }
 
-/** Brings a node back that is away, or is about to leave. */
+/** Proposes to bring back a node that is offline or shutting down. */
 function joining(node: AnyNode, state: Element | undefined): Proposal[] {
-  // A remote node is there when its connection is.
+  // A remote node is online when its connection runs.
   if (node.element === undefined || node.element.attributes["type"] === "remote") return [];
   const edits: CibEdit[] = transientPairs(node, state)
     .filter(({ pair }) => ["shutdown", "terminate"].includes(pair.attributes["name"] ?? ""))
@@ -298,7 +293,7 @@ function joining(node: AnyNode, state: Element | undefined): Proposal[] {
   return [{ edits, text: `start Systole on ${node.name}, so that it joins the cluster` }];
 }
 
-/** Of all moves of one resource, and what takes them back, only the last counts. */
+/** Moves and clears of one resource are mutually exclusive. */
 const moveOf = (id: string) => `move ${id}`;
 
 function preference(cib: Element, neighbour: Neighbour, node: AnyNode, promoted: boolean): Proposal[] {
@@ -340,7 +335,7 @@ function tickets(cib: Element, neighbours: readonly Neighbour[]): Proposal[] {
   });
 }
 
-/** What moves left behind, and all other preferences that may be in the way. */
+/** Proposals to clear moves, and to delete other location constraints that may be in the way. */
 function locations(cib: Element, neighbours: readonly Neighbour[], node: AnyNode): [Proposal[], Proposal[]] {
   const all = childrenNamed(childNamed(childNamed(cib, "configuration"), "constraints"), "rsc_location");
   const concerned = all.filter((location) => {

@@ -1,32 +1,31 @@
-// What a change does besides what is wished for: the plan with it beside the plan without it. What happens anyway is no effect of it.
+// Computes the side effects of a change, as the difference between the plans with and without it.
 
 import { given } from "../../../../kernel/objects.ts";
 import type { Schedule } from "../../result.ts";
 import { byPrimitive, type Goal, type PrimitivePlan } from "./goal.ts";
 
-/** What happens to a resource, or to a node ("fences"); "waits": it would have started, and has no node now. */
+/** "fences" applies to a node, the others to a resource. "waits": it would have started, but now has no node. */
 export const EFFECTS = ["fences", "stops", "waits", "demotes", "restarts", "moves", "promotes", "starts"] as const;
 export type EffectKind = (typeof EFFECTS)[number];
 
-/** One thing that a change does besides. */
 export interface Effect {
   readonly effect: EffectKind;
   /** The primitive; absent when a node is fenced. */
   readonly resource?: string;
-  /** Where it happens; where it runs now, for a move. */
+  /** For a move, the source node. */
   readonly node: string;
   /** Where a resource moves to. */
   readonly to?: string;
 }
 
-/** What is wished for is no effect of its own. */
+/** The desired outcome, which is not a side effect. */
 export interface Wish {
   readonly primitives: readonly string[];
   readonly node: string;
   readonly goal: Goal;
 }
 
-/** How much each is to be avoided. To start or promote something more is hardly a harm. */
+/** The cost of each side effect. */
 const HARM: Readonly<Record<EffectKind, number>> = {
   fences: 50,
   stops: 12,
@@ -38,7 +37,7 @@ const HARM: Readonly<Record<EffectKind, number>> = {
   starts: 0,
 };
 
-/** What a plan makes of a primitive on a node. */
+/** A plan's outcome for a primitive on a node. */
 type Fate = "kept" | "restarted" | "gone" | "started" | "absent";
 
 interface Fates {
@@ -51,7 +50,7 @@ interface Fates {
 
 const KNOWN_FATES = new WeakMap<Schedule, ReadonlyMap<string, Fates>>();
 
-/** The nodes that a plan switches off or restarts: everything there is gone afterwards, also what could not be stopped. */
+/** The nodes that a plan fences. Everything there stops, including what could not be stopped. */
 export function fencedBy(plan: Schedule): ReadonlySet<string> {
   const fences = plan.graph.synapses.filter(({ action }) => action.operation === "stonith" && action.downed);
   return new Set(fences.flatMap(({ action }) => action.node ?? []));
@@ -89,7 +88,7 @@ function fatesIn({ placements, actions }: PrimitivePlan, fenced: ReadonlySet<str
 
 const NONE: Fates = { runs: new Map(), promoted: new Set(), promotedNow: new Set() };
 
-/** What the change does besides the wish, the worst first. */
+/** Side effects, worst first. */
 export function effectsOf(before: Schedule, after: Schedule, wish?: Wish): Effect[] {
   const [old, next] = [fatesOf(before), fatesOf(after)];
   const list: Effect[] = [];
@@ -118,7 +117,7 @@ function ofPrimitive(resource: string, old: Fates, next: Fates): Effect[] {
     if (is(node) === "restarted" && was(node) === "kept") list.push({ effect: "restarts", resource, node });
     if (!runs(was(node)) || runs(is(node))) continue;
     const to = gained.shift();
-    // What does not run yet only starts somewhere else.
+    // A resource that is not running yet merely starts elsewhere.
     if (was(node) === "started") {
       if (to === undefined) list.push({ effect: "waits", resource, node });
     } else list.push({ effect: to === undefined ? "stops" : "moves", resource, node, ...given({ to }) });
@@ -129,7 +128,7 @@ function ofPrimitive(resource: string, old: Fates, next: Fates): Effect[] {
     if (next.promoted.has(node)) continue;
     const to = raised.shift();
     const stays = old.promotedNow.has(node) && runs(is(node));
-    // Where it stops or moves, that says enough.
+    // A stop or move already implies the demotion.
     if (to === undefined && stays) list.push({ effect: "demotes", resource, node });
     if (to !== undefined) list.push({ effect: "promotes", resource, node: to });
   }
@@ -137,12 +136,11 @@ function ofPrimitive(resource: string, old: Fates, next: Fates): Effect[] {
   return list;
 }
 
-/** How much a change is to be avoided for what it does besides. */
 export function harmOf(effects: readonly Effect[]): number {
   return effects.reduce((sum, { effect }) => sum + HARM[effect], 0);
 }
 
-/** So many are named; the rest is counted. */
+/** Further effects are only counted. */
 const MAX_NAMED = 4;
 
 const WORDS: Readonly<Record<EffectKind, (resource: string, node: string, to: string) => string>> = {

@@ -1,33 +1,32 @@
-// The part of a CIB that has a say in where one resource is: what constraints tie it to, and what all depend on (fence devices,
-// connections to nodes, failures that put a node out of use). A plan of that part is made in a fraction of the time, and places the
-// resource as the plan of the whole does. One thing is lost: where all else is equal, the node with fewer resources is taken.
+// Slices a CIB down to what can affect one resource's placement: the resources tied to it by constraints, and those that all depend on (fence devices, remote
+// connections, failures that disable a node). A slice is scheduled much faster, with the same placement, except for the tie-break that prefers the node with
+// fewer resources.
 
 import { childNamed, childrenNamed, type Element, withChildren } from "../../../../kernel/cib/element.ts";
 import { hasReferences } from "../../state/own-references.ts";
 import { stripInstance } from "../../state/tree.ts";
 import { referencedIds } from "./neighbours.ts";
 
-/** A part of a CIB. */
 export interface Excerpt {
   readonly cib: Element;
   /** Nothing was left out. */
   readonly whole: boolean;
-  /** So much of the resources is in it, from 0 to 1. */
+  /** The fraction of the resources included. */
   readonly share: number;
 }
 
-/** One outermost resource. */
+/** A top-level resource. */
 interface Entry {
   readonly element: Element;
   readonly ids: readonly string[];
-  /** All plans need it. */
+  /** Included in every excerpt. */
   readonly general: boolean;
 }
 
-/** What is recorded of resources on a node, by id, with the place in the document. */
+/** A node's resource histories by id, with their positions. */
 interface History {
   readonly byId: ReadonlyMap<string, readonly (readonly [place: number, entry: Element])[]>;
-  /** Of what is not configured, or made by a bundle. */
+  /** Histories of orphaned and implicit bundle resources. */
   readonly others: readonly (readonly [place: number, entry: Element])[];
 }
 
@@ -39,7 +38,7 @@ function idsBelow(part: Element): string[] {
   return [...(own === undefined ? [] : [own]), ...below.flatMap(idsBelow)];
 }
 
-/** A pair with that name, and that value where one is given, anywhere below. */
+/** True if an nvpair with that name (and value, if given) is anywhere below. */
 function says(part: Element, name: string, value?: string): boolean {
   const { attributes } = part;
   if (part.name === "nvpair" && attributes["name"] === name && (value === undefined || attributes["value"] === value)) {
@@ -48,14 +47,13 @@ function says(part: Element, name: string, value?: string): boolean {
   return part.children.some((child) => says(child, name, value));
 }
 
-/** An operation did not end as it was meant to. */
 function failed({ attributes }: Element): boolean {
   const wanted = /^\d+:\d+:(\d+):/.exec(attributes["transition-key"] ?? "")?.[1];
   const result = attributes["rc-code"] ?? "0";
   return wanted === undefined ? !["0", "7", "8"].includes(result) : result !== wanted;
 }
 
-/** The primitives of a resource, each with what its template says. */
+/** The attributes of a resource's primitives, merged with their templates'. */
 function primitivesBelow(part: Element, templates: ReadonlyMap<string, Element>): Element["attributes"][] {
   if (part.name !== "primitive") return part.children.flatMap((child) => primitivesBelow(child, templates));
   return [{ ...templates.get(part.attributes["template"] ?? "")?.attributes, ...part.attributes }];
@@ -65,17 +63,16 @@ function historyEntries(state: Element): readonly Element[] {
   return childNamed(childNamed(state, "lrm"), "lrm_resources")?.children ?? [];
 }
 
-/** All excerpts of one CIB. */
 export class Excerpts {
   readonly #cib: Element;
   readonly #entries: readonly Entry[] = [];
   readonly #owner = new Map<string, number>();
-  /** For each entry, the first of those that it is tied to. */
+  /** Union-find forest of the entries that constraints tie together. */
   readonly #tied: number[] = [];
   readonly #histories = new Map<Element, History>();
   readonly #constraints: readonly { readonly element: Element; readonly ids: readonly string[] }[] = [];
   readonly #known = new Map<number, Excerpt>();
-  /** Everything has a say in everything. */
+  /** Set if any resource may affect any other. */
   readonly #undivided: boolean;
 
   constructor(cib: Element) {
@@ -97,7 +94,7 @@ export class Excerpts {
       const ids = idsBelow(element);
       const primitives = primitivesBelow(element, templates);
       const isDevice = primitives.some((attributes) => attributes["class"] === "stonith");
-      // It matters that there is one.
+      // One fence device must remain, so that fencing is possible.
       const needed = isDevice && (unfencing || !device);
       device ||= isDevice;
       const connects = primitives.some(({ type }) => type === "remote") || says(element, "remote-node");
@@ -155,7 +152,6 @@ export class Excerpts {
     }
   }
 
-  /** The part that has a say in where the resource is. */
   of(resource: string): Excerpt {
     const owner = this.#owner.get(resource) ?? this.#owner.get(stripInstance(resource));
     if (this.#undivided || owner === undefined) return { cib: this.#cib, whole: true, share: 1 };

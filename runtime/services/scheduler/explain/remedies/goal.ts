@@ -1,4 +1,4 @@
-// What may be wished for a resource, and whether a plan does it.
+// Goals of the remedy search, and the test whether a plan reaches one.
 
 import { childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
 import { findResource } from "../../../../model/edits/plan.ts";
@@ -7,10 +7,10 @@ import type { GraphAction } from "../../../transition.ts";
 import type { Placement, Schedule } from "../../result.ts";
 import { stripInstance } from "../../state/tree.ts";
 
-/** What may be wished for: that a resource runs on a node, is promoted there, or is not there. */
+/** The resource runs on a node, is promoted there, or is absent from it. */
 export type Goal = "runs" | "promoted" | "absent";
 
-/** What a plan does with one primitive, all its instances together. */
+/** The placements and actions of all instances of one primitive. */
 export interface PrimitivePlan {
   readonly placements: readonly Placement[];
   readonly actions: readonly GraphAction[];
@@ -18,7 +18,6 @@ export interface PrimitivePlan {
 
 const KNOWN_PLANS = new WeakMap<Schedule, ReadonlyMap<string, PrimitivePlan>>();
 
-/** What a plan does, by primitive. */
 export function byPrimitive(plan: Schedule): ReadonlyMap<string, PrimitivePlan> {
   const known = KNOWN_PLANS.get(plan);
   if (known !== undefined) return known;
@@ -37,7 +36,7 @@ export function byPrimitive(plan: Schedule): ReadonlyMap<string, PrimitivePlan> 
   return list;
 }
 
-/** Whether a plan does with the resource (all primitives of it, one instance each) what is wished for on the node. */
+/** True if one instance of each of the resource's primitives reaches the goal on the node. */
 export function isReached(cib: Element, resource: string, node: string, goal: Goal, plan: Schedule): boolean {
   const place = findResource(cib, resource);
   const primitives = "refused" in place ? [] : primitiveIds(place.element);
@@ -45,18 +44,15 @@ export function isReached(cib: Element, resource: string, node: string, goal: Go
   return primitives.length > 0 && primitives.every((id) => primitiveReached(plans.get(id), node, goal));
 }
 
-/** The same for running there. */
 export function runsThere(cib: Element, resource: string, node: string, plan: Schedule): boolean {
   return isReached(cib, resource, node, "runs", plan);
 }
 
-/** The primitives that a resource consists of. */
 export function primitiveIds(resource: Element): string[] {
   if (resource.name === "primitive") return [resource.attributes["id"] ?? ""];
   return resource.children.flatMap(primitiveIds);
 }
 
-/** Whether a resource has a promoted role. */
 export function isPromotable(cib: Element, instance: string): boolean {
   const place = findResource(cib, stripInstance(instance));
   const layers = "refused" in place ? [] : [place.element, ...place.parents];

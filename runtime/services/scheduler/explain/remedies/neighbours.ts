@@ -1,23 +1,22 @@
-// Which resources have a say in where a resource is: it, what it stands in or beside, and what constraints tie it to.
+// Finds the resources that can affect a resource's placement: its ancestors, group siblings, and those tied to it by constraints.
 
 import { childNamed, type Element } from "../../../../kernel/cib/element.ts";
 import { findResource, type ResourcePlace } from "../../../../model/edits/plan.ts";
 import { readResourcePattern } from "../../../../model/values/pattern.ts";
 
-/** More are not looked at: who is so far away hardly matters. */
+/** More distant resources hardly matter. */
 const MAX_NEIGHBOURS = 24;
 
-/** A resource that has a say. */
 export interface Neighbour {
   readonly id: string;
   readonly place: ResourcePlace;
-  /** The outermost resource that contains it, which is what moves. */
+  /** Its top-level ancestor, which is the unit that moves. */
   readonly movable: string;
-  /** Its id, and those of what contains it and of what is in it. */
+  /** Its own id, and those of its ancestors and descendants. */
   readonly ids: readonly string[];
 }
 
-/** Ids of the resources that a constraint is about, tags taken apart. */
+/** Ids of the resources in a constraint, with tags expanded. */
 export function referencedIds(cib: Element, constraint: Element): ReadonlySet<string> {
   const ids = new Set<string>();
   const tags = childNamed(childNamed(cib, "configuration"), "tags");
@@ -59,7 +58,7 @@ function neighbour(cib: Element, id: string): Neighbour | undefined {
   return { id: own, place, movable: outer[0] ?? own, ids: [...outer, ...idsBelow(place.element)] };
 }
 
-/** The resource itself first, then the others, nearest first. Empty when it does not exist. */
+/** The resource itself, then its neighbours by distance. Empty if it does not exist. */
 export function neighboursOf(cib: Element, id: string): Neighbour[] {
   const first = neighbour(cib, id);
   if (first === undefined) return [];

@@ -1,5 +1,5 @@
-// Obstacles that must not be configured away: a missing fence device, and a rule that waits for a ping result. The search offers no change
-// for them, but a sentence that says what to do.
+// Obstacles that must not be configured away: a missing fence device, and a rule that waits for a ping result. The search gives advice for them instead of a
+// change.
 
 import { childNamed, type Element } from "../../../../kernel/cib/element.ts";
 import { type Configuration, configurationAt } from "../../../../model/cib/configuration.ts";
@@ -35,7 +35,6 @@ export function missingFenceDevice(cib: Element): Reason | undefined {
   return { code: "fence-device-needed", text: NO_FENCE_DEVICE };
 }
 
-/** A change that was found for a resource on a node. */
 export interface FoundChange {
   readonly resource: string;
   readonly node: string;

@@ -1,4 +1,4 @@
-// The searches for changes of one report: each question once, all together within bounds.
+// Runs the remedy searches of one report, with memoization and a shared budget.
 
 import type { Element } from "../../../../kernel/cib/element.ts";
 import { given } from "../../../../kernel/objects.ts";
@@ -9,36 +9,32 @@ import { type Goal, isReached } from "./goal.ts";
 import { type SearchResult, smallestChange } from "./smallest-change.ts";
 import type { Planner } from "./trials.ts";
 
-/** Changes are searched for so many questions in one report. */
 const MAX_SEARCHES = 200;
-/** Pairs of instance and node that all plans of a report may look at: some seconds' work. */
+/** Budget of one report, in scheduled pairs of instance and node: a few seconds. */
 const MAX_PAIRS = 400_000;
-/** Of these, so many for what resources do that nothing ties to the one that was asked about. */
+/** The part of the budget for side effects on unrelated resources. */
 const MAX_FAR_PAIRS = 60_000;
-/** A search that may make fewer plans of the whole finds nothing. */
+/** A search with fewer trials finds nothing. */
 const MIN_TRIALS = 8;
 const MAX_TRIALS = 600;
 
-/** A CIB, and what its plans are made with. */
 export interface Planned {
   readonly cib: Element;
   readonly schedule: Planner;
 }
 
-/** What would change a place, for one wish. */
+/** The search result for one goal. */
 export interface ChangeReport extends SearchResult {
-  /** To run there, to be promoted there, not to run there. */
   readonly goal: Goal;
 }
 
-/** See the head of the file. */
 export class Searches {
   readonly #planned: Planned;
   readonly #known = new Map<string, SearchResult>();
   readonly #trialsEach: number;
-  /** Plans of the whole that may still be made to see what others do. */
+  /** Remaining full plans for finding side effects. */
   #far: number;
-  /** Questions that came when enough had been searched for. */
+  /** Searches skipped because MAX_SEARCHES was reached. */
   readonly #left = new Set<string>();
   readonly #plan: Schedule;
   readonly #excerpts: Excerpts;
@@ -54,12 +50,11 @@ export class Searches {
     this.#far = Math.max(1, Math.floor(MAX_FAR_PAIRS / pairs));
   }
 
-  /** So many questions were left. */
   get unanswered(): number {
     return this.#left.size;
   }
 
-  /** Empty when it is so already, or too much was asked for. */
+  /** Empty if the goal is already reached, or the budget is spent. */
   find(instance: string, node: string, goal: Goal): ChangeReport[] {
     const resource = stripInstance(instance);
     const key = `${goal} ${resource} ${node}`;

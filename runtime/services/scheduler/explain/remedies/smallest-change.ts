@@ -1,6 +1,5 @@
-// The smallest change that would bring a resource to a node: searched by trying. Each trial changes the CIB and schedules anew, so
-// what is found is true by construction; no part of it suffices by itself, because that was tried as well. Of several, the one is
-// taken that people give up least by: what it changes weighs, and what it stops, moves or restarts besides.
+// Searches for the smallest change that reaches a goal. Each trial edits the CIB and runs the scheduler, so the result is correct by construction, and no
+// subset of it suffices. The cheapest change wins, counting its weight and its side effects.
 
 import { applyEdits } from "../../../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
@@ -22,35 +21,33 @@ import { neighboursOf } from "./neighbours.ts";
 import { missingFenceDevice, pingObstacle } from "./obstacles.ts";
 import { editsOf, type Planner, Trials, weightOf } from "./trials.ts";
 
-/** Changes of more parts are nothing that a person would call small. */
+/** A change with more parts is no longer small. */
 const MAX_PARTS = 5;
-/** So many plans are made in one search, when nobody says otherwise. */
 const DEFAULT_TRIALS = 600;
-/** Kept for making sure that what was found is the smallest. */
+/** Reserved for verifying that the result is minimal. */
 const RESERVED_TRIALS = 64;
-/** What costs no more than this is taken without a look at changes of several parts. */
+/** A single change this cheap is accepted without trying combinations. */
 const LIGHT = 5;
 
-/** What is searched for, and with what. */
 export interface ChangeSearch {
   readonly cib: Element;
-  /** A resource of the configuration, or an instance of it. */
+  /** A configured resource or an instance. */
   readonly resource: string;
   /** Node name. */
   readonly node: string;
-  /** What is wished for; to run there, when nothing is said. */
+  /** Defaults to "runs". */
   readonly goal?: Goal;
   readonly schedule: Planner;
-  /** Of the same CIB, where they are known already. */
+  /** Reused if already computed for this CIB. */
   readonly excerpts?: Excerpts;
-  /** The plan of the CIB, where it is known already. */
+  /** Reused if already computed for this CIB. */
   readonly plan?: Schedule;
   readonly maxTrials?: number;
-  /** Look at what else all resources would do, also where that takes a plan of the whole. */
+  /** Find the side effects on all resources, even if that needs a full plan. */
   readonly thorough?: boolean;
 }
 
-/** One thing that a person does. */
+/** One step for the operator. */
 export interface ChangePart {
   readonly text: string;
   readonly command?: string;
@@ -59,25 +56,24 @@ export interface ChangePart {
   readonly edits: readonly CibEdit[];
 }
 
-/** A change that helps, and of whose parts none can be left out. */
+/** A minimal change that reaches the goal. */
 export interface SmallestChange {
   readonly edits: readonly CibEdit[];
-  /** The same in parts that people can do, one after the other. */
+  /** The same edits, as steps for the operator. */
   readonly parts: readonly ChangePart[];
-  /** What else happens then, the worst first. */
+  /** Side effects, worst first. */
   readonly effects: readonly Effect[];
-  /** Resources that nothing ties to this one may move as well; which ones was not looked at. */
+  /** Unrelated resources may move too; they were not checked. */
   readonly moreMayMove?: true;
 }
 
-/** What a search came to. */
 export interface SearchResult {
   readonly change?: SmallestChange;
-  /** Why there is none; absent also when it is so already. */
+  /** Why no change was found. */
   readonly none?: Reason;
 }
 
-/** Neither a change nor a cause of there being none: it is so already. */
+/** Returns an empty result if the goal is already reached. */
 export function smallestChange(search: ChangeSearch): SearchResult {
   const { cib, resource, node, goal = "runs", schedule, maxTrials = DEFAULT_TRIALS } = search;
   const plan = search.plan ?? schedule(cib);
@@ -106,7 +102,7 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   return ping === undefined ? { change } : { none: ping };
 }
 
-/** Nobody can change anything in a partition without quorum. */
+/** A partition without quorum accepts no changes. */
 function noChanges(cib: Element): Reason | undefined {
   const policy = propertiesOf(cib, lastWritten(cib)).noQuorumPolicy;
   if (isTrue(cib.attributes["have-quorum"]) || policy === "ignore") return undefined;
@@ -122,7 +118,7 @@ function told(
   whole: boolean,
 ): SmallestChange {
   const far = !whole && search.thorough !== false;
-  // Where the rest of the resources really is, less may do.
+  // With the other resources' real placement, fewer parts may suffice.
   const onWhole = (list: readonly Candidate[]) => trials.onWhole(editsOf(list), plan);
   const needed = far ? (smallestPart(found, (part) => onWhole(part) !== undefined) ?? found) : found;
   const edits = editsOf(needed);
@@ -136,7 +132,7 @@ function told(
   return { edits, parts, effects, ...(whole || everywhere !== undefined ? {} : { moreMayMove: true }) };
 }
 
-/** Why nothing was found: the search ended too early, or something stands in the way that none of this changes. */
+/** Why nothing was found: the budget ran out, or no candidate removes the obstacle. */
 function whyNone(search: ChangeSearch, trials: Trials, candidates: readonly Candidate[]): Reason {
   const { cib, resource, node, goal, schedule } = search;
   if (candidates.length === 0)
@@ -150,7 +146,7 @@ function whyNone(search: ChangeSearch, trials: Trials, candidates: readonly Cand
   const own =
     plan?.explanation?.instances.filter((one) => stripInstance(one.resource) === stripInstance(resource)) ?? [];
   const blocked = own.flatMap(({ actions }) => actions).find(({ state }) => state === "blocked")?.because[0];
-  // A promoted instance runs there already, as a rule.
+  // The instance to promote usually runs there already.
   const unpromoted = goal === "promoted" ? own.find((one) => one.node === node)?.because : undefined;
   const promotion = unpromoted?.find(({ code }) => /promotion|promoted|target-role/.test(code));
   const excluded = promotion ?? own.flatMap(({ nodes }) => nodes).find((one) => one.node === node)?.excluded;
@@ -160,7 +156,7 @@ function whyNone(search: ChangeSearch, trials: Trials, candidates: readonly Cand
   return { ...left, code: "nothing-helps", text: `${what}, because still ${left.text}` };
 }
 
-/** The change that costs least of those that were tried. */
+/** The cheapest change tried so far. */
 class Best {
   candidates: readonly Candidate[] | undefined;
   cost = Number.POSITIVE_INFINITY;
@@ -170,7 +166,7 @@ class Best {
     this.#trials = trials;
   }
 
-  /** Tries it, unless it weighs more by itself than the best costs with all that it does. */
+  /** Skips the trial if its weight alone exceeds the best total cost. */
   offer(list: readonly Candidate[]): void {
     if (list.length === 0 || list.length > MAX_PARTS || weightOf(list) >= this.cost) return;
     const cost = this.#trials.cost(list) ?? Number.POSITIVE_INFINITY;
@@ -180,7 +176,7 @@ class Best {
   }
 }
 
-/** Single changes first, then those of several parts, where they can be lighter. */
+/** Tries single changes, then combinations that could be cheaper. */
 function findBest(trials: Trials, candidates: readonly Candidate[]): readonly Candidate[] | undefined {
   const best = new Best(trials);
   const sorted = [...candidates].sort((one, other) => one.weight - other.weight);
@@ -196,45 +192,44 @@ function findBest(trials: Trials, candidates: readonly Candidate[]): readonly Ca
     : smallestPart(best.candidates, (part) => helps(trials, part));
 }
 
-/** The path of what an edit is about. */
 function target(edit: CibEdit): string {
   if (edit.edit === "put") return formatPath([...edit.parent, stepTo(edit.element)]);
   return edit.edit === "replace-configuration" ? "" : formatPath(edit.path);
 }
 
-/** What an edit makes or deletes, it makes or deletes whole. */
+/** A put or delete affects the whole subtree. */
 function covers(edit: CibEdit, other: CibEdit): boolean {
   return edit.edit !== "set" && target(other).startsWith(`${target(edit)}/`);
 }
 
-/** Two edits of the same element, except those that set different attributes of it. */
+/** Edits of one element collide, unless they set different attributes. */
 function collide(one: CibEdit, other: CibEdit): boolean {
   if (target(one) !== target(other)) return covers(one, other) || covers(other, one);
   if (one.edit !== "set" || other.edit !== "set") return true;
   return Object.keys(one.attributes).some((name) => name in other.attributes);
 }
 
-/** What is changed by one of them is changed by the other too, so they cannot be done together. */
+/** True if two candidates cannot be combined. */
 function exclude(one: Candidate, other: Candidate): boolean {
   if (one.instead !== undefined && one.instead === other.instead) return true;
   return one.edits.some((mine) => other.edits.some((its) => collide(mine, its)));
 }
 
-/** Of those that exclude one another, the first. */
+/** Keeps the first of mutually exclusive candidates. */
 function compatible(candidates: readonly Candidate[]): Candidate[] {
   const kept: Candidate[] = [];
   for (const candidate of candidates) if (!kept.some((other) => exclude(candidate, other))) kept.push(candidate);
   return kept;
 }
 
-/** All that can be done at once, in the ways that differ: the gentler or the harsher of what excludes each other, room last. */
+/** Maximal compatible sets: preferring the lighter or the heavier of exclusive candidates, first without and then with raised limits. */
 function unions(candidates: readonly Candidate[]): (readonly Candidate[])[] {
   const harsh = new Set(compatible([...candidates].reverse()));
   const lists = [compatible(candidates), candidates.filter((candidate) => harsh.has(candidate))];
   return [...lists.map((list) => list.filter(({ widens }) => widens !== true)), ...lists];
 }
 
-/** The lightest of what is left of the unions that help. */
+/** Minimises each union that helps, and returns the lightest result. */
 function fromUnions(trials: Trials, candidates: readonly Candidate[]): readonly Candidate[] | undefined {
   let best: readonly Candidate[] | undefined;
   const tried = new Set<string>();
@@ -251,7 +246,7 @@ function fromUnions(trials: Trials, candidates: readonly Candidate[]): readonly 
 
 const helps = (trials: Trials, list: readonly Candidate[]) => trials.effects(editsOf(list)) !== undefined;
 
-/** Everything at once, and then whatever can go taken out again, the heaviest first. */
+/** Applies all candidates, then drops the unnecessary ones, heaviest first. */
 function fromAll(trials: Trials, candidates: readonly Candidate[]): readonly Candidate[] | undefined {
   let kept = candidates;
   if (!helps(trials, kept)) return undefined;
@@ -262,7 +257,7 @@ function fromAll(trials: Trials, candidates: readonly Candidate[]): readonly Can
   return kept;
 }
 
-/** Offers each combination of that many. */
+/** Tries each combination of `size` candidates. */
 function combine(
   trials: Trials,
   best: Best,
@@ -280,7 +275,7 @@ function combine(
   }
 }
 
-/** The fewest of these that help. */
+/** The smallest subset that helps. */
 function smallestPart(
   candidates: readonly Candidate[],
   help: (part: readonly Candidate[]) => boolean,

@@ -1,5 +1,5 @@
-// Tries changes of a CIB: whether the wish comes true with them, and what they do besides. It is tried on an excerpt. Equal nodes are
-// told apart by all that runs on them, so a change has to help wherever the rest of the resources is.
+// Tests CIB changes on an excerpt: whether they reach the goal, and their side effects. Ties between nodes depend on all resources, so a change must help
+// wherever the omitted ones run.
 
 import { applyEdits } from "../../../../kernel/cib/edits.ts";
 import type { Element } from "../../../../kernel/cib/element.ts";
@@ -10,23 +10,20 @@ import { type Effect, effectsOf, harmOf, type Wish } from "./effects.ts";
 import type { Excerpt } from "./excerpt.ts";
 import { isReached } from "./goal.ts";
 
-/** How a plan is to be made. */
 export interface PlanWish {
-  /** With reasons. */
   readonly explain?: boolean;
-  /** Resources that the CIB leaves out, counted by node. */
+  /** The number of omitted resources on each node. */
   readonly elsewhere?: Readonly<Record<string, number>>;
 }
 
-/** Makes the plan of a CIB; always at the same moment. */
+/** Schedules a CIB, always at the same instant. */
 export type Planner = (cib: Element, wish?: PlanWish) => Schedule;
 
 /** More than there are resources in any excerpt. */
 const MANY = 1_000_000;
 
-/** See the head of the file. */
 export class Trials {
-  /** Plans of the whole that may still be made; one of an excerpt counts as its part. */
+  /** The remaining budget in full plans; an excerpt costs its share. */
   left: number;
   readonly #whole: Element;
   readonly #excerpt: Excerpt;
@@ -57,7 +54,7 @@ export class Trials {
     return this.#planner(cib, wish);
   }
 
-  /** All that is left out is where it speaks against the wish. */
+  /** Places all omitted resources where they work against the goal. */
   #elsewhere(): Readonly<Record<string, number>> {
     const there = this.#wish.goal !== "absent";
     return Object.fromEntries(this.#nodes.map((node) => [node, (node === this.#wish.node) === there ? MANY : 0]));
@@ -67,7 +64,7 @@ export class Trials {
     return isReached(cib, this.#resource, this.#wish.node, this.#wish.goal, plan);
   }
 
-  /** What the edits do besides; undefined when they do not help, or nothing may be tried any more. */
+  /** The side effects; undefined if the edits do not help, or the budget is spent. */
   effects(edits: readonly CibEdit[]): readonly Effect[] | undefined {
     if (this.left <= 0) return undefined;
     const { cib, whole, share } = this.#excerpt;
@@ -80,7 +77,7 @@ export class Trials {
     return effectsOf(this.#before, plan, this.#wish);
   }
 
-  /** The same, with all resources looked at. */
+  /** Like `effects`, on the full CIB. */
   onWhole(edits: readonly CibEdit[], before?: Schedule): readonly Effect[] | undefined {
     const changed = applyEdits(this.#whole, edits);
     if (!changed.ok) return undefined;
@@ -89,19 +86,17 @@ export class Trials {
     return effectsOf(before ?? this.#plan(this.#whole, 1), plan, this.#wish);
   }
 
-  /** How much a person gives up by changes that help; undefined when they do not. */
+  /** Weight plus side effects; undefined if the candidates do not help. */
   cost(candidates: readonly Candidate[]): number | undefined {
     const effects = this.effects(editsOf(candidates));
     return effects === undefined ? undefined : weightOf(candidates) + harmOf(effects);
   }
 }
 
-/** All that they change. */
 export function editsOf(candidates: readonly Candidate[]): CibEdit[] {
   return candidates.flatMap(({ edits }) => edits);
 }
 
-/** What they weigh by themselves. */
 export function weightOf(candidates: readonly Candidate[]): number {
   return candidates.reduce((sum, { weight }) => sum + weight, 0);
 }
