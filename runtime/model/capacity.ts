@@ -6,6 +6,7 @@ import { bytesOf, MAX_CIB_BYTES } from "../kernel/cib/size.ts";
 import { lastWritten } from "./cib/moment.ts";
 import { propertiesOf } from "./cib/properties.ts";
 import { primitivesIn } from "./cib/resources.ts";
+import { configSection, constraintsOf } from "./cib/sections.ts";
 import type { Problem } from "./validate/problem.ts";
 
 /** The largest size measured: docs/performance.md. */
@@ -19,7 +20,7 @@ const LARGE_FROM = 1_200;
 export function overCapacity(next: Element, previous: Element, nodes: number): string | undefined {
   const configuration = childNamed(next, "configuration");
   const resources = childNamed(configuration, "resources");
-  const before = childNamed(childNamed(previous, "configuration"), "resources");
+  const before = configSection(previous, "resources");
   if (configuration === undefined || resources === before) return undefined;
   const count = primitivesIn(resources).length;
   if (count <= primitivesIn(before).length) return undefined;
@@ -38,7 +39,7 @@ export function capacityProblems(cib: Element): Problem[] {
 }
 
 function nodesIn(cib: Element): number {
-  return childNamed(childNamed(cib, "configuration"), "nodes")?.children.length ?? 0;
+  return configSection(cib, "nodes")?.children.length ?? 0;
 }
 
 /** True if scheduling takes too long to block other work. */
@@ -50,6 +51,6 @@ export function isLarge(cib: Element): boolean {
 /** Otherwise only the scheduler could predict the number of histories. */
 function probesEverywhere(cib: Element): boolean {
   if (!propertiesOf(cib, lastWritten(cib)).startupProbes) return false;
-  const constraints = childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];
+  const constraints = constraintsOf(cib);
   return constraints.every(({ attributes }) => (attributes["resource-discovery"] ?? "always") === "always");
 }

@@ -1,7 +1,8 @@
 // Facts about the fence agents of ClusterLabs (`fence_NAME`) that their metadata does not state.
 // Source: ClusterLabs/fence-agents, agents/*.
 
-import { childNamed, type Element } from "../kernel/cib/element.ts";
+import type { Element } from "../kernel/cib/element.ts";
+import { configSection } from "./cib/sections.ts";
 
 type Settings = Readonly<Record<string, string>>;
 
@@ -26,7 +27,7 @@ export function agentRefusal(type: string): string | undefined {
 
 /** The error if a change adds a device with a refused agent. Existing devices may stay, so that a cluster remains editable after an upgrade. */
 export function addedRefusedAgent(next: Element, previous: Element): string | undefined {
-  const [after, before] = [next, previous].map((cib) => childNamed(childNamed(cib, "configuration"), "resources"));
+  const [after, before] = [next, previous].map((cib) => configSection(cib, "resources"));
   if (after === before) return undefined;
   const added = refusedDevices(after);
   if (added.length === 0) return undefined;

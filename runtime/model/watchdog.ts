@@ -1,12 +1,13 @@
 // Reads the watchdog fencing configuration: whether it is enabled, the timeout after which a lost node counts as fenced, and which nodes have promised a reset.
 
-import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import { childrenNamed, type Element } from "../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { cachedPerConfiguration, configurationAt } from "./cib/configuration.ts";
 import { lastWritten, type Moment, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
 import { fenceDevicesOf, hasServicesIn, isDisabled, readParameters } from "./cib/resources.ts";
+import { configSection, configuredNode } from "./cib/sections.ts";
 import { nodeRecord, nodeRecordEdits, WATCHDOG_PROMISE } from "./records/node-records.ts";
 import { sameText } from "./values/text.ts";
 
@@ -51,10 +52,6 @@ const useIn = cachedPerConfiguration((configuration): WatchdogUse | undefined =>
   return { ...use, objection };
 });
 
-function nodeOf(cib: Element, id: string): Element | undefined {
-  return childNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node", id);
-}
-
 /** A node's promise that its watchdog resets it within `totalMs`. */
 export interface WatchdogPromise {
   readonly totalMs: number;
@@ -70,7 +67,7 @@ export function promiseOfNode(cib: Element, id: string): WatchdogPromise | undef
 }
 
 export function promiseByName(cib: Element, name: string): WatchdogPromise | undefined {
-  const nodes = childNamed(childNamed(cib, "configuration"), "nodes");
+  const nodes = configSection(cib, "nodes");
   const node = childrenNamed(nodes, "node").find(({ attributes: { uname = "" } }) => sameText(uname, name));
   return node && promiseOfNode(cib, node.attributes["id"] ?? "");
 }
@@ -90,7 +87,7 @@ export function unarmedWords(name: string): string {
 /** Records or removes a node's promise. No edits if the node is not in the CIB. */
 export function promiseEdits(cib: Element, id: string, promise: WatchdogPromise | undefined): readonly CibEdit[] {
   if (promise === undefined) return nodeRecordEdits(cib, id, WATCHDOG_PROMISE, undefined);
-  if (nodeOf(cib, id) === undefined) return [];
+  if (configuredNode(cib, id) === undefined) return [];
   const set = `${WATCHDOG_PROMISE}-${id}`;
   const path: CibPath = [
     { name: "configuration" },

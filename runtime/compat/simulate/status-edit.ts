@@ -1,7 +1,15 @@
 // CIB edits for simulations: node states, transient attributes, and version counters.
 
-import { childNamed, type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import {
+  childNamed,
+  type Element,
+  element,
+  sameElement,
+  withAttributes,
+  withChildren,
+} from "../../kernel/cib/element.ts";
 import { versionOf, withVersion } from "../../kernel/cib/version.ts";
+import { configSection } from "../../model/cib/sections.ts";
 
 /** Replaces the first matching child, or appends a new one. */
 export function replaceChild(
@@ -28,18 +36,6 @@ export function editChild(
   const { id } = attributes;
   const fits = (child: Element) => child.name === name && (id === undefined || child.attributes["id"] === id);
   return replaceChild(parent, fits, () => element(name, attributes), change);
-}
-
-function sameElement(one: Element, other: Element): boolean {
-  if (one === other) return true;
-  if (one.name !== other.name || one.children.length !== other.children.length) return false;
-  const names = Object.keys(one.attributes);
-  if (names.length !== Object.keys(other.attributes).length) return false;
-  if (names.some((name) => one.attributes[name] !== other.attributes[name])) return false;
-  return one.children.every((child, index) => {
-    const opposite = other.children[index];
-    return opposite !== undefined && sameElement(child, opposite);
-  });
 }
 
 /**
@@ -114,7 +110,7 @@ export function withNodeState(cib: Element, name: string, options: NodeStateOpti
 }
 
 function withConfiguredNode(cib: Element, name: string): Element {
-  const nodes = childNamed(childNamed(cib, "configuration"), "nodes");
+  const nodes = configSection(cib, "nodes");
   if (nodes?.children.some((node) => node.attributes["uname"] === name)) return cib;
   const added = editChild(cib, "configuration", {}, (configuration) =>
     editChild(configuration, "nodes", {}, (all) =>

@@ -8,6 +8,7 @@ import { parseOperationKey } from "../../services/scheduler/state/operation-key.
 import { parseRole, roleText } from "../../services/scheduler/state/roles.ts";
 import { type Cluster, type Node, type Resource, Role, Variant } from "../../services/scheduler/state/state.ts";
 import {
+  anyIn,
   currentNode,
   isClone,
   isGuestNode,
@@ -218,10 +219,6 @@ function configuredRole(clone: Resource): Role {
 
 function everyIn(resource: Resource, condition: (resource: Resource) => boolean): boolean {
   return condition(resource) && resource.children.every((child) => everyIn(child, condition));
-}
-
-function anyIn(resource: Resource, condition: (resource: Resource) => boolean): boolean {
-  return condition(resource) || resource.children.some((child) => anyIn(child, condition));
 }
 
 interface CloneView {

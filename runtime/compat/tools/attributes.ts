@@ -1,9 +1,10 @@
 // crm_attribute, crm_master and attrd_updater: attributes of nodes, promotion scores, cluster properties.
 // Source of the options and outputs: the installed agents, and Pacemaker 2.1.5 as observed.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { configSection, configuredNodes } from "../../model/cib/sections.ts";
 import { clusterProperties, nodeAttributeEdits, nodePairs, propertyEdits } from "../../model/edits/cluster.ts";
 import { findNode, freshId } from "../../model/edits/plan.ts";
 import { markedEdits } from "../../model/records/agent-written.ts";
@@ -136,7 +137,7 @@ function write(
 
 /** Agents keep their properties in a named set, apart from the operator's. */
 function newProperty(cib: Element, set: string, name: string, value: string): CibEdit {
-  const config = childNamed(childNamed(cib, "configuration"), "crm_config");
+  const config = configSection(cib, "crm_config");
   const isThere = childNamed(config, "cluster_property_set", set) !== undefined;
   const setId = isThere ? set : freshId(cib, set);
   const path: CibPath = [
@@ -182,13 +183,11 @@ export const attrdUpdater: Tool = ({ name: tool, words }, facts) => {
 
 /** Fails if no node has the attribute, and prints an empty value if only others do. Agents evaluate the line as shell code. */
 function query(tool: string, name: string, node: string | undefined, facts: ToolFacts): ToolAnswer {
-  const values = childrenNamed(childNamed(childNamed(facts.cib, "configuration"), "nodes"), "node").flatMap(
-    ({ attributes }) => {
-      const host = attributes["uname"] ?? "";
-      const value = transient(facts, host, name);
-      return value === undefined ? [] : [{ host, value }];
-    },
-  );
+  const values = configuredNodes(facts.cib).flatMap(({ attributes }) => {
+    const host = attributes["uname"] ?? "";
+    const value = transient(facts, host, name);
+    return value === undefined ? [] : [{ host, value }];
+  });
   if (values.length === 0) return missing(tool, `no node has ${name}`);
   const wanted =
     node === undefined ? values : [{ host: node, value: values.find(({ host }) => host === node)?.value ?? "" }];

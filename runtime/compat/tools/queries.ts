@@ -2,6 +2,7 @@
 // Source of the form: crm_mon 2.1.5 with --output-as=xml, and what agents search in it.
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { configSection } from "../../model/cib/sections.ts";
 import type { Activity, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { formatXml } from "../xml.ts";
@@ -121,7 +122,7 @@ function primitiveElement(resource: ResourceStatus, activity: Activity | undefin
 }
 
 function idOf(cib: Element, name: string): string {
-  const nodes = childNamed(childNamed(cib, "configuration"), "nodes")?.children ?? [];
+  const nodes = configSection(cib, "nodes")?.children ?? [];
   return nodes.find(({ attributes }) => attributes["uname"] === name)?.attributes["id"] ?? name;
 }
 

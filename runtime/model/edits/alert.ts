@@ -1,7 +1,8 @@
 // Edits for the `alert` commands.
 
-import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
+import { configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { isTrue } from "../values/text.ts";
 import { refusedId } from "./create.ts";
@@ -30,7 +31,7 @@ export interface NewAlert {
 }
 
 export function alertsOf(cib: Element): readonly Element[] {
-  return childrenNamed(childNamed(childNamed(cib, "configuration"), "alerts"), "alert");
+  return childrenNamed(configSection(cib, "alerts"), "alert");
 }
 
 /** Whether the alert has the filter, regardless of rules. */

@@ -3,6 +3,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { propertyNames } from "../cib/properties.ts";
+import { CRM_CONFIG, configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { CLUSTER_PROPERTIES } from "../validate/options.ts";
 import { INTEGER } from "../validate/values.ts";
@@ -19,7 +20,6 @@ import {
 import { type EditResult, findNode, type NodePlace, plan } from "./plan.ts";
 
 const NODES: CibPath = [{ name: "configuration" }, { name: "nodes" }];
-const CRM_CONFIG: CibPath = [{ name: "configuration" }, { name: "crm_config" }];
 
 function nodeTarget(node: NodePlace, kind: NodePairs = "attribute"): OptionTarget {
   const path = [...NODES, { name: "node", id: node.id }];
@@ -32,7 +32,7 @@ function nodeTarget(node: NodePlace, kind: NodePairs = "attribute"): OptionTarge
 export type NodePairs = "attribute" | "capacity";
 
 function propertyTarget(cib: Element): OptionTarget {
-  const owner = childNamed(childNamed(cib, "configuration"), "crm_config");
+  const owner = configSection(cib, "crm_config");
   return { owner, path: CRM_CONFIG, set: "cluster_property_set", newSetId: "cib-bootstrap-options" };
 }
 

@@ -1,8 +1,8 @@
 // `constraint add`: parses text such as `web with db` into a constraint. It replaces an existing constraint on the same resources and nodes, so that the two
 // cannot contradict each other.
 
-import { childNamed, type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
-import type { CibPath } from "../../kernel/messages.ts";
+import { type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { CONSTRAINTS, constraintsOf, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
 import { constraintText, VERBS, type Verb } from "../constraint-words.ts";
 import { didYouMean } from "../nearest.ts";
 import { ID, SCORE } from "../validate/values.ts";
@@ -22,10 +22,6 @@ import {
   stepTo,
 } from "./plan.ts";
 import { tagsOf } from "./tag.ts";
-
-const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
-/** The attributes of a constraint that name a resource. */
-const NAMING = ["rsc", "with-rsc", "first", "then"];
 
 /** `db`, `promoted db` or `stop of db`. */
 interface Operand {
@@ -86,10 +82,6 @@ export function addConstraint(cib: Element, tokens: readonly string[], ownId?: s
   return plan(edits, `Added: ${text} (${id}).`, [...notes, `It replaces: ${constraintText(old)}.`]);
 }
 
-function constraintsOf(cib: Element): readonly Element[] {
-  return childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];
-}
-
 function withFreshIds(parent: Element, fresh: (wanted: string) => string): Element {
   const renamed = (child: Element): Element => withAttributes(child, { id: fresh(child.attributes["id"] ?? "") });
   return withChildren(
@@ -135,7 +127,7 @@ function constrainedId(cib: Element, id: string): string | Refused {
 }
 
 function cloneNotes(cib: Element, tokens: readonly string[], { attributes }: Element): string[] {
-  const named = NAMING.flatMap((name) => attributes[name] ?? []);
+  const named = RESOURCE_ATTRIBUTES.flatMap((name) => attributes[name] ?? []);
   return [...new Set(tokens.join(" ").split(/\s+/))].flatMap((token) => {
     const clone = enclosingClone(cib, token);
     const isReplaced = clone !== undefined && named.includes(clone);
@@ -222,7 +214,7 @@ function keyOf(cib: Element, constraint: Element): string | undefined {
   const { "first-action": first, "then-action": next, ...rest } = others;
   // Earlier releases wrote the member of a clone; repeating the command corrects that.
   const about = Object.entries(rest)
-    .map(([key, value]) => [key, (NAMING.includes(key) ? enclosingClone(cib, value) : undefined) ?? value])
+    .map(([key, value]) => [key, (RESOURCE_ATTRIBUTES.includes(key) ? enclosingClone(cib, value) : undefined) ?? value])
     .sort();
   const key = (...more: readonly unknown[]): string => JSON.stringify([name, about, more]);
   if (constraintText(constraint).startsWith(`${attributes["rsc"]} only-on `)) return key("only-on");

@@ -1,6 +1,7 @@
 // `constraint remove`.
 
-import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { constraintsOf } from "../cib/sections.ts";
 import { constraintText } from "../constraint-words.ts";
 import { didYouMean } from "../nearest.ts";
 import { constraintOf } from "./constraint-add.ts";
@@ -15,7 +16,7 @@ const LABELS: Readonly<Record<string, string>> = {
 
 /** Deletes a constraint by its id, or by its text in `constraint list`, in which the score is optional. */
 export function removeConstraint(cib: Element, reference: string): EditResult {
-  const constraints = childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];
+  const constraints = constraintsOf(cib);
   const named = (name: string): Element[] => constraints.filter((one) => namesOf(one).includes(name));
   // The text given to `constraint add` may be listed differently: a rule in pcs syntax, a clone's member.
   const added = constraintOf(cib, reference);

@@ -1,7 +1,8 @@
 // `resource create`: builds a primitive, its group or clone, and its location constraints.
 
 import { childNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
-import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { CONSTRAINTS, RESOURCES } from "../cib/sections.ts";
 import type { CloneMeta } from "../clone-needs.ts";
 import { didYouMean } from "../nearest.ts";
 import { RESOURCE_META } from "../validate/options.ts";
@@ -46,8 +47,6 @@ export interface GroupPlace {
   readonly after?: string;
 }
 
-const RESOURCES: CibPath = [{ name: "configuration" }, { name: "resources" }];
-const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
 /** The score of the preferred node. */
 const PREFERENCE = "100";
 /** Meta attributes that belong on the clone, not on its child. */

@@ -1,7 +1,8 @@
 // `fence level`: edits the fencing topology. Levels are tried in order, and all devices of a level must succeed.
 
-import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { type Element, element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
+import { configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { POSITIVE } from "../validate/values.ts";
 import { type EditResult, findAnyNode, freshId, plan, type Refused, resourcePlaces, stepTo } from "./plan.ts";
@@ -18,7 +19,7 @@ export interface Level {
 
 /** All levels, sorted by target and number. */
 export function levelsOf(cib: Element): Level[] {
-  const levels = (childNamed(childNamed(cib, "configuration"), "fencing-topology")?.children ?? []).map((one) => {
+  const levels = (configSection(cib, "fencing-topology")?.children ?? []).map((one) => {
     const { id = "", target, index, devices = "" } = one.attributes;
     const { "target-pattern": pattern, "target-attribute": attribute, "target-value": value } = one.attributes;
     const others = pattern === undefined ? `nodes with ${attribute}=${value}` : `nodes like ${pattern}`;
@@ -82,7 +83,7 @@ export function removeLevelEdits(cib: Element, nodeName: string, level: string):
 }
 
 function levelOf(cib: Element, node: string, level: string): Element | undefined {
-  const levels = childNamed(childNamed(cib, "configuration"), "fencing-topology")?.children ?? [];
+  const levels = configSection(cib, "fencing-topology")?.children ?? [];
   return levels.find(
     ({ attributes }) =>
       attributes["target"]?.toLowerCase() === node.toLowerCase() && Number(attributes["index"]) === Number(level),

@@ -1,8 +1,9 @@
 // `resource update --meta` and `defaults`: edits meta attributes, resource defaults and operation defaults.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
-import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { OPERATION_META, RESOURCE_META } from "../validate/options.ts";
 import { followDefaultsEdits } from "./advised-timeouts.ts";
@@ -22,7 +23,7 @@ export function metaTarget({ element, path }: Pick<ResourcePlace, "element" | "p
 export function defaultsTarget(cib: Element, of: DefaultsOf = "resources"): OptionTarget {
   const name = SECTIONS[of];
   const path: CibPath = [{ name: "configuration" }, { name }];
-  const owner = childNamed(childNamed(cib, "configuration"), name);
+  const owner = configSection(cib, name);
   return { owner, path, set: "meta_attributes", newSetId: `${name}-meta_attributes` };
 }
 

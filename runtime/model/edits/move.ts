@@ -1,10 +1,11 @@
 // `resource move` and `resource clear`: location constraints with cli-prefer- and cli-ban- ids, compatible with Pacemaker's crm_resource.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
-import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten } from "../cib/moment.ts";
 import { permanentAttributes } from "../cib/node-attributes.ts";
+import { CONSTRAINTS, configSection } from "../cib/sections.ts";
 import type { ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
 import { isTrue } from "../values/text.ts";
@@ -21,10 +22,8 @@ export interface MoveOptions {
   readonly until?: string;
 }
 
-const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
-
 function ownConstraints(cib: Element, id: string): readonly Element[] {
-  const constraints = childNamed(childNamed(cib, "configuration"), "constraints");
+  const constraints = configSection(cib, "constraints");
   return childrenNamed(constraints, "rsc_location").filter((location) => {
     const own = location.attributes["id"] ?? "";
     return own === `cli-prefer-${id}` || (own.startsWith(`cli-ban-${id}-on-`) && location.attributes["rsc"] === id);

@@ -3,6 +3,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath, PathStep } from "../../kernel/messages.ts";
 import { baseId } from "../cib/resources.ts";
+import { configSection, configuredNodes, RESOURCES } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { isTrue } from "../values/text.ts";
@@ -35,14 +36,12 @@ export interface ResourcePlace {
   readonly parents: readonly Element[];
 }
 
-const RESOURCES: CibPath = [{ name: "configuration" }, { name: "resources" }];
-
 /** Elements are immutable, so each section is indexed once. */
 const KNOWN_PLACES = new WeakMap<Element, ReadonlyMap<string, ResourcePlace>>();
 
 /** All resources by id, in document order. */
 export function resourcePlaces(cib: Element): ReadonlyMap<string, ResourcePlace> {
-  const section = childNamed(childNamed(cib, "configuration"), "resources");
+  const section = configSection(cib, "resources");
   if (section === undefined) return new Map();
   const known = KNOWN_PLACES.get(section);
   if (known !== undefined) return known;
@@ -85,7 +84,7 @@ export interface NodePlace {
 }
 
 function nodePlaces(cib: Element): NodePlace[] {
-  return childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node").map((element) => {
+  return configuredNodes(cib).map((element) => {
     const id = element.attributes["id"] ?? "";
     return { element, id, name: element.attributes["uname"] ?? id };
   });

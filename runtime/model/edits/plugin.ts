@@ -1,7 +1,7 @@
 // Edits of the plugin lock: add, update, approve, roll back, remove.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import type { CibPath } from "../../kernel/messages.ts";
+import { CRM_CONFIG } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { isPluginKind, KINDS } from "../plugin-kinds.ts";
 import {
@@ -19,7 +19,6 @@ import {
 import { deleteOption, type OptionTarget, setOption } from "./options.ts";
 import { type EditPlan, type EditResult, plan, type Refused } from "./plan.ts";
 
-const CRM_CONFIG: CibPath = [{ name: "configuration" }, { name: "crm_config" }];
 const SET_ID = "systole-plugins";
 
 function optionTarget(cib: Element): OptionTarget {

@@ -1,10 +1,8 @@
 // Finds and renames references to a resource in constraints, for example when a clone is replaced by its child.
 
-import { childNamed, type Element, sameElement, withAttributes, withChildren } from "../../kernel/cib/element.ts";
-import type { CibEdit, CibPath } from "../../kernel/messages.ts";
-
-const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
-const NAMING = ["rsc", "with-rsc", "first", "then"];
+import { type Element, sameElement, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { CONSTRAINTS, constraintsOf, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
 
 export function constraintsOn(cib: Element, id: string): string[] {
   return constraintsOf(cib)
@@ -19,12 +17,8 @@ export function renameEdits(cib: Element, from: string, to: string): CibEdit[] {
   });
 }
 
-function constraintsOf(cib: Element): readonly Element[] {
-  return childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];
-}
-
 function renamed(constraint: Element, from: string, to: string): Element {
-  const naming = NAMING.filter((name) => constraint.attributes[name] === from);
+  const naming = RESOURCE_ATTRIBUTES.filter((name) => constraint.attributes[name] === from);
   const own = withAttributes(constraint, Object.fromEntries(naming.map((name) => [name, to])));
   const sets = own.children.map((set) =>
     set.name !== "resource_set"

@@ -1,15 +1,13 @@
 // `resource delete`: removes a resource with the constraints, levels and tags that refer to it, and reports its dependents.
 
-import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten } from "../cib/moment.ts";
 import { propertiesIn } from "../cib/properties.ts";
 import { fenceDevicesOf, isResource } from "../cib/resources.ts";
+import { CONSTRAINTS, configSection, constraintsOf, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
 import { type EditResult, findResource, plan, type Refused, type ResourcePlace, stepTo } from "./plan.ts";
-
-const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
-const NAMING = ["rsc", "with-rsc", "first", "then"];
 
 /** A resource with dependents is deleted only with `force`. */
 export function deleteEdits(cib: Element, id: string, force = false): EditResult {
@@ -80,9 +78,9 @@ function fromConstraints(cib: Element, ids: ReadonlySet<string>): Removal {
   const edits: CibEdit[] = [];
   const gone: string[] = [];
   const losses: string[] = [];
-  for (const constraint of childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? []) {
+  for (const constraint of constraintsOf(cib)) {
     const left = withoutRefs(constraint, ids);
-    const isNamed = NAMING.some((name) => ids.has(constraint.attributes[name] ?? ""));
+    const isNamed = RESOURCE_ATTRIBUTES.some((name) => ids.has(constraint.attributes[name] ?? ""));
     if (!isNamed && left === constraint) continue;
     const dependents = dependentsOf(constraint, left, ids);
     const id = constraint.attributes["id"] ?? "";
@@ -135,7 +133,7 @@ function lastDevice(cib: Element, ids: ReadonlySet<string>): string[] {
 }
 
 function fromLevels(cib: Element, ids: ReadonlySet<string>): Removal {
-  const topology = childNamed(childNamed(cib, "configuration"), "fencing-topology");
+  const topology = configSection(cib, "fencing-topology");
   const edits: CibEdit[] = [];
   const gone: string[] = [];
   const losses: string[] = [];
@@ -158,7 +156,7 @@ function fromLevels(cib: Element, ids: ReadonlySet<string>): Removal {
 
 function fromTags(cib: Element, ids: ReadonlySet<string>): CibEdit[] {
   const parent: CibPath = [{ name: "configuration" }, { name: "tags" }];
-  return (childNamed(childNamed(cib, "configuration"), "tags")?.children ?? []).flatMap((tag): CibEdit[] => {
+  return (configSection(cib, "tags")?.children ?? []).flatMap((tag): CibEdit[] => {
     const refs = tag.children.filter(({ attributes }) => !ids.has(attributes["id"] ?? ""));
     if (refs.length === tag.children.length) return [];
     if (refs.length === 0) return [{ edit: "delete", path: [...parent, stepTo(tag)] }];

@@ -4,7 +4,8 @@
 // section does not survive a full restart. The coordinator removes them once everything runs again.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
-import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { CONSTRAINTS, CRM_CONFIG, configSection, configuredNode } from "../cib/sections.ts";
 import { emptyLifeOf, HOLD, holdOf, NOTES, noteOf, propertySets } from "../records/cluster-stop.ts";
 import type { Activity, ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
@@ -15,9 +16,6 @@ export const KEPT = "systole-kept-";
 const PLACE = `${HOLD}-place-`;
 /** Outweighs any preference, but not a `resource move` issued in the meantime. */
 const PLACE_SCORE = "999999";
-
-const CRM_CONFIG: CibPath = [{ name: "configuration" }, { name: "crm_config" }];
-const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
 
 /** Nothing may start. A node that is still down when the others return has stopped cleanly, and must not be fenced. */
 const HELD: Readonly<Record<string, string>> = { "stop-all-resources": "true", "startup-fencing": "false" };
@@ -86,7 +84,7 @@ export function releaseEdits(cib: Element, without: readonly string[] = []): Edi
  */
 function awayEdits(cib: Element, id: string): CibEdit[] {
   const incarnation = emptyLifeOf(cib, id);
-  const uname = childNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node", id)?.attributes["uname"];
+  const uname = configuredNode(cib, id)?.attributes["uname"];
   const isSeen = childNamed(childNamed(cib, "status"), "node_state", id) !== undefined;
   if (incarnation === undefined || uname === undefined || isSeen) return [];
   const gone = { in_ccm: "false", crmd: "offline", join: "down", expected: "down" };
@@ -96,7 +94,7 @@ function awayEdits(cib: Element, id: string): CibEdit[] {
 
 /** Deletes the saved placement. */
 export function forgetPlaces(cib: Element): CibEdit[] {
-  const constraints = childNamed(childNamed(cib, "configuration"), "constraints");
+  const constraints = configSection(cib, "constraints");
   return childrenNamed(constraints, "rsc_location")
     .filter(({ attributes }) => attributes["id"]?.startsWith(PLACE))
     .map((place) => ({ edit: "delete", path: [...CONSTRAINTS, stepTo(place)] }));

@@ -1,7 +1,8 @@
 // `resource group`, `ungroup`, `clone`, `promotable`, `unclone`: restructure existing resources.
 
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
-import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { RESOURCES } from "../cib/sections.ts";
 import type { CloneMeta } from "../clone-needs.ts";
 import { isTrue } from "../values/text.ts";
 import { type GroupPlace, joinGroup, pairSet, refusedId } from "./create.ts";
@@ -19,8 +20,6 @@ import {
 } from "./plan.ts";
 import { constraintsOn, renameEdits } from "./references.ts";
 import { wholeOf } from "./remove.ts";
-
-const RESOURCES: CibPath = [{ name: "configuration" }, { name: "resources" }];
 
 /** Appends resources to a group in the given order, creating the group if needed. */
 export function groupEdits(cib: Element, group: GroupPlace, ids: readonly string[]): EditResult {

@@ -1,7 +1,8 @@
 // Edits for the `tag` commands. Constraints and commands accept a tag in place of a resource.
 
-import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
+import { configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { refusedId } from "./create.ts";
 import { type EditResult, findResource, plan, type Refused, stepTo } from "./plan.ts";
@@ -11,7 +12,7 @@ const TAGS: CibPath = [{ name: "configuration" }, { name: "tags" }];
 
 /** The members of each tag. */
 export function tagsOf(cib: Element): ReadonlyMap<string, readonly string[]> {
-  const tags = childrenNamed(childNamed(childNamed(cib, "configuration"), "tags"), "tag");
+  const tags = childrenNamed(configSection(cib, "tags"), "tag");
   return new Map(tags.map((tag) => [tag.attributes["id"] ?? "", membersOf(tag)]));
 }
 

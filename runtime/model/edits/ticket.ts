@@ -4,6 +4,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
+import { configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { isTrue } from "../values/text.ts";
 import { type EditResult, plan } from "./plan.ts";
@@ -22,7 +23,7 @@ export interface Ticket {
 /** All tickets, sorted by name. */
 export function ticketsOf(cib: Element): readonly Ticket[] {
   const states = childrenNamed(childNamed(childNamed(cib, "status"), "tickets"), "ticket_state");
-  const constraints = childrenNamed(childNamed(childNamed(cib, "configuration"), "constraints"), "rsc_ticket");
+  const constraints = childrenNamed(configSection(cib, "constraints"), "rsc_ticket");
   const names = new Set([
     ...states.map(({ attributes }) => attributes["id"] ?? ""),
     ...constraints.map(({ attributes }) => attributes["ticket"] ?? ""),

@@ -1,7 +1,8 @@
 // Reads the record that `systole cluster stop` keeps in the configuration until everything runs again: a property set that keeps all resources stopped and
 // notes the previous state. See edits/cluster-stop.ts for the edits.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { configSection } from "../cib/sections.ts";
 import { isTrue } from "../values/text.ts";
 
 /** The id of that property set, and the prefix of all related ids. */
@@ -22,7 +23,7 @@ export const NOTES = {
 } as const;
 
 export function propertySets(cib: Element): readonly Element[] {
-  return childrenNamed(childNamed(childNamed(cib, "configuration"), "crm_config"), "cluster_property_set");
+  return childrenNamed(configSection(cib, "crm_config"), "cluster_property_set");
 }
 
 /** Undefined unless the cluster is stopped. */

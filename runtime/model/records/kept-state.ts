@@ -4,6 +4,7 @@ import type { Static } from "typebox";
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
 import type { Element } from "../../kernel/cib/element.ts";
+import { tryParseJson } from "../values/text.ts";
 import { KEPT_STATE, nodeRecord } from "./node-records.ts";
 
 // An open object: a later release may add members.
@@ -36,10 +37,6 @@ const validator = Compile(keptStateSchema);
 export function keptStateOf(cib: Element, nodeId: string): KeptState | undefined {
   const text = nodeRecord(cib, nodeId, KEPT_STATE);
   if (text === undefined) return undefined;
-  try {
-    const value: unknown = JSON.parse(text);
-    return validator.Check(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = tryParseJson(text);
+  return validator.Check(value) ? value : undefined;
 }

@@ -1,7 +1,8 @@
 // Records that the cluster keeps about a node as permanent node attributes, because they must survive a restart of all nodes.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { configuredNode } from "../cib/sections.ts";
 
 /** The node was cut off from its storage and must reboot (services/controller/cut-off.ts). */
 export const CUT_OFF = "systole-cut-off";
@@ -14,10 +15,6 @@ export const KEPT_SERVICES = "systole-kept-services";
 /** What the node had when it left services running (kept-state.ts). */
 export const KEPT_STATE = "systole-kept-state";
 
-function nodeOf(cib: Element, id: string): Element | undefined {
-  return childNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node", id);
-}
-
 function pairsNamed(node: Element | undefined, name: string): { readonly set: Element; readonly pair: Element }[] {
   return childrenNamed(node, "instance_attributes").flatMap((set) =>
     set.children.filter(({ attributes }) => attributes["name"] === name).map((pair) => ({ set, pair })),
@@ -26,12 +23,12 @@ function pairsNamed(node: Element | undefined, name: string): { readonly set: El
 
 /** The value of a record. Rules and scores do not apply: the cluster writes none. */
 export function nodeRecord(cib: Element, id: string, name: string): string | undefined {
-  return pairsNamed(nodeOf(cib, id), name)[0]?.pair.attributes["value"];
+  return pairsNamed(configuredNode(cib, id), name)[0]?.pair.attributes["value"];
 }
 
 /** The edits that set a record or (undefined) remove it; none if the CIB does not list the node. */
 export function nodeRecordEdits(cib: Element, id: string, name: string, value: string | undefined): CibEdit[] {
-  const node = nodeOf(cib, id);
+  const node = configuredNode(cib, id);
   if (node === undefined) return [];
   const pathOf = (set = "", pair = ""): CibPath => [
     { name: "configuration" },

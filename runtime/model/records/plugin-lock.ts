@@ -6,9 +6,11 @@
 
 import Type, { type Static } from "typebox";
 import { Compile } from "typebox/schema";
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { configSection } from "../cib/sections.ts";
 import { SANDBOXED_KINDS } from "../plugin-kinds.ts";
+import { tryParseJson } from "../values/text.ts";
 
 export const LOCK_PREFIX = "systole-plugin-";
 
@@ -119,12 +121,7 @@ export function patternsOf(permissions: PermissionPatterns, kind: string): reado
 function parseEntry(property: string, value: string): LockedPlugin | undefined {
   const [, kind, name] = NAME.exec(property) ?? [];
   if (kind === undefined || name === undefined || value.length > MAX_ENTRY_CHARACTERS) return undefined;
-  let entry: unknown;
-  try {
-    entry = JSON.parse(value);
-  } catch {
-    return undefined;
-  }
+  const entry = tryParseJson(value);
   if (!checkEntry.Check(entry)) return undefined;
   const { previous, ...current } = entry;
   return { kind, name, current, ...given({ previous }) };
@@ -148,7 +145,7 @@ export function readPluginLock(cib: Element): PluginLock {
 
 /** The lock is unchanged while this returns the same object. */
 export function crmConfig(cib: Element): Element | undefined {
-  return childNamed(childNamed(cib, "configuration"), "crm_config");
+  return configSection(cib, "crm_config");
 }
 
 /** Formats the lock as plugins.lock.json. */

@@ -3,6 +3,7 @@
 import { given, isRecord } from "../../kernel/objects.ts";
 import { baseId } from "../cib/resources.ts";
 import { oneLine } from "../one-line.ts";
+import { tryParseJson } from "../values/text.ts";
 
 export const REPORT_PREFIX = "systole-report-";
 
@@ -29,7 +30,7 @@ const FIGURE_NAME = /^[a-z][A-Za-z0-9]{0,63}$/;
 
 /** Anyone can set an attribute, so malformed members are dropped. */
 export function readReport(text: string | undefined): Report {
-  const parsed = text === undefined ? undefined : parseJson(text);
+  const parsed = text === undefined ? undefined : tryParseJson(text);
   if (!isRecord(parsed)) return {};
   const { degraded, detail, figures } = parsed;
   const numbers = Object.entries(isRecord(figures) ? figures : {})
@@ -40,14 +41,6 @@ export function readReport(text: string | undefined): Report {
     detail: typeof detail === "string" ? oneLine(detail, MAX_DETAIL_CHARACTERS) || undefined : undefined,
     figures: numbers.length === 0 ? undefined : Object.fromEntries(numbers),
   });
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 /** Attributes in which monitors and replicated agents keep their state. They change all the time, so they cause no attribute alerts. */

@@ -8,7 +8,9 @@ import { Compile } from "typebox/schema";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit, PathStep } from "../../kernel/messages.ts";
+import { configSection } from "../cib/sections.ts";
 import { nodeEntrySchema, nodeListSchema } from "../node-list.ts";
+import { tryParseJson } from "../values/text.ts";
 
 export const ROSTER_PROPERTY = "systole-nodes";
 export const KEY_PROPERTY = "systole-key";
@@ -121,21 +123,13 @@ function recordReader<Value>(
   const { id } = pairStep(property);
   const parsed = new WeakMap<Element, Value | undefined>();
   return (cib) => {
-    const set = childNamed(childNamed(childNamed(cib, "configuration"), "crm_config"), SET.name, SET.id);
+    const set = childNamed(configSection(cib, "crm_config"), SET.name, SET.id);
     const pair = childNamed(set, "nvpair", id);
     if (pair === undefined) return undefined;
     if (!parsed.has(pair)) {
-      const value = parseJson(pair.attributes["value"] ?? "");
+      const value = tryParseJson(pair.attributes["value"] ?? "");
       parsed.set(pair, validator.Check(value) ? value : undefined);
     }
     return parsed.get(pair);
   };
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

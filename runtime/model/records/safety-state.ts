@@ -6,6 +6,7 @@ import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { configSection, configuredNodes } from "../cib/sections.ts";
 import { hasServices } from "../watchdog.ts";
 import { NOTES } from "./cluster-stop.ts";
 import { CUT_OFF, KEPT_SERVICES, KEPT_STATE, LAST_BOOT, WATCHDOG_PROMISE } from "./node-records.ts";
@@ -86,15 +87,13 @@ function recordsIn(owner: Element | undefined, of: SafetyKind["of"], above: CibP
   );
 }
 
-function nodesOf(cib: Element): readonly Element[] {
-  return childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node");
-}
-
 export function safetyRecords(cib: Element): readonly SafetyRecord[] {
-  const properties = childNamed(childNamed(cib, "configuration"), "crm_config");
+  const properties = configSection(cib, "crm_config");
   return [
     ...recordsIn(properties, "cluster", [CONFIGURATION, { name: "crm_config" }]),
-    ...nodesOf(cib).flatMap((node) => recordsIn(node, "node", [CONFIGURATION, { name: "nodes" }, stepOf(node)])),
+    ...configuredNodes(cib).flatMap((node) =>
+      recordsIn(node, "node", [CONFIGURATION, { name: "nodes" }, stepOf(node)]),
+    ),
   ];
 }
 
@@ -122,7 +121,7 @@ export function recordEdits(
     .map(({ path }): CibEdit => ({ edit: "delete", path }));
   const additions = wanted.flatMap(({ node, pair, path }): CibEdit[] => {
     const { id, uname } = node?.attributes ?? {};
-    const isMissing = uname !== undefined && !nodesOf(cib).some(({ attributes }) => attributes["id"] === id);
+    const isMissing = uname !== undefined && !configuredNodes(cib).some(({ attributes }) => attributes["id"] === id);
     const { name = "", value = "" } = pair.attributes;
     const record: CibEdit = { edit: "set", path, attributes: { name, value } };
     return isMissing ? [{ edit: "set", path: path.slice(0, -2), attributes: { uname } }, record] : [record];

@@ -6,6 +6,7 @@ import { readSets } from "../cib/attribute-sets.ts";
 import { cachedPerConfiguration, configurationAt } from "../cib/configuration.ts";
 import { momentAt } from "../cib/moment.ts";
 import { isResource } from "../cib/resources.ts";
+import { configSection } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
 import { HOLD, holdOf } from "../records/cluster-stop.ts";
 import { parseInstant, type ZoneOffset } from "../values/iso8601.ts";
@@ -16,7 +17,7 @@ import type { LeftBehind } from "./schema.ts";
 export type Override = Omit<LeftBehind, "sinceEpochMs">;
 
 export function leftBehind(cib: Element, epochMs: number, zoneMinutes: ZoneOffset = 0): Override[] {
-  const written = childNamed(childNamed(cib, "configuration"), "constraints");
+  const written = configSection(cib, "constraints");
   return [
     ...stoppedCluster(cib),
     ...optionLeftovers(configurationAt(cib, momentAt(epochMs, zoneMinutes))),

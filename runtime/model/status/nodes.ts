@@ -5,6 +5,7 @@ import type { Standing } from "../../kernel/messages.ts";
 import type { Configuration } from "../cib/configuration.ts";
 import { nodeAttributes } from "../cib/node-attributes.ts";
 import { propertiesIn } from "../cib/properties.ts";
+import { configuredNodes } from "../cib/sections.ts";
 import { isTrue } from "../values/text.ts";
 import type { NodeState, NodeStatus } from "./schema.ts";
 
@@ -39,7 +40,7 @@ export function readNodes(
   for (const state of childrenNamed(childNamed(cib, "status"), "node_state")) {
     states.set(state.attributes["id"] ?? state.attributes["uname"] ?? "", state);
   }
-  const elements = childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node");
+  const elements = configuredNodes(cib);
   const nodes: NodeFacts[] = elements.map((element) => {
     const id = element.attributes["id"] ?? "";
     return facts(

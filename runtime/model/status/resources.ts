@@ -2,7 +2,7 @@
 
 import { agentOf, type ConfiguredResource, isDisabled } from "../cib/resources.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
-import { parseBoolean } from "../values/text.ts";
+import { compareText, parseBoolean } from "../values/text.ts";
 import type { ResourceOnNode } from "./history.ts";
 import type { Activity, ResourceStatus } from "./schema.ts";
 
@@ -71,11 +71,7 @@ function activitiesOf(histories: readonly ResourceOnNode[]): Activity[] {
   for (const { activity } of histories)
     if (activity.role !== "Stopped" || activity.failed || activity.pending !== undefined) activities.push(activity);
   if (activities.length < 2) return activities;
-  return activities.sort((a, b) => compare(a.node, b.node) || compare(a.instance ?? "", b.instance ?? ""));
-}
-
-function compare(one: string, other: string): number {
-  return one < other ? -1 : one > other ? 1 : 0;
+  return activities.sort((a, b) => compareText(a.node, b.node) || compareText(a.instance ?? "", b.instance ?? ""));
 }
 
 /** A bundle's containers are implicit resources: BUNDLE-docker-0 and so on. */
@@ -103,5 +99,5 @@ function orphans(
     const flags = { disabled: false, managed: true, maintenance: false, orphan: true, failed };
     found.push({ id, kind: "primitive", agent, ...flags, activities, members: [] });
   }
-  return found.sort((a, b) => compare(a.id, b.id));
+  return found.sort((a, b) => compareText(a.id, b.id));
 }

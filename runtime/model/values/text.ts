@@ -1,4 +1,4 @@
-// Parsing and comparison of CIB attribute values: booleans, names and versions.
+// Parsing and comparison of CIB attribute values: booleans, JSON, names and versions.
 
 export function parseBoolean(text: string | undefined): boolean | undefined {
   if (text === undefined) return undefined;
@@ -22,6 +22,15 @@ export function parseBoolean(text: string | undefined): boolean | undefined {
 
 export function isTrue(text: string | undefined): boolean {
   return text !== undefined && parseBoolean(text) === true;
+}
+
+/** Undefined for invalid JSON. */
+export function tryParseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Case-insensitive equality. */

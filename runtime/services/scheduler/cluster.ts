@@ -3,6 +3,7 @@
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { makeResolver } from "../../model/cib/attribute-sets.ts";
 import { type Properties, readProperties } from "../../model/cib/properties.ts";
+import { configSection } from "../../model/cib/sections.ts";
 import { upgradeCib } from "../../model/upgrade.ts";
 import { leadingInteger } from "../../model/values/score.ts";
 import { isTrue } from "../../model/values/text.ts";
@@ -106,7 +107,7 @@ function makeCluster(cib: Element, options: ScheduleOptions): RecordedCluster {
 }
 
 function unpackTags(cluster: Cluster): void {
-  const section = childNamed(childNamed(cluster.cib, "configuration"), "tags");
+  const section = configSection(cluster.cib, "tags");
   for (const tag of section?.children ?? []) {
     const { id } = tag.attributes;
     if (tag.name !== "tag" || id === undefined) continue;
@@ -123,7 +124,7 @@ export function readCluster(written: Element, options: ScheduleOptions): Recorde
   const cib = upgradeCib(written);
   const cluster = makeCluster(cib, options);
   unpackNodes(cluster);
-  const section = childNamed(childNamed(cib, "configuration"), "resources");
+  const section = configSection(cib, "resources");
   const guests = unpackRemoteNodes(cluster, section);
   unpackResources(cluster, section, guests);
   cluster.explain?.laidDown();

@@ -1,7 +1,7 @@
 // Runs the scheduler's stages in order: constraints, assignment, actions, orderings, graph.
 
-import { childNamed } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { configSection } from "../../model/cib/sections.ts";
 import { addScores, INFINITY, parseScore } from "../../model/values/score.ts";
 import { isTrue } from "../../model/values/text.ts";
 import { findActionsOn } from "./action/find-actions.ts";
@@ -66,7 +66,7 @@ function applyHealth(cluster: Cluster): void {
 }
 
 function unpackConstraints(cluster: Cluster): void {
-  const section = childNamed(childNamed(cluster.cib, "configuration"), "constraints");
+  const section = configSection(cluster.cib, "constraints");
   for (const constraint of section?.children ?? []) {
     if (constraint.attributes["id"] === undefined) {
       ignoreConstraint(cluster, undefined, `a <${constraint.name}> has no id`);

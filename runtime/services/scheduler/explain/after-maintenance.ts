@@ -1,8 +1,9 @@
 // Predicts what happens when maintenance ends, by comparing the plans with and without it.
 
 import { applyEdits } from "../../../kernel/cib/edits.ts";
-import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
+import { configuredNodes } from "../../../model/cib/sections.ts";
 import { maintenanceEdits } from "../../../model/edits/cluster.ts";
 import { metaTarget } from "../../../model/edits/meta.ts";
 import { deleteOption, readOption } from "../../../model/edits/options.ts";
@@ -14,7 +15,7 @@ import type { Planner } from "./remedies/trials.ts";
 
 /** Ends all maintenance: of the cluster, of nodes and of resources. */
 function endingEdits(cib: Element): CibEdit[] {
-  const nodes = childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node");
+  const nodes = configuredNodes(cib);
   const names = nodes.flatMap(({ attributes }) => attributes["uname"] ?? []);
   const ended = [maintenanceEdits(cib, false), ...names.map((name) => maintenanceEdits(cib, false, name))];
   const resources = [...resourcePlaces(cib).values()].map(metaTarget);

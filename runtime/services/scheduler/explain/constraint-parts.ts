@@ -1,13 +1,14 @@
 // Maps rules and resource sets to their constraints, and finds when a date rule next changes.
 
-import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
+import { configSection } from "../../../model/cib/sections.ts";
 import { ruleHolds } from "../../../model/values/rule.ts";
 import { ruleInput } from "../state/attributes.ts";
 import type { Cluster, PartOfConstraint } from "../state/state.ts";
 
 export function partsOfConstraints(cluster: Cluster): ReadonlyMap<string, PartOfConstraint> {
   const parts = new Map<string, PartOfConstraint>();
-  const section = childNamed(childNamed(cluster.cib, "configuration"), "constraints");
+  const section = configSection(cluster.cib, "constraints");
   for (const owner of section?.children ?? []) {
     const constraint = owner.attributes["id"] ?? "";
     for (const reference of owner.children) {

@@ -2,6 +2,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { propertyNames } from "../../../model/cib/properties.ts";
+import { configSection } from "../../../model/cib/sections.ts";
 import { sameText } from "../../../model/values/text.ts";
 import type { Cluster, Node, Resource } from "../state/state.ts";
 import { layers } from "./action-notes.ts";
@@ -33,7 +34,7 @@ export function metaElement(cluster: Cluster, resource: Resource, name: string):
 }
 
 export function propertyElement(cluster: Cluster, name: string): string | undefined {
-  const section = childNamed(childNamed(cluster.cib, "configuration"), "crm_config");
+  const section = configSection(cluster.cib, "crm_config");
   for (const alias of propertyNames(name)) {
     const found = pairIn(cluster, section, "cluster_property_set", alias, cluster.properties.values.get(alias));
     if (found !== undefined) return found;
@@ -43,7 +44,7 @@ export function propertyElement(cluster: Cluster, name: string): string | undefi
 
 /** Searches permanent attributes, then transient ones. */
 export function nodeAttributeElement(cluster: Cluster, node: Node, name: string): string | undefined {
-  const nodes = childNamed(childNamed(cluster.cib, "configuration"), "nodes");
+  const nodes = configSection(cluster.cib, "nodes");
   const own = childrenNamed(nodes, "node").find(({ attributes }) => attributes["id"] === node.id);
   const value = node.attributes.get(name);
   const lasting = pairIn(cluster, own, "instance_attributes", name, value);

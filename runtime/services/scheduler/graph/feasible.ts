@@ -1,8 +1,9 @@
 // Stage: removes the actions that could never start, because they wait in a cycle or for an action outside the graph, and all that wait for them. A transition
 // can then always complete. The cause is reported as a problem.
 
-import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
 import { given } from "../../../kernel/objects.ts";
+import { configSection } from "../../../model/cib/sections.ts";
 import type { Synapse } from "../../transition.ts";
 import { actionUuid } from "../action/action.ts";
 import type { Cluster } from "../state/state.ts";
@@ -104,7 +105,7 @@ function circle(never: readonly Synapse[]): Synapse[] {
 
 /** Ids of the orderings that name at least two of these resources. */
 function contradicting(cluster: Cluster, ids: ReadonlySet<string>): string[] {
-  const section = childNamed(childNamed(cluster.cib, "configuration"), "constraints");
+  const section = configSection(cluster.cib, "constraints");
   const count = (element: Element): number => {
     const { first, then, id } = element.attributes;
     let found = element.name === "resource_ref" && ids.has(id ?? "") ? 1 : 0;

@@ -48,7 +48,7 @@ function readOperations(cluster: Cluster, config: Element): OperationConfig[] {
 }
 
 /** Initialises every field, so that all resources have the same hidden class. */
-class NewResource implements Resource {
+export class NewResource implements Resource {
   readonly cluster: Cluster;
   readonly id: string;
   readonly configId: string;
@@ -157,16 +157,4 @@ class NewResource implements Resource {
     this.operations = readOperations(cluster, config);
     this.parent = parent;
   }
-}
-
-/** Does not register the resource with the cluster. */
-export function newResource(
-  cluster: Cluster,
-  config: Element,
-  configId: string,
-  variant: Variant,
-  parent: Resource | undefined,
-  instance: string | undefined,
-): Resource {
-  return new NewResource(cluster, config, configId, variant, parent, instance);
 }

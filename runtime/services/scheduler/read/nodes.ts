@@ -1,7 +1,8 @@
 // Stage: unpacks the configured nodes, and creates remote and guest nodes.
 
-import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
+import { type Element, element } from "../../../kernel/cib/element.ts";
 import { readSets } from "../../../model/cib/attribute-sets.ts";
+import { configSection } from "../../../model/cib/sections.ts";
 import { parseScore } from "../../../model/values/score.ts";
 import { compareNames, isTrue } from "../../../model/values/text.ts";
 import { ruleInput } from "../state/attributes.ts";
@@ -54,7 +55,7 @@ export function createNode(cluster: Cluster, id: string, name: string, remoteKin
 }
 
 export function unpackNodes(cluster: Cluster): void {
-  const section = childNamed(childNamed(cluster.cib, "configuration"), "nodes");
+  const section = configSection(cluster.cib, "nodes");
   for (const entry of section?.children ?? []) {
     if (entry.name !== "node") continue;
     const { id, uname, type } = entry.attributes;

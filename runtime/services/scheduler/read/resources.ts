@@ -14,7 +14,7 @@ import { type Cluster, type MultipleActive, type Resource, Role, Variant } from 
 import { findNode, isClone, topResource } from "../state/tree.ts";
 import { unpackBundle } from "./bundle.ts";
 import { limitedInstances } from "./instance-limits.ts";
-import { newResource } from "./new-resource.ts";
+import { NewResource } from "./new-resource.ts";
 import { assumeUnseen, isRemoteConnection } from "./nodes.ts";
 import { expandTemplate } from "./templates.ts";
 
@@ -125,7 +125,7 @@ export function unpackResource(
   }
   // The instance number becomes an XML attribute, which takes precedence among meta attributes.
   const config = instance === undefined ? merged : withAttributes(merged, { clone: instance });
-  const resource = newResource(cluster, config, configId, variant, parent, instance);
+  const resource = new NewResource(cluster, config, configId, variant, parent, instance);
   const { class: resourceClass, provider, type } = config.attributes;
   readMeta(resource, cluster.resourceDefaults, resource.meta, ruleInput(cluster, { resourceClass, provider, type }));
   readFlags(cluster, resource);

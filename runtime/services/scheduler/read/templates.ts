@@ -2,6 +2,7 @@
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { withTemplate } from "../../../model/cib/resources.ts";
+import { configSection } from "../../../model/cib/sections.ts";
 import type { Cluster } from "../state/state.ts";
 
 /** Reports a problem and returns undefined if the template does not exist. */
@@ -9,7 +10,7 @@ export function expandTemplate(cluster: Cluster, original: Element): Element | u
   const reference = original.attributes["template"];
   const { id } = original.attributes;
   if (reference === undefined || id === undefined) return original;
-  const resources = childNamed(childNamed(cluster.cib, "configuration"), "resources");
+  const resources = configSection(cluster.cib, "resources");
   const template = reference === id ? undefined : childNamed(resources, "template", reference);
   if (template === undefined) {
     cluster.problems.push({

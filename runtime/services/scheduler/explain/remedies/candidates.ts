@@ -3,6 +3,7 @@
 import { childNamed, childrenNamed, type Element, element } from "../../../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../../../kernel/messages.ts";
 import { baseId } from "../../../../model/cib/resources.ts";
+import { CONSTRAINTS, configSection } from "../../../../model/cib/sections.ts";
 import { commandLine } from "../../../../model/command-line.ts";
 import { maintenanceEdits, onlineEdits, standbyEdits } from "../../../../model/edits/cluster.ts";
 import { clearEdits, moveEdits } from "../../../../model/edits/move.ts";
@@ -24,7 +25,6 @@ import { type Neighbour, neighboursOf, referencedIds } from "./neighbours.ts";
 
 /** Bounds the failed resources considered as the cause of an on-fail=standby. */
 const MAX_FAILED = 4;
-const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
 
 export function candidatesFor(
   cib: Element,
@@ -306,7 +306,7 @@ function preference(cib: Element, neighbour: Neighbour, node: AnyNode, promoted:
 }
 
 function tickets(cib: Element, neighbours: readonly Neighbour[]): Proposal[] {
-  const constraints = childrenNamed(childNamed(childNamed(cib, "configuration"), "constraints"), "rsc_ticket");
+  const constraints = childrenNamed(configSection(cib, "constraints"), "rsc_ticket");
   const names = new Set<string>();
   for (const constraint of constraints) {
     const name = constraint.attributes["ticket"];
@@ -337,7 +337,7 @@ function tickets(cib: Element, neighbours: readonly Neighbour[]): Proposal[] {
 
 /** Proposals to clear moves, and to delete other location constraints that may be in the way. */
 function locations(cib: Element, neighbours: readonly Neighbour[], node: AnyNode): [Proposal[], Proposal[]] {
-  const all = childrenNamed(childNamed(childNamed(cib, "configuration"), "constraints"), "rsc_location");
+  const all = childrenNamed(configSection(cib, "constraints"), "rsc_location");
   const concerned = all.filter((location) => {
     const ids = referencedIds(cib, location);
     const score = location.attributes["score"] ?? "";
@@ -368,7 +368,7 @@ function removal(constraint: Element, kind: string): Proposal {
 }
 
 function relations(cib: Element, neighbours: readonly Neighbour[]): Proposal[] {
-  const constraints = childNamed(childNamed(cib, "configuration"), "constraints");
+  const constraints = configSection(cib, "constraints");
   const list: Proposal[] = [];
   for (const [name, kind] of [
     ["rsc_colocation", "colocation"],

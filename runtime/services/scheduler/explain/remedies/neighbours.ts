@@ -1,6 +1,7 @@
 // Finds the resources that can affect a resource's placement: its ancestors, group siblings, and those tied to it by constraints.
 
 import { childNamed, type Element } from "../../../../kernel/cib/element.ts";
+import { configSection, constraintsOf } from "../../../../model/cib/sections.ts";
 import { findResource, type ResourcePlace } from "../../../../model/edits/plan.ts";
 import { readResourcePattern } from "../../../../model/values/pattern.ts";
 
@@ -19,7 +20,7 @@ export interface Neighbour {
 /** Ids of the resources in a constraint, with tags expanded. */
 export function referencedIds(cib: Element, constraint: Element): ReadonlySet<string> {
   const ids = new Set<string>();
-  const tags = childNamed(childNamed(cib, "configuration"), "tags");
+  const tags = configSection(cib, "tags");
   const add = (id: string | undefined): void => {
     if (id === undefined || ids.has(id)) return;
     ids.add(id);
@@ -38,7 +39,7 @@ export function referencedIds(cib: Element, constraint: Element): ReadonlySet<st
 function matching(cib: Element, pattern: string): string[] {
   const read = readResourcePattern(pattern);
   if ("fault" in read) return [];
-  const resources = childNamed(childNamed(cib, "configuration"), "resources");
+  const resources = configSection(cib, "resources");
   return (resources?.children ?? [])
     .map((resource) => resource.attributes["id"] ?? "")
     .filter((id) => (read.pattern.match(id) === undefined) === read.inverted);
@@ -63,7 +64,7 @@ export function neighboursOf(cib: Element, id: string): Neighbour[] {
   const first = neighbour(cib, id);
   if (first === undefined) return [];
   const found = new Map<string, Neighbour>([[first.id, first]]);
-  const constraints = childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];
+  const constraints = constraintsOf(cib);
   const ties = constraints
     .filter(({ name }) => name === "rsc_colocation" || name === "rsc_order")
     .map((constraint) => referencedIds(cib, constraint));

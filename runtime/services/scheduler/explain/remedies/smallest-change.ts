@@ -2,12 +2,13 @@
 // subset of it suffices. The cheapest change wins, counting its weight and its side effects.
 
 import { applyEdits } from "../../../../kernel/cib/edits.ts";
-import { childNamed, childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
+import type { Element } from "../../../../kernel/cib/element.ts";
 import { formatPath } from "../../../../kernel/cib/version.ts";
 import type { CibEdit } from "../../../../kernel/messages.ts";
 import { given } from "../../../../kernel/objects.ts";
 import { lastWritten } from "../../../../model/cib/moment.ts";
 import { propertiesOf } from "../../../../model/cib/properties.ts";
+import { configuredNodes } from "../../../../model/cib/sections.ts";
 import { stepTo } from "../../../../model/edits/plan.ts";
 import { isTrue } from "../../../../model/values/text.ts";
 import type { Reason, Schedule } from "../../result.ts";
@@ -84,7 +85,7 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   const neighbours = neighboursOf(excerpt.cib, resource);
   const [own] = neighbours;
   const primitives = own === undefined ? [] : primitiveIds(own.place.element);
-  const nodes = childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node");
+  const nodes = configuredNodes(cib);
   const asked = {
     resource,
     wish: { primitives, node, goal },

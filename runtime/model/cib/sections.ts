@@ -1,0 +1,27 @@
+// Accessors and paths for the sections of a CIB.
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { CibPath } from "../../kernel/messages.ts";
+
+export const CRM_CONFIG: CibPath = [{ name: "configuration" }, { name: "crm_config" }];
+export const RESOURCES: CibPath = [{ name: "configuration" }, { name: "resources" }];
+export const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
+
+/** The attributes of a constraint that name a resource. */
+export const RESOURCE_ATTRIBUTES = ["rsc", "with-rsc", "first", "then"];
+
+export function configSection(cib: Element, name: string): Element | undefined {
+  return childNamed(childNamed(cib, "configuration"), name);
+}
+
+export function constraintsOf(cib: Element): readonly Element[] {
+  return configSection(cib, "constraints")?.children ?? [];
+}
+
+export function configuredNodes(cib: Element): readonly Element[] {
+  return childrenNamed(configSection(cib, "nodes"), "node");
+}
+
+export function configuredNode(cib: Element, id: string): Element | undefined {
+  return childNamed(configSection(cib, "nodes"), "node", id);
+}
