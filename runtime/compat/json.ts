@@ -33,10 +33,10 @@ function cause(text: string, offset: number): string {
   const before = text.slice(0, offset).trimEnd().at(-1) ?? "";
   if (text.slice(offset + 1).trim() === "" && !/[}\]]/.test(here)) return "the text ends too early";
   if (here === "/" || here === "#") return "JSON has no comments";
-  if (here === "'") return "text stands in double quotes";
+  if (here === "'") return "strings need double quotes";
   if (/[}\]]/.test(here) && before === ",") return "there is a comma too many before it";
   if (here === '"' && /[\w"}\]]/.test(before)) return "a comma is missing before it";
-  if (/[A-Za-z_]/.test(here)) return "names and text stand in double quotes";
+  if (/[A-Za-z_]/.test(here)) return "keys and strings need double quotes";
   return `${JSON.stringify(here)} does not belong here`;
 }
 

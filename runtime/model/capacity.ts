@@ -28,7 +28,7 @@ export function overCapacity(next: Element, previous: Element, nodes: number): s
   const eachBytes = bytesOf(configuration) / count + histories * HISTORY_BYTES;
   const most = Math.min(MAX_PRIMITIVES, Math.floor(MAX_CIB_BYTES / eachBytes));
   if (count <= most) return undefined;
-  return `This change leads to ${count} resources. A cluster of ${nodes} nodes can run ${most} like these. Put the others into a second cluster.`;
+  return `This change leads to ${count} resources. A cluster of ${nodes} nodes can run ${most} of this size. Move the others to a second cluster.`;
 }
 
 /** The capacity check for a file. Only a warning: the file can be simulated, and a cluster may already run it. */

@@ -4,8 +4,8 @@ export const FORMS: readonly (readonly [form: string, meaning: string])[] = [
   ["web with db", "web runs where db runs"],
   ["web apart-from db", "web never runs where db runs"],
   ["db before web", "db starts first, and stops last"],
-  ["web prefers n1 100", "web runs on n1, unless something weighs more than 100"],
-  ["web avoids n2 100", "web does not run on n2, unless something weighs more than 100"],
+  ["web prefers n1 100", "web runs on n1, unless a higher score outweighs 100"],
+  ["web avoids n2 100", "web does not run on n2, unless a higher score outweighs 100"],
   ["web never-on n3", "web never runs on n3"],
   ["web only-on n1 n2", "web runs on no other node, also if more nodes join"],
   ["web with promoted db", "web runs where db is promoted"],
@@ -18,6 +18,6 @@ export const FORMS: readonly (readonly [form: string, meaning: string])[] = [
   ["web with-ticket paris", "web runs only while this cluster has the ticket paris"],
   [
     "web with-ticket paris fence",
-    "without the ticket: fence its node, or demote, or freeze; if you do not say it, stop",
+    "without the ticket: fence its node, or demote, or freeze; the default is stop",
   ],
 ];

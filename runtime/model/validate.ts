@@ -30,7 +30,7 @@ export function validateCib(cib: Element): Problem[] {
       "error",
       "not-a-cib",
       place,
-      `The document is a <${cib.name.slice(0, 80)}>, where a <cib> is wanted. Give a whole CIB, as "systole cib query" prints it.`,
+      `The document is a <${cib.name.slice(0, 80)}>, but a <cib> is expected. Give a whole CIB, as "systole cib query" prints it.`,
     );
     return problems.list();
   }
@@ -42,7 +42,7 @@ export function validateCib(cib: Element): Problem[] {
   }
   const schema = cib.attributes["validate-with"];
   if (schema !== undefined && !isKnownSchema(schema)) {
-    const text = `validate-with="${schema.slice(0, 80)}" is a schema that nobody knows here, so the document may mean something else. The newest known is pacemaker-${NEWEST_GENERATION}.0.`;
+    const text = `validate-with="${schema.slice(0, 80)}" is an unknown schema, so the document may be misread. The newest known is pacemaker-${NEWEST_GENERATION}.0.`;
     problems.add("error", "unknown-schema", place, text);
   }
   const configurations = cib.children.filter((child) => child.name === "configuration");
@@ -64,7 +64,7 @@ export function validateCib(cib: Element): Problem[] {
       "error",
       "repeated-element",
       place,
-      `<configuration> is there ${configurations.length} times, and may be there once.`,
+      `<configuration> occurs ${configurations.length} times, but is allowed only once.`,
     );
   } else check(configuration, place, problems);
   return problems.list();
@@ -77,7 +77,7 @@ export function validateConfiguration(next: Element, previous?: Element): Proble
   const before = new Set(problemsOf(previous).map(problemKey));
   return found.map((problem) =>
     before.has(problemKey(problem))
-      ? { ...problem, severity: "warning", text: `${problem.text} (It was so before.)` }
+      ? { ...problem, severity: "warning", text: `${problem.text} (This problem existed before.)` }
       : problem,
   );
 }
@@ -131,7 +131,7 @@ function check(configuration: Element, above: Place, problems: Problems): Survey
       "warning",
       "missing-section",
       place,
-      `There is no <${name}>. It counts as empty here; Pacemaker's tools want <${name}/>.`,
+      `There is no <${name}>. It counts as empty here; Pacemaker's tools require <${name}/>.`,
     );
   }
   checkReferences(survey, problems);

@@ -70,7 +70,7 @@ export function elementOf(part: Part, agents: Agents, around?: Collection["kind"
 function service(part: Service, agents: Agents, around: Collection["kind"] | undefined): Element {
   const { id, description, kind, monitor = MONITOR[kind], at } = part;
   if (part.operations !== undefined && (part.monitor ?? part.timeouts) !== undefined) {
-    throw new FileFault(`${kind} "${id}" has operations, and also monitor or timeouts: say all in operations`, at);
+    throw new FileFault(`${kind} "${id}" has operations, and also monitor or timeouts: put them all in operations`, at);
   }
   const agent = kind === "resource" ? agentNamed(part.agent) : deviceNamed(part.agent);
   const clone = around === "clone" || around === "promotable" ? around : undefined;

@@ -144,7 +144,7 @@ function readPart(part: unknown): Part {
   if (checkElement.Check(part)) return { ...part, children: part.children.map(readPart) };
   const kind = isRecord(part) ? part["kind"] : undefined;
   if (!isRecord(part) || typeof kind !== "string") {
-    throw new FileFault(`${JSON.stringify(part)?.slice(0, 80)} stands where a resource or an element belongs`);
+    throw new FileFault(`${JSON.stringify(part)?.slice(0, 80)} is not a resource or an element`);
   }
   const subject = `${kind} "${String(part["id"] ?? part["name"])}"`;
   if (kind === "element") throw schemaError(subject, part, elementSchema, checkElement);
@@ -165,7 +165,7 @@ function schemaError(
   const stray = Object.keys(given).find((name) => !Object.hasOwn(schema.properties, name));
   if (stray !== undefined) {
     const hint = didYouMean(stray, known) || ` There are ${known.join(", ")}.`;
-    return new FileFault(`${subject} has "${stray}", which means nothing.${hint}`, at);
+    return new FileFault(`${subject} has the unknown key "${stray}".${hint}`, at);
   }
   const [first] = check.Errors(given)[1];
   const where = (first?.instancePath ?? "").slice(1).replaceAll("/", ".");

@@ -149,7 +149,7 @@ export function propertyEdits(cib: Element, name: string, value: string | undefi
   const notes = competingSets(cib, optionTarget, propertyNames(name));
   if (value === undefined) {
     const edits = names.flatMap((alias) => deleteOption(optionTarget, alias));
-    if (edits.length > 0) return plan(edits, `The property ${name} is deleted, so its default holds.`, notes);
+    if (edits.length > 0) return plan(edits, `The property ${name} is deleted, so its default applies.`, notes);
     const hint = didYouMean(name, Object.keys(readOptions(optionTarget)));
     return { refused: `The property "${name}" is not set, so there is nothing to delete.${hint}` };
   }

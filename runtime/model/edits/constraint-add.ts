@@ -65,7 +65,7 @@ export function addConstraint(cib: Element, tokens: readonly string[], ownId?: s
   const old = key === undefined ? undefined : constraintsOf(cib).find((one) => keyOf(cib, one) === key);
   const text = constraintText(created);
   if (old !== undefined && constraintText(old) === text) {
-    return plan([], `That is so already: ${text} (${old.attributes["id"]}).`);
+    return plan([], `The constraint already exists: ${text} (${old.attributes["id"]}).`);
   }
   const wanted = ownId ?? created.attributes["id"] ?? "";
   // The id describes the constraint, so a changed constraint gets a new id.
@@ -108,7 +108,7 @@ function parse(tokens: readonly string[]): Statement | Refused {
 
 function syntaxError(tokens: readonly string[], hint = ""): Refused {
   return {
-    refused: `"${tokens.join(" ")}" is no constraint.${hint} Nothing was changed. The forms are:`,
+    refused: `"${tokens.join(" ")}" is not a valid constraint.${hint} Nothing was changed. The forms are:`,
     code: "usage",
   };
 }
@@ -153,7 +153,7 @@ function otherId(cib: Element, subject: Operand, other: Operand): string | Refus
   const id = constrainedId(cib, other.id);
   if (id !== subject.id) return id;
   const why = id === other.id ? "" : ` ${other.id} is inside it.`;
-  return { refused: `"${id}" cannot stand on both sides.${why}`, code: "same" };
+  return { refused: `"${id}" cannot be on both sides.${why}`, code: "same" };
 }
 
 function colocation(cib: Element, { tokens, subject, verb, rest }: Statement): Element | Refused {

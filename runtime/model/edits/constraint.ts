@@ -29,7 +29,7 @@ export function removeConstraint(cib: Element, reference: string): EditResult {
   }
   if (matches.length > 1) {
     const ids = matches.map(({ attributes }) => attributes["id"]).join(", ");
-    return { refused: `Several constraints say "${reference}": ${ids}. Name one by its id.`, code: "ambiguous" };
+    return { refused: `Several constraints match "${reference}": ${ids}. Name one by its id.`, code: "ambiguous" };
   }
   const { id } = found.attributes;
   const path = [{ name: "configuration" }, { name: "constraints" }, stepTo(found)];

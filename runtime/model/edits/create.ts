@@ -88,7 +88,7 @@ export function refusedId(cib: Element, id: string, what = "resource"): Refused 
   if (!ID.accepts(id)) return { refused: `A ${what} cannot be called "${id}": its name is ${ID.wanted}.`, code: "id" };
   if (resourcePlaces(cib).has(id)) return { refused: `There is a resource "${id}" already.`, code: "exists" };
   if (idMaker(cib)(id) === id) return undefined;
-  return { refused: `Something else in the configuration has the id "${id}". Take another name.`, code: "exists" };
+  return { refused: `Something else in the configuration has the id "${id}". Choose another name.`, code: "exists" };
 }
 
 function refusedPairs({ params, meta, anyName = false }: NewResource): Refused | undefined {
@@ -223,7 +223,7 @@ function inGroup(cib: Element, group: GroupPlace, primitive: Element): Placed | 
 
 function findGroup(cib: Element, id: string): Refused {
   const found = findResource(cib, id);
-  return "refused" in found ? found : { refused: `"${id}" is no group.`, code: "not-a-group" };
+  return "refused" in found ? found : { refused: `"${id}" is not a group.`, code: "not-a-group" };
 }
 
 /** Inserts members into an existing group. */
@@ -259,7 +259,7 @@ function locationEdits(
 ): { readonly edits: readonly CibEdit[]; readonly notes: readonly string[] } | Refused {
   if (on.length === 0) return { edits: [], notes: [] };
   if (whole === undefined) {
-    return { refused: `The members of the group "${group?.id}" run together, so --on cannot be said of one of them.` };
+    return { refused: `The members of the group "${group?.id}" run together, so --on cannot apply to just one of them.` };
   }
   const names: string[] = [];
   for (const one of on) {

@@ -37,7 +37,7 @@ export function refusedDevice(cib: Element, id: string): Refused | undefined {
     own.attributes["class"] === "stonith" ? [one] : [],
   );
   const list = devices.length === 0 ? " None is configured." : ` The fence devices are ${devices.join(", ")}.`;
-  const problem = found === undefined ? `There is no fence device "${id}".` : `"${id}" is no fence device.`;
+  const problem = found === undefined ? `There is no fence device "${id}".` : `"${id}" is not a fence device.`;
   return { refused: `${problem}${didYouMean(id, devices) || list}` };
 }
 
@@ -52,7 +52,7 @@ export function addLevelEdits(cib: Element, nodeName: string, level: string, dev
   }
   const wanted = [...new Set(devices)].join(",");
   const old = levelOf(cib, node.name, level);
-  const text = `${node.name} is switched off through ${wanted.replaceAll(",", " and ")} on level ${Number(level)}`;
+  const text = `${node.name} is fenced through ${wanted.replaceAll(",", " and ")} on level ${Number(level)}`;
   if (old?.attributes["devices"] === wanted) return plan([], `${text} already.`);
   if (old !== undefined) {
     const next = `systole fence level remove ${node.name} ${Number(level)}`;

@@ -56,7 +56,7 @@ export function metaEdits(
     if (own.length > 0)
       done.push(value === "" ? `${name} of "${id}" is deleted` : `${name} of "${id}" is now "${value}"`);
   }
-  if (edits.length === 0) return plan([], `"${id}" is already so.`);
+  if (edits.length === 0) return plan([], `"${id}" already has these settings.`);
   return plan(edits, `${done.join(", ")}.`);
 }
 
@@ -97,6 +97,6 @@ function defaultOptionEdits(
   const refused = refusedOption(KNOWN[of], "meta attribute", [name, value], anyName);
   if (refused !== undefined) return refused;
   const edits = setOption(cib, optionTarget, name, value);
-  const notes = edits.length === 0 ? [] : [`It holds for ${of} that do not say anything else themselves.`];
+  const notes = edits.length === 0 ? [] : [`It applies to ${of} that do not override it.`];
   return plan(edits, `The default ${name} ${edits.length === 0 ? "is already" : "is now"} "${value}".`, notes);
 }

@@ -89,7 +89,7 @@ function unavailabilityNote(cib: Element, name: string): string | undefined {
     return `${name} is offline, ${effect}: start its node there with "systole node CONFIG", or its service.${standby}`;
   }
   if (node.kind === "member" && node.state === "unclean") {
-    return `${name} is unclean, ${effect}: "systole status" says how its fencing goes. Afterwards start its node there with "systole node CONFIG", or its service.${standby}`;
+    return `${name} is unclean, ${effect}: "systole status" shows the progress of its fencing. Afterwards start its node there with "systole node CONFIG", or its service.${standby}`;
   }
   return node.standby ? `${name} is in standby, ${effect}: "${leave}" ends that.` : undefined;
 }
@@ -138,7 +138,7 @@ export function onlyNodeOf(cib: Element, id: string, promoted: boolean): { name:
   if (name !== undefined && nodes.size === 1) return { name };
   const where = nodes.size === 0 ? "it runs nowhere" : `it runs on ${[...nodes].sort().join(", ")}`;
   return {
-    refused: `It is not clear where "${id}" shall move: ${where}. Name the node it shall run on, or with --from the one it shall leave.`,
+    refused: `Cannot tell which node "${id}" should leave: ${where}. Name the target node, or the node to leave with --from.`,
   };
 }
 

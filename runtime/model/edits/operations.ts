@@ -115,7 +115,7 @@ class Editor {
 
   set(spec: OperationSpec): Refused | undefined {
     if (Object.keys(spec.options).length === 0)
-      return refuse(`Say what to set for ${spec.name}, as in "${spec.name} timeout=60s".`);
+      return refuse(`Specify what to set for ${spec.name}, as in "${spec.name} timeout=60s".`);
     this.#copyInherited(spec);
     const { interval, role } = spec.options;
     const all = matching(this.operations, spec);

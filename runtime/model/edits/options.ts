@@ -101,7 +101,7 @@ export function refusedOption(
   if (kind === undefined) {
     if (anyName || name.startsWith("systole-")) return undefined;
     const hint = didYouMean(name, Object.keys(kinds));
-    return { refused: `Nothing knows the ${what} "${name}".${hint} With --force it is set all the same.` };
+    return { refused: `Unknown ${what} "${name}".${hint} Use --force to set it anyway.` };
   }
   if (kind.accepts(value)) return undefined;
   const hint = kind.words === undefined ? "" : didYouMean(value, kind.words);

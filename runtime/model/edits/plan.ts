@@ -73,7 +73,7 @@ export function findResource(cib: Element, id: string): ResourcePlace | Refused 
   const ids = [...places.keys()];
   const list = ids.length === 0 ? " No resources are configured." : "";
   const hint = didYouMean(id, ids);
-  const next = hint === "" && list === "" ? ' "systole resource list" names all.' : hint;
+  const next = hint === "" && list === "" ? ' "systole resource list" lists them.' : hint;
   return { refused: `There is no resource "${id}".${list}${next}` };
 }
 

@@ -54,7 +54,7 @@ export function findLocked(cib: Element, name: string, kind?: string): LockedPlu
   const [first] = found;
   if (found.length > 1) {
     const kinds = found.map((plugin) => plugin.kind).join(" and ");
-    return { code: "ambiguous", refused: `There are several plugins "${name}": ${kinds}. Say which with --kind.` };
+    return { code: "ambiguous", refused: `There are several plugins "${name}": ${kinds}. Choose one with --kind.` };
   }
   if (first !== undefined) return first;
   const bad = unreadable.find((property) => property.endsWith(`-${name}`));
@@ -65,8 +65,8 @@ export function findLocked(cib: Element, name: string, kind?: string): LockedPlu
     };
   }
   const names = plugins.map((plugin) => plugin.name);
-  const list = names.length === 0 ? " It has agreed on none." : didYouMean(name, names);
-  return { refused: `The cluster has agreed on no plugin "${name}".${list} "systole plugin add" adds one.` };
+  const list = names.length === 0 ? " None is installed." : didYouMean(name, names);
+  return { refused: `The cluster has no plugin "${name}".${list} "systole plugin add" adds one.` };
 }
 
 /** Adding the same bundle again is a no-op; a different bundle needs an update. */
@@ -76,7 +76,7 @@ export function addPluginEdits(cib: Element, kind: string, name: string, version
   if (known !== undefined && known.current.sha512 !== version.sha512) {
     return {
       code: "plugin-other-bytes",
-      refused: `The cluster has agreed on other bytes of the ${kind} ${name} (${known.current.sha512}, from ${known.current.source}). Use "systole plugin update" if it shall have these.`,
+      refused: `The cluster has a different version of the ${kind} ${name} (${known.current.sha512}, from ${known.current.source}). Use "systole plugin update" to replace it.`,
     };
   }
   if (known !== undefined) return plan([], `The cluster has this version of the ${kind} ${name} already.`);
@@ -146,7 +146,7 @@ export function removePluginEdits(
   if (users.length > 0) {
     return {
       code: "plugin-used",
-      refused: `The ${known.kind} ${name} is used by ${users.join(", ")}, which nothing could stop or watch without it. Delete ${users.length === 1 ? "that" : "those"} first.`,
+      refused: `The ${known.kind} ${name} is used by ${users.join(", ")}, which could not be stopped or monitored without it. Delete ${users.length === 1 ? "that" : "those"} first.`,
     };
   }
   return plan(

@@ -18,7 +18,7 @@ export function deleteEdits(cib: Element, id: string, force = false): EditResult
   const levels = fromLevels(cib, ids);
   const losses = [...groupDependents(top), ...constraints.losses, ...levels.losses, ...lastDevice(cib, ids)];
   if (losses.length > 0 && !force) {
-    const text = `Others need "${id}", so nothing was changed: ${losses.join("; ")}. With --force it is deleted all the same.`;
+    const text = `Others need "${id}", so nothing was changed: ${losses.join("; ")}. Use --force to delete it anyway.`;
     return { refused: text, code: "needed" };
   }
   const others = [...ids].filter((one) => one !== id);
@@ -63,7 +63,7 @@ function groupDependents({ element, parents }: ResourcePlace): string[] {
   const members = resourcesIn(group);
   const behind = members.slice(members.indexOf(element) + 1).map(({ attributes }) => `"${attributes["id"]}"`);
   if (behind.length === 0) return [];
-  return [`${behind.join(", ")} behind it in the group "${group.attributes["id"]}"`];
+  return [`${behind.join(", ")} after it in the group "${group.attributes["id"]}"`];
 }
 
 interface Removal {
@@ -120,7 +120,7 @@ function dependentsOf(constraint: Element, left: Element, ids: ReadonlySet<strin
   }
   if (constraint.name !== "rsc_colocation" && constraint.name !== "rsc_order") return undefined;
   const stay = left.children.flatMap((set) => childrenNamed(set, "resource_ref").map((ref) => ref.attributes["id"]));
-  return stay.length === 0 ? undefined : `${stay.map((one) => `"${one}"`).join(", ")} stand in a set with it`;
+  return stay.length === 0 ? undefined : `${stay.map((one) => `"${one}"`).join(", ")} in a resource set with it`;
 }
 
 /** With fencing on and no device, the cluster starts nothing. */

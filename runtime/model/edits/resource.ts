@@ -17,7 +17,7 @@ export function startEdits(cib: Element, id: string): EditResult {
   if (stoppedParent !== undefined) {
     const parent = stoppedParent.attributes["id"];
     return {
-      refused: `"${id}" stands in the ${stoppedParent.name} "${parent}", which is stopped as a whole. Start "${parent}".`,
+      refused: `"${id}" is in the ${stoppedParent.name} "${parent}", which is stopped as a whole. Start "${parent}".`,
     };
   }
   const optionTarget = metaTarget(place);
@@ -27,7 +27,7 @@ export function startEdits(cib: Element, id: string): EditResult {
     : deleteOption(optionTarget, "target-role");
   const notes = membersBelow(place.element)
     .filter(isStopped)
-    .map((member) => `"${member.attributes["id"]}" in it stays stopped, because that was asked for by itself.`);
+    .map((member) => `"${member.attributes["id"]}" in it stays stopped, because it has its own target-role.`);
   return plan(edits, edits.length === 0 ? `"${id}" is already meant to run.` : `"${id}" will be started.`, notes);
 }
 
@@ -37,7 +37,7 @@ export function stopEdits(cib: Element, id: string): EditResult {
   const edits = setOption(cib, metaTarget(place), "target-role", "Stopped");
   const group = place.parents.find((parent) => parent.name === "group");
   const notes =
-    group === undefined ? [] : [`What stands behind "${id}" in the group "${group.attributes["id"]}" stops with it.`];
+    group === undefined ? [] : [`The members after "${id}" in the group "${group.attributes["id"]}" stop with it.`];
   return plan(
     edits,
     edits.length === 0 ? `"${id}" is already meant to be stopped.` : `"${id}" will be stopped.`,
@@ -52,13 +52,13 @@ export function manageEdits(cib: Element, id: string, wanted: boolean): EditResu
   if (!wanted) {
     const edits = setOption(cib, optionTarget, "is-managed", "false");
     if (edits.length === 0) return plan([], `"${id}" is already unmanaged.`);
-    const notes = ["Its monitors go on. The cluster neither starts nor stops it, also when it fails."];
+    const notes = ["Its monitors keep running. The cluster neither starts nor stops it, even if it fails."];
     return plan(edits, `"${id}" is now unmanaged.`, notes);
   }
   const parent = place.parents.find(isUnmanaged)?.attributes["id"];
   if (parent !== undefined) {
     return {
-      refused: `"${id}" stands in "${parent}", which is unmanaged as a whole. Run "systole resource manage ${parent}".`,
+      refused: `"${id}" is in "${parent}", which is unmanaged as a whole. Run "systole resource manage ${parent}".`,
     };
   }
   const isOtherwise = isFalse(readOption(defaultsTarget(cib), "is-managed"));
@@ -67,7 +67,7 @@ export function manageEdits(cib: Element, id: string, wanted: boolean): EditResu
     : deleteOption(optionTarget, "is-managed");
   const notes = membersBelow(place.element)
     .filter(isUnmanaged)
-    .map((member) => `"${member.attributes["id"]}" in it stays unmanaged, because that was asked for by itself.`);
+    .map((member) => `"${member.attributes["id"]}" in it stays unmanaged, because it has its own is-managed.`);
   return plan(edits, edits.length === 0 ? `"${id}" is already managed.` : `"${id}" is managed again.`, notes);
 }
 

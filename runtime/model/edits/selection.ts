@@ -44,7 +44,7 @@ export function selectResources(cib: Element, wanted: Selection): readonly strin
         parts(one).some((part) => part.activities.some((at) => at.node === place.name && at.role !== "Stopped"))),
   );
   if (found.length > 0) return found.map(({ id }) => id);
-  return { refused: 'No resource is like that. "systole resource list" shows all.' };
+  return { refused: 'No resource matches. "systole resource list" shows all.' };
 }
 
 function escapeRegExp(text: string): string {

@@ -56,7 +56,7 @@ function refusedMember({ element: one, parents }: ResourcePlace, group: string):
   const around = parent.attributes["id"];
   if (around === group) return { refused: `"${id}" is in the group "${group}" already.`, code: "exists" };
   const next = parent.name === "group" ? `systole resource ungroup ${id}` : `systole resource unclone ${id}`;
-  return { refused: `"${id}" stands in the ${parent.name} "${around}". Take it out first: ${next}`, code: "taken" };
+  return { refused: `"${id}" is in the ${parent.name} "${around}". Take it out first: ${next}`, code: "taken" };
 }
 
 /** Removes a member from its group, or dissolves a group. The members become top-level resources. */
@@ -65,7 +65,7 @@ export function ungroupEdits(cib: Element, id: string): EditResult {
   if ("refused" in place) return place;
   const parent = place.parents.at(-1);
   const group = place.element.name === "group" ? place.element : parent;
-  if (group?.name !== "group") return { refused: `"${id}" stands in no group.`, code: "no-group" };
+  if (group?.name !== "group") return { refused: `"${id}" is not in a group.`, code: "no-group" };
   const isWhole = group === place.element;
   const around = isWhole ? parent : place.parents.at(-2);
   const name = group.attributes["id"] ?? "";
@@ -79,7 +79,7 @@ export function ungroupEdits(cib: Element, id: string): EditResult {
   const named = isEmptied ? constraintsOn(cib, name) : [];
   const [only] = members;
   if (named.length > 0 && members.length > 1) {
-    const text = `Constraints speak of the whole group "${name}" (${named.join(", ")}), so it was not dissolved. Remove them first.`;
+    const text = `Constraints refer to the whole group "${name}" (${named.join(", ")}), so it was not dissolved. Remove them first.`;
     return { refused: text, code: "needed" };
   }
   const renames = isEmptied ? renameEdits(cib, name, only?.attributes["id"] ?? "") : [];
@@ -97,7 +97,7 @@ export function cloneEdits(cib: Element, id: string, promotable: boolean, needed
   if (parent !== undefined) {
     const around = parent.attributes["id"];
     return {
-      refused: `"${id}" stands in the ${parent.name} "${around}". Clone "${around}" as a whole.`,
+      refused: `"${id}" is in the ${parent.name} "${around}". Clone "${around}" as a whole.`,
       code: "member",
     };
   }

@@ -68,7 +68,7 @@ export function ticketEdits(cib: Element, name: string, request: TicketWish, now
     const hint = didYouMean(name, names);
     const list =
       names.length === 0
-        ? " Say first which resource needs it: systole constraint add web with-ticket NAME"
+        ? " First add a constraint that needs one: systole constraint add web with-ticket NAME"
         : ` The tickets are ${names.join(", ")}.`;
     return { refused: `There is no ticket "${name}".${hint === "" ? list : hint}` };
   }

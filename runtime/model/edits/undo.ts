@@ -40,7 +40,7 @@ export function undoEdits(number: number, { before, after, now }: UndoTrees): Ed
   const [was, created, runs] = [before, after, now].map((tree) => tree.children.find(isConfiguration));
   if (was === undefined || created === undefined || runs === undefined) {
     return {
-      refused: `One of the documents around change ${number} has no configuration, so it cannot be taken back.`,
+      refused: `One of the documents around change ${number} has no configuration, so it cannot be undone.`,
     };
   }
   const merged = merge(created, was, runs, [stepOf(runs)], conflicts);
@@ -54,11 +54,11 @@ export function undoEdits(number: number, { before, after, now }: UndoTrees): Ed
   const [wanted = runs] = cib.children;
   if (diffElements(runs, wanted).length > 0)
     edits.push({ edit: "replace-configuration", element: wanted }, ...lockEdits(now, cib));
-  if (edits.length > 0) return plan(edits, `Change ${number} is taken back.`);
-  if (kept.length === 0) return plan([], `Nothing of change ${number} is left to be taken back.`);
+  if (edits.length > 0) return plan(edits, `Change ${number} is undone.`);
+  if (kept.length === 0) return plan([], `Nothing of change ${number} is left to undo.`);
   return {
     code: "protected",
-    refused: `Change ${number} cannot be taken back: it only changed records that the cluster keeps itself (${kept.join(", ")}).`,
+    refused: `Change ${number} cannot be undone: it only changed records that the cluster keeps itself (${kept.join(", ")}).`,
   };
 }
 
@@ -85,8 +85,8 @@ function conflictText(number: number, conflicts: readonly string[]): string {
   const more =
     conflicts.length > MAX_CONFLICTS_SHOWN ? ` and ${conflicts.length - MAX_CONFLICTS_SHOWN} more places` : "";
   return (
-    `Change ${number} cannot be taken back by itself, so nothing was changed: what it touched was changed again since (${shown}${more}). ` +
-    `See "systole cib history", take the later changes back first, or edit the configuration.`
+    `Change ${number} cannot be undone by itself, so nothing was changed: what it touched was changed again since (${shown}${more}). ` +
+    `See "systole cib history", undo the later changes first, or edit the configuration.`
   );
 }
 
@@ -128,7 +128,7 @@ function mergeChildren(
   if (fromByKey === undefined || toByKey === undefined || nowByKey === undefined) {
     // Siblings without distinct keys are merged as a unit.
     if (sameElements(now, from)) return to;
-    conflicts.push(`what stands in ${formatPath(path)}`);
+    conflicts.push(`the children of ${formatPath(path)}`);
     return now;
   }
   const kept: Element[] = [];

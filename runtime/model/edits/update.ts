@@ -56,7 +56,7 @@ export function updateEdits(cib: Element, id: string, update: Update): EditResul
     notes.push(...created.notes);
     if (created.edits.length > 0) done.push(created.summary);
   }
-  return edits.length === 0 ? plan([], `"${id}" is already so.`) : plan(edits, done.join(" "), notes);
+  return edits.length === 0 ? plan([], `"${id}" already has these settings.`) : plan(edits, done.join(" "), notes);
 }
 
 /** Resolves a primitive by its own id, or by that of its clone. */
@@ -131,7 +131,7 @@ function operationEdits(cib: Element, id: string, { monitor, operations = {}, ad
     ...(gone !== "" ? [created === "" ? `Removed from "${own}": ${gone}.` : `Before: ${gone}.`] : []),
   ].join(" ");
   const isUnmonitored = before.some(isMonitor) && !after.some(isMonitor) && template === undefined;
-  const notes = isUnmonitored ? [`"${own}" has no monitor any more: nobody notices when it fails.`] : [];
+  const notes = isUnmonitored ? [`"${own}" has no monitor any more: its failures will not be detected.`] : [];
   return plan([{ edit: "put", parent: path, element: withChildren(section, after) }], summary, [
     ...notes,
     ...changed.notes,

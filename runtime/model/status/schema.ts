@@ -17,7 +17,7 @@ const NodeStatusSchema = Type.Object({
   name: Type.String(),
   kind: Type.Union([Type.Literal("member"), Type.Literal("remote"), Type.Literal("guest"), Type.Literal("ping")]),
   state: NodeStateSchema,
-  reason: Type.Optional(Type.String({ description: "In words, where the state is not plainly online or offline." })),
+  reason: Type.Optional(Type.String({ description: "An explanation, if the state is neither online nor offline." })),
   leftRunning: Type.Optional(
     Type.Object(
       {
@@ -58,7 +58,7 @@ const ActivitySchema = Type.Object({
   degraded: Type.Optional(
     Type.String({ description: "It works, but its agent says that it needs attention, and why; may be empty." }),
   ),
-  detail: Type.Optional(Type.String({ description: "A few words from its latest monitor, such as streaming." })),
+  detail: Type.Optional(Type.String({ description: "A short status from its latest monitor, such as streaming." })),
   figures: Type.Optional(
     Type.Record(Type.String(), Type.Number(), { description: "From its latest monitor; units last, as in lagBytes." }),
   ),
@@ -135,8 +135,8 @@ const FailedOperationSchema = Type.Object({
   operation: Type.String(),
   intervalMs: Type.Integer(),
   rc: Type.Integer({ description: "OCF exit code." }),
-  result: Type.String({ description: "The exit code or execution status in words." }),
-  reason: Type.String({ description: "What the agent said; may be empty." }),
+  result: Type.String({ description: "The exit code or execution status as text." }),
+  reason: Type.String({ description: "The agent's exit reason; may be empty." }),
   epochSeconds: Type.Optional(Type.Integer()),
   execTimeMs: Type.Optional(Type.Integer()),
 });
@@ -195,9 +195,9 @@ export type DropIn = Static<typeof DropInSchema>;
 /** The state and sandboxing of the local node's plugins. */
 const PluginsSchema = Type.Object({
   confinement: Type.Union([Type.Literal("sandboxed"), Type.Literal("not sandboxed"), Type.Literal("refused")], {
-    description: "refused: none is started, because nothing could hold it and requireSandbox is set.",
+    description: "refused: none is started, because no sandbox is available and requireSandbox is set.",
   }),
-  held: Type.String({ description: "What their processes are, or why there are none." }),
+  held: Type.String({ description: "How their processes are confined, or why there are none." }),
   dropIns: Type.Optional(Type.Array(DropInSchema, { description: "Those that are pending, changed or refused." })),
   fullTrust: Type.Optional(
     Type.Array(Type.String(), { description: "Plugins that run outside the sandbox, with all rights of the node." }),
@@ -219,7 +219,7 @@ const QuorumStatusSchema = Type.Object({
   established: Type.Boolean({ description: "The members of this view have the same CIB." }),
   votes: Type.Integer(),
   expectedVotes: Type.Integer(),
-  reason: Type.String({ description: "In words." }),
+  reason: Type.String({ description: "Human-readable text." }),
   waitingFor: Type.Optional(
     Type.Array(Type.String(), { description: "The missing nodes, during the first minutes after a start." }),
   ),
@@ -234,7 +234,7 @@ const QuorumStatusSchema = Type.Object({
           { description: "The half of the cluster that it was last given to, and its primary view." },
         ),
       ),
-      text: Type.String({ description: "In words." }),
+      text: Type.String({ description: "Human-readable text." }),
     }),
   ),
 });
@@ -262,7 +262,7 @@ const TransitionSchema = Type.Object({
   actions: Type.Integer({ description: "In the plan." }),
   confirmed: Type.Integer({ description: "Done." }),
   reason: Type.String(),
-  moves: Type.Optional(Type.Array(MoveSchema, { description: "What moves now." })),
+  moves: Type.Optional(Type.Array(MoveSchema, { description: "The resources that are moving." })),
 });
 export type TransitionStatus = Static<typeof TransitionSchema>;
 
@@ -274,9 +274,9 @@ const LeftBehindSchema = Type.Object({
     Type.Literal("maintenance"),
     Type.Literal("stopped"),
   ]),
-  text: Type.String({ description: "In words." }),
-  command: Type.String({ description: "What ends it." }),
-  element: Type.Optional(Type.String({ description: "Id of the element of the CIB that says so." })),
+  text: Type.String({ description: "Human-readable text." }),
+  command: Type.String({ description: "The command that ends it." }),
+  element: Type.Optional(Type.String({ description: "Id of the element of the CIB that sets it." })),
   sinceEpochMs: Type.Optional(Type.Number({ description: "Absent when the history does not go back so far." })),
 });
 export type LeftBehind = Static<typeof LeftBehindSchema>;
@@ -299,9 +299,9 @@ const StatusBaseSchema = Type.Object({
   inFlight: Type.Array(InFlightSchema),
   plugins: Type.Optional(PluginsSchema),
   leftBehind: Type.Array(LeftBehindSchema),
-  advice: Type.Optional(Type.String({ description: "What could be better although nothing is wrong, in words." })),
+  advice: Type.Optional(Type.String({ description: "A recommendation that is not a problem." })),
   problems: Type.Array(Type.String(), {
-    description: "What keeps parts of the configuration from being used, in words.",
+    description: "Problems that keep parts of the configuration from taking effect.",
   }),
 });
 

@@ -23,10 +23,10 @@ export function checkFenceSettings(survey: Survey, problems: Problems): void {
     if (name === "pcmk_host_map") checkHostMap(found, nodes, problems);
     else if (DURATIONS.includes(name)) checkDuration(found, name, problems);
     else if (/^pcmk_(off|reboot)_action$/.test(name) && value.toLowerCase() === "on") {
-      const text = `${shownValue(name, value)} would fence nobody, so it counts as "off". Write off or reboot.`;
+      const text = `${shownValue(name, value)} would not fence the node, so it counts as "off". Write off or reboot.`;
       problems.add("warning", "invalid-value", found.place, text);
     } else if (problems.wantsWarnings && name.startsWith("pcmk_") && !SETTINGS.includes(name)) {
-      const text = `Fence devices have no setting ${name}, so nobody looks at it.${didYouMean(name, SETTINGS)}`;
+      const text = `Fence devices have no setting ${name}, so it is ignored.${didYouMean(name, SETTINGS)}`;
       problems.add("warning", "unknown-setting", found.place, text);
     }
   }
@@ -45,7 +45,7 @@ function checkDuration({ element, place }: Found, name: string, problems: Proble
 
 function checkNode(name: string, nodes: readonly string[], report: (text: string) => void): void {
   if (nodes.length === 0 || nodes.some((node) => node.toLowerCase() === name.toLowerCase())) return;
-  report(`There is no node "${name}", so this fences nobody.${didYouMean(name, nodes)}`);
+  report(`There is no node "${name}", so this entry has no effect.${didYouMean(name, nodes)}`);
 }
 
 function checkHostMap(found: Found, nodes: readonly string[], problems: Problems): void {
@@ -69,7 +69,7 @@ function checkHostMap(found: Found, nodes: readonly string[], problems: Problems
       const other = owners.get(one);
       if (other === undefined) owners.set(one, node);
       else {
-        const text = `In pcmk_host_map, ${other} and ${node} have the same plug, "${one}". Whoever fences one of them switches off both.`;
+        const text = `In pcmk_host_map, ${other} and ${node} have the same plug, "${one}". Fencing one of them powers off both.`;
         problems.add("warning", "shared-plug", found.place, text);
       }
     }

@@ -192,7 +192,7 @@ export function checkOptions(survey: Survey, problems: Problems): void {
             "warning",
             "unknown-option",
             place,
-            `Nothing knows the option "${name}", so it has no effect. Did you mean "${near}"?`,
+            `The option "${name}" is unknown, so it has no effect. Did you mean "${near}"?`,
           );
         }
       }

@@ -19,8 +19,8 @@ export function checkReferences(survey: Survey, problems: Problems): void {
     const wanted = wantedText(reference.targets);
     const text =
       target === undefined
-        ? `${attribute}="${value}" leads nowhere: there is no ${wanted} with this id.${hint(reference, survey, names, problems)} Correct the name, or delete what refers to it.`
-        : `${attribute}="${value}" names a <${target.place.name}>, where a ${wanted} is wanted. Correct the name.`;
+        ? `${attribute}="${value}" is a dangling reference: there is no ${wanted} with this id.${hint(reference, survey, names, problems)} Correct the name, or delete what refers to it.`
+        : `${attribute}="${value}" names a <${target.place.name}>, but a ${wanted} is expected. Correct the name.`;
     const code = target === undefined ? "dangling-reference" : "misdirected-reference";
     problems.add("error", code, reference.place, text);
   }
@@ -109,7 +109,7 @@ function checkFencingLevels(survey: Survey, problems: Problems): void {
         "warning",
         "duplicate-level",
         level.place,
-        "Another level has the same target and index, so the two are one level: all of their devices must switch the node off. If one of them is enough, give this level another index.",
+        "Another level has the same target and index, so the two are one level: all of their devices must fence the node. If one of them is enough, give this level another index.",
       );
     }
     seen.add(key);

@@ -44,7 +44,7 @@ function checkCounts(survey: Survey, problems: Problems): void {
     const found = foundNamed(survey, ...names);
     const [first] = found;
     if (first === undefined || found.length <= CIB_LIMITS[limit]) continue;
-    const text = `There are ${found.length} ${noun}, more than the ${CIB_LIMITS[limit]} that are taken. Check what generated them, or split the cluster.`;
+    const text = `There are ${found.length} ${noun}, more than the limit of ${CIB_LIMITS[limit]}. Check what generated them, or split the cluster.`;
     problems.add("error", "too-large", first.place.parent ?? first.place, text);
   }
 }
@@ -156,7 +156,7 @@ function checkSet(found: Found, problems: Problems): void {
       "error",
       "empty",
       found.place,
-      "This set names no resource: it needs a <resource_ref>. Put one in, or delete it.",
+      "This set names no resource: it needs a <resource_ref>. Add one, or delete it.",
     );
   }
   if (found.element.attributes["score"] !== undefined && found.element.attributes["kind"] !== undefined) {
@@ -173,7 +173,7 @@ function checkRule(found: Found, problems: Problems): void {
       "error",
       "empty",
       found.place,
-      "This rule has no expression, so it says nothing. Put one in, or delete it.",
+      "This rule has no expression. Add one, or delete the rule.",
     );
   }
   if (attributes["score"] !== undefined && attributes["score-attribute"] !== undefined) {

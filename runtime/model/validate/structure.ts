@@ -90,11 +90,11 @@ function withinLimits(element: Element, place: Place, depth: number, survey: Sur
     );
   }
   if (depth > CIB_LIMITS.depth) {
-    return tooLarge(`Elements are nested more than ${CIB_LIMITS.depth} deep. Take levels out.`);
+    return tooLarge(`Elements are nested more than ${CIB_LIMITS.depth} deep. Reduce the nesting.`);
   }
   if (attributes > CIB_LIMITS.attributes) {
     return tooLarge(
-      `It has ${attributes} attributes, more than the ${CIB_LIMITS.attributes} that are taken. Check what generated it.`,
+      `It has ${attributes} attributes, more than the limit of ${CIB_LIMITS.attributes}. Check what generated it.`,
     );
   }
   for (const name in element.attributes) {
@@ -105,7 +105,7 @@ function withinLimits(element: Element, place: Place, depth: number, survey: Sur
         "error",
         "too-long",
         place,
-        `"${name.slice(0, 80)}" has ${length} characters, more than the ${limit} that are taken. Shorten it.`,
+        `"${name.slice(0, 80)}" has ${length} characters, more than the limit of ${limit}. Shorten it.`,
       );
       return false;
     }
@@ -131,7 +131,7 @@ function checkAttributes(found: Found, rule: ElementRule, survey: Survey, proble
         "error",
         "missing-attribute",
         place,
-        `One of the attributes ${group.join(", ")} is needed and none is there.`,
+        `One of the attributes ${group.join(", ")} is required.`,
       );
     }
   }
@@ -246,12 +246,12 @@ function checkChildren(
       "error",
       "empty",
       place,
-      `This <${element.name}> is empty: it needs a ${names}. Put one in, or delete it.`,
+      `This <${element.name}> is empty: it needs a ${names}. Add one, or delete it.`,
     );
   }
   for (const name of rule.once ?? []) {
     const count = counts[name] ?? 0;
     if (count > 1)
-      problems.add("error", "repeated-element", place, `<${name}> is there ${count} times, and may be there once.`);
+      problems.add("error", "repeated-element", place, `<${name}> occurs ${count} times, but is allowed only once.`);
   }
 }

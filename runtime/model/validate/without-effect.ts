@@ -30,7 +30,7 @@ function checkCapacities(survey: Survey, problems: Problems): void {
   );
   if (strategies.some(({ element }) => element.attributes["value"]?.toLowerCase() !== "default")) return;
   const text =
-    "Capacities are configured, and nothing looks at them: nodes may be filled beyond what they have. Set a placement-strategy, such as: systole property set placement-strategy balanced";
+    "Capacities are configured but ignored, so nodes may be overcommitted. Set a placement-strategy, such as: systole property set placement-strategy balanced";
   problems.add("warning", "unused-capacity", first.place, text);
 }
 
@@ -40,7 +40,7 @@ function checkRemoteMembers(group: Found, problems: Problems): void {
     const { id = "", class: kind, provider, type } = member.attributes;
     if (kind !== "ocf" || provider !== "pacemaker" || type !== "remote") continue;
     const place = { parent: group.place, name: "primitive", id };
-    const text = `"${id}" is the connection of a remote node. In a group, all that stands behind it would have to run beside it and not on the remote node. Take it out of "${group.place.id}".`;
+    const text = `"${id}" is the connection of a remote node. In a group, the members after it would have to run with it, and not on the remote node. Take it out of "${group.place.id}".`;
     problems.add("warning", "remote-in-group", place, text);
   }
 }
@@ -72,7 +72,7 @@ function checkOperations(resource: Found, survey: Survey, problems: Problems): v
     }
     const every = formatInterval(intervalMs);
     const owner = resource.element.attributes["id"] ?? "";
-    const text = `"${other}" and "${id}" are both a ${name} every ${every}. Of two with the same interval neither runs, so nothing watches ${owner}. Give each its own interval, such as ${every} and ${formatInterval(intervalMs + 1000)}.`;
+    const text = `"${other}" and "${id}" are both a ${name} every ${every}. Of two with the same interval neither runs, so nothing monitors ${owner}. Give each its own interval, such as ${every} and ${formatInterval(intervalMs + 1000)}.`;
     problems.add("error", "duplicate-operation", place, text);
   }
 }

@@ -159,7 +159,7 @@ class Compiler {
     if ("*+?{".includes(character)) {
       const hint =
         character === "?" && this.#characters[this.#at - 2] === "(" ? ' Write a group as (…), without "?:".' : "";
-      throw new PatternError(`"${character}" repeats what stands before it, and nothing does.${hint}`);
+      throw new PatternError(`"${character}" has nothing before it to repeat.${hint}`);
     }
     return [{ step: "character", accepts: (one) => one === character }];
   }
@@ -168,7 +168,7 @@ class Compiler {
     this.#groups += 1;
     const slot = this.#groups * 2;
     this.#depth += 1;
-    if (this.#depth > MAX_DEPTH) throw new PatternError(`More than ${MAX_DEPTH} groups stand inside one another.`);
+    if (this.#depth > MAX_DEPTH) throw new PatternError(`Groups are nested more than ${MAX_DEPTH} deep.`);
     const inner = this.#choice();
     this.#depth -= 1;
     if (!this.#take(")")) throw new PatternError('A "(" is not closed.');

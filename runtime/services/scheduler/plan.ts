@@ -92,7 +92,7 @@ function unpackConstraints(cluster: Cluster): void {
         cluster.explain?.actions.reads(undefined);
         break;
       default:
-        ignoreConstraint(cluster, constraint.attributes["id"], `<${constraint.name}> is no kind of constraint`);
+        ignoreConstraint(cluster, constraint.attributes["id"], `<${constraint.name}> is not a constraint type`);
     }
   }
 }

@@ -122,7 +122,7 @@ export function unpackColocation(cluster: Cluster, original: Element): void {
   const scoreText = constraint.attributes["score"];
   const score = scoreText === undefined ? 0 : parseScore(scoreText, cluster.properties.colors);
   if (score === undefined) {
-    ignoreConstraint(cluster, id, `"${scoreText}" is no score`);
+    ignoreConstraint(cluster, id, `"${scoreText}" is not a score`);
     return;
   }
   const influence = constraint.attributes["influence"];

@@ -89,7 +89,7 @@ function locate(
   const score = parseScore(scoreText, cluster.properties.colors);
   const role = locationRole(setRole ?? constraint.attributes["role"]);
   if (score === undefined || role === undefined) {
-    ignoreConstraint(cluster, id, score === undefined ? `"${scoreText}" is no score` : "its role does not exist");
+    ignoreConstraint(cluster, id, score === undefined ? `"${scoreText}" is not a score` : "its role does not exist");
     return;
   }
   newLocation(cluster, id ?? "", resource, role, discovery, [{ node, score }]);

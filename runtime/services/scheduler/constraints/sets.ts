@@ -31,7 +31,7 @@ export function ignoreConstraint(
 /** Reports a constraint with an unknown name. As in Pacemaker, a clone's member is found only while it has a history. */
 export function ignoreUnknownName(cluster: Cluster, id: string | undefined, name: string | undefined): void {
   const clone = constraintResource(cluster, `${name}:0`);
-  if (clone === undefined) ignoreConstraint(cluster, id, `"${name}" is no resource, template or tag`);
+  if (clone === undefined) ignoreConstraint(cluster, id, `"${name}" is not a resource, template or tag`);
   else ignoreConstraint(cluster, id, `${name} is inside ${topResource(clone).id}`, `Use ${topResource(clone).id}`);
 }
 

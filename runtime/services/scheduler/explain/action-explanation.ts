@@ -87,7 +87,7 @@ function explained(cluster: Cluster, recorder: Recorder, action: Action): Action
 function impliedBy(action: Action): Reason {
   const name = action.node?.name ?? "its node";
   if (action.task === "start") {
-    return { code: "migration", text: "it comes over running (live migration)", node: name };
+    return { code: "migration", text: "it is live-migrated", node: name };
   }
   if (action.resource?.stopUnexpected)
     return { code: "expected", text: "it stays where it is meant to be", node: name };

@@ -206,7 +206,7 @@ export function withReason(cluster: Cluster, colocation: Colocation): Reason {
   if (!colocation.explicit) {
     const group = dependent.parent;
     const text = isGroup(group)
-      ? `it is behind ${primary.id} in the group ${group.id}, which ${whereabouts(primary)}`
+      ? `it is after ${primary.id} in the group ${group.id}, which ${whereabouts(primary)}`
       : dependent.launcher === primary || outermost(dependent) === outermost(primary)
         ? `it belongs to ${primary.id}, which ${whereabouts(primary)}`
         : `it has to be with ${primary.id}, which ${whereabouts(primary)}`;

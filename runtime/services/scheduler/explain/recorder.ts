@@ -108,7 +108,7 @@ export class Recorder implements ReasonRecorder {
     const order = constraint === undefined ? "" : ` (${this.actions.kindOf(constraint)} ${constraint})`;
     const first = input === undefined ? "something" : `${input.task} of ${input.resource?.id ?? input.node?.name}`;
     const end =
-      code === "order-circle" ? ", and the order constraints form a circle there" : ", which is not in the plan";
+      code === "order-circle" ? ", and the order constraints form a cycle there" : ", which is not in the plan";
     return {
       code,
       text: `it would wait for ${first}${order}${end}`,
@@ -187,7 +187,7 @@ export class Recorder implements ReasonRecorder {
       const found = failureReason(this.#cluster(), failed, node) ?? failureReason(this.#cluster(), failed);
       const text =
         found === undefined
-          ? `${node.name} is excluded, because it failed there for good`
+          ? `${node.name} is excluded, because it had a hard failure there`
           : `${found.text}; it is not tried there again before a cleanup`;
       return { ...found, code: "failed-for-good", text, node: node.name };
     });

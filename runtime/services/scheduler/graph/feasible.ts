@@ -78,7 +78,7 @@ function complain(cluster: Cluster, never: readonly Synapse[], waiting: Int32Arr
   const why = `${verb} for ${missing.length > 0 ? `${what} is not in the plan` : "each other"}`;
   const cut = never.length === 1 ? "1 action is" : `${never.length} actions are`;
   const look =
-    missing.length > 0 ? "What keeps that from being done has to go first." : "Look at the orders between them.";
+    missing.length > 0 ? "Fix what blocks that action first." : "Check the order constraints between them.";
   const next = orders.length === 0 ? look : `Change or remove one of these constraints: ${orders.join(", ")}.`;
   const [element] = orders.length > 0 ? orders : [...ids];
   cluster.problems.push({

@@ -63,10 +63,10 @@ function noteUnfenceable(cluster: Cluster, node: Node): void {
 function whyUnfenceable(cluster: Cluster, name: string): string {
   const { fencingEnabled, noQuorumPolicy } = cluster.properties;
   if (!cluster.quorate && noQuorumPolicy !== "ignore")
-    return "There is no quorum here, and only a partition with quorum may fence: bring back the nodes that are away, or look at theirs.";
+    return "There is no quorum here, and only a partition with quorum may fence: bring back the missing nodes, or check their partition.";
   const byHand = `or make sure that it is off and say so with "systole fence confirm ${name}"`;
   if (!fencingEnabled)
-    return `Fencing is switched off: set stonith-enabled to true and configure a fence device, ${byHand}.`;
+    return `Fencing is disabled: set stonith-enabled to true and configure a fence device, ${byHand}.`;
   if (!cluster.haveFencing) return `There is no fence device: configure one, ${byHand}.`;
   return `No resource is managed, so nothing would be recovered: make one managed, ${byHand}.`;
 }

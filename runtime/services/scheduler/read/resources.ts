@@ -119,7 +119,7 @@ export function unpackResource(
       cluster,
       "resource-kind-unknown",
       configId,
-      `"${configId}" is a <${merged.name}>, which is no kind of resource; it is ignored.`,
+      `"${configId}" is a <${merged.name}>, which is not a resource type; it is ignored.`,
     );
     return undefined;
   }

@@ -62,7 +62,7 @@ function findCause(cluster: Cluster, recorder: Recorder, action: Action): Reason
     case "lrm_delete":
       return deleteReason(resource, node);
     case "notify":
-      return { code: "notify", text: "another instance changes, and it wants to be told (notify=true)" };
+      return { code: "notify", text: "another instance changes (notify=true)" };
     default:
       return undefined;
   }
@@ -84,17 +84,17 @@ function cancelReason(cluster: Cluster, resource: Resource, action: Action): Rea
   const paused = resource.managed
     ? undefined
     : unmanagedWhy(cluster, resource).find(({ code }) => MAINTENANCE.has(code));
-  if (paused !== undefined) return { ...paused, text: `nothing is watched in maintenance, and ${paused.text}` };
+  if (paused !== undefined) return { ...paused, text: `nothing is monitored in maintenance, and ${paused.text}` };
   const what = `${action.cancelTask ?? "monitor"} every ${formatRoughDuration(action.intervalMs / 1000)}`;
   const text = resource.removed
     ? "it is no longer configured"
-    : `its ${what} is not configured, or not for what it is there`;
+    : `its ${what} is not configured, or not for its role there`;
   return { code: "operation-removed", text, resource: resource.id };
 }
 
 function reloadReason(cluster: Cluster, recorder: Recorder, resource: Resource): Reason {
   const changed = changedParameters(cluster, recorder, resource);
-  return { ...changed, text: `${changed.text}, and it can take that over while it runs` };
+  return { ...changed, text: `${changed.text}, and it can reload without a restart` };
 }
 
 function deleteReason(resource: Resource, node: Node | undefined): Reason {
@@ -103,11 +103,11 @@ function deleteReason(resource: Resource, node: Node | undefined): Reason {
   if (agentDiffers(resource)) {
     return {
       code: "agent-changed",
-      text: "its agent is another one now, and the old one leaves nothing behind",
+      text: "its agent has changed, so the old history is deleted",
       ...about,
     };
   }
-  return { code: "history-outdated", text: `what is recorded of it on ${node?.name} is out of date`, ...about };
+  return { code: "history-outdated", text: `its history on ${node?.name} is out of date`, ...about };
 }
 
 function clearReason(resource: Resource, node: Node | undefined): Reason {
@@ -121,7 +121,7 @@ function clearReason(resource: Resource, node: Node | undefined): Reason {
 }
 
 function monitorReason(intervalMs: number): Reason {
-  return intervalMs === 0 ? PROBE : { code: "monitor", text: `it is to be watched every ${intervalMs / 1000} s` };
+  return intervalMs === 0 ? PROBE : { code: "monitor", text: `it is to be monitored every ${intervalMs / 1000} s` };
 }
 
 function changeReason(cluster: Cluster, recorder: Recorder, resource: Resource, action: Action): Reason {
@@ -259,10 +259,10 @@ function restartReason(cluster: Cluster, recorder: Recorder, resource: Resource,
   const interrupted = migrationReason(resource, action);
   if (interrupted !== undefined) return interrupted;
   if (agentDiffers(resource)) {
-    return { code: "agent-changed", text: "its agent is another one now", resource: resource.configId };
+    return { code: "agent-changed", text: "its agent has changed", resource: resource.configId };
   }
   if (resource.startPending) {
-    const text = "its start was begun and has not been seen to end";
+    const text = "its start is still pending";
     return { code: "start-pending", text, resource: resource.id };
   }
   return { code: "restart", text: "it has to be restarted", resource: resource.id };
@@ -282,7 +282,7 @@ function migrationReason(resource: Resource, action: Action): Reason | undefined
     ),
   );
   if (began === undefined) return undefined;
-  const text = "a live migration of it did not come to its end";
+  const text = "its live migration did not finish";
   return { code: "migration-unfinished", text, resource: resource.id, node: began.name };
 }
 
@@ -292,7 +292,7 @@ function promoteReason(cluster: Cluster, recorder: Recorder, resource: Resource,
   const previous = top.children.find((child) => child.role === Role.Promoted && child.nextRole !== Role.Promoted);
   const { promotionPriority: score } = resource.parent === top ? resource : (resource.parent ?? resource);
   const wish = score > 0 ? ` and its promotion score is the best (${score >= INFINITY ? "INFINITY" : score})` : "";
-  const need = previous === undefined ? `${top.id} needs a promoted instance` : `${previous.id} is to be it no longer`;
+  const need = previous === undefined ? `${top.id} needs a promoted instance` : `${previous.id} is to be demoted`;
   return { code: "promotion", text: `${need}${wish}`, resource: top.id, score };
 }
 

@@ -53,7 +53,7 @@ function partner(recorder: Recorder, asking: Action, other: Resource, origin: Or
   if (group?.variant === Variant.Group) {
     const before = group.children.findIndex((part) => part === other || part.children.includes(other));
     const own = asking.resource === undefined ? -1 : group.children.indexOf(asking.resource);
-    return `${other.id}, which stands ${before < own ? "before" : "behind"} it in the group ${group.configId},`;
+    return `${other.id}, which is ${before < own ? "before" : "after"} it in the group ${group.configId},`;
   }
   if (asking.resource?.launcher === other) return `${other.id}, in which it runs,`;
   if (group !== undefined) return `${other.id}, another part of ${group.id},`;
@@ -191,7 +191,7 @@ function findImpossible(cluster: Cluster, recorder: Recorder, action: Action, de
   if (probe?.node !== undefined) {
     const { name } = probe.node;
     const because = nodeReason(cluster, probe.node);
-    const text = `it may run on ${name} already, where nobody can look now`;
+    const text = `it may run on ${name} already, and cannot be probed there now`;
     return [{ code: "probe-impossible", text, node: name, ...(because === undefined ? {} : { because: [because] }) }];
   }
   const stop = resource.activeNodes.map((where) => stopOn(resource, where.index)).find((one) => one !== undefined);
@@ -241,7 +241,7 @@ export function fencingImpossible(cluster: Cluster, node: Node | undefined): Rea
   const { fencingEnabled } = cluster.properties;
   const id = propertyElement(cluster, "fencing-enabled");
   const about = { option: "fencing-enabled", ...given({ element: id }) };
-  if (!fencingEnabled) return { code: "fencing-disabled", text: `fencing is switched off${idText(id)}`, ...about };
+  if (!fencingEnabled) return { code: "fencing-disabled", text: `fencing is disabled${idText(id)}`, ...about };
   if (!cluster.haveFencing) return { code: "no-fence-device", text: "there is no fence device", ...about };
   if (lacksQuorum(cluster)) return noQuorum(cluster);
   const text = "no resource is managed, so nothing would be recovered";

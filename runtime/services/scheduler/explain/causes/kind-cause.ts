@@ -22,7 +22,7 @@ export function kindReason(resource: Resource, node: Node): Reason {
     const text = `it runs inside of ${resource.launcher.id} only`;
     return { code: "container", text, ...about, resource: resource.launcher.id };
   }
-  return { code: "internal", text: "what it stands in keeps it elsewhere", ...about };
+  return { code: "internal", text: "its parent resource is placed elsewhere", ...about };
 }
 
 function remoteReason(resource: Resource, node: Node): Reason | undefined {

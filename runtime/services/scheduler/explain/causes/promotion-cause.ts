@@ -106,7 +106,7 @@ function notWanted(cluster: Cluster, instance: Resource, node: Node | undefined,
     const next = instance.methods.state(instance, false);
     const by = score === undefined ? "" : `: its agent gave it promotion score ${score} there (node attribute ${name})`;
     const text =
-      next === Role.Stopped ? "it is not promoted, for it is to stop" : `it may not be promoted on ${node.name}${by}`;
+      next === Role.Stopped ? "it is not promoted, because it is to stop" : `it may not be promoted on ${node.name}${by}`;
     return { code: "promotion-forbidden", text, ...about, node: node.name, ...given({ element: id }) };
   }
   const what = score === undefined ? "no promotion score" : `promotion score ${score}`;

@@ -92,7 +92,7 @@ export function candidatesFor(
 function against(cib: Element, own: Neighbour, node: AnyNode): Candidate[] {
   const list: Proposal[] = [];
   const { id, movable } = own;
-  const text = `forbid ${node.name} to ${movable}`;
+  const text = `ban ${movable} from ${node.name}`;
   offer(
     list,
     moveEdits(cib, movable, { from: node.name }),
@@ -120,7 +120,7 @@ function leaving(cib: Element, { movable }: Neighbour, node: AnyNode): Proposal[
   const [from] = moved.edits.flatMap((edit) => (edit.edit === "put" ? (edit.element.attributes["node"] ?? []) : []));
   if (from === undefined || from === node.name) return [];
   const command = commandLine("resource", "move", movable, "--from", from);
-  return [{ edits: moved.edits, text: `forbid ${from} to ${movable}`, command, instead: moveOf(movable) }];
+  return [{ edits: moved.edits, text: `ban ${movable} from ${from}`, command, instead: moveOf(movable) }];
 }
 
 /** Another resource's failure with on-fail=standby bans the node for as long as it is in the history. */
@@ -131,7 +131,7 @@ function failStandby(neighbours: readonly Neighbour[], node: AnyNode, state: Ele
     .filter(({ entry }) => entry.children.some(({ attributes }) => isFailure(attributes["rc-code"])))
     .map(({ entry, path }) => {
       const id = entry.attributes["id"] ?? "";
-      const text = `forget what is recorded of ${id} on ${node.name}`;
+      const text = `clear the history of ${id} on ${node.name}`;
       const edits: CibEdit[] = [{ edit: "delete", path: [...statePath(node), ...path] }];
       return { edits, text, command: commandLine("resource", "cleanup", id, "--node", node.name) };
     })
@@ -203,7 +203,7 @@ function forgetHistory(neighbour: Neighbour, node: AnyNode, state: Element | und
     .filter(({ entry }) => isOf(entry.attributes["id"] ?? "", primitives))
     .map(({ path }): CibEdit => ({ edit: "delete", path: [...statePath(node), ...path] }));
   if (edits.length === 0) return [];
-  const text = `correct what failed on ${node.name}, then forget what is recorded of ${neighbour.id} there`;
+  const text = `correct what failed on ${node.name}, then clear the history of ${neighbour.id} there`;
   return [{ edits, text, command: commandLine("resource", "cleanup", neighbour.id, "--node", node.name) }];
 }
 
@@ -355,7 +355,7 @@ function locations(cib: Element, neighbours: readonly Neighbour[], node: AnyNode
   }
   const moves: Proposal[] = [];
   for (const id of moved) {
-    offer(moves, clearEdits(cib, id), `take back the moves of ${id}`, commandLine("resource", "clear", id), moveOf(id));
+    offer(moves, clearEdits(cib, id), `clear the moves of ${id}`, commandLine("resource", "clear", id), moveOf(id));
   }
   return [moves, rest];
 }

@@ -151,7 +151,7 @@ function whyNone(search: ChangeSearch, trials: Trials, candidates: readonly Cand
   const unpromoted = goal === "promoted" ? own.find((one) => one.node === node)?.because : undefined;
   const promotion = unpromoted?.find(({ code }) => /promotion|promoted|target-role/.test(code));
   const excluded = promotion ?? own.flatMap(({ nodes }) => nodes).find((one) => one.node === node)?.excluded;
-  const what = `all ${candidates.length} changes that come into question do not suffice together`;
+  const what = `all ${candidates.length} candidate changes together do not suffice`;
   const left = blocked ?? excluded;
   if (left === undefined) return { code: "nothing-helps", text: what };
   return { ...left, code: "nothing-helps", text: `${what}, because still ${left.text}` };
