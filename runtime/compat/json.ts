@@ -18,7 +18,7 @@ function isPlace(error: unknown): error is Place {
 }
 
 /** Locates the syntax error, which JSON.parse does not always do. */
-function firstWrong(text: string): Place | undefined {
+function locateError(text: string): Place | undefined {
   try {
     parse(text);
     return undefined;
@@ -46,16 +46,16 @@ export function parseJson(text: string): unknown {
     return JSON.parse(text);
   } catch (error) {
     if (text.trim() === "") throw new JsonError("it is empty");
-    const place = firstWrong(text);
+    const place = locateError(text);
     if (place === undefined) throw new JsonError(error instanceof Error ? error.message : String(error));
     throw new JsonError(`line ${place.line}, column ${place.column}: ${cause(text, place.offset)}`);
   }
 }
 
 /** @throws JsonError for invalid JSON or an invalid encoding */
-export function readJson(bytes: Uint8Array, most: number): unknown {
+export function readJson(bytes: Uint8Array, maxBytes: number): unknown {
   try {
-    return parseJson(readText(bytes, most));
+    return parseJson(readText(bytes, maxBytes));
   } catch (error) {
     if (error instanceof TextError) throw new JsonError(`it ${error.message}`);
     throw error;

@@ -18,13 +18,16 @@ export class TextError extends Error {
 }
 
 /** Supported compression formats, by magic bytes. */
-const PACKED = [
-  { begins: [0x1f, 0x8b], unpack: (bytes: Buffer, most: number) => gunzipSync(bytes, { maxOutputLength: most }) },
-  { begins: [0x42, 0x5a, 0x68], unpack: unpackBzip2 },
+const COMPRESSION_FORMATS = [
+  {
+    begins: [0x1f, 0x8b],
+    unpack: (bytes: Buffer, maxBytes: number) => gunzipSync(bytes, { maxOutputLength: maxBytes }),
+  },
+  { begins: [0x42, 0x5a, 0x68], unpack: decompressBzip2 },
 ] as const;
 
 /** Unsupported formats, with the command that decompresses each. */
-const PACKED_OTHERWISE = [
+const UNSUPPORTED_FORMATS = [
   { begins: [0xfd, 0x37, 0x7a, 0x58, 0x5a], program: "xz -dk" },
   { begins: [0x28, 0xb5, 0x2f, 0xfd], program: "zstd -dk" },
   { begins: [0x50, 0x4b, 0x03, 0x04], program: "unzip" },
@@ -46,19 +49,19 @@ function beginsWith(bytes: Uint8Array, begins: readonly number[]): boolean {
   return begins.every((byte, at) => bytes[at] === byte);
 }
 
-function tooLarge(most: number): TextError {
-  return new TextError("too-large", `has more than ${most} bytes when it is unpacked. Check what it is.`);
+function tooLarge(maxBytes: number): TextError {
+  return new TextError("too-large", `has more than ${maxBytes} bytes when it is unpacked. Check what it is.`);
 }
 
 /** The library emits single bytes, which are buffered up to the limit. */
-function unpackBzip2(bytes: Buffer, most: number): Buffer {
+function decompressBzip2(bytes: Buffer, maxBytes: number): Buffer {
   const full: Buffer[] = [];
   let chunk = Buffer.allocUnsafe(UNPACK_CHUNK_BYTES);
   let used = 0;
   const writeByte = (byte: number): void => {
     if (used === chunk.length) {
       full.push(chunk);
-      if (full.length * UNPACK_CHUNK_BYTES > most) throw tooLarge(most);
+      if (full.length * UNPACK_CHUNK_BYTES > maxBytes) throw tooLarge(maxBytes);
       chunk = Buffer.allocUnsafe(UNPACK_CHUNK_BYTES);
       used = 0;
     }
@@ -76,17 +79,17 @@ function unpackBzip2(bytes: Buffer, most: number): Buffer {
   return Buffer.concat([...full, chunk.subarray(0, used)]);
 }
 
-function unpacked(bytes: Buffer, most: number): Buffer {
-  const other = PACKED_OTHERWISE.find(({ begins }) => beginsWith(bytes, begins));
+function decompress(bytes: Buffer, maxBytes: number): Buffer {
+  const other = UNSUPPORTED_FORMATS.find(({ begins }) => beginsWith(bytes, begins));
   if (other !== undefined)
     throw new TextError("packed-unreadable", `is packed. Unpack it first (${other.program} FILE).`);
-  const packed = PACKED.find(({ begins }) => beginsWith(bytes, begins));
+  const packed = COMPRESSION_FORMATS.find(({ begins }) => beginsWith(bytes, begins));
   if (packed === undefined) return bytes;
   try {
-    return packed.unpack(bytes, most);
+    return packed.unpack(bytes, maxBytes);
   } catch (error) {
     if (error instanceof TextError) throw error;
-    if (error instanceof RangeError) throw tooLarge(most);
+    if (error instanceof RangeError) throw tooLarge(maxBytes);
     throw new TextError("packed-unreadable", "is packed, and damaged: it cannot be unpacked. Take another copy.");
   }
 }
@@ -114,8 +117,8 @@ function decoderFor(bytes: Uint8Array): TextDecoder {
  * Decodes a file, and strips the byte order mark.
  * @throws TextError if it is not text, or exceeds `most` bytes when decompressed
  */
-export function readText(bytes: Uint8Array, most: number): string {
-  const plain = unpacked(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength), most);
+export function readText(bytes: Uint8Array, maxBytes: number): string {
+  const plain = decompress(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength), maxBytes);
   const decoder = decoderFor(plain);
   try {
     return decoder.decode(plain);

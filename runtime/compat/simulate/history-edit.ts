@@ -40,7 +40,7 @@ export interface HistoryAgent {
 const HISTORY_CLASSES = ["ocf", "stonith", "service", "systemd", "lsb"];
 
 /** The error if no history entry can be created for this agent. */
-export function historyObjection(id: string, state: Element, agent: HistoryAgent): string | undefined {
+export function historyError(id: string, state: Element, agent: HistoryAgent): string | undefined {
   const kind = agent.class?.toLowerCase();
   if (kind === undefined || agent.type === undefined) {
     return `Resource ${id} not found in the status section of ${state.attributes["id"]} (supply class and type to continue)`;

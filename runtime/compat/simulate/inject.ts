@@ -8,8 +8,8 @@ import {
   countFailure,
   editHistory,
   type HistoryAgent,
+  historyError,
   historyIdOf,
-  historyObjection,
   withResult,
 } from "./history-edit.ts";
 import {
@@ -105,9 +105,9 @@ export function inject(cib: Element, injections: Injections, context: InjectCont
     lines.push(`Setting watchdog: ${watchdog}`);
     current = changed(current, withWatchdog(current, watchdog));
   }
-  const each = (names: readonly string[], tell: (name: string) => string, change: (name: string) => Element) => {
+  const each = (names: readonly string[], describe: (name: string) => string, change: (name: string) => Element) => {
     for (const name of names) {
-      lines.push(tell(name));
+      lines.push(describe(name));
       current = change(name);
     }
   };
@@ -131,8 +131,8 @@ export function inject(cib: Element, injections: Injections, context: InjectCont
     (name) => `Failing node ${name}`,
     (name) => setState(name, { ...NODE_UP, in_ccm: "false" }),
   );
-  const tickets = (names: readonly string[], tell: (name: string) => string, attribute: string, value: string) =>
-    each(names, tell, (name) => withTicket(current, name, { [attribute]: value }));
+  const tickets = (names: readonly string[], describe: (name: string) => string, attribute: string, value: string) =>
+    each(names, describe, (name) => withTicket(current, name, { [attribute]: value }));
   tickets(injections.ticketsGranted, (name) => `Granting ticket ${name}`, "granted", "true");
   tickets(injections.ticketsRevoked, (name) => `Revoking ticket ${name}`, "granted", "false");
   tickets(injections.ticketsStandby, (name) => `Making ticket ${name} standby`, "standby", "true");
@@ -174,12 +174,12 @@ function withOperation(
   cib: Element,
   spec: OperationSpec,
   context: InjectContext & { readonly createNodes: boolean },
-  told: { readonly lines: string[]; readonly remarks: string[] },
+  output: { readonly lines: string[]; readonly remarks: string[] },
 ): Element {
   const { resource, operation, node } = spec;
   const agent = context.agentOf(resource);
   if (agent === undefined) {
-    told.remarks.push(
+    output.remarks.push(
       `Invalid resource name: ${resource}`,
       `The CIB has no resource "${resource}", so "${spec.text}" was left out. Name a resource as the status above does.`,
     );
@@ -188,10 +188,10 @@ function withOperation(
   const present = withNodeState(cib, node, context) ?? cib;
   const found = findNodeState(present, node);
   if (found === undefined) return cib;
-  const objection = historyIdOf(found, [resource]) === undefined ? historyObjection(resource, found, agent) : undefined;
-  if (objection !== undefined) {
-    told.remarks.push(
-      objection,
+  const error = historyIdOf(found, [resource]) === undefined ? historyError(resource, found, agent) : undefined;
+  if (error !== undefined) {
+    output.remarks.push(
+      error,
       `Only what an agent runs has operations, so "${spec.text}" was left out. Name a primitive or an instance of one.`,
     );
     return present;
@@ -200,7 +200,7 @@ function withOperation(
     const fatal = operation === "stop" || (operation === "start" && context.startFailureFatal);
     const ran = { ...spec, target: 0, exitReason: "Simulated action result", ...context };
     const counted = countFailure(state, resource, ran, fatal);
-    told.lines.push(...counted.attributes.map((attribute) => attributeLine(state, attribute)));
+    output.lines.push(...counted.attributes.map((attribute) => attributeLine(state, attribute)));
     return editHistory(counted.state, [resource], agent, (entry) =>
       withResult(entry, entry.attributes["id"] ?? resource, ran),
     );

@@ -145,12 +145,12 @@ class Simulator {
     for (const text of texts) this.lines.push({ stream: "out", text });
   }
 
-  #complain(...texts: readonly string[]): void {
+  #printError(...texts: readonly string[]): void {
     for (const text of texts) this.lines.push({ stream: "err", text });
   }
 
   /** Inserts an error after the last item, because crm_simulate prints headings lazily. */
-  #complainAfterItem(text: string): void {
+  #printErrorAfterItem(text: string): void {
     const last = this.lines.findLastIndex((line) => line.stream === "err" || line.text.startsWith("  "));
     this.lines.splice(last + 1, 0, { stream: "err", text });
   }
@@ -160,7 +160,7 @@ class Simulator {
     this.#printed = true;
   }
 
-  #tell(...texts: readonly string[]): void {
+  #printUnlessQuiet(...texts: readonly string[]): void {
     if (!this.options.quiet) this.#print(...texts);
   }
 
@@ -176,7 +176,7 @@ class Simulator {
 
   #read(cib: Element): RecordedCluster {
     const { options } = this;
-    this.#tell(...dateLine(cib, options.date));
+    this.#printUnlessQuiet(...dateLine(cib, options.date));
     const cluster = readCluster(cib, {
       nowEpochSeconds: this.#momentOf(cib),
       timeZoneOffsetMinutes: options.timeZone ?? 0,
@@ -185,12 +185,12 @@ class Simulator {
       withScores: options.showScores === true || options.withScores === true,
       withUtilization: options.showUtilization === true,
     });
-    this.#tell(...cluster.notices);
+    this.#printUnlessQuiet(...cluster.notices);
     return cluster;
   }
 
   begin(cib: Element): { cluster: RecordedCluster; details: Details } {
-    if (this.options.text !== undefined) this.#complain(...schemaNotices(cib, this.options.text));
+    if (this.options.text !== undefined) this.#printError(...schemaNotices(cib, this.options.text));
     const cluster = this.#read(cib);
     const details = detailsOf(cluster, this.details);
     if (!this.options.quiet) {
@@ -217,8 +217,8 @@ class Simulator {
       },
     });
     this.#gap();
-    this.#tell("Performing Requested Modifications:", ...injected.lines.map((line) => `  * ${line}`));
-    this.#complain(...injected.remarks);
+    this.#printUnlessQuiet("Performing Requested Modifications:", ...injected.lines.map((line) => `  * ${line}`));
+    this.#printError(...injected.remarks);
     return { cib: injected.cib, cluster: this.#read(injected.cib), modifications: injected.lines };
   }
 
@@ -232,7 +232,7 @@ class Simulator {
       // With `quiet`, scores are printed without heading and bullets.
       const bare = quiet && showScores;
       if (!bare) this.#print(`${assignmentHeader(showScores, showUtilization)}:`);
-      this.#tell(...cluster.notices.slice(known));
+      this.#printUnlessQuiet(...cluster.notices.slice(known));
       for (const line of schedule.assignment) this.#print(`${bare ? "" : "  * "}${assignmentText(line)}`);
     }
     if (!quiet) {
@@ -251,15 +251,15 @@ class Simulator {
       startFailureFatal: cluster.properties.startFailureFatal,
       createNodes: this.injections.nodesUp.length > 0,
     });
-    const terminated = () => this.#complain("Transition failed: terminated", "An invalid transition was produced");
+    const terminated = () => this.#printError("Transition failed: terminated", "An invalid transition was produced");
     // crm_simulate prints a list's heading with its first item, so an empty list's heading follows the error.
     const nothing = !result.complete && result.lines.length === 0;
     if (nothing) terminated();
     this.#gap();
-    this.#tell("Executing Cluster Transition:");
+    this.#printUnlessQuiet("Executing Cluster Transition:");
     for (const { kind, text } of result.lines) {
-      if (kind === "error") this.#complainAfterItem(text);
-      else this.#tell(kind === "item" ? `  * ${text}` : text);
+      if (kind === "error") this.#printErrorAfterItem(text);
+      else this.#printUnlessQuiet(kind === "item" ? `  * ${text}` : text);
     }
     if (!result.complete && !nothing) terminated();
     return result;

@@ -9,8 +9,8 @@ import {
   countFailure,
   editHistory,
   type FakeResult,
+  historyError,
   historyIdOf,
-  historyObjection,
   withResult,
 } from "./history-edit.ts";
 import type { OperationSpec } from "./inject.ts";
@@ -64,7 +64,7 @@ class Run {
     this.options = options;
   }
 
-  say(kind: RunLine["kind"], text: string): void {
+  print(kind: RunLine["kind"], text: string): void {
     this.lines.push({ kind, text });
   }
 }
@@ -107,18 +107,18 @@ function mayRun(run: Run, synapse: Synapse): boolean {
 function runAction(run: Run, action: GraphAction): boolean {
   const { node, operation } = action;
   if (action.kind === "pseudo") {
-    run.say("item", `Pseudo action:   ${action.operationKey}${node === undefined ? "" : ` on ${node}`}`);
+    run.print("item", `Pseudo action:   ${action.operationKey}${node === undefined ? "" : ` on ${node}`}`);
   } else if (action.kind === "resource") {
     return runOperation(run, action);
   } else if (operation === "stonith") {
     const how = action.attributes["CRM_meta_stonith_action"];
-    run.say("item", `Fencing ${node} (${how})`);
+    run.print("item", `Fencing ${node} (${how})`);
     const { createNodes } = run.options;
     if (how !== "on" && node !== undefined)
       run.cib = fenceNode(run.cib, node, { id: action.nodeId ?? node, createNodes });
   } else {
     const about = action.primitive === undefined ? "" : ` for ${action.primitive.id}`;
-    run.say("item", `Cluster action:  ${operation}${about} on ${node}`);
+    run.print("item", `Cluster action:  ${operation}${about} on ${node}`);
   }
   return true;
 }
@@ -143,7 +143,7 @@ function runOperation(run: Run, action: GraphAction): boolean {
   const known = options.knows(primitive.id) || primitive.longId === undefined || !options.knows(primitive.longId);
   const resource = known ? primitive.id : (primitive.longId ?? primitive.id);
   if (operation === "delete" || operation === "meta-data") {
-    run.say("item", operationLine(resource, operation, 0, node));
+    run.print("item", operationLine(resource, operation, 0, node));
     return true;
   }
   const intervalMs = leadingInteger(action.attributes["CRM_meta_interval"] ?? "") ?? 0;
@@ -153,12 +153,12 @@ function runOperation(run: Run, action: GraphAction): boolean {
   const ids = [resource, primitive.id];
   const state = findNodeState(run.cib, node);
   if (state === undefined) return true;
-  const objection = historyIdOf(state, ids) === undefined ? historyObjection(resource, state, primitive) : undefined;
-  if (objection !== undefined) {
-    run.say("error", objection);
+  const error = historyIdOf(state, ids) === undefined ? historyError(resource, state, primitive) : undefined;
+  if (error !== undefined) {
+    run.print("error", error);
     return false;
   }
-  run.say("item", operationLine(resource, operation, intervalMs, node));
+  run.print("item", operationLine(resource, operation, intervalMs, node));
   const failure = failureFor(run, ids, operation, intervalMs, node);
   const result = failure?.spec.result ?? target;
   const ran: FakeResult = {
@@ -175,7 +175,7 @@ function runOperation(run: Run, action: GraphAction): boolean {
   let counted = state;
   if (failure !== undefined) {
     run.met.add(failure.spec);
-    run.say("remark", `Pretending action ${action.id} failed with rc=${result}`);
+    run.print("remark", `Pretending action ${action.id} failed with rc=${result}`);
     counted = countRunFailure(run, state, failure.resource, ran);
   }
   const recorded = editHistory(counted, ids, primitive, (entry) => withResult(entry, primitive.id, ran));
@@ -209,6 +209,6 @@ function failureFor(
 function countRunFailure(run: Run, state: Element, resource: string, ran: FakeResult): Element {
   const fatal = ran.operation === "stop" || (ran.operation === "start" && run.options.startFailureFatal);
   const counted = countFailure(state, resource, ran, fatal);
-  for (const attribute of counted.attributes) run.say("item", attributeLine(state, attribute));
+  for (const attribute of counted.attributes) run.print("item", attributeLine(state, attribute));
   return counted.state;
 }

@@ -32,7 +32,7 @@ const KNOWN_SINCE: Readonly<Record<string, Readonly<Record<string, string | Read
   })();
 
 /** A rejected attribute, with the path from the constraint to its element. */
-interface Offence {
+interface Violation {
   readonly path: readonly Element[];
   readonly attribute: string;
 }
@@ -50,60 +50,60 @@ function newerAttribute(element: Element, schema: number): string | undefined {
   });
 }
 
-function offenceIn(element: Element, schema: number): Offence | undefined {
+function violationIn(element: Element, schema: number): Violation | undefined {
   const attribute = newerAttribute(element, schema);
   if (attribute !== undefined) return { path: [element], attribute };
   for (const child of element.children) {
-    const found = offenceIn(child, schema);
+    const found = violationIn(child, schema);
     if (found !== undefined) return { ...found, path: [element, ...found.path] };
   }
   return undefined;
 }
 
-function firstOffence(section: Element, schema: number): Offence | undefined {
+function firstViolation(section: Element, schema: number): Violation | undefined {
   for (const child of section.children) {
-    const found = offenceIn(child, schema);
+    const found = violationIn(child, schema);
     if (found !== undefined) return found;
   }
   return undefined;
 }
 
 /** Formats a message with an element's line number. */
-type Say = (element: Element, sentence: string) => string;
+type Formatter = (element: Element, sentence: string) => string;
 
 const failed = (parent: Element) => `Element ${parent.name} failed to validate content`;
 const extra = (parent: Element, child: Element) => `Element ${parent.name} has extra content: ${child.name}`;
 const invalid = (element: Element, attribute: string) => `Invalid attribute ${attribute} for element ${element.name}`;
 
 /** The messages about a constraint that precede the "extra content" error of its section. */
-function constraintLines(offence: Offence, say: Say): string[] {
-  const { path, attribute } = offence;
+function constraintLines(violation: Violation, format: Formatter): string[] {
+  const { path, attribute } = violation;
   const [constraint, ...inner] = path;
   const last = path.at(-1);
   if (constraint === undefined || last === undefined) return [];
-  if (last === constraint) return [say(constraint, invalid(constraint, attribute))];
+  if (last === constraint) return [format(constraint, invalid(constraint, attribute))];
   if (last.name === "resource_set") {
     const sets = constraint.children.filter((child) => child.name === "resource_set");
     const second = sets[1];
-    if (last !== sets[0]) return second === undefined ? [] : [say(second, extra(constraint, second))];
+    if (last !== sets[0]) return second === undefined ? [] : [format(second, extra(constraint, second))];
     const outer = constraint.name === "rsc_location" || constraint.name === "rsc_ticket" ? last : constraint;
-    return [say(last, invalid(last, attribute)), say(outer, failed(constraint))];
+    return [format(last, invalid(last, attribute)), format(outer, failed(constraint))];
   }
-  const lines = last === path.at(-2)?.children[0] ? [say(last, invalid(last, attribute))] : [];
+  const lines = last === path.at(-2)?.children[0] ? [format(last, invalid(last, attribute))] : [];
   for (const rule of inner.filter((part) => part.name === "rule").reverse()) {
     const [head] = rule.children;
-    if (head !== undefined) lines.push(say(head, failed(rule)));
+    if (head !== undefined) lines.push(format(head, failed(rule)));
   }
   const [outermost] = inner;
-  return outermost === undefined ? lines : [...lines, say(outermost, failed(constraint))];
+  return outermost === undefined ? lines : [...lines, format(outermost, failed(constraint))];
 }
 
 /** One schema's messages; none if it accepts the constraints. */
-function refusal(constraints: Element, schema: number, say: Say): string[] {
+function refusal(constraints: Element, schema: number, format: Formatter): string[] {
   const [head] = constraints.children;
-  const offence = firstOffence(constraints, schema);
-  if (offence === undefined || head === undefined) return [];
-  return [...constraintLines(offence, say), say(head, extra(constraints, head))];
+  const violation = firstViolation(constraints, schema);
+  if (violation === undefined || head === undefined) return [];
+  return [...constraintLines(violation, format), format(head, extra(constraints, head))];
 }
 
 export function schemaNotices(cib: Element, text: string): string[] {
@@ -114,15 +114,15 @@ export function schemaNotices(cib: Element, text: string): string[] {
   const constraints = configuration && childNamed(withoutComments(configuration), "constraints");
   if (first < 0 || constraints === undefined) return [];
   let lines: ReadonlyMap<Element, number> | undefined;
-  const say: Say = (element, sentence) => {
+  const format: Formatter = (element, sentence) => {
     lines ??= elementLines(constraints, text);
     return `Entity: line ${lines.get(element) ?? 0}: element ${element.name}: Relax-NG validity error : ${sentence}`;
   };
   const notices: string[] = [];
   for (let schema = first; schema < SCHEMAS.length; schema += 1) {
-    const said = refusal(constraints, schema, say);
-    if (said.length === 0) break;
-    notices.push(...said);
+    const messages = refusal(constraints, schema, format);
+    if (messages.length === 0) break;
+    notices.push(...messages);
   }
   return notices;
 }

@@ -150,11 +150,11 @@ function primitiveText(
   const several = resource.activeNodes.length > 1;
   const node = several ? undefined : (place ?? resource.lockNode);
   const role = displayRole(resource);
-  const words: string[] = [];
-  if (resource.removed) words.push("ORPHANED");
-  if (resource.failed) words.push("FAILED", ...(role > Role.Unpromoted ? [roleText(role)] : []));
-  else words.push((showPending ? PENDING_STATES[resource.pendingAction ?? ""] : undefined) ?? roleText(role));
-  if (node !== undefined) words.push(node.name);
+  const parts: string[] = [];
+  if (resource.removed) parts.push("ORPHANED");
+  if (resource.failed) parts.push("FAILED", ...(role > Role.Unpromoted ? [roleText(role)] : []));
+  else parts.push((showPending ? PENDING_STATES[resource.pendingAction ?? ""] : undefined) ?? roleText(role));
+  if (node !== undefined) parts.push(node.name);
   const probe = role === Role.Stopped ? failedProbe(cluster, resource, node?.name) : undefined;
   const remarks = remarksOf(resource, node, showPending);
   const nodes = several ? ` [ ${resource.activeNodes.map((other) => other.name).join(" ")} ]` : "";
@@ -163,7 +163,7 @@ function primitiveText(
     (probe === undefined ? "" : ` (${probe}) `) +
     (remarks.length === 0 ? "" : ` (${remarks.join(", ")})`) +
     (description === undefined ? "" : ` (${description})`);
-  out.item(`${name}\t(${agentOf(resource)}):\t ${words.join(" ")}${tail}${nodes}`);
+  out.item(`${name}\t(${agentOf(resource)}):\t ${parts.join(" ")}${tail}${nodes}`);
   return true;
 }
 

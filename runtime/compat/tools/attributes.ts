@@ -12,7 +12,16 @@ import { CLUSTER_PROPERTIES } from "../../model/validate/options.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import { transientAttribute } from "../../services/attributes/edits.ts";
 import { type GivenOptions, type OptionNames, readOptions } from "./command-words.ts";
-import { EXIT, fail, missing, say, type Tool, type ToolAnswer, type ToolFacts, type ToolQuestion } from "./tool.ts";
+import {
+  EXIT,
+  fail,
+  missing,
+  printLine,
+  type Tool,
+  type ToolFacts,
+  type ToolInvocation,
+  type ToolResult,
+} from "./tool.ts";
 
 const ATTRIBUTE_OPTIONS: OptionNames = {
   values: {
@@ -45,15 +54,15 @@ function promotionName(resource: string): string {
 }
 
 /** The older name of `crm_attribute --promotion`. */
-export const crmMaster: Tool = (question, facts) => {
-  const given = readOptions(question.words, ATTRIBUTE_OPTIONS);
+export const crmMaster: Tool = (invocation, facts) => {
+  const given = readOptions(invocation.args, ATTRIBUTE_OPTIONS);
   if (typeof given === "string") return fail(EXIT.usage, `crm_master: ${given}`);
-  return attribute(question, new Map([["promotion", given.get("resource") ?? ""], ...given]), facts);
+  return attribute(invocation, new Map([["promotion", given.get("resource") ?? ""], ...given]), facts);
 };
 
-export const crmAttribute: Tool = (question, facts) => {
-  const given = readOptions(question.words, ATTRIBUTE_OPTIONS);
-  return typeof given === "string" ? fail(EXIT.usage, `crm_attribute: ${given}`) : attribute(question, given, facts);
+export const crmAttribute: Tool = (invocation, facts) => {
+  const given = readOptions(invocation.args, ATTRIBUTE_OPTIONS);
+  return typeof given === "string" ? fail(EXIT.usage, `crm_attribute: ${given}`) : attribute(invocation, given, facts);
 };
 
 function scopeOf(given: GivenOptions): Scope | undefined {
@@ -66,7 +75,7 @@ function scopeOf(given: GivenOptions): Scope | undefined {
   return given.has("node") || given.has("utilization") ? "nodes" : "crm_config";
 }
 
-function attribute({ name: tool, resource }: ToolQuestion, given: GivenOptions, facts: ToolFacts): ToolAnswer {
+function attribute({ name: tool, resource }: ToolInvocation, given: GivenOptions, facts: ToolFacts): ToolResult {
   const scope = scopeOf(given);
   if (scope === undefined)
     return fail(EXIT.usage, `${tool}: Systole has no attributes of type ${given.get("type")} here.`);
@@ -84,7 +93,7 @@ function attribute({ name: tool, resource }: ToolQuestion, given: GivenOptions, 
   if (given.has("delete")) return write(tool, place, null, kind, facts);
   const found = read(place, kind, facts) ?? given.get("default");
   if (found === undefined) return missing(tool, `${name} is not set`);
-  return say(given.has("quiet") ? found : `scope=${scope}  name=${name} value=${found}`);
+  return printLine(given.has("quiet") ? found : `scope=${scope}  name=${name} value=${found}`);
 }
 
 interface Place {
@@ -115,7 +124,7 @@ function write(
   value: string | null,
   kind: "attribute" | "capacity",
   facts: ToolFacts,
-): ToolAnswer {
+): ToolResult {
   const { scope, name, node } = place;
   const now = read(place, kind, facts);
   if ((now ?? null) === value) return { code: EXIT.ok };
@@ -164,8 +173,8 @@ const UPDATER_OPTIONS: OptionNames = {
 };
 
 /** Transient attributes, with dampening. Private attributes are stored like all others. */
-export const attrdUpdater: Tool = ({ name: tool, words }, facts) => {
-  const given = readOptions(words, UPDATER_OPTIONS);
+export const attrdUpdater: Tool = ({ name: tool, args }, facts) => {
+  const given = readOptions(args, UPDATER_OPTIONS);
   if (typeof given === "string") return fail(EXIT.usage, `${tool}: ${given}`);
   if (given.has("refresh")) return { code: EXIT.ok };
   const name = given.get("name");
@@ -182,7 +191,7 @@ export const attrdUpdater: Tool = ({ name: tool, words }, facts) => {
 };
 
 /** Fails if no node has the attribute, and prints an empty value if only others do. Agents evaluate the line as shell code. */
-function query(tool: string, name: string, node: string | undefined, facts: ToolFacts): ToolAnswer {
+function query(tool: string, name: string, node: string | undefined, facts: ToolFacts): ToolResult {
   const values = configuredNodes(facts.cib).flatMap(({ attributes }) => {
     const host = attributes["uname"] ?? "";
     const value = transient(facts, host, name);
@@ -191,5 +200,5 @@ function query(tool: string, name: string, node: string | undefined, facts: Tool
   if (values.length === 0) return missing(tool, `no node has ${name}`);
   const wanted =
     node === undefined ? values : [{ host: node, value: values.find(({ host }) => host === node)?.value ?? "" }];
-  return say(wanted.map(({ host, value }) => `name="${name}" host="${host}" value="${value}"`).join("\n"));
+  return printLine(wanted.map(({ host, value }) => `name="${name}" host="${host}" value="${value}"`).join("\n"));
 }

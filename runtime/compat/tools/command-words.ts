@@ -10,33 +10,33 @@ export interface OptionNames {
 /** Values by name; "" for a flag, unless it has a value too (`--promotion=db`). */
 export type GivenOptions = ReadonlyMap<string, string>;
 
-function nameOf(options: Readonly<Record<string, string>>, word: string): string | undefined {
-  return Object.keys(options).find((name) => name === word || options[name]?.split(" ").includes(word) === true);
+function nameOf(options: Readonly<Record<string, string>>, arg: string): string | undefined {
+  return Object.keys(options).find((name) => name === arg || options[name]?.split(" ").includes(arg) === true);
 }
 
 /** The options in command-line order, or an error message for an unknown one. Positional arguments are skipped. */
-export function readOptions(words: readonly string[], { values, flags }: OptionNames): GivenOptions | string {
+export function readOptions(args: readonly string[], { values, flags }: OptionNames): GivenOptions | string {
   const given = new Map<string, string>();
   const set = (name: string, value: string): void => {
     given.delete(name);
     given.set(name, value);
   };
-  const rest = [...words];
-  for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
-    if (word.startsWith("--")) {
-      const [, name = "", , value] = /^--([^=]*)(=(.*))?$/s.exec(word) ?? [];
+  const rest = [...args];
+  for (let arg = rest.shift(); arg !== undefined; arg = rest.shift()) {
+    if (arg.startsWith("--")) {
+      const [, name = "", , value] = /^--([^=]*)(=(.*))?$/s.exec(arg) ?? [];
       const withValue = nameOf(values, name);
       const flag = nameOf(flags, name);
       if (withValue !== undefined) set(withValue, value ?? rest.shift() ?? "");
       else if (flag !== undefined) set(flag, value ?? "");
       else return `unknown option --${name}`;
-    } else if (word.startsWith("-") && word !== "-") {
-      for (let at = 1; at < word.length; at += 1) {
-        const letter = word[at] ?? "";
+    } else if (arg.startsWith("-") && arg !== "-") {
+      for (let at = 1; at < arg.length; at += 1) {
+        const letter = arg[at] ?? "";
         const withValue = nameOf(values, letter);
         const flag = nameOf(flags, letter);
         if (withValue !== undefined) {
-          set(withValue, word.slice(at + 1) || (rest.shift() ?? ""));
+          set(withValue, arg.slice(at + 1) || (rest.shift() ?? ""));
           break;
         }
         if (flag === undefined) return `unknown option -${letter}`;

@@ -29,8 +29,8 @@ const LINES = { indent: "  " };
 
 const flag = (value: boolean): string => (value ? "true" : "false");
 
-export const crmMon: Tool = ({ words }, facts) => {
-  const given = readOptions(words, MONITOR_OPTIONS);
+export const crmMon: Tool = ({ args }, facts) => {
+  const given = readOptions(args, MONITOR_OPTIONS);
   const isXml = typeof given !== "string" && (given.has("as-xml") || given.get("output-as") === "xml");
   if (!isXml)
     return fail(
@@ -131,8 +131,8 @@ const CIB_OPTIONS: OptionNames = {
   flags: { query: "Q", local: "l", "no-children": "n", verbose: "V" },
 };
 
-export const cibadmin: Tool = ({ words }, { cib }) => {
-  const given = readOptions(words, CIB_OPTIONS);
+export const cibadmin: Tool = ({ args }, { cib }) => {
+  const given = readOptions(args, CIB_OPTIONS);
   if (typeof given === "string" || !given.has("query"))
     return fail(
       EXIT.usage,

@@ -8,7 +8,7 @@ import { markedEdits } from "../../model/records/agent-written.ts";
 import type { Activity, ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { type GivenOptions, type OptionNames, readOptions } from "./command-words.ts";
-import { EXIT, fail, say, type Tool, type ToolAnswer, type ToolFacts } from "./tool.ts";
+import { EXIT, fail, printLine, type Tool, type ToolFacts, type ToolResult } from "./tool.ts";
 
 const OPTIONS: OptionNames = {
   values: {
@@ -33,8 +33,8 @@ const OPTIONS: OptionNames = {
   },
 };
 
-export const crmResource: Tool = ({ words, resource }, facts) => {
-  const given = readOptions(words, OPTIONS);
+export const crmResource: Tool = ({ args, resource }, facts) => {
+  const given = readOptions(args, OPTIONS);
   if (typeof given === "string")
     return fail(
       EXIT.usage,
@@ -45,28 +45,33 @@ export const crmResource: Tool = ({ words, resource }, facts) => {
   if ("refused" in place) return fail(EXIT.notFound, `crm_resource: ${place.refused}`);
   if (given.has("locate")) return locate(facts, place.element.attributes["id"] ?? id);
   const moved = move(facts.cib, id, given);
-  if (moved !== undefined) return wish(moved, "move");
+  if (moved !== undefined) return changeResult(moved, "move");
   const kind = given.has("utilization") ? "utilization" : given.has("meta") ? "meta_attributes" : "instance_attributes";
   const home: OptionTarget = { owner: place.element, path: place.path, set: kind, newSetId: `${id}-${kind}` };
   return parameter(facts.cib, id, home, given);
 };
 
-function parameter(cib: Element, id: string, home: OptionTarget, given: GivenOptions): ToolAnswer {
-  const [asked, wanted, unwanted] = ["get-parameter", "set-parameter", "delete-parameter"].map((name) =>
+function parameter(cib: Element, id: string, home: OptionTarget, given: GivenOptions): ToolResult {
+  const [queried, wanted, unwanted] = ["get-parameter", "set-parameter", "delete-parameter"].map((name) =>
     given.get(name),
   );
-  if (asked !== undefined) {
-    const value = readOption(home, asked);
-    return value === undefined ? { code: EXIT.ok, err: `Attribute '${asked}' not found for '${id}'\n` } : say(value);
+  if (queried !== undefined) {
+    const value = readOption(home, queried);
+    return value === undefined
+      ? { code: EXIT.ok, err: `Attribute '${queried}' not found for '${id}'\n` }
+      : printLine(value);
   }
   if (wanted !== undefined) {
     const edits = setOption(cib, home, wanted, given.get("parameter-value") ?? "");
     // Values that the operator configured stay in the configuration file, because a new cluster needs them. Utilization is measured.
     const isOwn = given.has("utilization") || (!given.has("meta") && readOption(home, wanted) === undefined);
-    return wish({ edits: isOwn ? markedEdits(cib, edits) : edits, summary: "", notes: [] }, `set ${wanted} of ${id}`);
+    return changeResult(
+      { edits: isOwn ? markedEdits(cib, edits) : edits, summary: "", notes: [] },
+      `set ${wanted} of ${id}`,
+    );
   }
   if (unwanted !== undefined)
-    return wish({ edits: deleteOption(home, unwanted), summary: "", notes: [] }, `delete ${unwanted} of ${id}`);
+    return changeResult({ edits: deleteOption(home, unwanted), summary: "", notes: [] }, `delete ${unwanted} of ${id}`);
   return fail(EXIT.usage, "crm_resource: Give what to do with the resource, such as --get-parameter.");
 }
 
@@ -77,16 +82,16 @@ function move(cib: Element, id: string, given: GivenOptions): EditResult | undef
   return given.has("clear") ? clearEdits(cib, id, node) : undefined;
 }
 
-function wish(result: EditResult, why: string): ToolAnswer {
+function changeResult(result: EditResult, why: string): ToolResult {
   if ("refused" in result) return fail(EXIT.error, `crm_resource: ${result.refused}`);
   if (result.edits.length === 0) return { code: EXIT.ok };
   return { code: EXIT.ok, wish: { wish: "change", edits: result.edits, why } };
 }
 
-function locate({ cib, epochMs }: ToolFacts, id: string): ToolAnswer {
+function locate({ cib, epochMs }: ToolFacts, id: string): ToolResult {
   const active = activitiesOf(clusterStatus(cib, undefined, { epochMs }).resources, id);
   if (active.length === 0) return { code: EXIT.ok, err: `resource ${id} is NOT running\n` };
-  return say(
+  return printLine(
     active
       .map(({ node, role }) => `resource ${id} is running on: ${node}${role === "Promoted" ? " Promoted" : ""}`)
       .join("\n"),

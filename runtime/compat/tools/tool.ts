@@ -5,10 +5,10 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
 
-export interface ToolQuestion {
+export interface ToolInvocation {
   /** `crm_attribute` */
   readonly name: string;
-  readonly words: readonly string[];
+  readonly args: readonly string[];
   /** The resource for which the agent was called. */
   readonly resource: string | undefined;
 }
@@ -38,27 +38,27 @@ export type ToolWish =
     }
   | { readonly wish: "change"; readonly edits: readonly CibEdit[]; readonly why: string };
 
-export interface ToolAnswer {
+export interface ToolResult {
   readonly code: number;
   readonly out?: string;
   readonly err?: string;
   readonly wish?: ToolWish;
 }
 
-export type Tool = (question: ToolQuestion, facts: ToolFacts) => ToolAnswer;
+export type Tool = (invocation: ToolInvocation, facts: ToolFacts) => ToolResult;
 
 /** Exit codes of Pacemaker's tools. */
 export const EXIT = { ok: 0, error: 1, usage: 64, notFound: 105 } as const;
 
-export function say(line: string): ToolAnswer {
+export function printLine(line: string): ToolResult {
   return { code: EXIT.ok, out: `${line}\n` };
 }
 
-export function fail(code: number, text: string): ToolAnswer {
+export function fail(code: number, text: string): ToolResult {
   return { code, err: `${text}\n` };
 }
 
 /** Agents recognise "not found" by this exit code and by Pacemaker's text. */
-export function missing(tool: string, what: string): ToolAnswer {
+export function missing(tool: string, what: string): ToolResult {
   return fail(EXIT.notFound, `${tool}: Error performing operation: No such device or address (${what})`);
 }

@@ -4,7 +4,7 @@ import { attrdUpdater, crmAttribute, crmMaster } from "./attributes.ts";
 import { crmNode, pacemakerd } from "./nodes.ts";
 import { cibadmin, crmMon } from "./queries.ts";
 import { crmResource } from "./resources.ts";
-import { EXIT, fail, type Tool, type ToolAnswer, type ToolFacts, type ToolQuestion } from "./tool.ts";
+import { EXIT, fail, type Tool, type ToolFacts, type ToolInvocation, type ToolResult } from "./tool.ts";
 
 const TOOLS: Readonly<Record<string, Tool>> = {
   attrd_updater: attrdUpdater,
@@ -17,7 +17,7 @@ const TOOLS: Readonly<Record<string, Tool>> = {
   pacemakerd,
 };
 
-export function answerTool(question: ToolQuestion, facts: ToolFacts): ToolAnswer {
-  const tool = Object.hasOwn(TOOLS, question.name) ? TOOLS[question.name] : undefined;
-  return tool?.(question, facts) ?? fail(EXIT.usage, `Systole has no tool ${question.name}.`);
+export function answerTool(invocation: ToolInvocation, facts: ToolFacts): ToolResult {
+  const tool = Object.hasOwn(TOOLS, invocation.name) ? TOOLS[invocation.name] : undefined;
+  return tool?.(invocation, facts) ?? fail(EXIT.usage, `Systole has no tool ${invocation.name}.`);
 }

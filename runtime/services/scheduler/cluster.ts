@@ -27,12 +27,12 @@ function withQuorumHistory(properties: Properties, cib: Element): Properties {
 }
 
 function wantsUnfencing(resources: Element | undefined): boolean {
-  const says = (pair: Element) => {
+  const requestsUnfencing = (pair: Element) => {
     const { name, value } = pair.attributes;
     return (name === "provides" || name === "requires") && value === "unfencing";
   };
   const search = (element: Element): boolean => {
-    if (element.name === "meta_attributes") return element.children.some(says);
+    if (element.name === "meta_attributes") return element.children.some(requestsUnfencing);
     return element.children.some(search);
   };
   return resources !== undefined && search(resources);
@@ -127,7 +127,7 @@ export function readCluster(written: Element, options: ScheduleOptions): Recorde
   const section = configSection(cib, "resources");
   const guests = unpackRemoteNodes(cluster, section);
   unpackResources(cluster, section, guests);
-  cluster.explain?.laidDown();
+  cluster.explain?.initialScores();
   unpackTags(cluster);
   unpackStatus(cluster);
   for (const [name, count] of Object.entries(options.elsewhere ?? {})) {

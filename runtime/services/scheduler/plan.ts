@@ -20,7 +20,7 @@ import { scheduleProbes } from "./operations/probes.ts";
 import { orderRemoteActions } from "./operations/remote-orders.ts";
 import { applyOrderings } from "./orders/apply-orderings.ts";
 import { sortNodes } from "./places/choose-node.ts";
-import { showCapacities } from "./places/score-lines.ts";
+import { recordCapacities } from "./places/score-lines.ts";
 import { thresholdReached } from "./places/thresholds.ts";
 import type { PlacedRole, Placement, Schedule } from "./result.ts";
 import { addLocation } from "./state/location-scores.ts";
@@ -77,19 +77,19 @@ function unpackConstraints(cluster: Cluster): void {
         unpackLocation(cluster, constraint);
         break;
       case "rsc_colocation":
-        cluster.explain?.actions.reads(constraint);
+        cluster.explain?.actions.setConstraint(constraint);
         unpackColocation(cluster, constraint);
-        cluster.explain?.actions.reads(undefined);
+        cluster.explain?.actions.setConstraint(undefined);
         break;
       case "rsc_order":
-        cluster.explain?.actions.reads(constraint);
+        cluster.explain?.actions.setConstraint(constraint);
         unpackOrder(cluster, constraint);
-        cluster.explain?.actions.reads(undefined);
+        cluster.explain?.actions.setConstraint(undefined);
         break;
       case "rsc_ticket":
-        cluster.explain?.actions.reads(constraint);
+        cluster.explain?.actions.setConstraint(constraint);
         unpackTicket(cluster, constraint);
-        cluster.explain?.actions.reads(undefined);
+        cluster.explain?.actions.setConstraint(undefined);
         break;
       default:
         ignoreConstraint(cluster, constraint.attributes["id"], `<${constraint.name}> is not a constraint type`);
@@ -148,7 +148,7 @@ function banWhereNotProbed(resource: Resource, node: Node): void {
 
 function assignAll(cluster: Cluster): void {
   if (cluster.properties.placement !== "default") sortResources(cluster);
-  showCapacities(cluster, "original");
+  recordCapacities(cluster, "original");
   if (cluster.haveRemoteNodes) {
     for (const resource of cluster.resources) {
       if (resource.remoteConnection) resource.methods.assign(resource, resource.partialMigrationTarget, true);
@@ -157,14 +157,14 @@ function assignAll(cluster: Cluster): void {
   for (const resource of cluster.resources) {
     if (!resource.remoteConnection) resource.methods.assign(resource, undefined, true);
   }
-  showCapacities(cluster, "remaining");
+  recordCapacities(cluster, "remaining");
 }
 
 /** With utilization, the resources that are hardest to place go first. */
 function sortResources(cluster: Cluster): void {
   const nodes = sortNodes(cluster, undefined, undefined);
   const tables = new Map<Resource, NodeTable>();
-  const wishes = (resource: Resource): NodeTable => {
+  const preferences = (resource: Resource): NodeTable => {
     let table = tables.get(resource);
     if (table === undefined) {
       const options = { thisWith: true, active: false, nonnegative: false };
@@ -180,7 +180,7 @@ function sortResources(cluster: Cluster): void {
   };
   cluster.resources.sort((one, other) => {
     if (one.priority !== other.priority) return other.priority - one.priority;
-    const [left, right] = [wishes(one), wishes(other)];
+    const [left, right] = [preferences(one), preferences(other)];
     const here = score(right, placeOf(other)) - score(left, placeOf(one));
     if (here !== 0) return here;
     for (const node of nodes) {

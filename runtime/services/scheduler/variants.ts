@@ -72,12 +72,12 @@ function activeAmong(resource: Resource, nodes: readonly Node[]): ActiveNode {
   let active: Node | undefined;
   let clean = 0;
   for (const node of nodes) {
-    const well = node.online && !node.unclean;
-    if (well) clean += 1;
+    const healthy = node.online && !node.unclean;
+    if (healthy) clean += 1;
     if (resource.partialMigrationSource !== undefined) {
       if (node === resource.partialMigrationSource) active = node;
     } else if (!resource.needsFencing) {
-      if (well && (active === undefined || !active.online || active.unclean)) active = node;
+      if (healthy && (active === undefined || !active.online || active.unclean)) active = node;
     }
     active ??= node;
   }

@@ -51,7 +51,7 @@ export function clearFlag(action: Action, flag: number): void {
   action.cluster.actionChanges += 1;
 }
 
-export function joinNode(action: Action, node: Node): void {
+export function assignActionNode(action: Action, node: Node): void {
   action.node = node;
   action.cluster.actionChanges += 1;
 }

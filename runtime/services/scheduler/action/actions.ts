@@ -17,7 +17,7 @@ import {
   Role,
 } from "../state/state.ts";
 import { findNode, isGuestNode, isRemoteMachine, launcherOf } from "../state/tree.ts";
-import { actionMeta, clearFlag, hasFlag, joinNode, setActionMeta, setFlag, setReason } from "./action.ts";
+import { actionMeta, assignActionNode, clearFlag, hasFlag, setActionMeta, setFlag, setReason } from "./action.ts";
 import { operationParameters } from "./digests.ts";
 import { priorityFencingDelay, unfencingDigests } from "./fencing-details.ts";
 import { firstOn, listOf } from "./find-actions.ts";
@@ -56,7 +56,7 @@ function newAction(
     afterCount: 0,
     inputs: NO_RELATIONS,
     minimum: undefined,
-    wholeFlags: undefined,
+    cachedFlags: undefined,
   };
   cluster.nextActionId += 1;
   cluster.actionChanges += 1;
@@ -187,7 +187,7 @@ function clusterAction(cluster: Cluster, key: string, task: string, node: Node |
   const known = cluster.singletons.get(key);
   const action = known ?? newAction(cluster, undefined, undefined, key, 0, task, node, optional);
   if (known === undefined) cluster.singletons.set(key, action);
-  if (node !== undefined && action.node === undefined) joinNode(action, node);
+  if (node !== undefined && action.node === undefined) assignActionNode(action, node);
   updateOptional(action, optional);
   return action;
 }

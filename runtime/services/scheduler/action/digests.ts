@@ -190,7 +190,7 @@ function secureDigest(
 ): string {
   const version = history?.element.attributes["crm_feature_set"] ?? cluster.featureSet ?? SECURE_DIGEST_CHANGED;
   const old = compareVersions(version, SECURE_DIGEST_CHANGED) < 0;
-  const secrets = history === undefined ? DEFAULT_SECRETS : words(history.element.attributes["op-secure-params"]);
+  const secrets = history === undefined ? DEFAULT_SECRETS : splitList(history.element.attributes["op-secure-params"]);
   const kept = filterForDigest(old ? parametersOf(cluster, resource, node) : filtered);
   // The newer format keeps a recurring operation's timeout, which the filter above dropped for lack of the interval.
   const timeout = filtered.get(TIMEOUT);
@@ -202,15 +202,15 @@ function secureDigest(
   return cluster.md5Hex(digestText(kept));
 }
 
-function words(text: string | undefined): string[] {
-  return text === undefined ? [] : text.split(" ").filter((word) => word !== "");
+function splitList(text: string | undefined): string[] {
+  return text === undefined ? [] : text.split(" ").filter((item) => item !== "");
 }
 
 /** Digest of the parameters whose change requires a restart; the history lists them. */
 function restartDigest(cluster: Cluster, filtered: ReadonlyMap<string, string>, history: HistoryOperation): string {
   const list = history.element.attributes["op-force-restart"];
   if (list === undefined) return cluster.md5Hex(digestText(filtered));
-  const restarting = new Set(words(list));
+  const restarting = new Set(splitList(list));
   return cluster.md5Hex(digestText(new Map([...filtered].filter(([name]) => restarting.has(name)))));
 }
 

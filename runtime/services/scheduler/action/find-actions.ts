@@ -1,7 +1,7 @@
 // Looks up a resource's actions. A search by node assigns that node to the unassigned actions that it passes.
 
 import type { Action, ActionList, Node, Resource } from "../state/state.ts";
-import { joinNode } from "./action.ts";
+import { assignActionNode } from "./action.ts";
 
 const NO_ACTIONS: readonly Action[] = [];
 
@@ -24,7 +24,7 @@ export function findActions(
 ): readonly Action[] {
   const actions = actionsWithKey(resource, key, intervalMs);
   if (node === undefined || actions.length === 0) return actions;
-  for (const action of actions) if (action.node === undefined) joinNode(action, node);
+  for (const action of actions) if (action.node === undefined) assignActionNode(action, node);
   return actions.filter((action) => action.node === node);
 }
 
@@ -36,7 +36,7 @@ export function findAction(
 ): Action | undefined {
   const actions = actionsWithKey(resource, key, intervalMs);
   if (node === undefined) return actions[0];
-  for (const action of actions) if (action.node === undefined) joinNode(action, node);
+  for (const action of actions) if (action.node === undefined) assignActionNode(action, node);
   for (const action of actions) if (action.node === node) return action;
   return undefined;
 }
@@ -45,7 +45,7 @@ export function findAction(
 export function firstOn(actions: readonly Action[], node: Node | undefined): Action | undefined {
   for (const action of actions) {
     if (node === undefined) return action;
-    if (action.node === undefined) joinNode(action, node);
+    if (action.node === undefined) assignActionNode(action, node);
     if (action.node === node) return action;
   }
   return undefined;

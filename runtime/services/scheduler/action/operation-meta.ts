@@ -77,7 +77,7 @@ export function operationMeta(
   intervalMs: number,
   config: OperationConfig | undefined,
 ): ActionMeta {
-  const perNode = nodeThatMatters(resource, node);
+  const perNode = distinguishingNode(resource, node);
   for (const known of resource.operationMetas) {
     if (known.name !== name || known.intervalMs !== intervalMs) continue;
     if (known.config === config && known.node === perNode) return known.meta;
@@ -88,7 +88,7 @@ export function operationMeta(
 }
 
 /** Only a fence device's parameters can make an operation's configuration differ by node. */
-function nodeThatMatters(resource: Resource, node: Node | undefined): Node | undefined {
+function distinguishingNode(resource: Resource, node: Node | undefined): Node | undefined {
   return resource.fenceDevice ? node : undefined;
 }
 
@@ -110,7 +110,7 @@ export function actionKind(
   task: string,
   node: Node | undefined,
 ): ActionKind {
-  const perNode = nodeThatMatters(resource, node);
+  const perNode = distinguishingNode(resource, node);
   for (const known of list?.kinds ?? NO_KINDS) if (known.task === task && known.node === perNode) return known;
   const operation = configFor(resource, key, task, intervalMs);
   const kind: ActionKind = {

@@ -6,11 +6,11 @@ function isOrdered(first: Action, then: Action, flags: number): boolean {
   // Each relation is in both lists, so searching the shorter one suffices.
   if (then.beforeCount < first.afterCount) {
     for (let known = then.before; known !== undefined; known = known.olderBefore) {
-      if (known.first === first && (known.made & flags) !== 0) return true;
+      if (known.first === first && (known.originalFlags & flags) !== 0) return true;
     }
   } else {
     for (let known = first.after; known !== undefined; known = known.olderAfter) {
-      if (known.then === then && (known.made & flags) !== 0) return true;
+      if (known.then === then && (known.originalFlags & flags) !== 0) return true;
     }
   }
   return false;
@@ -25,7 +25,7 @@ export function orderActions(first: Action | undefined, then: Action | undefined
   const relation: Relation = {
     first,
     then,
-    made: flags,
+    originalFlags: flags,
     flags,
     graphed: false,
     olderBefore: before,

@@ -94,13 +94,13 @@ export function newColocation(cluster: Cluster, spec: ColocationSpec): void {
   addThisWith(dependent.thisWith, colocation);
   addWithThis(primary.withThis, colocation);
   if (score <= -INFINITY) {
-    orderApart(cluster, dependent, dependentRole, primary, primaryRole);
-    orderApart(cluster, primary, primaryRole, dependent, dependentRole);
+    orderAntiColocation(cluster, dependent, dependentRole, primary, primaryRole);
+    orderAntiColocation(cluster, primary, primaryRole, dependent, dependentRole);
   }
 }
 
 /** With a mandatory anti-colocation, one resource must leave before the other arrives. */
-function orderApart(cluster: Cluster, first: Resource, firstRole: Role, then: Resource, thenRole: Role): void {
+function orderAntiColocation(cluster: Cluster, first: Resource, firstRole: Role, then: Resource, thenRole: Role): void {
   const leaving =
     firstRole === Role.Promoted ? ["demote"] : firstRole === Role.Unpromoted ? ["stop", "promote"] : ["stop"];
   const coming =

@@ -48,7 +48,7 @@ function symmetryOf(element: Element, parentKind: Kind, parentSymmetrical: strin
   return symmetric && kind !== "serialize" ? "symmetric" : "asymmetric";
 }
 
-function isUp(task: string): boolean {
+function isUpwardTask(task: string): boolean {
   return task === "start" || task === "promote" || task === "migrate_from";
 }
 
@@ -57,7 +57,7 @@ function flagsFor(kind: Kind, first: string, symmetry: Symmetry): number {
   if (kind === "serialize") return Order.Serialize;
   if (symmetry === "asymmetric") return Order.Ordered | Order.Asymmetric;
   if (symmetry === "inverse") return Order.Ordered | Order.ThenImpliesFirst;
-  return Order.Ordered | Order.FirstImpliesThen | (isUp(first) ? Order.UnrunnableFirstBlocks : 0);
+  return Order.Ordered | Order.FirstImpliesThen | (isUpwardTask(first) ? Order.UnrunnableFirstBlocks : 0);
 }
 
 export function unpackOrder(cluster: Cluster, original: Element): void {

@@ -36,7 +36,7 @@ export function ignoreUnknownName(cluster: Cluster, id: string | undefined, name
 }
 
 /** Resolves a name to a resource, or to the members of a tag or template. */
-export function meaningOf(cluster: Cluster, id: string): Resource | readonly string[] | undefined {
+export function resolveName(cluster: Cluster, id: string): Resource | readonly string[] | undefined {
   const resource = constraintResource(cluster, id);
   if (resource !== undefined) return resource;
   const derived = cluster.templates.get(id);
@@ -44,8 +44,8 @@ export function meaningOf(cluster: Cluster, id: string): Resource | readonly str
   return cluster.tags.get(id);
 }
 
-function isList(meaning: Resource | readonly string[]): meaning is readonly string[] {
-  return Array.isArray(meaning);
+function isList(resolved: Resource | readonly string[]): resolved is readonly string[] {
+  return Array.isArray(resolved);
 }
 
 /**
@@ -73,17 +73,17 @@ function expandTags(cluster: Cluster, constraint: Element, sets: readonly Elemen
     for (const reference of set.children) {
       if (reference.name !== "resource_ref") continue;
       const id = reference.attributes["id"];
-      const meaning = id === undefined ? undefined : meaningOf(cluster, id);
-      if (meaning === undefined) {
+      const resolved = id === undefined ? undefined : resolveName(cluster, id);
+      if (resolved === undefined) {
         ignoreUnknownName(cluster, constraint.attributes["id"], id);
         return sets;
       }
-      if (!isList(meaning)) {
+      if (!isList(resolved)) {
         references.push(reference);
         continue;
       }
       changed = true;
-      for (const member of meaning) references.push(element("resource_ref", { id: member }));
+      for (const member of resolved) references.push(element("resource_ref", { id: member }));
     }
     result.push(changed ? { name: set.name, attributes: set.attributes, children: references } : set);
   }
@@ -104,13 +104,13 @@ export function nameAsSet(
 ): Element | "plain" | undefined {
   const id = constraint.attributes[attribute];
   if (id === undefined) return "plain";
-  const meaning = meaningOf(cluster, id);
-  if (meaning === undefined) {
+  const resolved = resolveName(cluster, id);
+  if (resolved === undefined) {
     ignoreUnknownName(cluster, constraint.attributes["id"], id);
     return undefined;
   }
-  if (isList(meaning)) {
-    const members = meaning.map((member) => element("resource_ref", { id: member }));
+  if (isList(resolved)) {
+    const members = resolved.map((member) => element("resource_ref", { id: member }));
     return element("resource_set", { id, sequential: "false", ...extra }, members);
   }
   if (!alsoSingle) return "plain";
@@ -120,8 +120,8 @@ export function nameAsSet(
 /** True for a tag or template. */
 export function isListName(cluster: Cluster, id: string | undefined): boolean {
   if (id === undefined) return false;
-  const meaning = meaningOf(cluster, id);
-  return meaning !== undefined && isList(meaning);
+  const resolved = resolveName(cluster, id);
+  return resolved !== undefined && isList(resolved);
 }
 
 /** Replaces a constraint's resource attributes with sets. */

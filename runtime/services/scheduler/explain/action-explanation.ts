@@ -8,7 +8,7 @@ import { type Action, type Cluster, Flag, type Node, type Resource, Role, Varian
 import { contains, isPrimitive, topResource } from "../state/tree.ts";
 import { plainTask } from "./action-notes.ts";
 import { actionCause } from "./causes/action-cause.ts";
-import { fencingImpossible, impossibleWhy } from "./causes/dependency.ts";
+import { fencingImpossible, whyUnrunnable } from "./causes/dependency.ts";
 import type { Recorder } from "./recorder.ts";
 
 const MAX_WAITS = 12;
@@ -21,14 +21,14 @@ const SILENT = new Set(["notify", "monitor"]);
 /** A primitive's actions, in execution order. */
 export function explainActions(cluster: Cluster, recorder: Recorder, resource: Resource): ActionExplanation[] {
   const planned = resource.actions.filter(
-    (action) => hasFlag(action, Flag.InGraph) && !SILENT.has(action.task) && isSomething(action),
+    (action) => hasFlag(action, Flag.InGraph) && !SILENT.has(action.task) && isRealStep(action),
   );
   const list = planned.map((action) => explained(cluster, recorder, action));
   for (const action of blockedActions(resource)) {
     list.push({
       ...basics(action),
       state: "blocked",
-      because: impossibleWhy(cluster, recorder, action),
+      because: whyUnrunnable(cluster, recorder, action),
       waitsFor: [],
     });
   }
@@ -46,7 +46,7 @@ export function explainNodeActions(cluster: Cluster, recorder: Recorder): Action
     if (!node.unclean || list.some((one) => one.node === node.name && one.operation === "stonith")) continue;
     const action = [...cluster.singletons.values()].find((one) => one.task === "stonith" && one.node === node);
     if (action === undefined && node.remoteKind) continue;
-    const why = action === undefined ? [fencingImpossible(cluster, node)] : impossibleWhy(cluster, recorder, action);
+    const why = action === undefined ? [fencingImpossible(cluster, node)] : whyUnrunnable(cluster, recorder, action);
     const about =
       action === undefined
         ? { operation: "stonith", operationKey: `stonith-${node.name}`, node: node.name }
@@ -57,7 +57,7 @@ export function explainNodeActions(cluster: Cluster, recorder: Recorder): Action
 }
 
 /** Pseudo-actions count only if they replace a real step, such as a stop implied by fencing or a start by migration. */
-function isSomething(action: Action): boolean {
+function isRealStep(action: Action): boolean {
   if (!hasFlag(action, Flag.Pseudo)) return true;
   return ORDER.includes(action.task);
 }
@@ -133,7 +133,7 @@ function waits(recorder: Recorder, action: Action): WaitExplanation[] {
       passed.add(input);
       const [between] = recorder.actions.constraintsBetween(input, next.action);
       const constraint = next.constraint ?? between;
-      if (isPoint(input)) waiting.push({ action: input, constraint });
+      if (isOrderingPoint(input)) waiting.push({ action: input, constraint });
       else if (input.resource !== action.resource && list.length < MAX_WAITS) {
         list.push(
           waitFor(recorder, action, input, constraint ?? recorder.actions.constraintsBetween(input, action)[0]),
@@ -144,7 +144,7 @@ function waits(recorder: Recorder, action: Action): WaitExplanation[] {
   return list.sort((one, other) => (one.operationKey < other.operationKey ? -1 : 1));
 }
 
-function isPoint(action: Action): boolean {
+function isOrderingPoint(action: Action): boolean {
   if (action.task === "notify") return true;
   if (action.resource !== undefined && !isPrimitive(action.resource)) return true;
   return (

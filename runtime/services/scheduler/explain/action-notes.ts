@@ -52,11 +52,11 @@ export class ActionNotes implements ActionRecorder {
   readonly #notes = new Map<Action, Note[]>();
   readonly #orders = new Map<string, OrderNote[]>();
   /** "One or more" pseudo-actions, with their constraints. */
-  readonly #points = new Map<Action, string>();
+  readonly #pseudoActions = new Map<Action, string>();
   #reading: string | undefined;
   readonly #colocations = new Set<string>();
 
-  reads(constraint: Element | undefined): void {
+  setConstraint(constraint: Element | undefined): void {
     this.#reading = constraint?.attributes["id"];
     if (this.#reading !== undefined && constraint?.name === "rsc_colocation") this.#colocations.add(this.#reading);
   }
@@ -70,15 +70,15 @@ export class ActionNotes implements ActionRecorder {
   }
 
   /** The actions of any resource that make this one unrunnable. */
-  hindering(action: Action): Action[] {
+  blockers(action: Action): Action[] {
     return (this.#notes.get(action) ?? []).filter(({ effect }) => effect === "impossible").map(({ from }) => from);
   }
 
   ordered({ firstResource, firstKey, firstAction, thenResource, thenKey, thenAction }: Ordering): void {
     const constraint = this.#reading;
     if (constraint === undefined) return;
-    if (firstAction !== undefined && firstResource === undefined) this.#points.set(firstAction, constraint);
-    if (thenAction !== undefined && thenResource === undefined) this.#points.set(thenAction, constraint);
+    if (firstAction !== undefined && firstResource === undefined) this.#pseudoActions.set(firstAction, constraint);
+    if (thenAction !== undefined && thenResource === undefined) this.#pseudoActions.set(thenAction, constraint);
     if (firstResource === undefined || thenResource === undefined) return;
     const key = `${firstResource.serial} ${thenResource.serial}`;
     const list = this.#orders.get(key) ?? [];
@@ -95,7 +95,7 @@ export class ActionNotes implements ActionRecorder {
 
   /** Ids of the ordering constraints between two actions or their ancestors, in either direction. */
   constraintsBetween(one: Action, other: Action): string[] {
-    const [point, pointThen] = [this.#points.get(one), this.#points.get(other)];
+    const [point, pointThen] = [this.#pseudoActions.get(one), this.#pseudoActions.get(other)];
     if (point !== undefined || pointThen !== undefined) return [point ?? pointThen ?? ""];
     const [exact, loose] = [new Set<string>(), new Set<string>()];
     for (const first of layers(one.resource)) {
@@ -175,9 +175,11 @@ export function layers(resource: Resource | undefined): Resource[] {
 }
 
 /** True unless `from` belongs to the queried resource or one of its ancestors. */
-function isForeign(from: Action, asked: Action): boolean {
+function isForeign(from: Action, queried: Action): boolean {
   if (from.resource === undefined) return from.task === "stonith" || from.task === "do_shutdown";
-  return asked.resource !== undefined && from.resource !== asked.resource && !contains(from.resource, asked.resource);
+  return (
+    queried.resource !== undefined && from.resource !== queried.resource && !contains(from.resource, queried.resource)
+  );
 }
 
 /** The first primitive action with this effect behind a collective's action. */

@@ -3,7 +3,7 @@
 import type { Reason } from "../result.ts";
 import type { InstanceReport, NodeReport } from "./report.ts";
 
-const PLACE = "\u0001";
+const NODE = "\u0001";
 
 const PLURAL: Readonly<Record<string, string>> = { is: "are", was: "were", has: "have" };
 
@@ -13,13 +13,13 @@ function pattern(reason: Reason): string {
   if (node === undefined) return text;
   const name = node.replace(/[.*+?^${}()|[\]\\]/g, "\\$&");
   const id = ownId(reason);
-  const words = id === undefined ? text : text.slice(0, -` (${id})`.length);
-  return words.replace(new RegExp(`(?<![\\w.-])${name}(?![\\w-])`, "g"), PLACE);
+  const sentence = id === undefined ? text : text.slice(0, -` (${id})`.length);
+  return sentence.replace(new RegExp(`(?<![\\w.-])${name}(?![\\w-])`, "g"), NODE);
 }
 
 /** Pluralises the predicate; undefined if the node is not the subject. */
 function inPlural(text: string): string | undefined {
-  const [, verb = "", rest = ""] = new RegExp(`^${PLACE} (is|was|has) (.*)$`, "s").exec(text) ?? [];
+  const [, verb = "", rest = ""] = new RegExp(`^${NODE} (is|was|has) (.*)$`, "s").exec(text) ?? [];
   if (verb === "") return undefined;
   const more = rest
     .replace(/ or is /, " or are ")
@@ -31,7 +31,7 @@ function inPlural(text: string): string | undefined {
 function filled(text: string, reasons: readonly Reason[]): string {
   const names = joined(reasons.flatMap(({ node }) => node ?? []));
   const plural = inPlural(text);
-  return `${plural === undefined ? text : `${PLACE} ${plural}`}${idsOf(reasons)}`.replaceAll(PLACE, names);
+  return `${plural === undefined ? text : `${NODE} ${plural}`}${idsOf(reasons)}`.replaceAll(NODE, names);
 }
 
 function idsOf(reasons: readonly Reason[]): string {
@@ -70,7 +70,7 @@ export function mergedReasons(reasons: readonly Reason[]): Reason[] {
 }
 
 /** Nodes with the same explanation. The chosen node has no text. */
-export interface AlikeNodes {
+export interface NodeGroup {
   readonly names: readonly string[];
   /** The first node, as a representative. */
   readonly node: NodeReport;
@@ -78,7 +78,7 @@ export interface AlikeNodes {
 }
 
 /** The rejected nodes, grouped by explanation. */
-export function explainedNodes({ nodes }: InstanceReport): AlikeNodes[] {
+export function explainedNodes({ nodes }: InstanceReport): NodeGroup[] {
   const groups = new Map<string, NodeReport[]>();
   for (const node of nodes) {
     const { excluded, changes } = node;
@@ -87,7 +87,7 @@ export function explainedNodes({ nodes }: InstanceReport): AlikeNodes[] {
     const key = found || excluded === undefined ? node.node : `${pattern(excluded)} ${JSON.stringify(changes)}`;
     groups.set(key, [...(groups.get(key) ?? []), node]);
   }
-  return [...groups.values()].flatMap((list): AlikeNodes[] => {
+  return [...groups.values()].flatMap((list): NodeGroup[] => {
     const [node] = list;
     if (node === undefined) return [];
     const names = list.map((each) => each.node);
@@ -96,6 +96,6 @@ export function explainedNodes({ nodes }: InstanceReport): AlikeNodes[] {
     const text = pattern(excluded);
     const plural = inPlural(text);
     const whole = `${plural === undefined ? text : `they ${plural}`}${idsOf(list.flatMap((each) => each.excluded ?? []))}`;
-    return [{ names, node, text: whole.replaceAll(`on ${PLACE}`, "there").replaceAll(PLACE, "them") }];
+    return [{ names, node, text: whole.replaceAll(`on ${NODE}`, "there").replaceAll(NODE, "them") }];
   });
 }

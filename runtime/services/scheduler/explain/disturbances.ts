@@ -3,7 +3,7 @@
 import type { ActionExplanation, InstanceExplanation, Reason, Schedule } from "../result.ts";
 
 /** Further ones are only counted. */
-const MAX_TOLD = 100;
+const MAX_LISTED = 100;
 
 export interface Disturbance {
   readonly text: string;
@@ -15,24 +15,24 @@ export interface Disturbance {
 /** Fencing causes that mean the node stopped responding. */
 const LOST: ReadonlySet<string> = new Set(["node-lost", "manager-lost"]);
 const STOPS: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to"]);
-const TELLING: ReadonlySet<string> = new Set([...STOPS, "start", "promote"]);
+const REPORTED: ReadonlySet<string> = new Set([...STOPS, "start", "promote"]);
 
 /** The plan must have been computed with `explain`. */
 export function disturbances(plan: Schedule): Disturbance[] {
   const fences = plan.explanation?.nodeActions ?? [];
   const lost = new Set(fences.filter(({ because }) => LOST.has(because[0]?.code ?? "")).map(({ node }) => node));
   const found = (plan.explanation?.instances ?? []).flatMap((instance) => disturbanceOf(instance, lost));
-  const rest = found.length - MAX_TOLD;
+  const rest = found.length - MAX_LISTED;
   if (rest <= 0) return found;
   return [
-    ...found.slice(0, MAX_TOLD),
+    ...found.slice(0, MAX_LISTED),
     { text: `${rest} more resources are stopped, restarted or moved by the same plan` },
   ];
 }
 
 function disturbanceOf(instance: InstanceExplanation, lost: ReadonlySet<string | undefined>): Disturbance[] {
   const { resource, activeOn, node } = instance;
-  const actions = instance.actions.filter(({ operation, state }) => TELLING.has(operation) && state !== "blocked");
+  const actions = instance.actions.filter(({ operation, state }) => REPORTED.has(operation) && state !== "blocked");
   if (!actions.some(({ operation }) => STOPS.has(operation))) return [];
   // The reason for the start elsewhere is more informative than the stop implied by fencing.
   const because = actions.find(({ state, because }) => state === "planned" && because.length > 0) ?? actions[0];
@@ -41,11 +41,15 @@ function disturbanceOf(instance: InstanceExplanation, lost: ReadonlySet<string |
   const isFailover = lost.has(from) && node !== undefined && node !== from;
   const text = isFailover
     ? `${resource} fails over from ${from} to ${node}: ${from} stopped responding`
-    : `${resource} ${deed(instance, actions, from)}${why}`;
+    : `${resource} ${formatDisturbance(instance, actions, from)}${why}`;
   return [{ text, resource, ...(from === undefined ? {} : { node: from }) }];
 }
 
-function deed({ node }: InstanceExplanation, actions: readonly ActionExplanation[], from: string | undefined): string {
+function formatDisturbance(
+  { node }: InstanceExplanation,
+  actions: readonly ActionExplanation[],
+  from: string | undefined,
+): string {
   const does = (operation: string) => actions.some((action) => action.operation === operation);
   if (does("stop") || does("migrate_to")) {
     if (node === undefined || (node === from && !does("start"))) return `is stopped on ${from}`;

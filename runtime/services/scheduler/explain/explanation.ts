@@ -9,7 +9,7 @@ import { roleText } from "../state/roles.ts";
 import { type Cluster, Flag, type Node, type Resource, Role } from "../state/state.ts";
 import { isClone, stripInstance, topResource } from "../state/tree.ts";
 import { explainActions, explainNodeActions } from "./action-explanation.ts";
-import { contributionsOn, scoreFor, unmanagedWhy, whyNotOn, whyNowhere } from "./causes/nowhere.ts";
+import { contributionsOn, scoreFor, whyNotOn, whyNowhere, whyUnmanaged } from "./causes/nowhere.ts";
 import { nodeReason } from "./reason.ts";
 import type { Contribution, Recorder } from "./recorder.ts";
 
@@ -92,7 +92,7 @@ function whyNotHere(cluster: Cluster, recorder: Recorder, resource: Resource, no
   }
   const tie = recorder.choices.get(resource)?.tie;
   const { assigned } = resource;
-  if (!resource.managed && tie !== undefined) return unmanagedWhy(cluster, resource)[0] ?? tie;
+  if (!resource.managed && tie !== undefined) return whyUnmanaged(cluster, resource)[0] ?? tie;
   if (assigned === undefined || resource.nextRole === Role.Stopped) {
     return whyNowhere(cluster, recorder, resource)[0] ?? { code: "stopped", text: "it is not to run" };
   }
@@ -111,7 +111,7 @@ function whyNotHere(cluster: Cluster, recorder: Recorder, resource: Resource, no
 function whyHere(cluster: Cluster, recorder: Recorder, resource: Resource, node: Node): Reason[] {
   const reasons: Reason[] = [];
   const tie = recorder.choices.get(resource)?.tie;
-  if (!resource.managed && tie !== undefined) return [withCauses(tie, unmanagedWhy(cluster, resource))];
+  if (!resource.managed && tie !== undefined) return [withCauses(tie, whyUnmanaged(cluster, resource))];
   for (const entry of contributionsOn(recorder, resource, node)) {
     if (entry.after > (entry.before ?? 0)) reasons.push(entry.reason);
   }
@@ -128,14 +128,14 @@ function whyHere(cluster: Cluster, recorder: Recorder, resource: Resource, node:
   }
   const seen = new Set<string>();
   const unique = reasons.filter(({ text }) => !seen.has(text) && seen.add(text));
-  return unique.length > 0 ? unique : [nothingSpecial(resource, node)];
+  return unique.length > 0 ? unique : [defaultReason(resource, node)];
 }
 
 function withCauses(reason: Reason, because: readonly Reason[]): Reason {
   return because.length === 0 ? reason : { ...reason, because };
 }
 
-function nothingSpecial(resource: Resource, node: Node): Reason {
+function defaultReason(resource: Resource, node: Node): Reason {
   if (isClone(topResource(resource))) {
     const { configId } = topResource(resource);
     return { code: "clone", text: `${configId} is to have an instance on ${node.name}`, node: node.name };

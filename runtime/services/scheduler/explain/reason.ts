@@ -25,7 +25,7 @@ import { idText, metaElement, nodeAttributeElement } from "./option-elements.ts"
 
 const TIMED_OUT = 2;
 /** `systole status` shows the full exit reason. */
-const MAX_SAID = 300;
+const MAX_EXIT_REASON_CHARACTERS = 300;
 /** Above this, nodes are counted instead of named. */
 const MAX_NAMES = 4;
 
@@ -33,7 +33,7 @@ const MAX_NAMES = 4;
 export function nodeReason(cluster: Cluster, node: Node): Reason | undefined {
   const about = { node: node.name };
   const { name } = node;
-  const says = (code: string, attribute: string, text: string): Reason => {
+  const byAttribute = (code: string, attribute: string, text: string): Reason => {
     const id = nodeAttributeElement(cluster, node, attribute);
     return { code, text: `${text}${idText(id)}`, ...about, ...given({ element: id }) };
   };
@@ -48,8 +48,8 @@ export function nodeReason(cluster: Cluster, node: Node): Reason | undefined {
   if (node.pending) return { code: "node-pending", text: `${name} is still joining the cluster`, ...about };
   if (node.failStandby)
     return { code: "node-fail-standby", text: `a failure with on-fail=standby put ${name} in standby`, ...about };
-  if (node.standby) return says("node-standby", "standby", `${name} is in standby`);
-  if (node.maintenance) return says("node-maintenance", "maintenance", `${name} is in maintenance`);
+  if (node.standby) return byAttribute("node-standby", "standby", `${name} is in standby`);
+  if (node.maintenance) return byAttribute("node-maintenance", "maintenance", `${name} is in maintenance`);
   return undefined;
 }
 
@@ -66,12 +66,12 @@ export function locationReason(cluster: Cluster, location: Location, node: Node,
     ...given({ expiresInSeconds: ends }),
   };
   const until = ends === undefined ? "" : `, which its dates can change in ${formatRoughDuration(ends)}`;
-  const asked = (rule?.attributes ?? []).map((name) => {
+  const values = (rule?.attributes ?? []).map((name) => {
     const value = node.attributes.get(name);
     return value === undefined ? `${name} is not set there` : `${name} is ${value} there`;
   });
   const by =
-    rule === undefined ? "" : ` by rule ${location.id}${asked.length === 0 ? "" : `, as ${asked.join(" and ")}`}`;
+    rule === undefined ? "" : ` by rule ${location.id}${values.length === 0 ? "" : `, as ${values.join(" and ")}`}`;
   const banned = score <= -INFINITY;
   const verb = banned ? "forbids" : score < 0 ? "avoids" : score > 0 ? "prefers" : "allows";
   const much = Math.abs(score) >= INFINITY || score === 0 ? "" : ` with ${formatScore(score)}`;
@@ -85,9 +85,11 @@ export function locationReason(cluster: Cluster, location: Location, node: Node,
 }
 
 function healthReason(cluster: Cluster, location: Location, node: Node, score: number): Reason {
-  const sick = [...node.attributes].filter(([name]) => name.startsWith("#health"));
-  const names = sick.map(([name, value]) => `${name}=${value}`).sort(compareNames);
-  const found = sick.map(([name]) => nodeAttributeElement(cluster, node, name)).find((id) => id !== undefined);
+  const healthAttributes = [...node.attributes].filter(([name]) => name.startsWith("#health"));
+  const names = healthAttributes.map(([name, value]) => `${name}=${value}`).sort(compareNames);
+  const found = healthAttributes
+    .map(([name]) => nodeAttributeElement(cluster, node, name))
+    .find((id) => id !== undefined);
   const why = names.length === 0 ? "" : `: ${names.join(", ")}`;
   return {
     code: "node-health",
@@ -101,8 +103,8 @@ function healthReason(cluster: Cluster, location: Location, node: Node, score: n
 export function failuresReason(cluster: Cluster, resource: Resource, node: Node): Reason {
   const { count, lastFailure } = failureCount(cluster, resource, node, { effective: true, launched: true });
   const threshold = resource.banAfterFailures;
-  const lifeSeconds = millisecondsToSeconds(resource.failureExpirationMs);
-  const expires = lifeSeconds > 0 && lastFailure > 0 ? lastFailure + lifeSeconds + 1 - cluster.now : undefined;
+  const expirySeconds = millisecondsToSeconds(resource.failureExpirationMs);
+  const expires = expirySeconds > 0 && lastFailure > 0 ? lastFailure + expirySeconds + 1 - cluster.now : undefined;
   const details = [
     ...(count >= INFINITY ? [] : [`migration-threshold ${formatScore(threshold)}`]),
     ...(expires === undefined ? [] : [`expires in ${formatRoughDuration(expires)}`]),
@@ -143,7 +145,7 @@ export function ticketReason({ ticket, id, role }: TicketConstraint): Reason {
 }
 
 /** The assigned nodes of a resource, or of its instances in a role. For a bundle, those of its containers. */
-export function placesOf(resource: Resource, role: Role): Node[] {
+export function assignedNodes(resource: Resource, role: Role): Node[] {
   const places: Node[] = [];
   const any = role <= Role.Started;
   if (resource.bundle !== undefined) {
@@ -158,21 +160,21 @@ export function placesOf(resource: Resource, role: Role): Node[] {
   return places;
 }
 
-/** Like `placesOf`, for the current nodes. */
-function placesNow(resource: Resource, role: Role): Node[] {
+/** Like `assignedNodes`, for the current nodes. */
+function currentNodes(resource: Resource, role: Role): Node[] {
   if (resource.bundle !== undefined) {
     return resource.bundle.replicas.flatMap(({ container, child }) =>
       role <= Role.Started || child?.role === role ? container.activeNodes : [],
     );
   }
-  if (resource.children.length > 0) return resource.children.flatMap((part) => placesNow(part, role));
+  if (resource.children.length > 0) return resource.children.flatMap((part) => currentNodes(part, role));
   return role <= Role.Started || resource.role === role ? resource.activeNodes : [];
 }
 
 /** "is on n1", "is to be on n2", "is stopped". */
-function whereabouts(resource: Resource, role: Role = Role.Unknown): string {
-  const places = placesOf(resource, role);
-  const now = placesNow(resource, role);
+function formatPlacement(resource: Resource, role: Role = Role.Unknown): string {
+  const places = assignedNodes(resource, role);
+  const now = currentNodes(resource, role);
   const names = [...new Set(places)].map(({ name }) => name).sort(compareNames);
   const [first] = names;
   if (first === undefined) {
@@ -196,7 +198,7 @@ function colocationIds(cluster: Cluster, { id, explicit }: Colocation): { constr
 }
 
 /** A colocation's effect on the dependent. */
-export function withReason(cluster: Cluster, colocation: Colocation): Reason {
+export function colocationReason(cluster: Cluster, colocation: Colocation): Reason {
   const { primary, dependent, score } = colocation;
   const ids = colocationIds(cluster, colocation);
   const id = ids.constraint;
@@ -206,14 +208,14 @@ export function withReason(cluster: Cluster, colocation: Colocation): Reason {
   if (!colocation.explicit) {
     const group = dependent.parent;
     const text = isGroup(group)
-      ? `it is after ${primary.id} in the group ${group.id}, which ${whereabouts(primary)}`
+      ? `it is after ${primary.id} in the group ${group.id}, which ${formatPlacement(primary)}`
       : dependent.launcher === primary || outermost(dependent) === outermost(primary)
-        ? `it belongs to ${primary.id}, which ${whereabouts(primary)}`
-        : `it has to be with ${primary.id}, which ${whereabouts(primary)}`;
+        ? `it belongs to ${primary.id}, which ${formatPlacement(primary)}`
+        : `it has to be with ${primary.id}, which ${formatPlacement(primary)}`;
     return { code: "member", text, ...about };
   }
   const partner = partnerText(primary, colocation.primaryRole);
-  const place = whereabouts(primary, colocation.primaryRole);
+  const place = formatPlacement(primary, colocation.primaryRole);
   const where = colocation.attribute === "#uname" ? place : `${place}, by ${colocation.attribute}`;
   const verb = together ? (strict ? "must be with" : "prefers to be with") : strict ? "must not be with" : "avoids";
   return {
@@ -224,9 +226,9 @@ export function withReason(cluster: Cluster, colocation: Colocation): Reason {
 }
 
 /** For an interleaved clone: this instance is paired with the primary's instance on another node. */
-export function besideReason(cluster: Cluster, colocation: Colocation, instance: Resource): Reason | undefined {
+export function interleaveReason(cluster: Cluster, colocation: Colocation, instance: Resource): Reason | undefined {
   const { primary, score } = colocation;
-  const places = placesOf(primary, colocation.primaryRole);
+  const places = assignedNodes(primary, colocation.primaryRole);
   const own = places.find((place) => scoreOf(instance.allowed, place) > -INFINITY);
   if (own === undefined) return undefined;
   const ids = colocationIds(cluster, colocation);
@@ -246,13 +248,13 @@ export function dependentReason(cluster: Cluster, colocation: Colocation, node: 
   const id = ids.constraint;
   const about = { resource: dependent.id, node: node.name, score, ...ids };
   const verb = score >= 0 ? "is to be with it" : "is to keep away from it";
-  const wish = better === score >= 0 ? `prefers ${node.name}` : `avoids ${node.name}`;
+  const preference = better === score >= 0 ? `prefers ${node.name}` : `avoids ${node.name}`;
   const origin = colocation.explicit ? ` (colocation ${id}, ${formatScore(score)})` : "";
-  return { code: "dependent", text: `${dependent.id}, which ${verb}, ${wish}${origin}`, ...about };
+  return { code: "dependent", text: `${dependent.id}, which ${verb}, ${preference}${origin}`, ...about };
 }
 
 /** For a node that has reached clone-node-max. */
-export function roomReason(clone: string, perNode: number, node: Node): Reason {
+export function nodeMaxReason(clone: string, perNode: number, node: Node): Reason {
   const count = perNode === 1 ? "an instance" : `${perNode} instances`;
   const text = `${node.name} has ${count} of ${clone} already (at most ${perNode} on a node)`;
   return { code: "clone-node-max", text, resource: clone, node: node.name };
@@ -280,16 +282,16 @@ function lastFailed(cluster: Cluster, resource: Resource, node?: Node): FailedOp
 }
 
 /** The agent's exit reason and the kind of failure. */
-function errorWords({ operation }: FailedOperation): string {
+function formatError({ operation }: FailedOperation): string {
   const { result, status, element } = operation;
   const kind = status === TIMED_OUT ? "timed out" : ocfResultText(result ?? -1);
-  const said = oneLine(element.attributes["exit-reason"] ?? "", MAX_SAID).replace(/\.$/, "");
-  return said === "" ? kind : `${said} (${kind})`;
+  const exitReason = oneLine(element.attributes["exit-reason"] ?? "", MAX_EXIT_REASON_CHARACTERS).replace(/\.$/, "");
+  return exitReason === "" ? kind : `${exitReason} (${kind})`;
 }
 
 function lastError(cluster: Cluster, resource: Resource, node: Node): string | undefined {
   const failed = lastFailed(cluster, resource, node);
-  return failed === undefined ? undefined : errorWords(failed);
+  return failed === undefined ? undefined : formatError(failed);
 }
 
 /** Describes a resource's last failed operation, optionally on one node. */
@@ -301,7 +303,7 @@ export function failureReason(cluster: Cluster, resource: Resource, node?: Node)
   const what = task === "monitor" && intervalMs === 0 ? "probe" : `${task}${every}`;
   return {
     code: "failed",
-    text: `its ${what} failed on ${found.node.name}: ${errorWords(found)}`,
+    text: `its ${what} failed on ${found.node.name}: ${formatError(found)}`,
     node: found.node.name,
     element: id,
   };

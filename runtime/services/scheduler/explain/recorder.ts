@@ -30,18 +30,18 @@ import { promotionReason, promotionScoreReason } from "./causes/promotion-cause.
 import { partsOfConstraints } from "./constraint-parts.ts";
 import { idText, metaElement } from "./option-elements.ts";
 import {
-  besideReason,
+  assignedNodes,
+  colocationReason,
   dependentReason,
   failureReason,
   failuresReason,
+  interleaveReason,
   locationReason,
+  nodeMaxReason,
   nodeReason,
-  placesOf,
-  roomReason,
   stickinessReason,
   targetRoleReason,
   ticketReason,
-  withReason,
 } from "./reason.ts";
 
 /** One reason's effect on a resource's score on a node. */
@@ -77,7 +77,7 @@ export class Recorder implements ReasonRecorder {
   /** Resources whose parameters have changed. */
   readonly changed = new Map<Resource, ParameterChange>();
   /** Contributions to an instance's promotion priority, besides its promotion score. */
-  readonly #wishes = new Map<Resource, Reason[]>();
+  readonly #promotionReasons = new Map<Resource, Reason[]>();
   readonly #inPlan = new Set<number>();
   readonly #cluster: () => Cluster;
   #parts: ReadonlyMap<string, PartOfConstraint> | undefined;
@@ -132,14 +132,14 @@ export class Recorder implements ReasonRecorder {
       const node = this.#cluster().nodes[i];
       if (after === old || after === ABSENT || node === undefined) continue;
       const known = old === ABSENT ? undefined : old;
-      if (known === undefined && this.#isBeginning(node, after)) continue;
+      if (known === undefined && this.#isInitialScore(node, after)) continue;
       this.#put(resource, { node, before: known, after, reason: why(resource, node, after > (known ?? 0)) });
     }
     this.#known.set(resource, scores.slice());
     for (const child of resource.children) this.note(child, why);
   }
 
-  #isBeginning(node: Node, score: number): boolean {
+  #isInitialScore(node: Node, score: number): boolean {
     return score === node.baseScore || (score === 0 && this.#cluster().properties.symmetric);
   }
 
@@ -149,7 +149,7 @@ export class Recorder implements ReasonRecorder {
     else list.push(contribution);
   }
 
-  takeBack(resource: Resource): void {
+  rollBack(resource: Resource): void {
     this.#known.set(resource, resource.allowed.scores.slice());
     const list = this.contributions.get(resource) ?? [];
     const scores = new Map<number, number>();
@@ -163,7 +163,7 @@ export class Recorder implements ReasonRecorder {
       kept.push(entry);
     }
     this.contributions.set(resource, kept);
-    for (const child of resource.children) this.takeBack(child);
+    for (const child of resource.children) this.rollBack(child);
   }
 
   location(location: Location): void {
@@ -181,7 +181,7 @@ export class Recorder implements ReasonRecorder {
     this.note(banned, (_resource, node) => failuresReason(this.#cluster(), failed, node));
   }
 
-  hopeless(banned: Resource, failed: Resource): void {
+  hardFailure(banned: Resource, failed: Resource): void {
     this.note(banned, (_resource, node) => {
       // A failure on one node can ban all nodes.
       const found = failureReason(this.#cluster(), failed, node) ?? failureReason(this.#cluster(), failed);
@@ -199,26 +199,26 @@ export class Recorder implements ReasonRecorder {
 
   placedWith(dependent: Resource, colocation: Colocation): void {
     const { primary, primaryRole, score } = colocation;
-    const places = placesOf(primary, primaryRole);
+    const places = assignedNodes(primary, primaryRole);
     const clones = isClone(colocation.dependent) && isClone(primary);
     this.note(dependent, (part, node, better) => {
       const another = clones && score >= INFINITY && !better && places.includes(node);
-      const beside = another ? besideReason(this.#cluster(), colocation, part) : undefined;
-      return beside ?? withReason(this.#cluster(), colocation);
+      const beside = another ? interleaveReason(this.#cluster(), colocation, part) : undefined;
+      return beside ?? colocationReason(this.#cluster(), colocation);
     });
   }
 
-  wanted(primary: Resource, colocation: Colocation): void {
+  dependentScores(primary: Resource, colocation: Colocation): void {
     this.note(primary, (_resource, node, better) => dependentReason(this.#cluster(), colocation, node, better));
   }
 
   withoutPartner(dependent: Resource, colocation: Colocation): void {
     const scores = dependent.allowed.scores.slice();
-    this.choices.set(dependent, { node: undefined, scores, tie: withReason(this.#cluster(), colocation) });
+    this.choices.set(dependent, { node: undefined, scores, tie: colocationReason(this.#cluster(), colocation) });
     for (const child of dependent.children) this.withoutPartner(child, colocation);
   }
 
-  alone(instance: Resource, first: Action, then: Action): void {
+  withoutInterleavePartner(instance: Resource, first: Action, then: Action): void {
     const [constraint] = this.actions.constraintsBetween(first, then);
     const order = constraint === undefined ? "" : ` (order ${constraint}, interleaved)`;
     const text = `${first.resource?.id} has no instance beside it that it could follow${order}`;
@@ -236,7 +236,7 @@ export class Recorder implements ReasonRecorder {
   }
 
   /** Records the initial scores, after the resources are unpacked. */
-  laidDown(): void {
+  initialScores(): void {
     for (const resource of this.#cluster().resources) this.discovery(resource);
   }
 
@@ -292,10 +292,10 @@ export class Recorder implements ReasonRecorder {
 
   stopped(resource: Resource): void {
     this.note(resource, () => {
-      const asked = targetRoleReason(this.#cluster(), resource) ?? failureReason(this.#cluster(), resource);
+      const requested = targetRoleReason(this.#cluster(), resource) ?? failureReason(this.#cluster(), resource);
       const behind = resource.remoteConnection ? findNode(this.#cluster(), resource.id) : undefined;
       const away = behind?.shutdown ? nodeReason(this.#cluster(), behind) : undefined;
-      return asked ?? away ?? { code: "stopped", text: "it is to be stopped", resource: resource.id };
+      return requested ?? away ?? { code: "stopped", text: "it is to be stopped", resource: resource.id };
     });
   }
 
@@ -356,7 +356,7 @@ export class Recorder implements ReasonRecorder {
   }
 
   promotionColocation(instance: Resource, colocation: Colocation, before: number): void {
-    const reason = withReason(this.#cluster(), colocation);
+    const reason = colocationReason(this.#cluster(), colocation);
     this.#promotionSteps(instance).push({
       ...reason,
       score: instance.priority < before ? -INFINITY : colocation.score,
@@ -370,8 +370,8 @@ export class Recorder implements ReasonRecorder {
   }
 
   #promotionSteps(instance: Resource): Reason[] {
-    const steps = this.#wishes.get(instance) ?? [];
-    this.#wishes.set(instance, steps);
+    const steps = this.#promotionReasons.get(instance) ?? [];
+    this.#promotionReasons.set(instance, steps);
     return steps;
   }
 
@@ -381,11 +381,11 @@ export class Recorder implements ReasonRecorder {
     this.promotions.set(instance, reason);
   }
 
-  noRoom(instance: Resource, perNode: number): void {
+  nodeMaxReached(instance: Resource, perNode: number): void {
     this.note(instance, (_resource, node) => {
       const parent = instance.parent ?? instance;
       if (nodeUsable(node) && scoreOf(parent.allowed, node) >= 0) {
-        return roomReason(parent.id, perNode, node);
+        return nodeMaxReason(parent.id, perNode, node);
       }
       const outer = this.contributions.get(parent)?.findLast((entry) => entry.node === node && entry.after < 0);
       if (outer === undefined && node.remoteKind) return kindReason(parent, node);
@@ -393,7 +393,7 @@ export class Recorder implements ReasonRecorder {
     });
   }
 
-  tooMany(instance: Resource, total: number): void {
+  cloneMaxReached(instance: Resource, total: number): void {
     const parent = instance.parent ?? topResource(instance);
     const element = metaElement(this.#cluster(), parent, "clone-max");
     const text = `${parent.id} has all of its ${total} instances already (clone-max)${idText(element)}`;

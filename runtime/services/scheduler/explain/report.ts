@@ -126,16 +126,16 @@ function withRemedy(cib: Element, wanted: readonly InstanceExplanation[], search
   });
 }
 
-const IN_VAIN: ReadonlySet<string> = new Set(["remote-node", "bundle-node", "container"]);
+const UNFIXABLE: ReadonlySet<string> = new Set(["remote-node", "bundle-node", "container"]);
 
 /** The goals worth searching for. */
-function goalsOf(cib: Element, one: InstanceExplanation, each: NodeExplanation, asked: boolean): Goal[] {
+function goalsOf(cib: Element, one: InstanceExplanation, each: NodeExplanation, isNodeNamed: boolean): Goal[] {
   // A bundle's implicit resources are not in the CIB, and a node's type cannot be changed.
   if ("refused" in findResource(cib, one.resource)) return [];
-  if (IN_VAIN.has(each.excluded?.code ?? "")) return [];
+  if (UNFIXABLE.has(each.excluded?.code ?? "")) return [];
   if (each.excluded !== undefined) return ["runs"];
   const goals: Goal[] = one.role === "Unpromoted" && isPromotable(cib, one.resource) ? ["promoted"] : [];
-  return asked ? [...goals, "absent"] : goals;
+  return isNodeNamed ? [...goals, "absent"] : goals;
 }
 
 /** The explanation of the resource that a reason refers to, preferring the instance on the same node. */

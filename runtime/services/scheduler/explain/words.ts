@@ -4,7 +4,7 @@ import { given } from "../../../kernel/objects.ts";
 import type { ActionExplanation, InstanceExplanation, Reason } from "../result.ts";
 import { stripInstance } from "../state/tree.ts";
 import { actionText, waitsText } from "./action-words.ts";
-import { type AlikeNodes, explainedNodes, mergedReasons } from "./alike.ts";
+import { explainedNodes, mergedReasons, type NodeGroup } from "./alike.ts";
 import { nodeViewTexts } from "./node-view.ts";
 import { effectsText } from "./remedies/effects.ts";
 import { OBSTACLES } from "./remedies/obstacles.ts";
@@ -53,27 +53,27 @@ function nodeActionLines(report: ExplainReport, action: ActionExplanation): Repo
 }
 
 /** "STATEMENT because REASON", followed by the nested causes. */
-function causeLines(report: ExplainReport, said: string, because: readonly Reason[], depth: number): ReportLine[] {
+function causeLines(report: ExplainReport, statement: string, because: readonly Reason[], depth: number): ReportLine[] {
   const merged = mergedReasons(because);
   const [first] = merged;
-  if (first === undefined) return [{ depth, text: said }];
-  const told = new Set<string>();
+  if (first === undefined) return [{ depth, text: statement }];
+  const printed = new Set<string>();
   if (merged.length > 1) {
     return [
-      { depth, text: `${said} because:` },
-      ...merged.flatMap((reason) => reasonLines(report, reason, undefined, depth + 1, told)),
+      { depth, text: `${statement} because:` },
+      ...merged.flatMap((reason) => reasonLines(report, reason, undefined, depth + 1, printed)),
     ];
   }
   const deeper = mergedReasons(first.because ?? []);
   const lines: ReportLine[] = [
-    { depth, text: `${said} because ${first.text}${deeper.length > 0 ? ", because:" : ""}` },
+    { depth, text: `${statement} because ${first.text}${deeper.length > 0 ? ", because:" : ""}` },
   ];
-  for (const reason of deeper) lines.push(...reasonLines(report, reason, undefined, depth + 1, told));
+  for (const reason of deeper) lines.push(...reasonLines(report, reason, undefined, depth + 1, printed));
   return lines;
 }
 
 /** "web runs on n2", "web is to move from n1 to n2". */
-function situation({ resource, node, role, activeOn, actions }: InstanceExplanation): string {
+function formatState({ resource, node, role, activeOn, actions }: InstanceExplanation): string {
   const now = activeOn.join(" and ");
   const promoted = role === "Promoted" ? " and be promoted" : "";
   if (node === undefined) return now === "" ? `${resource} is stopped` : `${resource} is to stop on ${now}`;
@@ -92,7 +92,7 @@ function situation({ resource, node, role, activeOn, actions }: InstanceExplanat
 }
 
 /** Describes a resource whose start or stop is blocked. */
-function hindered({ resource, node, activeOn, actions }: InstanceExplanation): string | undefined {
+function formatBlocked({ resource, node, activeOn, actions }: InstanceExplanation): string | undefined {
   const blocked = actions.filter(({ state }) => state === "blocked");
   const now = activeOn.join(" and ");
   if (blocked.some(({ operation }) => operation === "start") && node !== undefined) {
@@ -110,19 +110,19 @@ function hindered({ resource, node, activeOn, actions }: InstanceExplanation): s
 
 /** @param offered changes already printed for another instance of the same resource */
 function instanceLines(report: ExplainReport, instance: InstanceReport, offered: Set<string>): ReportLine[] {
-  const told = new Set([instance.resource]);
+  const printed = new Set([instance.resource]);
   const why = (depth: number) =>
-    mergedReasons(instance.because).flatMap((reason) => reasonLines(report, reason, instance.node, depth, told));
+    mergedReasons(instance.because).flatMap((reason) => reasonLines(report, reason, instance.node, depth, printed));
   const lines: ReportLine[] = [];
-  const stuck = hindered(instance);
+  const stuck = formatBlocked(instance);
   if (stuck === undefined) {
-    lines.push({ depth: 0, text: `${situation(instance)} because:` }, ...why(1));
+    lines.push({ depth: 0, text: `${formatState(instance)} because:` }, ...why(1));
   } else {
     const [first] = instance.actions.filter(({ state }) => state === "blocked");
     const place = instance.node === undefined ? "it is to be stopped" : `its place is ${instance.node}`;
     lines.push({ depth: 0, text: `${stuck} because:` });
     for (const reason of mergedReasons(first?.because ?? [])) {
-      lines.push(...reasonLines(report, reason, instance.node, 1, told));
+      lines.push(...reasonLines(report, reason, instance.node, 1, printed));
     }
     lines.push({ depth: 1, text: `${place} because:` }, ...why(2));
   }
@@ -143,16 +143,16 @@ function actionLines(report: ExplainReport, instance: InstanceReport, stuck: boo
     const same = rest.filter(({ because, state }) => because[0]?.text === cause && state === first.state);
     rest = rest.filter((action) => !same.includes(action));
     const head = first.state === "implied" ? "no need to" : "to do:";
-    const said = `${head} ${actionText(same)}`;
-    if (cause === known) lines.push({ depth: 1, text: `${said} for the same reason` });
-    else lines.push(...causeLines(report, said, first.because, 1));
+    const statement = `${head} ${actionText(same)}`;
+    if (cause === known) lines.push({ depth: 1, text: `${statement} for the same reason` });
+    else lines.push(...causeLines(report, statement, first.because, 1));
     for (const action of same) lines.push(...waitLines(action, 2, same.length > 1 ? action.operation : undefined));
   }
   for (const action of stuck ? blocked.slice(1) : blocked) {
     const cause = action.because[0]?.text;
-    const said = `cannot be done: ${actionText([action])}`;
-    if (cause === known) lines.push({ depth: 1, text: `${said} for the same reason` });
-    else lines.push(...causeLines(report, said, action.because, 1));
+    const statement = `cannot be done: ${actionText([action])}`;
+    if (cause === known) lines.push({ depth: 1, text: `${statement} for the same reason` });
+    else lines.push(...causeLines(report, statement, action.because, 1));
   }
   return lines;
 }
@@ -169,33 +169,36 @@ function reasonLines(
   reason: Reason,
   node: string | undefined,
   depth: number,
-  told: Set<string>,
+  printed: Set<string>,
 ): ReportLine[] {
   const deeper = depth < MAX_DEPTH ? mergedReasons(reason.because ?? []) : [];
   const lines: ReportLine[] = [{ depth, text: `- ${reason.text}${deeper.length > 0 ? ", because:" : ""}` }];
-  for (const inner of deeper) lines.push(...reasonLines(report, inner, node, depth + 1, told));
+  for (const inner of deeper) lines.push(...reasonLines(report, inner, node, depth + 1, printed));
   const next = depth < MAX_DEPTH && deeper.length === 0 ? followReason(report, reason, node) : undefined;
-  if (next === undefined || told.has(next.resource)) return lines;
-  told.add(next.resource);
-  lines.push({ depth: depth + 1, text: `${situation(next)} because:` });
+  if (next === undefined || printed.has(next.resource)) return lines;
+  printed.add(next.resource);
+  lines.push({ depth: depth + 1, text: `${formatState(next)} because:` });
   for (const inner of mergedReasons(next.because)) {
-    lines.push(...reasonLines(report, inner, next.node, depth + 2, told));
+    lines.push(...reasonLines(report, inner, next.node, depth + 2, printed));
   }
   return lines;
 }
 
-function nodeLines(instance: InstanceReport, { names, node, text }: AlikeNodes, offered: Set<string>): ReportLine[] {
+function nodeLines(instance: InstanceReport, { names, node, text }: NodeGroup, offered: Set<string>): ReportLine[] {
   // A reason common to all nodes was already printed.
-  const said = instance.node === undefined && instance.because.some((reason) => reason.text === node.excluded?.text);
+  const statement =
+    instance.node === undefined && instance.because.some((reason) => reason.text === node.excluded?.text);
   const were = names.length > 1 ? "were" : "was";
   const lines: ReportLine[] =
-    said || text === undefined ? [] : [{ depth: 1, text: `${names.join(", ")} ${were} not chosen because ${text}` }];
+    statement || text === undefined
+      ? []
+      : [{ depth: 1, text: `${names.join(", ")} ${were} not chosen because ${text}` }];
   const depth = lines.length === 0 ? 1 : 2;
-  for (const { text: change, besides } of changeTexts(node, names)) {
+  for (const { text: change, besides: sideEffects } of changeTexts(node, names)) {
     const key = `${stripInstance(instance.resource)} ${change}`;
     if (!offered.has(key)) {
       lines.push({ depth, text: change });
-      if (besides !== undefined) lines.push({ depth: depth + 1, text: besides });
+      if (sideEffects !== undefined) lines.push({ depth: depth + 1, text: sideEffects });
     }
     offered.add(key);
   }
@@ -211,7 +214,7 @@ interface ChangeText {
 function changeTexts(node: NodeReport, names: readonly string[]): ChangeText[] {
   return node.changes.map(({ goal, change, none }) => {
     const where = names.join(" or ");
-    const wish =
+    const aim =
       goal === "promoted"
         ? `promote it on ${where}`
         : goal === "absent"
@@ -219,21 +222,21 @@ function changeTexts(node: NodeReport, names: readonly string[]): ChangeText[] {
           : `run it on ${where}`;
     if (none !== undefined && OBSTACLES.has(none.code)) return { text: none.text };
     if (change === undefined)
-      return { text: `no small change was found to ${wish}${none === undefined ? "" : `: ${none.text}`}` };
+      return { text: `no small change was found to ${aim}${none === undefined ? "" : `: ${none.text}`}` };
     const parts = change.parts.map(({ text, command }) => (command === undefined ? text : `${text} (${command})`));
     // Each constraint exists for a reason that the search does not know.
     const deleted = change.parts.flatMap(({ deletes }) => deletes ?? []);
     const lead =
       deleted.length === 0
-        ? `smallest change to ${wish}`
-        : `to ${wish}, first review ${deleted.join(" and ")} (systole constraint list). Only if that is no longer wanted`;
+        ? `smallest change to ${aim}`
+        : `to ${aim}, first review ${deleted.join(" and ")} (systole constraint list). Only if that is no longer wanted`;
     const text = `${lead}: ${parts.join("; and ")}`;
-    return { text, ...given({ besides: besidesText(change) }) };
+    return { text, ...given({ besides: sideEffectsText(change) }) };
   });
 }
 
-function besidesText({ effects, moreMayMove }: SmallestChange): string | undefined {
+function sideEffectsText({ effects, moreMayMove }: SmallestChange): string | undefined {
   const more = moreMayMove ? "other resources may move too (name the node to see which)" : "";
-  const words = [...(effects.length === 0 ? [] : [effectsText(effects)]), ...(more === "" ? [] : [more])];
-  return words.length === 0 ? undefined : `other effects: ${words.join("; ")}`;
+  const texts = [...(effects.length === 0 ? [] : [effectsText(effects)]), ...(more === "" ? [] : [more])];
+  return texts.length === 0 ? undefined : `other effects: ${texts.join("; ")}`;
 }

@@ -14,7 +14,7 @@ const MAX_NAMED = 5;
 const NOT_PLANNED = -1;
 
 /** The synapses that can fire, by topological sort. */
-export function feasible(cluster: Cluster, synapses: readonly Synapse[]): readonly Synapse[] {
+export function feasibleSynapses(cluster: Cluster, synapses: readonly Synapse[]): readonly Synapse[] {
   const waiting = new Int32Array(cluster.nextActionId).fill(NOT_PLANNED);
   // Each action's offset in `followers`; its followers end at the next action's offset.
   const begins = new Int32Array(cluster.nextActionId + 1);
@@ -55,14 +55,14 @@ export function feasible(cluster: Cluster, synapses: readonly Synapse[]): readon
   }
   if (known === synapses.length) return synapses;
   const never = synapses.filter(({ action }) => waiting[action.id] !== 0);
-  complain(cluster, never, waiting);
+  reportInfeasible(cluster, never, waiting);
   return synapses.filter(({ action }) => waiting[action.id] === 0);
 }
 
-function complain(cluster: Cluster, never: readonly Synapse[], waiting: Int32Array): void {
+function reportInfeasible(cluster: Cluster, never: readonly Synapse[], waiting: Int32Array): void {
   const byId = new Map(cluster.graphed.map((action) => [action.id, action]));
   const missing = never.filter(({ inputs }) => inputs.some((input) => waiting[input] === NOT_PLANNED));
-  const concerned = missing.length > 0 ? missing : circle(never);
+  const concerned = missing.length > 0 ? missing : findCycle(never);
   const resources = concerned.flatMap(({ action }) => byId.get(action.id)?.resource ?? []);
   const ids = new Set(resources.map((resource) => resource.configId));
   for (const resource of resources) {
@@ -77,9 +77,9 @@ function complain(cluster: Cluster, never: readonly Synapse[], waiting: Int32Arr
   const verb = concerned.length === 1 ? "waits" : "wait";
   const why = `${verb} for ${missing.length > 0 ? `${what} is not in the plan` : "each other"}`;
   const cut = never.length === 1 ? "1 action is" : `${never.length} actions are`;
-  const look =
+  const advice =
     missing.length > 0 ? "Fix what blocks that action first." : "Check the order constraints between them.";
-  const next = orders.length === 0 ? look : `Change or remove one of these constraints: ${orders.join(", ")}.`;
+  const next = orders.length === 0 ? advice : `Change or remove one of these constraints: ${orders.join(", ")}.`;
   const [element] = orders.length > 0 ? orders : [...ids];
   cluster.problems.push({
     severity: "error",
@@ -90,7 +90,7 @@ function complain(cluster: Cluster, never: readonly Synapse[], waiting: Int32Arr
 }
 
 /** Finds one cycle by following inputs until an action repeats. */
-function circle(never: readonly Synapse[]): Synapse[] {
+function findCycle(never: readonly Synapse[]): Synapse[] {
   const byId = new Map(never.map((synapse) => [synapse.action.id, synapse]));
   const path: Synapse[] = [];
   const seen = new Set<Synapse>();

@@ -18,7 +18,7 @@ import { parametersOf } from "../state/attributes.ts";
 import type { Attributes } from "../state/graph-attributes.ts";
 import { type Action, type Cluster, Flag, type Node, type Resource, Variant } from "../state/state.ts";
 import { currentNode, findNode, isGuestNode, launcherOf } from "../state/tree.ts";
-import { feasible } from "./feasible.ts";
+import { feasibleSynapses } from "./feasible.ts";
 
 /** Adds the actions of a resource and its descendants. */
 export function addResourceToGraph(cluster: Cluster, resource: Resource): void {
@@ -88,8 +88,8 @@ export function exportGraph(cluster: RecordedCluster): TransitionGraph {
       inputs: inputsOf(action),
     });
   }
-  const synapses = feasible(cluster, planned);
-  const never = synapses.length === planned.length ? undefined : neverDone(cluster, planned, synapses);
+  const synapses = feasibleSynapses(cluster, planned);
+  const never = synapses.length === planned.length ? undefined : droppedSynapses(cluster, planned, synapses);
   const migrationLimit = leadingInteger(properties.migrationLimit) ?? 0;
   return {
     clusterDelayMs: parseIntervalMs(properties.clusterDelay),
@@ -112,7 +112,7 @@ export function exportGraph(cluster: RecordedCluster): TransitionGraph {
 }
 
 /** The dropped synapses, and the unscheduled actions that they wait for. */
-function neverDone(
+function droppedSynapses(
   cluster: RecordedCluster,
   planned: readonly Synapse[],
   synapses: readonly Synapse[],

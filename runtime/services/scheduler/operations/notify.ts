@@ -53,7 +53,7 @@ function pseudo(cluster: Cluster, resource: Resource, about: Action, task: strin
 }
 
 /** Creates the pseudo-actions that enclose the notifications for one operation. */
-function notifyPoints(
+function createNotifyPseudoActions(
   cluster: Cluster,
   resource: Resource,
   operation: string,
@@ -103,11 +103,11 @@ export function addStartStopNotifications(
   const notify = clone.clone?.notify;
   if (notify === undefined) return;
   if (notify.start === undefined) {
-    const data = notifyPoints(cluster, clone, "start", start, started);
+    const data = createNotifyPseudoActions(cluster, clone, "start", start, started);
     if (data !== undefined) notify.start = data;
   }
   if (notify.stop === undefined) {
-    const data = notifyPoints(cluster, clone, "stop", stop, stopped);
+    const data = createNotifyPseudoActions(cluster, clone, "stop", stop, stopped);
     if (data !== undefined) notify.stop = data;
     if (notify.start !== undefined) orderActions(notify.stop?.postDone, notify.start.pre, Order.Ordered);
   }
@@ -116,7 +116,7 @@ export function addStartStopNotifications(
 export function addPromotionNotifications(cluster: Cluster, clone: Resource, promote: Action, promoted: Action): void {
   const notify = clone.clone?.notify;
   if (notify === undefined || notify.promote !== undefined) return;
-  const data = notifyPoints(cluster, clone, "promote", promote, promoted);
+  const data = createNotifyPseudoActions(cluster, clone, "promote", promote, promoted);
   if (data !== undefined) notify.promote = data;
 }
 
@@ -124,7 +124,7 @@ export function addPromotionNotifications(cluster: Cluster, clone: Resource, pro
 export function addDemotionNotifications(cluster: Cluster, clone: Resource, demote: Action, demoted: Action): void {
   const notify = clone.clone?.notify;
   if (notify === undefined || notify.demote !== undefined) return;
-  const data = notifyPoints(cluster, clone, "demote", demote, demoted);
+  const data = createNotifyPseudoActions(cluster, clone, "demote", demote, demoted);
   if (data !== undefined) notify.demote = data;
   if (notify.promote === undefined) return;
   orderActions(notify.stop?.postDone, notify.promote.pre, Order.Ordered);
@@ -257,21 +257,22 @@ function newNotification(
   cluster: Cluster,
   resource: Resource,
   node: Node,
-  point: Action | undefined,
+  pseudoAction: Action | undefined,
   done: Action | undefined,
   data: NotifyData,
 ): Action | undefined {
-  if (point === undefined || done === undefined || !node.online || !hasFlag(point, Flag.Runnable)) return undefined;
-  const key = `${actionMeta(point, "notify_type")}_notify_${actionMeta(point, "notify_operation")}`;
-  const optional = hasFlag(point, Flag.Optional);
-  const action = resourceAction(cluster, resource, key, 0, point.task, node, optional);
-  for (const source of [point.meta, point.kind?.meta]) {
+  if (pseudoAction === undefined || done === undefined || !node.online || !hasFlag(pseudoAction, Flag.Runnable))
+    return undefined;
+  const key = `${actionMeta(pseudoAction, "notify_type")}_notify_${actionMeta(pseudoAction, "notify_operation")}`;
+  const optional = hasFlag(pseudoAction, Flag.Optional);
+  const action = resourceAction(cluster, resource, key, 0, pseudoAction.task, node, optional);
+  for (const source of [pseudoAction.meta, pseudoAction.kind?.meta]) {
     for (const [name, value] of source ?? []) {
       if (actionMeta(action, name) === undefined) setActionMeta(action, name, value);
     }
   }
   addData(action, data);
-  orderActions(point, action, Order.Ordered);
+  orderActions(pseudoAction, action, Order.Ordered);
   orderActions(action, done, Order.Ordered);
   return action;
 }
@@ -336,7 +337,7 @@ function notifyComing(cluster: Cluster, resource: Resource, data: NotifyData): v
 
 /** Notifies the other instances of a stop implied by fencing. */
 export function notifyAfterFencing(cluster: Cluster, stop: Action, resource: Resource, fencing: Action): void {
-  const data = notifyPoints(cluster, resource, "stop", undefined, fencing);
+  const data = createNotifyPseudoActions(cluster, resource, "stop", undefined, fencing);
   if (data === undefined) return;
   collect(resource, false, data);
   data.keys.unshift(["notify_stop_resource", resource.id]);

@@ -76,7 +76,7 @@ export function probePrimitive(cluster: Cluster, resource: Resource, node: Node)
     if (!known || mode !== ProbeMode.Exclusive) return false;
   }
   if (mode === ProbeMode.Never) return false;
-  if (isGuestNode(node) && guestCannotAnswer(cluster, top, node)) return false;
+  if (isGuestNode(node) && guestCannotBeProbed(cluster, top, node)) return false;
   const probe = makeProbe(cluster, resource, node);
   const whole = isClone(top) ? top : resource;
   const blocks = !hasFlag(probe, Flag.Runnable) && whole.activeNodes.length === 0;
@@ -112,7 +112,7 @@ function makeProbe(cluster: Cluster, resource: Resource, node: Node): Action {
 }
 
 /** A guest that is down or about to stop is not probed: nothing in it will keep running. */
-function guestCannotAnswer(cluster: Cluster, top: Resource, node: Node): boolean {
+function guestCannotBeProbed(cluster: Cluster, top: Resource, node: Node): boolean {
   const guest = launcherOf(node);
   if (guest === undefined) return false;
   if (guest.role === Role.Stopped) {
@@ -236,7 +236,7 @@ function restartsAfter(cluster: Cluster, from: Resource, after: Action, known: R
 function orderInstanceStarts(probe: Action, relation: Relation): void {
   const whole = relation.then.resource;
   if (whole === undefined || whole.variant <= Variant.Group) return;
-  if (hasFlag(probe, Flag.Runnable) || (relation.made & Order.UnrunnableFirstBlocks) !== 0) return;
+  if (hasFlag(probe, Flag.Runnable) || (relation.originalFlags & Order.UnrunnableFirstBlocks) !== 0) return;
   if (probe.resource === undefined || topResource(probe.resource) !== whole || relation.then.task !== "start") return;
   for (let next = relation.then.after; next !== undefined; next = next.olderAfter) {
     const { then } = next;
@@ -280,7 +280,7 @@ function followsChain(
   interleave: boolean,
   compatible: Resource | undefined,
 ): boolean {
-  if ((relation.made & Order.FirstImpliesThen) !== 0) return true;
+  if ((relation.originalFlags & Order.FirstImpliesThen) !== 0) return true;
   const whole = after.resource;
   const chained = relation.then.resource;
   if (whole === undefined || whole.variant < Variant.Group || from.parent === whole || chained === undefined)

@@ -40,7 +40,7 @@ function flagsForOrdering(action: Action, node: Node | undefined): number {
 }
 
 function flagsOn(action: Action, resource: Resource, node: Node | undefined): number {
-  const { cluster, wholeFlags: known } = action;
+  const { cluster, cachedFlags: known } = action;
   const before = cluster.actionChanges;
   if (known !== undefined) {
     if (node === undefined) {
@@ -51,13 +51,13 @@ function flagsOn(action: Action, resource: Resource, node: Node | undefined): nu
   }
   const flags = resource.methods.actionFlags(action, node);
   // Computing the flags can itself change actions; the result is then not cached.
-  if (cluster.actionChanges === before) rememberFlags(action, before, node, flags);
+  if (cluster.actionChanges === before) cacheFlags(action, before, node, flags);
   return flags;
 }
 
-function rememberFlags(action: Action, at: number, node: Node | undefined, flags: number): void {
-  action.wholeFlags ??= { at: -1, flags: 0, atByNode: [], flagsByNode: [] };
-  const known = action.wholeFlags;
+function cacheFlags(action: Action, at: number, node: Node | undefined, flags: number): void {
+  action.cachedFlags ??= { at: -1, flags: 0, atByNode: [], flagsByNode: [] };
+  const known = action.cachedFlags;
   if (node === undefined) {
     known.at = at;
     known.flags = flags;

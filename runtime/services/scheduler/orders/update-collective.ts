@@ -86,8 +86,8 @@ function actionOf(
   node: Node | undefined,
   isFirst: boolean,
 ): Action | undefined {
-  const looksInside = isFirst ? whole.task !== "stop" && whole.task !== "stopped" : ROLE_TASKS.has(whole.task);
-  const inside = looksInside ? insideContainer(instance) : undefined;
+  const usesBundled = isFirst ? whole.task !== "stop" && whole.task !== "stopped" : ROLE_TASKS.has(whole.task);
+  const inside = usesBundled ? insideContainer(instance) : undefined;
   return inside === undefined ? newestAction(instance, task, node) : newestAction(inside, task, undefined);
 }
 
@@ -111,7 +111,7 @@ function updatePairs(
       const mandatory = (type & (Order.UnrunnableFirstBlocks | Order.FirstImpliesThen)) !== 0;
       if (!current && mandatory && assign(cluster, instance, undefined, true, true)) {
         changed |= Changed.Then;
-        cluster.explain?.alone(instance, first, then);
+        cluster.explain?.withoutInterleavePartner(instance, first, then);
       }
       continue;
     }

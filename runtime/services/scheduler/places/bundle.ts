@@ -20,7 +20,7 @@ import { assign } from "./choose-node.ts";
 import { intersectNodes } from "./colocation-scores.ts";
 import { findContainer } from "./compatible.ts";
 import { assignInstances, compareInstances } from "./instances.ts";
-import { showScores } from "./score-lines.ts";
+import { recordScores } from "./score-lines.ts";
 import { thresholdReached } from "./thresholds.ts";
 
 export function assignBundle(
@@ -33,11 +33,11 @@ export function assignBundle(
   // The bundled resource may be colocated with the bundle itself, which would recurse.
   if (data === undefined || bundle.assigning) return;
   bundle.assigning = true;
-  showScores(cluster, "bundle", bundle);
-  const wishes = new Map<Resource, number>();
+  recordScores(cluster, "bundle", bundle);
+  const scoreCache = new Map<Resource, number>();
   const containers = mergeSort(
     data.replicas.map((replica) => replica.container),
-    (one, other) => compareInstances(one, other, wishes),
+    (one, other) => compareInstances(one, other, scoreCache),
   );
   assignInstances(cluster, bundle, containers, data.replicaCount, data.replicasPerHost);
   for (const replica of data.replicas) assignReplica(cluster, replica, prefer, stopIfFail);

@@ -6,8 +6,8 @@ import { actionMeta, clearFlag } from "../action/action.ts";
 import { ABSENT, nodeUsable, scoreOf, usableIn } from "../state/node-table.ts";
 import { type Cluster, Flag, type Node, type NodeTable, type Resource, Role } from "../state/state.ts";
 import { currentNode, isGuestNode, isUniqueClone } from "../state/tree.ts";
-import { showUse } from "./score-lines.ts";
-import { banTooSmall, compareCapacities, consumeCapacity, releaseCapacity } from "./utilization.ts";
+import { recordUtilization } from "./score-lines.ts";
+import { banInsufficientCapacity, compareCapacities, consumeCapacity, releaseCapacity } from "./utilization.ts";
 
 export function sortNodes(cluster: Cluster, table: NodeTable | undefined, active: Node | undefined): Node[] {
   const nodes: Node[] = [];
@@ -59,7 +59,7 @@ export function assignBest(
   wanted: Node | undefined,
   stopIfFail: boolean,
 ): boolean {
-  const largest = banTooSmall(cluster, resource);
+  const largest = banInsufficientCapacity(cluster, resource);
   cluster.explain?.discovery(resource);
   const prefer = wanted ?? largest;
   if (!resource.unassigned) return resource.assigned !== undefined;
@@ -129,7 +129,7 @@ export function assign(
   resource.assignedScore = force ? node.baseScore : scoreOf(resource.allowed, node);
   node.assignedCount += 1;
   consumeCapacity(node, resource);
-  showUse(cluster, resource, node);
+  recordUtilization(cluster, resource, node);
   return changed;
 }
 

@@ -20,7 +20,7 @@ import { addDependentScores, intersectNodes, thisWithColocations, withThisColoca
 import { findCompatible } from "./compatible.ts";
 import { assignInstances, compareInstances } from "./instances.ts";
 import { addPromotionScores, placeWithPromotable, promoteWithPromotable, setInstanceRoles } from "./promotion.ts";
-import { showScores } from "./score-lines.ts";
+import { recordScores } from "./score-lines.ts";
 
 export function assignClone(
   cluster: Cluster,
@@ -34,11 +34,11 @@ export function assignClone(
   for (const { primary } of thisWithColocations(clone)) primary.methods.assign(primary, prefer, stopIfFail);
   for (const colocation of withThisColocations(clone)) {
     addDependentScores(colocation, clone);
-    cluster.explain?.wanted(clone, colocation);
+    cluster.explain?.dependentScores(clone, colocation);
   }
-  showScores(cluster, "clone", clone);
-  const wishes = new Map<Resource, number>();
-  clone.children = mergeSort(clone.children, (one, other) => compareInstances(one, other, wishes));
+  recordScores(cluster, "clone", clone);
+  const scoreCache = new Map<Resource, number>();
+  clone.children = mergeSort(clone.children, (one, other) => compareInstances(one, other, scoreCache));
   assignInstances(cluster, clone, clone.children.slice(), clone.clone.cloneMax, clone.clone.cloneNodeMax);
   if (clone.promotable) setInstanceRoles(cluster, clone);
   clone.unassigned = false;

@@ -213,7 +213,7 @@ function addMatching(
   // Copy on write: usually nothing changes.
   let result = table;
   let { scores } = table;
-  const wishes = sourceScores(cluster, colocation, source);
+  const preferences = sourceScores(cluster, colocation, source);
   // Without guests, #uname matches only the node itself, so no search is needed.
   const byName = attribute === "#uname" && !cluster.haveRemoteNodes;
   for (let i = 0; i < scores.length; i += 1) {
@@ -221,8 +221,8 @@ function addMatching(
     const node = cluster.nodes[i];
     if (old === ABSENT || node === undefined) continue;
     const score = byName
-      ? Math.max(-INFINITY, nodeUsable(node) ? (wishes[i] ?? ABSENT) : ABSENT)
-      : bestScore(cluster, wishes, source, attribute, colocationAttribute(node, attribute, target));
+      ? Math.max(-INFINITY, nodeUsable(node) ? (preferences[i] ?? ABSENT) : ABSENT)
+      : bestScore(cluster, preferences, source, attribute, colocationAttribute(node, attribute, target));
     if (factor < 0 && score < 0) {
       // Avoiding a node that the other cannot use anyway matters only if it is restricted to one node.
       const sticky = colocation.primary.stickiness >= -score;

@@ -6,7 +6,7 @@ import { applyLocation } from "../constraints/location.ts";
 import type { Cluster, Colocation, Location, Node, NodeTable, Resource, ScoreOptions } from "../state/state.ts";
 import { isClone } from "../state/tree.ts";
 import { colocatedWith } from "./colocation-scores.ts";
-import { showScores } from "./score-lines.ts";
+import { recordScores } from "./score-lines.ts";
 
 export function lastMember(group: Resource): Resource | undefined {
   return group.children[group.children.length - 1];
@@ -27,7 +27,7 @@ export function assignGroup(
   }
   group.assigning = true;
   group.role = first.role;
-  showScores(cluster, "group", group);
+  recordScores(cluster, "group", group);
   let node: Node | undefined;
   for (const member of group.children) {
     const place = member.methods.assign(member, prefer, stopIfFail);

@@ -33,7 +33,7 @@ function stillAllowed(instance: Resource, node: Node | undefined): boolean {
  * Orders instances for assignment: the one with the most to lose goes first.
  * @param scoreCache colocation scores, cached during one sort
  */
-export function compareInstances(one: Resource, other: Resource, wishes: Map<Resource, number>): number {
+export function compareInstances(one: Resource, other: Resource, scoreCache: Map<Resource, number>): number {
   const [left, right] = [one.methods.activeNode(one), other.methods.activeNode(other)];
   if (left.all > 0 && right.all > 0 && left.all !== right.all) return left.all - right.all;
   const canLeft = stillAllowed(one, left.node);
@@ -48,15 +48,15 @@ export function compareInstances(one: Resource, other: Resource, wishes: Map<Res
   }
   const usable = Number(nodeUsable(rightNode)) - Number(nodeUsable(leftNode));
   if (usable !== 0) return usable;
-  return compareByPlace(one, leftNode, other, rightNode, wishes);
+  return compareByNode(one, leftNode, other, rightNode, scoreCache);
 }
 
-function compareByPlace(
+function compareByNode(
   one: Resource,
   left: Node,
   other: Resource,
   right: Node,
-  wishes: Map<Resource, number>,
+  scoreCache: Map<Resource, number>,
 ): number {
   const [leftTable, rightTable] = [sharedTable(one), sharedTable(other)];
   const [inLeft, inRight] = [has(leftTable, left), has(rightTable, right)];
@@ -65,7 +65,7 @@ function compareByPlace(
   if (counts !== 0) return counts;
   const [failedLeft, failedRight] = [didFail(one), didFail(other)];
   if (failedLeft !== failedRight) return failedLeft ? 1 : -1;
-  const colocated = colocatedScore(other, wishes) - colocatedScore(one, wishes);
+  const colocated = colocatedScore(other, scoreCache) - colocatedScore(one, scoreCache);
   return colocated !== 0 ? colocated : compareNumbers(one, other);
 }
 
@@ -74,11 +74,11 @@ function didFail(resource: Resource): boolean {
 }
 
 /** The colocation score of an instance on its current node. */
-function colocatedScore(instance: Resource, wishes: Map<Resource, number>): number {
-  const known = wishes.get(instance);
+function colocatedScore(instance: Resource, scoreCache: Map<Resource, number>): number {
+  const known = scoreCache.get(instance);
   if (known !== undefined) return known;
   const score = gatherColocated(instance);
-  wishes.set(instance, score);
+  scoreCache.set(instance, score);
   return score;
 }
 
@@ -129,13 +129,13 @@ function assignInstance(
 ): Node | undefined {
   if (instance.assigning) return undefined;
   banUnavailable(cluster, instance, perNode);
-  cluster.explain?.noRoom(instance, perNode);
+  cluster.explain?.nodeMaxReached(instance, perNode);
   const chosen = instance.methods.assign(instance, prefer, prefer === undefined);
-  countPlace(instance, chosen);
+  countInstance(instance, chosen);
   return chosen;
 }
 
-function countPlace(instance: Resource, node: Node | undefined): void {
+function countInstance(instance: Resource, node: Node | undefined): void {
   const table = sharedTable(instance);
   if (node !== undefined && has(table, node)) table.counts[node.index] = (table.counts[node.index] ?? 0) + 1;
 }
@@ -164,7 +164,7 @@ function assignEarly(cluster: Cluster, instance: Resource, current: Node, perNod
     chosen = assignInstance(cluster, instance, current, perNode);
     if (chosen !== undefined && chosen === current) break;
     for (const backup of backups) backup.resource.allowed = copyTable(backup.table);
-    cluster.explain?.takeBack(instance);
+    cluster.explain?.rollBack(instance);
     if (chosen === undefined) {
       instance.unassigned = true;
       break;
@@ -175,7 +175,7 @@ function assignEarly(cluster: Cluster, instance: Resource, current: Node, perNod
   }
   parent.allowed = parentTable;
   if (chosen === undefined) return false;
-  countPlace(instance, chosen);
+  countInstance(instance, chosen);
   return true;
 }
 
@@ -218,6 +218,6 @@ export function assignInstances(
       continue;
     }
     banEverywhere(cluster, instance);
-    cluster.explain?.tooMany(instance, total);
+    cluster.explain?.cloneMaxReached(instance, total);
   }
 }

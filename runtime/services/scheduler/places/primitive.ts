@@ -7,7 +7,7 @@ import { type Cluster, type Colocation, type Node, type Resource, Role } from ".
 import { currentNode, findNode } from "../state/tree.ts";
 import { assign, assignBest } from "./choose-node.ts";
 import { addDependentScores, thisWithColocations, withThisColocations } from "./colocation-scores.ts";
-import { showScores } from "./score-lines.ts";
+import { recordScores } from "./score-lines.ts";
 
 function isMandatory(colocation: Colocation): boolean {
   return Math.abs(colocation.score) >= INFINITY;
@@ -49,7 +49,7 @@ export function assignPrimitive(
   resource.assigning = true;
   applyColocations(cluster, resource);
   limitByRole(cluster, resource);
-  showScores(cluster, "primitive", resource);
+  recordScores(cluster, "primitive", resource);
   place(cluster, resource, prefer, stopIfFail);
   resource.assigning = false;
   if (resource.remoteConnection) connectionAssigned(cluster, resource);
@@ -67,7 +67,7 @@ function applyColocations(cluster: Cluster, resource: Resource): void {
     for (const colocation of withThis) {
       if (isMandatory(colocation) !== mandatory) continue;
       addDependentScores(colocation, resource);
-      cluster.explain?.wanted(resource, colocation);
+      cluster.explain?.dependentScores(resource, colocation);
     }
   }
 }

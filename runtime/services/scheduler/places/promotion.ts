@@ -22,7 +22,7 @@ import {
 import { colocationAttribute, intersectNodes, thisWithColocations, withThisColocations } from "./colocation-scores.ts";
 import { findCompatible } from "./compatible.ts";
 import { compareInstances } from "./instances.ts";
-import { showPromotion } from "./score-lines.ts";
+import { recordPromotion } from "./score-lines.ts";
 
 /** Whether a node's promotion score applies to this instance. */
 function scoreApplies(resource: Resource, node: Node): boolean {
@@ -153,15 +153,15 @@ function sortInstances(cluster: Cluster, clone: Resource): void {
     else if (chosen === undefined) child.promotionPriority = -INFINITY;
     else if (child.promotionPriority >= 0) child.promotionPriority = scoreOf(clone.allowed, chosen);
   }
-  const wishes = new Map<Resource, number>();
-  clone.children = mergeSort(clone.children, (one, other) => comparePromotable(one, other, wishes));
+  const scoreCache = new Map<Resource, number>();
+  clone.children = mergeSort(clone.children, (one, other) => comparePromotable(one, other, scoreCache));
   clone.updatingNodes = false;
 }
 
-function comparePromotable(one: Resource, other: Resource, wishes: Map<Resource, number>): number {
+function comparePromotable(one: Resource, other: Resource, scoreCache: Map<Resource, number>): number {
   if (one.promotionPriority !== other.promotionPriority) return other.promotionPriority - one.promotionPriority;
   const roles = other.methods.state(other, true) - one.methods.state(one, true);
-  return roles !== 0 ? roles : compareInstances(one, other, wishes);
+  return roles !== 0 ? roles : compareInstances(one, other, scoreCache);
 }
 
 /** The instance's node, if it can be promoted there. */
@@ -204,7 +204,7 @@ export function setInstanceRoles(cluster: Cluster, clone: Resource): void {
   sortInstances(cluster, clone);
   let promoted = 0;
   for (const instance of clone.children) {
-    showPromotion(cluster, instance);
+    recordPromotion(cluster, instance);
     let chosen: Node | undefined;
     const room = promoted < (clone.clone?.promotedMax ?? 1) || !topResource(instance).managed;
     if (instance.promotionPriority >= 0 && room) chosen = promotionNode(instance);

@@ -6,7 +6,7 @@ import { ABSENT } from "../state/node-table.ts";
 import type { Cluster, Node, Resource } from "../state/state.ts";
 import { isBundleNode, onlyNode } from "../state/tree.ts";
 
-export function showScores(cluster: Cluster, step: ScoreLine["step"], resource: Resource): void {
+export function recordScores(cluster: Cluster, step: ScoreLine["step"], resource: Resource): void {
   if (cluster.scores === undefined || resource.removed) return;
   const nodes = cluster.nodes.filter((node) => (resource.allowed.scores[node.index] ?? ABSENT) !== ABSENT);
   nodes.sort((one, other) => compareNames(one.name, other.name));
@@ -14,10 +14,10 @@ export function showScores(cluster: Cluster, step: ScoreLine["step"], resource: 
     const score = resource.allowed.scores[node.index] ?? 0;
     cluster.scores.push({ step, resource: resource.id, node: node.name, score });
   }
-  for (const child of resource.children) showScores(cluster, step, child);
+  for (const child of resource.children) recordScores(cluster, step, child);
 }
 
-export function showPromotion(cluster: Cluster, resource: Resource): void {
+export function recordPromotion(cluster: Cluster, resource: Resource): void {
   cluster.scores?.push({
     step: "promotion",
     resource: resource.id,
@@ -26,7 +26,7 @@ export function showPromotion(cluster: Cluster, resource: Resource): void {
   });
 }
 
-export function showCapacities(cluster: Cluster, step: "original" | "remaining"): void {
+export function recordCapacities(cluster: Cluster, step: "original" | "remaining"): void {
   if (cluster.capacities === undefined) return;
   for (const node of cluster.sortedNodes) {
     // A bundle node has no capacity of its own.
@@ -36,7 +36,7 @@ export function showCapacities(cluster: Cluster, step: "original" | "remaining")
 }
 
 /** Records a resource's utilization on the node that it was just assigned to. */
-export function showUse(cluster: Cluster, resource: Resource, node: Node): void {
+export function recordUtilization(cluster: Cluster, resource: Resource, node: Node): void {
   if (cluster.capacities === undefined) return;
   const amounts = [...resource.utilization];
   cluster.capacities.push({ step: "used", resource: resource.id, node: node.name, amounts });

@@ -55,7 +55,7 @@ function fits(node: Node, needed: ReadonlyMap<string, string>): boolean {
  * Bans a resource from nodes with too little capacity for it and its colocated resources.
  * @returns the node with the most capacity, if none fits them all
  */
-export function banTooSmall(cluster: Cluster, resource: Resource): Node | undefined {
+export function banInsufficientCapacity(cluster: Cluster, resource: Resource): Node | undefined {
   if (cluster.properties.placement === "default") return undefined;
   const together = resource.methods.colocated(resource, undefined, []);
   if (together.length === 0) return undefined;

@@ -24,11 +24,11 @@ export function addActive(cluster: Cluster, resource: Resource, node: Node, fail
     for (let parent = resource.parent; parent !== undefined; parent = parent.parent) parent.activeNodes.push(node);
     return;
   }
-  if (activeTooOften(resource)) handleMultiple(cluster, resource);
+  if (isMultiplyActive(resource)) handleMultiple(cluster, resource);
   if (resource.parent !== undefined) addActive(cluster, resource.parent, node, false);
 }
 
-function activeTooOften(resource: Resource): boolean {
+function isMultiplyActive(resource: Resource): boolean {
   if (resource.variant !== Variant.Primitive) return false;
   const active = resource.methods.activeNode(resource);
   return (resource.needsFencing ? active.all : active.clean) > 1;

@@ -61,7 +61,7 @@ export function unpackBundle(cluster: Cluster, bundle: Resource, unpack: Unpack)
   if (spec.perHost === 1) bundle.unique = false;
   const child = spec.primitive === undefined ? undefined : unpackInside(cluster, bundle, spec, spec.primitive, unpack);
   if (spec.primitive !== undefined && child === undefined) return false;
-  const made: Replica[] = [];
+  const created: Replica[] = [];
   let address: string | undefined;
   const count = child === undefined ? spec.replicas : child.children.length;
   const drafts: { offset: number; address: string | undefined; child: Resource | undefined }[] = [];
@@ -79,11 +79,11 @@ export function unpackBundle(cluster: Cluster, bundle: Resource, unpack: Unpack)
     }
     drafts.push({ offset, address, child: instance });
   }
-  bundle.bundle = { replicasPerHost: spec.perHost, replicaCount: spec.replicas, child, replicas: made };
+  bundle.bundle = { replicasPerHost: spec.perHost, replicaCount: spec.replicas, child, replicas: created };
   for (const draft of drafts) {
     const replica = makeReplica(cluster, bundle, spec, draft, unpack);
     if (replica === undefined) return false;
-    made.push(replica);
+    created.push(replica);
   }
   if (child !== undefined) bundle.children.push(child);
   return true;

@@ -12,7 +12,7 @@ import { recheckBy } from "../state/attributes.ts";
 import { addLocation, banEverywhere, replaceWithBan } from "../state/location-scores.ts";
 import { type HistoryOperation, OnFail, Order, Role } from "../state/state.ts";
 import { findNode, isAnonymousClone, isBundled, topResource } from "../state/tree.ts";
-import type { HistoryState, Judged } from "./judged.ts";
+import type { HistoryEntry, HistoryState } from "./judged.ts";
 import { migrateFromFailed, migrateToFailed, migrateToSucceeded } from "./migration-history.ts";
 
 /** rc-code. */
@@ -62,8 +62,8 @@ export function maskedProbe(operation: HistoryOperation): boolean {
   return result === Result.NotInstalled || result === Result.InvalidParameter || status === Status.NotInstalled;
 }
 
-function setActive(judged: Judged): void {
-  const { resource } = judged.state;
+function setActive(entry: HistoryEntry): void {
+  const { resource } = entry.state;
   resource.role = topResource(resource).promotable ? Role.Unpromoted : Role.Started;
 }
 
@@ -73,30 +73,30 @@ export function applyOperation(state: HistoryState, operation: HistoryOperation)
   if (status === undefined || status < Status.Pending || status > Status.NoSecrets || status === Status.Cancelled)
     return;
   if (result === undefined || result < 0 || result > 255) return;
-  const judged: Judged = { state, operation, status, result };
-  const expired = checkExpiry(judged);
-  remap(judged, expired);
-  if (expired && dropExpired(judged, result)) return;
+  const entry: HistoryEntry = { state, operation, status, result };
+  const expired = checkExpiry(entry);
+  remap(entry, expired);
+  if (expired && dropExpired(entry, result)) return;
   if (!isBundled(state.resource) && maskedProbe(operation)) {
-    maskProbe(judged);
+    maskProbe(entry);
     return;
   }
-  if (judged.status === Status.Pending) applyPending(judged);
-  else if (judged.status === Status.Done) updateRole(judged, judged.result);
-  else applyFailure(judged);
+  if (entry.status === Status.Pending) applyPending(entry);
+  else if (entry.status === Status.Done) updateRole(entry, entry.result);
+  else applyFailure(entry);
 }
 
 /** True if the failure has expired. May schedule clearing of the fail count. */
-function checkExpiry(judged: Judged): boolean {
-  const { state, operation } = judged;
+function checkExpiry(entry: HistoryEntry): boolean {
+  const { state, operation } = entry;
   const { cluster, resource, node } = state;
-  if (judged.status === Status.NotInstalled) return false;
+  if (entry.status === Status.NotInstalled) return false;
   const lastFailureEntry = operation.id.endsWith("_last_failure_0");
   const expirationSeconds = millisecondsToSeconds(resource.failureExpirationMs);
   let expired = false;
   let unexpired = 0;
   if (expirationSeconds > 0 && operation.changedAt !== undefined) {
-    expired = cluster.now >= operation.changedAt + expirationSeconds && !timeoutSuspended(judged);
+    expired = cluster.now >= operation.changedAt + expirationSeconds && !timeoutSuspended(entry);
     const failures = failureCount(cluster, resource, node, { effective: true, operation });
     unexpired = failures.count;
     const until = failures.lastFailure + expirationSeconds + 1;
@@ -111,12 +111,12 @@ function checkExpiry(judged: Judged): boolean {
       clear = true;
     }
   }
-  if (!expired && lastFailureEntry && parametersChanged(judged)) clear = true;
-  if (clear) clearExpired(judged);
-  return expired && !(isRecordedProbe(operation) && tellsRole(judged.result));
+  if (!expired && lastFailureEntry && parametersChanged(entry)) clear = true;
+  if (clear) clearExpired(entry);
+  return expired && !(isRecordedProbe(operation) && determinesRole(entry.result));
 }
 
-function tellsRole(result: number): boolean {
+function determinesRole(result: number): boolean {
   return (
     result === Result.Ok ||
     result === Result.NotRunning ||
@@ -127,18 +127,18 @@ function tellsRole(result: number): boolean {
 }
 
 /** A connection's failure must not expire while its remote node awaits fencing. */
-function timeoutSuspended(judged: Judged): boolean {
-  const { cluster, resource } = judged.state;
-  const { operation } = judged;
+function timeoutSuspended(entry: HistoryEntry): boolean {
+  const { cluster, resource } = entry.state;
+  const { operation } = entry;
   if (resource.remoteReconnectMs === 0 || !cluster.properties.fencingEnabled) return false;
   if (operation.intervalMs === 0 || operation.task !== "monitor") return false;
   const remote = findNode(cluster, resource.id);
   return remote !== undefined && !remote.remoteFenced;
 }
 
-function parametersChanged(judged: Judged): boolean {
-  const { cluster, resource, node } = judged.state;
-  const { operation } = judged;
+function parametersChanged(entry: HistoryEntry): boolean {
+  const { cluster, resource, node } = entry.state;
+  const { operation } = entry;
   if (operation.task !== "start" && operation.task !== "monitor") return false;
   if (needsRemoteName(cluster, resource)) {
     cluster.parameterChecks.push({ resource, node, operation, kind: "last-failure" });
@@ -148,8 +148,8 @@ function parametersChanged(judged: Judged): boolean {
   return verdict !== "unknown" && verdict !== "match";
 }
 
-function clearExpired(judged: Judged): void {
-  const { cluster, resource, node } = judged.state;
+function clearExpired(entry: HistoryEntry): void {
+  const { cluster, resource, node } = entry.state;
   const clear = clearFailures(cluster, resource, node);
   if (!cluster.properties.fencingEnabled || resource.remoteReconnectMs === 0) return;
   const remote = remoteNodeOf(cluster, resource);
@@ -159,90 +159,90 @@ function clearExpired(judged: Judged): void {
 }
 
 /** Remaps the agent's result and the execution status to their effective values. */
-function remap(judged: Judged, expired: boolean): void {
-  const { state, operation } = judged;
-  const original = judged.result;
-  if (original === Result.Degraded) judged.result = Result.Ok;
-  if (original === Result.DegradedPromoted) judged.result = Result.RunningPromoted;
-  if (judged.result !== original && !expired && (!state.node.shutdown || state.node.online)) recordFailure(judged);
+function remap(entry: HistoryEntry, expired: boolean): void {
+  const { state, operation } = entry;
+  const original = entry.result;
+  if (original === Result.Degraded) entry.result = Result.Ok;
+  if (original === Result.DegradedPromoted) entry.result = Result.RunningPromoted;
+  if (entry.result !== original && !expired && (!state.node.shutdown || state.node.online)) recordFailure(entry);
   if (!isBundled(state.resource) && maskedProbe(operation)) {
-    judged.status = Status.Done;
-    judged.result = Result.NotRunning;
+    entry.status = Status.Done;
+    entry.result = Result.NotRunning;
   }
-  if (judged.status === Status.NoFenceDevice || judged.status === Status.NoSecrets) {
-    judged.status = Status.ErrorHard;
+  if (entry.status === Status.NoFenceDevice || entry.status === Status.NoSecrets) {
+    entry.status = Status.ErrorHard;
     return;
   }
-  if (judged.status !== Status.Done && judged.status !== Status.Error) return;
+  if (entry.status !== Status.Done && entry.status !== Status.Error) return;
   const expected = operation.expected;
-  judged.status = expected >= 0 && judged.result === expected ? Status.Done : Status.Error;
-  remapResult(judged, expired);
+  entry.status = expected >= 0 && entry.result === expected ? Status.Done : Status.Error;
+  remapResult(entry, expired);
 }
 
-function remapResult(judged: Judged, expired: boolean): void {
-  const { state, operation } = judged;
+function remapResult(entry: HistoryEntry, expired: boolean): void {
+  const { state, operation } = entry;
   const { resource } = state;
   const probe = isRecordedProbe(operation);
-  const wanted = judged.result === operation.expected;
-  switch (judged.result) {
+  const wanted = entry.result === operation.expected;
+  switch (entry.result) {
     case Result.Ok:
-      if (probe && operation.expected === Result.NotRunning) judged.status = Status.Done;
+      if (probe && operation.expected === Result.NotRunning) entry.status = Status.Done;
       break;
     case Result.NotRunning:
       if (probe || wanted || !resource.managed) {
-        judged.status = Status.Done;
+        entry.status = Status.Done;
         resource.role = Role.Stopped;
         state.onFail = OnFail.Ignore;
         resource.nextRole = Role.Unknown;
       }
       break;
     case Result.RunningPromoted:
-      if (probe && !wanted) judged.status = Status.Done;
+      if (probe && !wanted) entry.status = Status.Done;
       if (!expired || wanted) resource.role = Role.Promoted;
       break;
     case Result.FailedPromoted:
       if (!expired) resource.role = Role.Promoted;
-      judged.status = Status.Error;
+      entry.status = Status.Error;
       break;
     case Result.NotConfigured:
-      judged.status = Status.ErrorFatal;
+      entry.status = Status.ErrorFatal;
       break;
     case Result.Unimplemented:
       if (operation.intervalMs > 0) {
-        judged.status = Status.NotSupported;
+        entry.status = Status.NotSupported;
         break;
       }
-      if (!expired) blockIfStopFailed(judged);
-      judged.status = Status.ErrorHard;
+      if (!expired) blockIfStopFailed(entry);
+      entry.status = Status.ErrorHard;
       break;
     case Result.NotInstalled:
     case Result.InvalidParameter:
     case Result.InsufficientPrivilege:
-      if (!expired) blockIfStopFailed(judged);
-      judged.status = Status.ErrorHard;
+      if (!expired) blockIfStopFailed(entry);
+      entry.status = Status.ErrorHard;
       break;
     default:
-      if (judged.status === Status.Done) judged.status = Status.Error;
+      if (entry.status === Status.Done) entry.status = Status.Error;
   }
 }
 
 /** A hard stop failure on a node that cannot be fenced blocks the resource. */
-function blockIfStopFailed(judged: Judged): void {
-  const { cluster, resource, node } = judged.state;
-  if (judged.operation.task !== "stop" || canFence(cluster, node)) return;
+function blockIfStopFailed(entry: HistoryEntry): void {
+  const { cluster, resource, node } = entry.state;
+  if (entry.operation.task !== "stop" || canFence(cluster, node)) return;
   resource.managed = false;
   resource.blocked = true;
 }
 
 /** Handles an expired result. Returns true if it is to be ignored. */
-function dropExpired(judged: Judged, original: number): boolean {
-  const { state, operation } = judged;
+function dropExpired(entry: HistoryEntry, original: number): boolean {
+  const { state, operation } = entry;
   const { resource, node } = state;
   if (!isBundled(resource) && maskedProbe(operation) && original !== operation.expected) {
     if (resource.role <= Role.Stopped) resource.role = Role.Unknown;
     return true;
   }
-  if (judged.result === operation.expected) return false;
+  if (entry.result === operation.expected) return false;
   if (operation.intervalMs === 0) return true;
   if (node.online && !node.unclean) {
     operation.rescheduled = true;
@@ -251,33 +251,33 @@ function dropExpired(judged: Judged, original: number): boolean {
   return false;
 }
 
-function maskProbe(judged: Judged): void {
-  const { resource, node } = judged.state;
+function maskProbe(entry: HistoryEntry): void {
+  const { resource, node } = entry.state;
   const banned = resource.unique ? resource : topResource(resource);
-  updateRole(judged, judged.operation.expected);
-  recordFailure(judged);
+  updateRole(entry, entry.operation.expected);
+  recordFailure(entry);
   addLocation(banned, node, -INFINITY);
-  judged.state.cluster.explain?.hopeless(banned, resource);
+  entry.state.cluster.explain?.hardFailure(banned, resource);
 }
 
 /** Adds a failure to those shown in the status. */
-function recordFailure(judged: Judged): void {
-  const { cluster, resource, node } = judged.state;
+function recordFailure(entry: HistoryEntry): void {
+  const { cluster, resource, node } = entry.state;
   if (!node.online) return;
-  const key = judged.operation.element.attributes["operation_key"] ?? judged.operation.id;
+  const key = entry.operation.element.attributes["operation_key"] ?? entry.operation.id;
   if (cluster.failed.some((known) => known.node === node && known.key === key)) return;
-  cluster.failed.push({ resource, node, key, operation: judged.operation });
+  cluster.failed.push({ resource, node, key, operation: entry.operation });
 }
 
 /** True if the same operation has failed since this pending entry was recorded. */
-function failureIsNewer(judged: Judged): boolean {
-  const { lastFailure } = judged.state;
-  const { operation } = judged;
+function failureIsNewer(entry: HistoryEntry): boolean {
+  const { lastFailure } = entry.state;
+  const { operation } = entry;
   if (lastFailure === undefined || lastFailure.task !== operation.task) return false;
   if (lastFailure.element.attributes["interval"] === undefined) return false;
   if (lastFailure.intervalMs !== operation.intervalMs) return false;
-  const [failed, asked] = [changeOf(lastFailure), changeOf(operation)];
-  return failed !== undefined && asked !== undefined && failed >= asked;
+  const [failed, requested] = [changeOf(lastFailure), changeOf(operation)];
+  return failed !== undefined && requested !== undefined && failed >= requested;
 }
 
 /** last-rc-change in epoch seconds: 0 if absent, undefined if malformed. */
@@ -285,13 +285,13 @@ function changeOf(operation: HistoryOperation): number | undefined {
   return operation.element.attributes["last-rc-change"] === undefined ? 0 : operation.changedAt;
 }
 
-function applyPending(judged: Judged): void {
-  if (failureIsNewer(judged)) return;
-  const { cluster, resource, node } = judged.state;
-  const { operation } = judged;
+function applyPending(entry: HistoryEntry): void {
+  if (failureIsNewer(entry)) return;
+  const { cluster, resource, node } = entry.state;
+  const { operation } = entry;
   if (operation.task === "start") {
     resource.startPending = true;
-    setActive(judged);
+    setActive(entry);
   } else if (operation.task === "promote") {
     resource.role = Role.Promoted;
   } else if (operation.task === "migrate_to" && node.unclean) {
@@ -304,8 +304,8 @@ function applyPending(judged: Judged): void {
 }
 
 /** Updates the role after a successful operation. */
-function updateRole(judged: Judged, result: number): void {
-  const { state, operation } = judged;
+function updateRole(entry: HistoryEntry, result: number): void {
+  const { state, operation } = entry;
   const { resource } = state;
   let clears = false;
   if (result === Result.NotInstalled || (!isBundled(resource) && maskedProbe(operation))) {
@@ -313,19 +313,19 @@ function updateRole(judged: Judged, result: number): void {
   } else if (result === Result.NotRunning) {
     clears = true;
   } else {
-    clears = roleAfterSuccess(judged);
+    clears = roleAfterSuccess(entry);
   }
-  if (clears) clearPastFailure(judged);
+  if (clears) clearPastFailure(entry);
 }
 
-function roleAfterSuccess(judged: Judged): boolean {
-  const { state, operation } = judged;
+function roleAfterSuccess(entry: HistoryEntry): boolean {
+  const { state, operation } = entry;
   const { resource } = state;
   switch (operation.task) {
     case "monitor": {
       const key = (entry: HistoryOperation) => entry.element.attributes["operation_key"] ?? entry.id;
       const same = state.lastFailure !== undefined && key(state.lastFailure) === key(operation);
-      if (resource.role < Role.Started) setActive(judged);
+      if (resource.role < Role.Started) setActive(entry);
       return same;
     }
     case "start":
@@ -342,73 +342,73 @@ function roleAfterSuccess(judged: Judged): boolean {
       resource.role = Role.Unpromoted;
       return state.onFail === OnFail.Demote;
     case "migrate_to":
-      migrateToSucceeded(judged);
+      migrateToSucceeded(entry);
       return false;
     default:
-      if (resource.role < Role.Started) setActive(judged);
+      if (resource.role < Role.Started) setActive(entry);
       return false;
   }
 }
 
 /** A later success clears an earlier failure, unless its on-fail policy requires an operator. */
-function clearPastFailure(judged: Judged): void {
-  const { state } = judged;
-  const grave: readonly OnFail[] = [OnFail.Stop, OnFail.Ban, OnFail.Standby, OnFail.Fence];
-  if (grave.includes(state.onFail)) return;
+function clearPastFailure(entry: HistoryEntry): void {
+  const { state } = entry;
+  const severe: readonly OnFail[] = [OnFail.Stop, OnFail.Ban, OnFail.Standby, OnFail.Fence];
+  if (severe.includes(state.onFail)) return;
   if (state.onFail === OnFail.ResetRemote && state.resource.remoteReconnectMs > 0) return;
   state.onFail = OnFail.Ignore;
   state.resource.nextRole = Role.Unknown;
 }
 
-function failureHandling(judged: Judged): { onFail: OnFail; role: Role } {
-  const { cluster, resource, node } = judged.state;
-  const { task, intervalMs } = judged.operation;
+function failureHandling(entry: HistoryEntry): { onFail: OnFail; role: Role } {
+  const { cluster, resource, node } = entry.state;
+  const { task, intervalMs } = entry.operation;
   const config = operationConfig(resource, task, intervalMs);
   const meta = operationMeta(cluster, resource, node, task, intervalMs, config);
   const onFail = onFailOf(cluster, resource, task, intervalMs, meta.get("on-fail"));
   return { onFail, role: roleAfterFailure(resource, task, onFail) };
 }
 
-function applyFailure(judged: Judged): void {
-  const { state, operation } = judged;
+function applyFailure(entry: HistoryEntry): void {
+  const { state, operation } = entry;
   const { cluster, resource, node } = state;
   const top = resource.unique ? resource : topResource(resource);
-  const handling = failureHandling(judged);
-  if (judged.status === Status.NotInstalled) {
+  const handling = failureHandling(entry);
+  if (entry.status === Status.NotInstalled) {
     if (handling.onFail === OnFail.Ignore) state.onFail = OnFail.Ban;
     addLocation(top, node, -INFINITY);
-    countFailure(judged, handling);
-    cluster.explain?.hopeless(top, resource);
+    countFailure(entry, handling);
+    cluster.explain?.hardFailure(top, resource);
     return;
   }
-  if (judged.status === Status.NotConnected && node.remoteKind && node.remote?.managed) {
+  if (entry.status === Status.NotConnected && node.remoteKind && node.remote?.managed) {
     node.remote.failed = true;
     node.remote.stopIfFailed = true;
   }
   const inContainer = handling.onFail === OnFail.RestartContainer;
   if (handling.onFail === OnFail.Ignore || (inContainer && operation.task === "stop")) {
-    updateRole(judged, operation.expected);
+    updateRole(entry, operation.expected);
     resource.ignoreFailure = true;
-    recordFailure(judged);
+    recordFailure(entry);
     if (inContainer && state.onFail <= OnFail.Restart) state.onFail = handling.onFail;
     return;
   }
-  countFailure(judged, handling);
-  if (judged.status === Status.ErrorHard) addLocation(top, node, -INFINITY);
-  else if (judged.status === Status.ErrorFatal) banEverywhere(cluster, top);
-  cluster.explain?.hopeless(top, resource);
+  countFailure(entry, handling);
+  if (entry.status === Status.ErrorHard) addLocation(top, node, -INFINITY);
+  else if (entry.status === Status.ErrorFatal) banEverywhere(cluster, top);
+  cluster.explain?.hardFailure(top, resource);
 }
 
-function countFailure(judged: Judged, handling: { onFail: OnFail; role: Role }): void {
-  const { state, operation } = judged;
+function countFailure(entry: HistoryEntry, handling: { onFail: OnFail; role: Role }): void {
+  const { state, operation } = entry;
   const { cluster, resource } = state;
   state.lastFailure = operation;
   const probe = isRecordedProbe(operation);
-  if (cluster.properties.symmetric || judged.result !== Result.NotInstalled) recordFailure(judged);
+  if (cluster.properties.symmetric || entry.result !== Result.NotInstalled) recordFailure(entry);
   if (state.onFail < handling.onFail) state.onFail = handling.onFail;
-  roleAfterFailedTask(judged, handling.onFail);
-  if (probe && judged.result === Result.NotInstalled) resource.role = Role.Stopped;
-  else if (resource.role < Role.Started) setActive(judged);
+  roleAfterFailedTask(entry, handling.onFail);
+  if (probe && entry.result === Result.NotInstalled) resource.role = Role.Stopped;
+  else if (resource.role < Role.Started) setActive(entry);
   if (handling.role !== Role.Started && resource.nextRole < handling.role) resource.nextRole = handling.role;
   if (handling.role === Role.Stopped) {
     const parent = resource.parent === undefined ? resource : topResource(resource);
@@ -416,17 +416,17 @@ function countFailure(judged: Judged, handling: { onFail: OnFail; role: Role }):
   }
 }
 
-function roleAfterFailedTask(judged: Judged, onFail: OnFail): void {
-  const { resource, node } = judged.state;
-  switch (judged.operation.task) {
+function roleAfterFailedTask(entry: HistoryEntry, onFail: OnFail): void {
+  const { resource, node } = entry.state;
+  switch (entry.operation.task) {
     case "stop":
       addLocation(resource, node, -INFINITY);
       break;
     case "migrate_to":
-      migrateToFailed(judged);
+      migrateToFailed(entry);
       break;
     case "migrate_from":
-      migrateFromFailed(judged);
+      migrateFromFailed(entry);
       break;
     case "promote":
       resource.role = Role.Promoted;
@@ -435,7 +435,7 @@ function roleAfterFailedTask(judged: Judged, onFail: OnFail): void {
       if (onFail === OnFail.Block) {
         resource.role = Role.Promoted;
         resource.nextRole = Role.Stopped;
-      } else if (judged.result === Result.NotRunning) {
+      } else if (entry.result === Result.NotRunning) {
         resource.role = Role.Stopped;
       } else {
         resource.role = Role.Unpromoted;

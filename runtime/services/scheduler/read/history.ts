@@ -87,7 +87,7 @@ function unpackHistoryResource(cluster: Cluster, node: Node, entry: HistoryResou
   const sorted = sortedOperations(entry);
   for (const operation of sorted) applyOperation(state, operation);
   noteRecurring(cluster, node, resource, sorted);
-  settle(state);
+  applyResourceState(state);
   const wanted = targetRoleOf(cluster, resource);
   if (wanted !== undefined && (resource.nextRole === Role.Unknown || wanted < resource.nextRole)) {
     resource.nextRole = wanted;
@@ -213,7 +213,7 @@ function markProbed(resource: Resource, node: Node): void {
 }
 
 /** Acts on a resource's final state on a node. */
-function settle(state: HistoryState): void {
+function applyResourceState(state: HistoryState): void {
   const { cluster, resource, node } = state;
   const active = resource.role > Role.Stopped;
   if (resource.role !== Role.Unknown) markProbed(resource, node);
@@ -277,7 +277,7 @@ function reactToFailure(cluster: Cluster, resource: Resource, node: Node, onFail
       break;
     case OnFail.Ban:
       addLocation(resource, node, -INFINITY);
-      cluster.explain?.hopeless(resource, resource);
+      cluster.explain?.hardFailure(resource, resource);
       break;
     case OnFail.Stop:
       resource.nextRole = Role.Stopped;

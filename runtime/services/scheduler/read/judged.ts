@@ -11,7 +11,7 @@ export interface HistoryState {
 }
 
 /** A history entry with its remapped status and result. */
-export interface Judged {
+export interface HistoryEntry {
   readonly state: HistoryState;
   readonly operation: HistoryOperation;
   status: number;

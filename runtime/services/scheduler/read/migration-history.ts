@@ -8,7 +8,7 @@ import { type Cluster, type HistoryOperation, type Node, type Resource, Role } f
 import { findNode } from "../state/tree.ts";
 import { addActive } from "./active.ts";
 import { compareAge, readOperation } from "./history-order.ts";
-import type { Judged } from "./judged.ts";
+import type { HistoryEntry } from "./judged.ts";
 
 const NOT_RUNNING = 7;
 const UNKNOWN = 193;
@@ -125,17 +125,17 @@ function activeThere(cluster: Cluster, resource: Resource, node: Node, failed: b
 }
 
 /** After a successful migrate_to, the resource is on the target if migrate_from succeeded, and on both if that is pending. */
-export function migrateToSucceeded(judged: Judged): void {
-  const { cluster, resource, node } = judged.state;
-  const names = sides(judged.operation, node, undefined);
+export function migrateToSucceeded(entry: HistoryEntry): void {
+  const { cluster, resource, node } = entry.state;
+  const names = sides(entry.operation, node, undefined);
   if (names === undefined) return;
   const { source, target } = names;
-  const sourceNewer = movedAfter(cluster, resource.id, source, judged.operation);
+  const sourceNewer = movedAfter(cluster, resource.id, source, entry.operation);
   const from = onlyOperation(cluster, resource.id, "migrate_from", target, source);
   if (from !== undefined && sourceNewer) return;
   const fromResult = from?.result ?? 0;
   const fromStatus = from === undefined ? PENDING : (from.status ?? PENDING);
-  const targetNewer = newerStateAfter(cluster, resource.id, target, judged.operation, from);
+  const targetNewer = newerStateAfter(cluster, resource.id, target, entry.operation, from);
   if (sourceNewer && targetNewer) return;
   if (fromResult === 0 && fromStatus === DONE) {
     // Dangling migration: the source still needs a stop.
@@ -165,30 +165,30 @@ export function migrateToSucceeded(judged: Judged): void {
 }
 
 /** After a failed migrate_to, the resource may be on either side. */
-export function migrateToFailed(judged: Judged): void {
-  const { cluster, resource, node } = judged.state;
-  const names = sides(judged.operation, node, undefined);
+export function migrateToFailed(entry: HistoryEntry): void {
+  const { cluster, resource, node } = entry.state;
+  const names = sides(entry.operation, node, undefined);
   if (names === undefined) return;
   const { source, target } = names;
   resource.role = Role.Started;
   const from = onlyOperation(cluster, resource.id, "migrate_from", target, source, 0);
-  if (!unknownOn(cluster, resource, target) && !newerStateAfter(cluster, resource.id, target, judged.operation, from)) {
+  if (!unknownOn(cluster, resource, target) && !newerStateAfter(cluster, resource.id, target, entry.operation, from)) {
     const targetNode = findNode(cluster, target);
     if (targetNode?.online) activeThere(cluster, resource, targetNode, false);
-  } else if (!movedAfter(cluster, resource.id, source, judged.operation)) {
+  } else if (!movedAfter(cluster, resource.id, source, entry.operation)) {
     resource.danglingMigrationSources.unshift(node);
   }
 }
 
 /** After a failed migrate_from, the resource may still be on the source. */
-export function migrateFromFailed(judged: Judged): void {
-  const { cluster, resource, node } = judged.state;
-  const names = sides(judged.operation, undefined, node);
+export function migrateFromFailed(entry: HistoryEntry): void {
+  const { cluster, resource, node } = entry.state;
+  const names = sides(entry.operation, undefined, node);
   if (names === undefined) return;
   const { source, target } = names;
   resource.role = Role.Started;
   const to = onlyOperation(cluster, resource.id, "migrate_to", source, target, 0);
-  if (!unknownOn(cluster, resource, source) && !newerStateAfter(cluster, resource.id, source, to, judged.operation)) {
+  if (!unknownOn(cluster, resource, source) && !newerStateAfter(cluster, resource.id, source, to, entry.operation)) {
     const sourceNode = findNode(cluster, source);
     if (sourceNode?.online) activeThere(cluster, resource, sourceNode, true);
   }

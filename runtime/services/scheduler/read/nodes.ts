@@ -200,14 +200,14 @@ function guestSpec(config: Element): ConnectionSpec | undefined {
  * @returns the guests' implicit connections, to be unpacked like configured resources
  */
 export function unpackRemoteNodes(cluster: Cluster, resources: Element | undefined): Element[] {
-  const made: Element[] = [];
+  const created: Element[] = [];
   const ensure = (name: string) => {
     if (findNode(cluster, name) === undefined) createNode(cluster, name, name, true, 0);
   };
   const guest = (config: Element) => {
     const spec = guestSpec(config);
     if (spec === undefined) return;
-    made.push(connectionElement(spec));
+    created.push(connectionElement(spec));
     ensure(spec.name);
   };
   for (const config of resources?.children ?? []) {
@@ -220,7 +220,7 @@ export function unpackRemoteNodes(cluster: Cluster, resources: Element | undefin
       for (const member of config.children) guest(member);
     }
   }
-  return made;
+  return created;
 }
 
 export function shutdownRequested(node: Node): boolean {

@@ -30,9 +30,9 @@ function problem(cluster: Cluster, code: string, id: string, text: string): void
 }
 
 /** Unpacks <resources> and the guests' implicit connections, and sorts them by priority. */
-export function unpackResources(cluster: Cluster, section: Element | undefined, made: readonly Element[]): void {
+export function unpackResources(cluster: Cluster, section: Element | undefined, created: readonly Element[]): void {
   const existing = new Set<string>();
-  for (const config of [...(section?.children ?? []), ...made]) {
+  for (const config of [...(section?.children ?? []), ...created]) {
     const { id } = config.attributes;
     if (!id) {
       problem(
@@ -48,7 +48,7 @@ export function unpackResources(cluster: Cluster, section: Element | undefined, 
       continue;
     }
     // A guest's connection is skipped if a resource already has its id.
-    if (existing.has(id) && made.includes(config)) continue;
+    if (existing.has(id) && created.includes(config)) continue;
     existing.add(id);
     const resource = unpackResource(cluster, config, undefined);
     if (resource !== undefined) cluster.resources.push(resource);
@@ -131,7 +131,7 @@ export function unpackResource(
   readFlags(cluster, resource);
   readLimits(cluster, resource);
   readTargetRole(cluster, resource);
-  fileById(cluster, resource);
+  indexById(cluster, resource);
   if (!unpackVariant(cluster, resource, instance)) {
     dropResource(cluster, resource);
     return undefined;
@@ -147,7 +147,7 @@ export function unpackResource(
   return resource;
 }
 
-function fileById(cluster: Cluster, resource: Resource): void {
+function indexById(cluster: Cluster, resource: Resource): void {
   const list = cluster.resourcesById.get(resource.id);
   if (list === undefined) cluster.resourcesById.set(resource.id, [resource]);
   else list.push(resource);

@@ -163,7 +163,7 @@ function unpackHistories(cluster: Cluster, states: readonly Element[], fencing: 
     if (state.attributes["id"] === undefined || state.attributes["uname"] === undefined) continue;
     const node = nodeOfState(cluster, state);
     if (node === undefined || node.unpacked) continue;
-    if (!fencing && !canBeJudged(cluster, node)) continue;
+    if (!fencing && !canUnpackHistory(cluster, node)) continue;
     if (node.remoteKind) {
       decideRemoteOnline(node);
       readRemoteAttributes(cluster, node, state);
@@ -175,7 +175,7 @@ function unpackHistories(cluster: Cluster, states: readonly Element[], fencing: 
   return learned;
 }
 
-function canBeJudged(cluster: Cluster, node: Node): boolean {
+function canUnpackHistory(cluster: Cluster, node: Node): boolean {
   const connection = node.remote;
   if (isGuestNode(node)) {
     return connection?.role === Role.Started && connection.launcher?.role === Role.Started;

@@ -120,7 +120,7 @@ export interface ExportedAttributes {
 }
 
 /** Cached flags of a collective's action, each with the value of `actionChanges` for which it is valid. */
-export interface WholeFlags {
+export interface CachedFlags {
   at: number;
   flags: number;
   /** By the index of a node. */

@@ -29,7 +29,7 @@ function shiftFor(size: number): number {
   return Math.max(SMALLEST_SHIFT, Math.floor(size).toString(2).length);
 }
 
-function wish(name: string, shift: number): number {
+function homeSlot(name: string, shift: number): number {
   return (Math.imul(hashOf(name), 11) >>> 0) % ((1 << shift) - (BELOW_POWER[shift - SMALLEST_SHIFT] ?? 0));
 }
 
@@ -48,7 +48,7 @@ function resized(old: readonly (string | undefined)[], shift: number): (string |
     let moving = settled.has(i) ? undefined : slots[i];
     if (moving !== undefined) slots[i] = undefined;
     while (moving !== undefined) {
-      const place = probe(wish(moving, shift), shift, (candidate) => settled.has(candidate));
+      const place = probe(homeSlot(moving, shift), shift, (candidate) => settled.has(candidate));
       settled.add(place);
       const evicted: string | undefined = slots[place];
       slots[place] = moving;
@@ -64,7 +64,7 @@ export function hashOrder(names: readonly string[]): string[] {
   let slots = Array<string | undefined>(1 << shift).fill(undefined);
   let count = 0;
   for (const name of new Set(names)) {
-    const place = probe(wish(name, shift), shift, (candidate) => slots[candidate] !== undefined);
+    const place = probe(homeSlot(name, shift), shift, (candidate) => slots[candidate] !== undefined);
     slots[place] = name;
     count += 1;
     if (1 << shift > count + (count >> 4)) continue;

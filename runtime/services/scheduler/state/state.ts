@@ -12,12 +12,12 @@ import type { AssignmentLine, PlannedAction, Problem, Reason } from "../result.t
 import type { GroupData, OperationConfig, PartOfConstraint, Ticket, TicketConstraint } from "./configured.ts";
 import type {
   ActionMeta,
+  CachedFlags,
   ExportedAttributes,
   NodeFacts,
   NodeTable,
   ResourceFacts,
   ScoreOptions,
-  WholeFlags,
 } from "./facts.ts";
 import type { Attributes } from "./graph-attributes.ts";
 import type { HistoryOperation, ParameterChange } from "./history-records.ts";
@@ -329,7 +329,7 @@ export interface Relation {
   readonly first: Action;
   readonly then: Action;
   /** The original flags. */
-  readonly made: number;
+  readonly originalFlags: number;
   /** The flags still in effect. */
   flags: number;
   graphed: boolean;
@@ -378,7 +378,7 @@ export interface Action {
   inputs: readonly Relation[];
   /** For "one or more" orderings: how many first actions must be runnable, and how many are. */
   minimum: { readonly required: number; runnable: number } | undefined;
-  wholeFlags: WholeFlags | undefined;
+  cachedFlags: CachedFlags | undefined;
 }
 
 export interface FailedOperation {
@@ -410,14 +410,14 @@ export interface ReasonRecorder {
   locked(resource: Resource, node: Node, until: number | undefined): void;
   failures(banned: Resource, failed: Resource): void;
   /** A hard failure, which a retry on that node cannot fix. */
-  hopeless(banned: Resource, failed: Resource): void;
+  hardFailure(banned: Resource, failed: Resource): void;
   parametersChanged(resource: Resource, change: ParameterChange): void;
   /** Attributes the remaining score changes to resource-discovery or the resource's type. */
   discovery(resource: Resource): void;
   /** A colocation was applied to its dependent. */
   placedWith(dependent: Resource, colocation: Colocation): void;
   /** A dependent's preferences were added to its primary. */
-  wanted(primary: Resource, colocation: Colocation): void;
+  dependentScores(primary: Resource, colocation: Colocation): void;
   /** @param needed the utilization of the resource, alone or with its colocated resources */
   capacity(resource: Resource, needed: ReadonlyMap<string, string>): void;
   /** The best node was chosen. */
@@ -427,15 +427,15 @@ export interface ReasonRecorder {
   /** The resource must stop, by configuration or after a failure. */
   stopped(resource: Resource): void;
   /** An instance was restricted by its clone's scores and clone-node-max. */
-  noRoom(instance: Resource, perNode: number): void;
+  nodeMaxReached(instance: Resource, perNode: number): void;
   /** clone-max is reached. */
-  tooMany(instance: Resource, total: number): void;
+  cloneMaxReached(instance: Resource, total: number): void;
   /** An instance's scores were rolled back. */
-  takeBack(instance: Resource): void;
+  rollBack(instance: Resource): void;
   /** A dependent found no instance to be colocated with. */
   withoutPartner(dependent: Resource, colocation: Colocation): void;
   /** An interleaved instance found no partner on its node to be ordered after. */
-  alone(instance: Resource, first: Action, then: Action): void;
+  withoutInterleavePartner(instance: Resource, first: Action, then: Action): void;
   /** Promotion scores were added to the node scores. */
   promotionScores(instance: Resource): void;
   promotionLocation(instance: Resource, location: Location, node: Node, score: number): void;
@@ -449,7 +449,7 @@ export interface ActionRecorder {
   /** Id of the constraint being unpacked. */
   readonly constraint: string | undefined;
   /** Attributes the following orderings to this constraint. */
-  reads(constraint: Element | undefined): void;
+  setConstraint(constraint: Element | undefined): void;
   ordered(ordering: Ordering): void;
   /** One action made another required or unrunnable. */
   follows(action: Action, effect: "needed" | "impossible", from: Action, constraint?: string): void;

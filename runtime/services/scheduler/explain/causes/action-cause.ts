@@ -13,9 +13,9 @@ import { layers } from "../action-notes.ts";
 import { idText, metaElement } from "../option-elements.ts";
 import { failureReason, targetRoleReason, ticketReason } from "../reason.ts";
 import type { Recorder } from "../recorder.ts";
-import { dependencyReason, impossibleWhy, lacksQuorum, noQuorum } from "./dependency.ts";
+import { dependencyReason, lacksQuorum, noQuorum, whyUnrunnable } from "./dependency.ts";
 import { fencingReason } from "./fencing-cause.ts";
-import { stopAllReason, unmanagedWhy, whyNotOn, whyNowhere } from "./nowhere.ts";
+import { stopAllReason, whyNotOn, whyNowhere, whyUnmanaged } from "./nowhere.ts";
 import { agentDiffers, changedParameters } from "./parameter-cause.ts";
 import { attraction, missingEverywhere } from "./place-cause.ts";
 import { roleLimit } from "./promotion-cause.ts";
@@ -83,7 +83,7 @@ const MAINTENANCE: ReadonlySet<string> = new Set(["maintenance-mode", "node-main
 function cancelReason(cluster: Cluster, resource: Resource, action: Action): Reason {
   const paused = resource.managed
     ? undefined
-    : unmanagedWhy(cluster, resource).find(({ code }) => MAINTENANCE.has(code));
+    : whyUnmanaged(cluster, resource).find(({ code }) => MAINTENANCE.has(code));
   if (paused !== undefined) return { ...paused, text: `nothing is monitored in maintenance, and ${paused.text}` };
   const what = `${action.cancelTask ?? "monitor"} every ${formatRoughDuration(action.intervalMs / 1000)}`;
   const text = resource.removed
@@ -141,7 +141,7 @@ function changeReason(cluster: Cluster, recorder: Recorder, resource: Resource, 
   }
   const start = newestAction(resource, "start", assigned);
   if (action.task === "stop" && start !== undefined && !hasFlag(start, Flag.Runnable)) {
-    const [blocked] = impossibleWhy(cluster, recorder, start);
+    const [blocked] = whyUnrunnable(cluster, recorder, start);
     if (blocked !== undefined && !["stop-impossible", "circular"].includes(blocked.code)) return blocked;
   }
   if (current !== undefined && current !== assigned) return moveReason(cluster, recorder, resource, current, assigned);
@@ -159,7 +159,7 @@ function dependency(cluster: Cluster, recorder: Recorder, action: Action, blocke
 
 function startReason(cluster: Cluster, recorder: Recorder, resource: Resource, action: Action): Reason {
   const other = dependency(cluster, recorder, action, false);
-  const fenced = lostWith(resource, cluster);
+  const fenced = previousFailure(resource, cluster);
   if (fenced !== undefined) return fenced;
   if (other !== undefined && other.code !== "dependency-blocked") return other;
   const where = resource.assigned?.name ?? "";
@@ -182,14 +182,14 @@ function lostReason(resource: Resource): Reason {
 }
 
 /** A previous failure explains a start better than "is stopped" does. */
-function lostWith(resource: Resource, cluster: Cluster): Reason | undefined {
+function previousFailure(resource: Resource, cluster: Cluster): Reason | undefined {
   return resource.failed ? failureReason(cluster, resource) : undefined;
 }
 
 function stopReason(cluster: Cluster, recorder: Recorder, resource: Resource, action: Action): Reason {
   if (resource.removed) return { code: "removed", text: "it is no longer configured", resource: resource.id };
-  const asked = targetRoleReason(cluster, resource);
-  if (asked !== undefined) return asked;
+  const requested = targetRoleReason(cluster, resource);
+  if (requested !== undefined) return requested;
   if (cluster.properties.stopAll) return stopAllReason(cluster);
   if (resource.activeNodes.length > 1 && resource.multipleActive === "stop_only") {
     const id = metaElement(cluster, resource, "multiple-active");
@@ -291,16 +291,16 @@ function promoteReason(cluster: Cluster, recorder: Recorder, resource: Resource,
   const top = topResource(resource);
   const previous = top.children.find((child) => child.role === Role.Promoted && child.nextRole !== Role.Promoted);
   const { promotionPriority: score } = resource.parent === top ? resource : (resource.parent ?? resource);
-  const wish = score > 0 ? ` and its promotion score is the best (${score >= INFINITY ? "INFINITY" : score})` : "";
+  const scoreText = score > 0 ? ` and its promotion score is the best (${score >= INFINITY ? "INFINITY" : score})` : "";
   const need = previous === undefined ? `${top.id} needs a promoted instance` : `${previous.id} is to be demoted`;
-  return { code: "promotion", text: `${need}${wish}`, resource: top.id, score };
+  return { code: "promotion", text: `${need}${scoreText}`, resource: top.id, score };
 }
 
 function demoteReason(cluster: Cluster, recorder: Recorder, resource: Resource, action: Action): Reason {
   if (resource.nextRole !== Role.Unpromoted) return changeReason(cluster, recorder, resource, action);
   if (resource.failed) return failureReason(cluster, resource) ?? lostReason(resource);
-  const asked = roleLimit(cluster, resource);
-  if (asked !== undefined) return asked;
+  const requested = roleLimit(cluster, resource);
+  if (requested !== undefined) return requested;
   const top = topResource(resource);
   const tickets = layers(resource).flatMap((part) => part.tickets);
   const lost = tickets.find(({ ticket }) => !ticket.granted || ticket.standby);

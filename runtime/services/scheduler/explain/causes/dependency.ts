@@ -12,7 +12,7 @@ import { type Effect, layers, type Origin, partsOf, plainTask, primitiveAction }
 import { idText, propertyElement } from "../option-elements.ts";
 import { nodeReason } from "../reason.ts";
 import type { Recorder } from "../recorder.ts";
-import { unmanagedWhy, whyNowhere } from "./nowhere.ts";
+import { whyNowhere, whyUnmanaged } from "./nowhere.ts";
 
 /** Maximum length of a chain of causes. */
 const MAX_DEPTH = 6;
@@ -33,7 +33,7 @@ const DOES: Readonly<Record<string, string>> = {
 };
 
 /** "starts on n1", "restarts", "moves to n2". */
-function happening(resource: Resource, action: Action): string {
+function formatChange(resource: Resource, action: Action): string {
   const task = plainTask(action.task);
   const [current, assigned] = [currentNode(resource), resource.assigned];
   if (resource.variant !== Variant.Primitive || (task !== "start" && task !== "stop")) return DOES[task] ?? "starts";
@@ -43,29 +43,29 @@ function happening(resource: Resource, action: Action): string {
 }
 
 /** Names the other resource and its relation: "db, on which it depends (order db-then-web),". */
-function partner(recorder: Recorder, asking: Action, other: Resource, origin: Origin): string {
+function partner(recorder: Recorder, queried: Action, other: Resource, origin: Origin): string {
   const ids = origin.constraints.map((id) => `${recorder.actions.kindOf(id)} ${id}`).join(", ");
   if (ids !== "") return `${other.id}, on which it depends (${ids}),`;
-  const mine = layers(asking.resource).slice(1);
+  const mine = layers(queried.resource).slice(1);
   const group = layers(other)
     .slice(1)
     .find((part) => mine.includes(part));
   if (group?.variant === Variant.Group) {
     const before = group.children.findIndex((part) => part === other || part.children.includes(other));
-    const own = asking.resource === undefined ? -1 : group.children.indexOf(asking.resource);
+    const own = queried.resource === undefined ? -1 : group.children.indexOf(queried.resource);
     return `${other.id}, which is ${before < own ? "before" : "after"} it in the group ${group.configId},`;
   }
-  if (asking.resource?.launcher === other) return `${other.id}, in which it runs,`;
+  if (queried.resource?.launcher === other) return `${other.id}, in which it runs,`;
   if (group !== undefined) return `${other.id}, another part of ${group.id},`;
   const bundle = topResource(other);
-  if (asking.resource !== undefined && topResource(asking.resource) === bundle)
+  if (queried.resource !== undefined && topResource(queried.resource) === bundle)
     return `${other.id}, a part of ${bundle.id},`;
   return `${other.id}, which it needs,`;
 }
 
 /** A hint on how to keep a healthy resource from being restarted by another's start. */
-function spared(asking: Action, other: Resource, from: Action): string {
-  const own = asking.resource;
+function restartHint(queried: Action, other: Resource, from: Action): string {
+  const own = queried.resource;
   if (own === undefined || own.activeNodes.length === 0 || plainTask(from.task) !== "start") return "";
   const mine = topResource(own);
   if (isClone(mine) && isClone(other) && mine !== other && !isTrue(mine.meta.get("interleave"))) {
@@ -93,13 +93,13 @@ export function dependencyReason(
   if (from.resource === undefined) return fencingDependency(cluster, recorder, from, effect, causeOf);
   const impossible = effect === "impossible" || !hasFlag(from, Flag.Runnable);
   const deepest = primitiveAction(from, impossible ? "impossible" : "needed");
-  const because = impossible ? impossibleWhy(cluster, recorder, deepest) : causeOf(deepest);
+  const because = impossible ? whyUnrunnable(cluster, recorder, deepest) : causeOf(deepest);
   const other = from.resource;
   const task = plainTask(from.task);
   const cannot = CANNOT[task] ?? "cannot run";
   const text = colocated
     ? `it must be with ${other.id}, which ${cannot} (colocation ${constraint})`
-    : `${partner(recorder, action, other, origin)} ${impossible ? cannot : happening(other, from)}${impossible ? "" : spared(action, other, from)}`;
+    : `${partner(recorder, action, other, origin)} ${impossible ? cannot : formatChange(other, from)}${impossible ? "" : restartHint(action, other, from)}`;
   const code = colocated ? "colocation-blocked" : impossible ? "dependency-blocked" : "dependency";
   const list = because === undefined ? [] : Array.isArray(because) ? because : [because];
   return {
@@ -132,7 +132,7 @@ function fencingDependency(
       code: "fencing-impossible",
       text: `${name} cannot be fenced`,
       ...about,
-      because: impossibleWhy(cluster, recorder, from),
+      because: whyUnrunnable(cluster, recorder, from),
     };
   }
   const cause = causeOf(from);
@@ -145,7 +145,7 @@ function fencingDependency(
 }
 
 /** Why a required action is unrunnable. Never empty. */
-export function impossibleWhy(cluster: Cluster, recorder: Recorder, action: Action, depth = 0): Reason[] {
+export function whyUnrunnable(cluster: Cluster, recorder: Recorder, action: Action, depth = 0): Reason[] {
   const known = recorder.impossible.get(action);
   if (known !== undefined) return known;
   // Breaks cycles.
@@ -165,7 +165,7 @@ function findImpossible(cluster: Cluster, recorder: Recorder, action: Action, de
     return partsBlocked(cluster, recorder, resource);
   }
   if (task === "stop" || task === "demote") {
-    const frozen = resource.managed ? [] : unmanagedWhy(cluster, resource);
+    const frozen = resource.managed ? [] : whyUnmanaged(cluster, resource);
     if (frozen.length > 0) return frozen;
   } else if (resource.assigned === undefined || resource.nextRole === Role.Stopped) {
     return whyNowhere(cluster, recorder, resource);
@@ -177,17 +177,15 @@ function findImpossible(cluster: Cluster, recorder: Recorder, action: Action, de
   const other =
     depth < MAX_DEPTH
       ? dependencyReason(cluster, recorder, action, "impossible", (from) => {
-          const [first] = impossibleWhy(cluster, recorder, from, depth + 1);
+          const [first] = whyUnrunnable(cluster, recorder, from, depth + 1);
           return first;
         })
       : undefined;
   if (other !== undefined) return [other];
   if (lacksQuorum(cluster)) return [noQuorum(cluster)];
-  const frozen = resource.managed ? [] : unmanagedWhy(cluster, resource);
+  const frozen = resource.managed ? [] : whyUnmanaged(cluster, resource);
   if (frozen.length > 0) return frozen;
-  const probe = recorder.actions
-    .hindering(action)
-    .find((from) => from.task === "monitor" && from.resource === resource);
+  const probe = recorder.actions.blockers(action).find((from) => from.task === "monitor" && from.resource === resource);
   if (probe?.node !== undefined) {
     const { name } = probe.node;
     const because = nodeReason(cluster, probe.node);
@@ -196,12 +194,12 @@ function findImpossible(cluster: Cluster, recorder: Recorder, action: Action, de
   }
   const stop = resource.activeNodes.map((where) => stopOn(resource, where.index)).find((one) => one !== undefined);
   if (task === "start" && stop !== undefined && !hasFlag(stop, Flag.Runnable) && depth < MAX_DEPTH) {
-    const because = impossibleWhy(cluster, recorder, stop, depth + 1);
+    const because = whyUnrunnable(cluster, recorder, stop, depth + 1);
     return [{ code: "stop-impossible", text: `it cannot be stopped on ${stop.node?.name}`, because }];
   }
   const start = newestAction(resource, "start", node);
   if (task === "promote" && start !== undefined && !hasFlag(start, Flag.Runnable) && depth < MAX_DEPTH) {
-    return impossibleWhy(cluster, recorder, start, depth + 1);
+    return whyUnrunnable(cluster, recorder, start, depth + 1);
   }
   const where = node === undefined ? "" : ` on ${node.name}`;
   const text = `its ${task} is not possible${where}`;

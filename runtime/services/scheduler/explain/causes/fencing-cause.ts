@@ -4,10 +4,10 @@ import type { Reason } from "../../result.ts";
 import type { Node } from "../../state/state.ts";
 import { launcherOf } from "../../state/tree.ts";
 
-type Words = readonly [code: string, text: (node: string, subject: string) => string];
+type Translation = readonly [code: string, text: (node: string, subject: string) => string];
 
 /** Keyed by the scheduler's text, without the leading resource id that some have. */
-const BY_TEXT: Readonly<Record<string, Words>> = {
+const BY_TEXT: Readonly<Record<string, Translation>> = {
   "peer is no longer part of the cluster": ["node-lost", (node) => `${node} was lost and may still run resources`],
   "peer process is no longer available": ["manager-lost", (node) => `the cluster manager on ${node} no longer answers`],
   "peer has not been seen by the cluster": [

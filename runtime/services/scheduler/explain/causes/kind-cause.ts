@@ -42,12 +42,12 @@ export function capacityReason(resource: Resource, node: Node, needed: ReadonlyM
   const left = (name: string) => Number.parseInt(node.utilization.get(name) ?? "0", 10) || 0;
   const short = [...needed].filter(([name, value]) => Number.parseInt(value, 10) > left(name));
   const what = short.map(([name, value]) => `${name} ${value} needed, ${left(name)} left`).join("; ");
-  const who = [...needed].every(([name, value]) => resource.utilization.get(name) === value)
+  const subject = [...needed].every(([name, value]) => resource.utilization.get(name) === value)
     ? "it"
     : "it and what goes with it";
   return {
     code: "utilization",
-    text: `${node.name} has too little capacity for ${who}${what === "" ? "" : ` (${what})`}`,
+    text: `${node.name} has too little capacity for ${subject}${what === "" ? "" : ` (${what})`}`,
     node: node.name,
   };
 }

@@ -40,7 +40,7 @@ export function recordedBan(cluster: Cluster, recorder: Recorder, resource: Reso
 }
 
 /** Why a resource is unmanaged; empty if it is managed. */
-export function unmanagedWhy(cluster: Cluster, resource: Resource): Reason[] {
+export function whyUnmanaged(cluster: Cluster, resource: Resource): Reason[] {
   const { fencingEnabled, maintenance } = cluster.properties;
   if (fencingEnabled && !cluster.haveFencing) return [noDevice(cluster)];
   if (maintenance) {
@@ -57,12 +57,12 @@ export function unmanagedWhy(cluster: Cluster, resource: Resource): Reason[] {
       },
     ];
   }
-  const blocked = blockedWhy(cluster, resource);
-  if (resource.removed && blocked.length === 0) return [removedWhy(cluster, resource)];
-  return [...blocked, ...optionWhy(cluster, resource)];
+  const blocked = whyBlocked(cluster, resource);
+  if (resource.removed && blocked.length === 0) return [whyRemoved(cluster, resource)];
+  return [...blocked, ...whyUnmanagedByOption(cluster, resource)];
 }
 
-function removedWhy(cluster: Cluster, resource: Resource): Reason {
+function whyRemoved(cluster: Cluster, resource: Resource): Reason {
   const option = "stop-orphan-resources";
   const id = propertyElement(cluster, option);
   const text = `it is no longer configured, and ${option} is false${idText(id)}`;
@@ -70,7 +70,7 @@ function removedWhy(cluster: Cluster, resource: Resource): Reason {
 }
 
 /** Why a resource is blocked: a failure, a lost ticket, or multiple-active=block. */
-function blockedWhy(cluster: Cluster, resource: Resource): Reason[] {
+function whyBlocked(cluster: Cluster, resource: Resource): Reason[] {
   if (!resource.blocked) return [];
   for (const part of layers(resource)) {
     const frozen = part.tickets.find(({ ticket, lossPolicy }) => lossPolicy === "freeze" && !ticket.granted);
@@ -95,13 +95,13 @@ function blockedWhy(cluster: Cluster, resource: Resource): Reason[] {
 function blockedWithSibling(cluster: Cluster, resource: Resource): Reason[] {
   const sibling = resource.parent?.children.find((one) => one !== resource && one.activeNodes.length > 1);
   if (sibling === undefined) return [];
-  const [why] = blockedWhy(cluster, sibling);
+  const [why] = whyBlocked(cluster, sibling);
   if (why === undefined) return [];
   const text = `${sibling.id} beside it: ${why.text}`;
   return [{ ...why, text, resource: sibling.id }];
 }
 
-function optionWhy(cluster: Cluster, resource: Resource): Reason[] {
+function whyUnmanagedByOption(cluster: Cluster, resource: Resource): Reason[] {
   for (const name of ["maintenance", "is-managed"]) {
     const unwanted = name === "maintenance";
     const value = resource.meta.get(name);
@@ -130,13 +130,13 @@ export function whyNotOn(cluster: Cluster, recorder: Recorder, resource: Resourc
 
 /** Why a resource is unassigned. Never empty. */
 export function whyNowhere(cluster: Cluster, recorder: Recorder, resource: Resource): Reason[] {
-  const asked = targetRoleReason(cluster, resource);
-  if (asked !== undefined) return [asked];
+  const requested = targetRoleReason(cluster, resource);
+  if (requested !== undefined) return [requested];
   if (cluster.properties.fencingEnabled && !cluster.haveFencing) return [noDevice(cluster)];
   if (cluster.properties.stopAll) return [stopAllReason(cluster)];
   const placed = recorder.choices.get(resource);
   if (placed?.node === undefined && placed?.tie !== undefined) {
-    const because = resource.managed ? [] : unmanagedWhy(cluster, resource);
+    const because = resource.managed ? [] : whyUnmanaged(cluster, resource);
     return [because.length === 0 ? placed.tie : { ...placed.tie, because }];
   }
   const everywhere = new Map<string, Reason>();

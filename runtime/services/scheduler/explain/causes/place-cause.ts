@@ -10,14 +10,14 @@ import { type Cluster, type Location, type Node, type Resource, Role } from "../
 import { contains, isBundleNode, onlyNode, outermost } from "../../state/tree.ts";
 import { idText, propertyElement } from "../option-elements.ts";
 import {
+  assignedNodes,
+  colocationReason,
   failureReason,
   failuresReason,
   locationReason,
+  nodeMaxReason,
   nodeReason,
-  placesOf,
-  roomReason,
   ticketReason,
-  withReason,
 } from "../reason.ts";
 import type { Contribution, Recorder } from "../recorder.ts";
 import { connectionReason, kindReason } from "./kind-cause.ts";
@@ -28,15 +28,15 @@ export function exclusionReason(cluster: Cluster, resource: Resource, node: Node
   if (unusable !== undefined) return unusable;
   const score = scoreOf(resource.allowed, node);
   if (score >= 0) return undefined;
-  if (score === ABSENT) return insideBundle(resource, node) ?? notInQuestion(cluster, resource, node);
+  if (score === ABSENT) return insideBundle(resource, node) ?? notAllowed(cluster, resource, node);
   return (
     tooManyFailures(cluster, resource, node) ??
     forbiddingLocation(cluster, resource, node) ??
     ticketMissing(resource) ??
     colocationAgainst(cluster, resource, node) ??
     dependentAgainst(cluster, resource, node) ??
-    failedForGood(cluster, resource, node) ??
-    instancesEnough(resource, node) ??
+    hardFailure(cluster, resource, node) ??
+    nodeMaxReached(resource, node) ??
     insideBundle(resource, node) ??
     noCapacity(cluster, resource, node) ??
     baseScore(node) ?? {
@@ -52,7 +52,7 @@ export function exclusionReason(cluster: Cluster, resource: Resource, node: Node
 }
 
 /** For a node that is not among the resource's allowed nodes. */
-function notInQuestion(cluster: Cluster, resource: Resource, node: Node): Reason {
+function notAllowed(cluster: Cluster, resource: Resource, node: Node): Reason {
   if (cluster.properties.symmetric) return kindReason(resource, node);
   const id = propertyElement(cluster, "symmetric-cluster");
   return {
@@ -114,8 +114,9 @@ function ticketMissing(resource: Resource): Reason | undefined {
 
 function colocationAgainst(cluster: Cluster, resource: Resource, node: Node): Reason | undefined {
   for (const colocation of thisWithColocations(resource)) {
-    const there = placesOf(colocation.primary, colocation.primaryRole).includes(node);
-    if (colocation.score >= INFINITY ? !there : colocation.score < 0 && there) return withReason(cluster, colocation);
+    const there = assignedNodes(colocation.primary, colocation.primaryRole).includes(node);
+    if (colocation.score >= INFINITY ? !there : colocation.score < 0 && there)
+      return colocationReason(cluster, colocation);
   }
   return undefined;
 }
@@ -127,11 +128,11 @@ function noCapacity(cluster: Cluster, resource: Resource, node: Node): Reason | 
   return { code: "utilization", text, node: node.name };
 }
 
-function instancesEnough(resource: Resource, node: Node): Reason | undefined {
+function nodeMaxReached(resource: Resource, node: Node): Reason | undefined {
   for (let part: Resource | undefined = resource; part !== undefined; part = part.parent) {
     const { clone, allowed, id } = part;
     if (clone === undefined || clone.cloneNodeMax < 1) continue;
-    if ((allowed.counts[node.index] ?? 0) >= clone.cloneNodeMax) return roomReason(id, clone.cloneNodeMax, node);
+    if ((allowed.counts[node.index] ?? 0) >= clone.cloneNodeMax) return nodeMaxReason(id, clone.cloneNodeMax, node);
   }
   return undefined;
 }
@@ -167,7 +168,7 @@ export function dependentAgainst(cluster: Cluster, resource: Resource, node: Nod
       connectionReason(other, node) ??
       tooManyFailures(cluster, other, node) ??
       forbiddingLocation(cluster, other, node) ??
-      failedForGood(cluster, other, node);
+      hardFailure(cluster, other, node);
     if (reason === undefined) continue;
     const text = `${other.id} has to be with it and may not run on ${node.name}: ${reason.text.replace(/^its /, "the ")}`;
     // The remote-node code is kept, because no change can remedy it.
@@ -177,7 +178,7 @@ export function dependentAgainst(cluster: Cluster, resource: Resource, node: Nod
   return undefined;
 }
 
-function failedForGood(cluster: Cluster, resource: Resource, node: Node): Reason | undefined {
+function hardFailure(cluster: Cluster, resource: Resource, node: Node): Reason | undefined {
   const failure = failureReason(cluster, resource, node);
   return failure === undefined ? undefined : { ...failure, code: "failed-for-good" };
 }
@@ -192,7 +193,7 @@ function missingPrimary(cluster: Cluster, resource: Resource): Reason | undefine
     if (colocation.score < INFINITY) continue;
     const { primary } = colocation;
     const somewhere = onlyNode(primary, "assigned") ?? primary.children.find((child) => onlyNode(child, "assigned"));
-    if (somewhere === undefined) return withReason(cluster, colocation);
+    if (somewhere === undefined) return colocationReason(cluster, colocation);
   }
   return undefined;
 }

@@ -19,7 +19,7 @@ import { idText, metaElement, nodeAttributeElement } from "../option-elements.ts
 import { nodeReason } from "../reason.ts";
 
 /** The state when the instance was considered for promotion. */
-export interface PromotionTurn {
+export interface PromotionDecision {
   readonly chosen: boolean;
   /** Fewer than promoted-max instances had been chosen. */
   readonly room: boolean;
@@ -46,7 +46,7 @@ export function promotionReason(
   cluster: Cluster,
   instance: Resource,
   steps: readonly Reason[],
-  { chosen, room, frozen }: PromotionTurn,
+  { chosen, room, frozen }: PromotionDecision,
 ): Reason {
   const top = topResource(instance);
   const limit = top.clone?.promotedMax ?? 1;
@@ -93,8 +93,8 @@ function notWanted(cluster: Cluster, instance: Resource, node: Node | undefined,
   const against = steps.filter((step) => (step.score ?? 0) < 0);
   const about = { resource: top.configId };
   if (node === undefined) return { code: "not-placed", text: "it is not promoted, having no node", ...about };
-  const asked = roleLimit(cluster, instance);
-  if (asked !== undefined) return asked;
+  const requested = roleLimit(cluster, instance);
+  if (requested !== undefined) return requested;
   if (against.length > 0) {
     const text = `it is not to be promoted on ${node.name}`;
     return { code: "promotion-forbidden", text, ...about, node: node.name, because: against };
@@ -106,7 +106,9 @@ function notWanted(cluster: Cluster, instance: Resource, node: Node | undefined,
     const next = instance.methods.state(instance, false);
     const by = score === undefined ? "" : `: its agent gave it promotion score ${score} there (node attribute ${name})`;
     const text =
-      next === Role.Stopped ? "it is not promoted, because it is to stop" : `it may not be promoted on ${node.name}${by}`;
+      next === Role.Stopped
+        ? "it is not promoted, because it is to stop"
+        : `it may not be promoted on ${node.name}${by}`;
     return { code: "promotion-forbidden", text, ...about, node: node.name, ...given({ element: id }) };
   }
   const what = score === undefined ? "no promotion score" : `promotion score ${score}`;

@@ -23,7 +23,7 @@ export interface Candidate extends Proposal {
   readonly weight: number;
 }
 
-export function weighed(weight: number, proposals: readonly Proposal[]): Candidate[] {
+export function withWeight(weight: number, proposals: readonly Proposal[]): Candidate[] {
   return proposals.map((proposal) => ({ ...proposal, weight }));
 }
 

@@ -9,11 +9,11 @@ import { deleteOption, type OptionTarget, readOption, setOption } from "../../..
 import { type AnyNode, type ResourcePlace, stepTo } from "../../../../model/edits/plan.ts";
 import { startEdits } from "../../../../model/edits/resource.ts";
 import { isTrue } from "../../../../model/values/text.ts";
-import { type Candidate, offer, type Proposal, weighed } from "./candidate.ts";
+import { type Candidate, offer, type Proposal, withWeight } from "./candidate.ts";
 import type { Neighbour } from "./neighbours.ts";
 
 /** Meta attributes that can keep a resource off a node, or pin it to another. */
-const HINDERING = [
+const BLOCKING_OPTIONS = [
   "is-managed",
   "maintenance",
   "clone-max",
@@ -44,7 +44,7 @@ export function resourceOptions(cib: Element, neighbour: Neighbour): Proposal[] 
         list.push({ edits, text: `let ${id} run (target-role)`, command: commandLine("resource", "start", id) });
       }
     }
-    for (const option of HINDERING) {
+    for (const option of BLOCKING_OPTIONS) {
       const value = readOption(home, option);
       if (value === undefined) continue;
       const command = commandLine("resource", "update", id, "--meta", `${option}=`);
@@ -55,7 +55,7 @@ export function resourceOptions(cib: Element, neighbour: Neighbour): Proposal[] 
 }
 
 /** Proposals to raise the instance limits of an enclosing clone or bundle. */
-export function roomOptions(cib: Element, neighbour: Neighbour): Proposal[] {
+export function instanceLimitOptions(cib: Element, neighbour: Neighbour): Proposal[] {
   return layers(neighbour.place).flatMap(({ element: part, path }) => moreInstances(cib, part, path));
 }
 
@@ -126,7 +126,7 @@ export function morePromoted(cib: Element, neighbour: Neighbour): Proposal[] {
 
 export function defaultOptions(cib: Element): Proposal[] {
   const home = defaultsTarget(cib);
-  return ["target-role", ...HINDERING].flatMap((option): Proposal[] => {
+  return ["target-role", ...BLOCKING_OPTIONS].flatMap((option): Proposal[] => {
     const value = readOption(home, option);
     if (value === undefined) return [];
     const command = commandLine("defaults", "delete", option);
@@ -179,10 +179,10 @@ export function capacities(neighbours: readonly Neighbour[], node: AnyNode): Pro
 }
 
 /** Properties that can freeze or stop all resources. */
-const PASSING = ["maintenance-mode", "stop-all-resources", "is-managed-default"];
-const LASTING = ["node-health-strategy", "shutdown-lock", "symmetric-cluster"];
+const TEMPORARY = ["maintenance-mode", "stop-all-resources", "is-managed-default"];
+const PERMANENT = ["node-health-strategy", "shutdown-lock", "symmetric-cluster"];
 /** Without these, nodes are overcommitted or resources run twice. */
-const GUARDING = ["placement-strategy", "no-quorum-policy"];
+const PROTECTIVE = ["placement-strategy", "no-quorum-policy"];
 
 /** Proposals to delete cluster properties, the riskiest last. Disabling fencing is never proposed. */
 export function clusterOptions(cib: Element): Candidate[] {
@@ -195,5 +195,9 @@ export function clusterOptions(cib: Element): Candidate[] {
     }
     return list;
   };
-  return [...weighed(2, deleted(PASSING)), ...weighed(6, deleted(LASTING)), ...weighed(20, deleted(GUARDING))];
+  return [
+    ...withWeight(2, deleted(TEMPORARY)),
+    ...withWeight(6, deleted(PERMANENT)),
+    ...withWeight(20, deleted(PROTECTIVE)),
+  ];
 }

@@ -10,15 +10,15 @@ import { clearEdits, moveEdits } from "../../../../model/edits/move.ts";
 import { type AnyNode, findAnyNode, stepTo } from "../../../../model/edits/plan.ts";
 import { stopEdits } from "../../../../model/edits/resource.ts";
 import { isTrue } from "../../../../model/values/text.ts";
-import { type Candidate, offer, type Proposal, weighed } from "./candidate.ts";
+import { type Candidate, offer, type Proposal, withWeight } from "./candidate.ts";
 import {
   capacities,
   clusterOptions,
   defaultOptions,
+  instanceLimitOptions,
   morePromoted,
   promotedRole,
   resourceOptions,
-  roomOptions,
 } from "./candidates-options.ts";
 import { type Goal, isPromotable } from "./goal.ts";
 import { type Neighbour, neighboursOf, referencedIds } from "./neighbours.ts";
@@ -43,48 +43,48 @@ export function candidatesFor(
   const connection = neighboursOf(cib, node.name).slice(0, 1);
   const beside = neighbours.slice(1);
   return [
-    ...weighed(
+    ...withWeight(
       1,
       neighbours.flatMap((each) => clearFailures(each, node, state)),
     ),
-    ...weighed(1, nodeStates(cib, node, state)),
-    ...(promoted ? weighed(1, preference(cib, own, node, true)) : []),
-    ...weighed(1, preference(cib, own, node, false)),
-    ...weighed(1, moves),
-    ...weighed(1, promoted ? promotedRole(own) : leaving(cib, own, node)),
-    ...weighed(
+    ...withWeight(1, nodeStates(cib, node, state)),
+    ...(promoted ? withWeight(1, preference(cib, own, node, true)) : []),
+    ...withWeight(1, preference(cib, own, node, false)),
+    ...withWeight(1, moves),
+    ...withWeight(1, promoted ? promotedRole(own) : leaving(cib, own, node)),
+    ...withWeight(
       2,
       beside.filter((each) => isPromotable(cib, each.id)).flatMap((each) => preference(cib, each, node, true)),
     ),
-    ...weighed(
+    ...withWeight(
       2,
       beside.flatMap((each) => preference(cib, each, node, false)),
     ),
-    ...weighed(2, tickets(cib, neighbours)),
-    ...weighed(
+    ...withWeight(2, tickets(cib, neighbours)),
+    ...withWeight(
       2,
       [...neighbours, ...connection].flatMap((each) => resourceOptions(cib, each)),
     ),
-    ...weighed(
+    ...withWeight(
       2,
-      neighbours.flatMap((each) => forgetHistory(each, node, state)),
+      neighbours.flatMap((each) => clearHistory(each, node, state)),
     ),
-    ...weighed(
+    ...withWeight(
       2,
       neighbours.flatMap((each) => unblock(cib, each)),
     ),
-    ...weighed(2, failStandby(neighbours, node, state)),
-    ...weighed(2, joining(node, state)),
-    ...weighed(3, others),
-    ...weighed(4, defaultOptions(cib)),
-    ...weighed(4, relations(cib, neighbours)),
-    ...weighed(
+    ...withWeight(2, failStandby(neighbours, node, state)),
+    ...withWeight(2, joining(node, state)),
+    ...withWeight(3, others),
+    ...withWeight(4, defaultOptions(cib)),
+    ...withWeight(4, relations(cib, neighbours)),
+    ...withWeight(
       6,
-      neighbours.flatMap((each) => roomOptions(cib, each)),
+      neighbours.flatMap((each) => instanceLimitOptions(cib, each)),
     ),
-    ...weighed(8, promoted ? morePromoted(cib, own) : []),
+    ...withWeight(8, promoted ? morePromoted(cib, own) : []),
     ...clusterOptions(cib),
-    ...weighed(14, capacities(neighbours, node)),
+    ...withWeight(14, capacities(neighbours, node)),
   ];
 }
 
@@ -104,11 +104,11 @@ function against(cib: Element, own: Neighbour, node: AnyNode): Candidate[] {
   const standby: Proposal[] = [];
   offer(standby, standbyEdits(cib, node.name), `put ${node.name} in standby`, commandLine("standby", node.name));
   return [
-    ...weighed(1, list),
-    ...weighed(3, stop),
-    ...weighed(3, standby),
-    ...weighed(4, resourceOptions(cib, own)),
-    ...weighed(6, roomOptions(cib, own)),
+    ...withWeight(1, list),
+    ...withWeight(3, stop),
+    ...withWeight(3, standby),
+    ...withWeight(4, resourceOptions(cib, own)),
+    ...withWeight(6, instanceLimitOptions(cib, own)),
     ...clusterOptions(cib),
   ];
 }
@@ -197,7 +197,7 @@ function clearFailures(neighbour: Neighbour, node: AnyNode, state: Element | und
 }
 
 /** A hard failure remains in the history. */
-function forgetHistory(neighbour: Neighbour, node: AnyNode, state: Element | undefined): Proposal[] {
+function clearHistory(neighbour: Neighbour, node: AnyNode, state: Element | undefined): Proposal[] {
   const primitives = primitivesOf(neighbour);
   const edits = historyOf(state)
     .filter(({ entry }) => isOf(entry.attributes["id"] ?? "", primitives))

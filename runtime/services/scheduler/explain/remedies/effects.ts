@@ -19,7 +19,7 @@ export interface Effect {
 }
 
 /** The desired outcome, which is not a side effect. */
-export interface Wish {
+export interface Objective {
   readonly primitives: readonly string[];
   readonly node: string;
   readonly goal: Goal;
@@ -38,17 +38,17 @@ const HARM: Readonly<Record<EffectKind, number>> = {
 };
 
 /** A plan's outcome for a primitive on a node. */
-type Fate = "kept" | "restarted" | "gone" | "started" | "absent";
+type Outcome = "kept" | "restarted" | "gone" | "started" | "absent";
 
-interface Fates {
-  readonly runs: Map<string, Fate>;
+interface Outcomes {
+  readonly runs: Map<string, Outcome>;
   /** Nodes where it is promoted when the plan is done. */
   readonly promoted: Set<string>;
   /** Nodes where it is promoted now. */
   readonly promotedNow: Set<string>;
 }
 
-const KNOWN_FATES = new WeakMap<Schedule, ReadonlyMap<string, Fates>>();
+const OUTCOME_CACHE = new WeakMap<Schedule, ReadonlyMap<string, Outcomes>>();
 
 /** The nodes that a plan fences. Everything there stops, including what could not be stopped. */
 export function fencedBy(plan: Schedule): ReadonlySet<string> {
@@ -56,62 +56,64 @@ export function fencedBy(plan: Schedule): ReadonlySet<string> {
   return new Set(fences.flatMap(({ action }) => action.node ?? []));
 }
 
-function fatesOf(plan: Schedule): ReadonlyMap<string, Fates> {
-  const known = KNOWN_FATES.get(plan);
+function outcomesOf(plan: Schedule): ReadonlyMap<string, Outcomes> {
+  const known = OUTCOME_CACHE.get(plan);
   if (known !== undefined) return known;
   const fenced = fencedBy(plan);
-  const list = new Map<string, Fates>();
-  for (const [id, one] of byPrimitive(plan)) list.set(id, fatesIn(one, fenced));
-  KNOWN_FATES.set(plan, list);
+  const list = new Map<string, Outcomes>();
+  for (const [id, one] of byPrimitive(plan)) list.set(id, outcomesIn(one, fenced));
+  OUTCOME_CACHE.set(plan, list);
   return list;
 }
 
-function fatesIn({ placements, actions }: PrimitivePlan, fenced: ReadonlySet<string>): Fates {
-  const fates = { runs: new Map<string, Fate>(), promoted: new Set<string>(), promotedNow: new Set<string>() };
+function outcomesIn({ placements, actions }: PrimitivePlan, fenced: ReadonlySet<string>): Outcomes {
+  const outcomes = { runs: new Map<string, Outcome>(), promoted: new Set<string>(), promotedNow: new Set<string>() };
   const does = (node: string, ...names: string[]) =>
     actions.some((action) => action.node === node && names.includes(action.operation));
   const stops = (node: string) => fenced.has(node) || does(node, "stop", "migrate_to");
   const starts = (node: string) => does(node, "start", "migrate_from");
   for (const place of placements) {
     for (const node of place.activeOn) {
-      fates.runs.set(node, stops(node) ? (place.node === node && starts(node) ? "restarted" : "gone") : "kept");
-      if (place.promotedNow) fates.promotedNow.add(node);
-      if (place.promotedNow && !does(node, "demote") && !stops(node)) fates.promoted.add(node);
+      outcomes.runs.set(node, stops(node) ? (place.node === node && starts(node) ? "restarted" : "gone") : "kept");
+      if (place.promotedNow) outcomes.promotedNow.add(node);
+      if (place.promotedNow && !does(node, "demote") && !stops(node)) outcomes.promoted.add(node);
     }
     const { node } = place;
     if (node === undefined || place.role === "Stopped") continue;
-    if (!place.activeOn.includes(node) && starts(node)) fates.runs.set(node, "started");
-    if (place.role === "Promoted" && does(node, "promote")) fates.promoted.add(node);
+    if (!place.activeOn.includes(node) && starts(node)) outcomes.runs.set(node, "started");
+    if (place.role === "Promoted" && does(node, "promote")) outcomes.promoted.add(node);
   }
-  return fates;
+  return outcomes;
 }
 
-const NONE: Fates = { runs: new Map(), promoted: new Set(), promotedNow: new Set() };
+const NONE: Outcomes = { runs: new Map(), promoted: new Set(), promotedNow: new Set() };
 
 /** Side effects, worst first. */
-export function effectsOf(before: Schedule, after: Schedule, wish?: Wish): Effect[] {
-  const [old, next] = [fatesOf(before), fatesOf(after)];
+export function effectsOf(before: Schedule, after: Schedule, objective?: Objective): Effect[] {
+  const [old, next] = [outcomesOf(before), outcomesOf(after)];
   const list: Effect[] = [];
   for (const id of new Set([...old.keys(), ...next.keys()])) {
     const found = ofPrimitive(id, old.get(id) ?? NONE, next.get(id) ?? NONE);
-    list.push(...(wish?.primitives.includes(id) ? found.filter((effect) => !isWished(effect, wish)) : found));
+    list.push(
+      ...(objective?.primitives.includes(id) ? found.filter((effect) => !isIntended(effect, objective)) : found),
+    );
   }
   const known = fencedBy(before);
   for (const node of fencedBy(after)) if (!known.has(node)) list.push({ effect: "fences", node });
   return list.sort((one, other) => HARM[other.effect] - HARM[one.effect]);
 }
 
-function isWished({ effect, node, to }: Effect, wish: Wish): boolean {
-  if (wish.goal === "absent") return node === wish.node && effect !== "fences" && effect !== "restarts";
-  return to === wish.node || (node === wish.node && effect !== "stops");
+function isIntended({ effect, node, to }: Effect, objective: Objective): boolean {
+  if (objective.goal === "absent") return node === objective.node && effect !== "fences" && effect !== "restarts";
+  return to === objective.node || (node === objective.node && effect !== "stops");
 }
 
-function ofPrimitive(resource: string, old: Fates, next: Fates): Effect[] {
+function ofPrimitive(resource: string, old: Outcomes, next: Outcomes): Effect[] {
   const list: Effect[] = [];
   const nodes = new Set([...old.runs.keys(), ...next.runs.keys()]);
   const was = (node: string) => old.runs.get(node) ?? "absent";
   const is = (node: string) => next.runs.get(node) ?? "absent";
-  const runs = (fate: Fate) => fate !== "gone" && fate !== "absent";
+  const runs = (outcome: Outcome) => outcome !== "gone" && outcome !== "absent";
   const gained = [...nodes].filter((node) => !runs(was(node)) && runs(is(node)));
   for (const node of nodes) {
     if (is(node) === "restarted" && was(node) === "kept") list.push({ effect: "restarts", resource, node });
@@ -143,7 +145,7 @@ export function harmOf(effects: readonly Effect[]): number {
 /** Further effects are only counted. */
 const MAX_NAMED = 4;
 
-const WORDS: Readonly<Record<EffectKind, (resource: string, node: string, to: string) => string>> = {
+const FORMATS: Readonly<Record<EffectKind, (resource: string, node: string, to: string) => string>> = {
   fences: (_resource, node) => `${node} is fenced`,
   stops: (resource, node) => `${resource} stops on ${node}`,
   waits: (resource) => `${resource} is left without a node`,
@@ -156,7 +158,7 @@ const WORDS: Readonly<Record<EffectKind, (resource: string, node: string, to: st
 
 /** "vm1 is left without a node; db restarts on n1". */
 export function effectsText(effects: readonly Effect[]): string {
-  const words = effects.map(({ effect, resource = "", node, to = "" }) => WORDS[effect](resource, node, to));
-  if (words.length <= MAX_NAMED + 1) return words.join("; ");
-  return `${words.slice(0, MAX_NAMED).join("; ")}; and ${words.length - MAX_NAMED} more resources stop, start or move`;
+  const texts = effects.map(({ effect, resource = "", node, to = "" }) => FORMATS[effect](resource, node, to));
+  if (texts.length <= MAX_NAMED + 1) return texts.join("; ");
+  return `${texts.slice(0, MAX_NAMED).join("; ")}; and ${texts.length - MAX_NAMED} more resources stop, start or move`;
 }

@@ -39,12 +39,12 @@ function idsBelow(part: Element): string[] {
 }
 
 /** True if an nvpair with that name (and value, if given) is anywhere below. */
-function says(part: Element, name: string, value?: string): boolean {
+function hasPair(part: Element, name: string, value?: string): boolean {
   const { attributes } = part;
   if (part.name === "nvpair" && attributes["name"] === name && (value === undefined || attributes["value"] === value)) {
     return true;
   }
-  return part.children.some((child) => says(child, name, value));
+  return part.children.some((child) => hasPair(child, name, value));
 }
 
 function failed({ attributes }: Element): boolean {
@@ -73,7 +73,7 @@ export class Excerpts {
   readonly #constraints: readonly { readonly element: Element; readonly ids: readonly string[] }[] = [];
   readonly #known = new Map<number, Excerpt>();
   /** Set if any resource may affect any other. */
-  readonly #undivided: boolean;
+  readonly #indivisible: boolean;
 
   constructor(cib: Element) {
     this.#cib = cib;
@@ -81,11 +81,13 @@ export class Excerpts {
     const resources = childNamed(configuration, "resources");
     const options = childNamed(configuration, "crm_config");
     const balanced =
-      options !== undefined && says(options, "placement-strategy") && !says(options, "placement-strategy", "default");
-    this.#undivided = balanced || hasReferences(configuration) || resources === undefined;
-    if (this.#undivided || resources === undefined) return;
+      options !== undefined &&
+      hasPair(options, "placement-strategy") &&
+      !hasPair(options, "placement-strategy", "default");
+    this.#indivisible = balanced || hasReferences(configuration) || resources === undefined;
+    if (this.#indivisible || resources === undefined) return;
     const broken = this.#failedIds();
-    const unfencing = says(resources, "provides", "unfencing") || says(resources, "requires", "unfencing");
+    const unfencing = hasPair(resources, "provides", "unfencing") || hasPair(resources, "requires", "unfencing");
     const templates = new Map(
       childrenNamed(resources, "template").map((element) => [element.attributes["id"] ?? "", element]),
     );
@@ -97,7 +99,7 @@ export class Excerpts {
       // One fence device must remain, so that fencing is possible.
       const needed = isDevice && (unfencing || !device);
       device ||= isDevice;
-      const connects = primitives.some(({ type }) => type === "remote") || says(element, "remote-node");
+      const connects = primitives.some(({ type }) => type === "remote") || hasPair(element, "remote-node");
       const general = needed || connects || element.name === "template" || ids.some((id) => broken.has(id));
       return { element, ids, general };
     });
@@ -154,7 +156,7 @@ export class Excerpts {
 
   of(resource: string): Excerpt {
     const owner = this.#owner.get(resource) ?? this.#owner.get(stripInstance(resource));
-    if (this.#undivided || owner === undefined) return { cib: this.#cib, whole: true, share: 1 };
+    if (this.#indivisible || owner === undefined) return { cib: this.#cib, whole: true, share: 1 };
     const first = this.#first(owner);
     const known = this.#known.get(first);
     if (known !== undefined) return known;

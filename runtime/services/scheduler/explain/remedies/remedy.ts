@@ -13,7 +13,7 @@ export const MAX_NODES = 4;
 const OBSTACLE_COST = 1_000_000;
 
 /** Reasons that no configuration change can fix. */
-const NOT_HERE: ReadonlySet<string> = new Set(["node-offline", "node-unclean", "node-pending", "node-shutdown"]);
+const NODE_DOWN: ReadonlySet<string> = new Set(["node-offline", "node-unclean", "node-pending", "node-shutdown"]);
 
 /** An instance that is not in its intended state, and the goal for it. */
 export interface Missing {
@@ -44,7 +44,7 @@ export interface Remedy {
 
 /** The node with the cheapest change. If there is none, the first node, with the cause. */
 export function remedyFor({ instance, goal }: Missing, searches: Searches): Remedy | undefined {
-  const here = instance.nodes.filter(({ excluded }) => !NOT_HERE.has(excluded?.code ?? ""));
+  const here = instance.nodes.filter(({ excluded }) => !NODE_DOWN.has(excluded?.code ?? ""));
   const rest = instance.nodes.filter((one) => !here.includes(one));
   const found = [...here, ...rest]
     .slice(0, MAX_NODES)

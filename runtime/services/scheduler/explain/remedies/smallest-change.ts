@@ -28,7 +28,7 @@ const DEFAULT_TRIALS = 600;
 /** Reserved for verifying that the result is minimal. */
 const RESERVED_TRIALS = 64;
 /** A single change this cheap is accepted without trying combinations. */
-const LIGHT = 5;
+const CHEAP_ENOUGH = 5;
 
 export interface ChangeSearch {
   readonly cib: Element;
@@ -86,18 +86,18 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   const [own] = neighbours;
   const primitives = own === undefined ? [] : primitiveIds(own.place.element);
   const nodes = configuredNodes(cib);
-  const asked = {
+  const query = {
     resource,
     wish: { primitives, node, goal },
     nodes: nodes.map(({ attributes }) => attributes["uname"] ?? attributes["id"] ?? ""),
   };
-  const trials = new Trials(cib, excerpt, asked, schedule, maxTrials - 1);
+  const trials = new Trials(cib, excerpt, query, schedule, maxTrials - 1);
   const candidates = candidatesFor(excerpt.cib, neighbours, node, goal);
   const unfenced = candidates.length === 0 ? undefined : missingFenceDevice(cib);
   if (unfenced !== undefined) return { none: unfenced };
   const found = findBest(trials, candidates);
   if (found === undefined) return { none: whyNone({ ...search, cib: excerpt.cib }, trials, candidates) };
-  const change = told(search, trials, found, plan, excerpt.whole);
+  const change = describeChange(search, trials, found, plan, excerpt.whole);
   const deleted = change.parts.flatMap(({ deletes }) => deletes ?? []);
   const ping = pingObstacle(cib, plan, { resource, node, deleted });
   return ping === undefined ? { change } : { none: ping };
@@ -111,7 +111,7 @@ function noChanges(cib: Element): Reason | undefined {
   return { code: "no-quorum", text };
 }
 
-function told(
+function describeChange(
   search: ChangeSearch,
   trials: Trials,
   found: readonly Candidate[],
@@ -182,7 +182,7 @@ function findBest(trials: Trials, candidates: readonly Candidate[]): readonly Ca
   const best = new Best(trials);
   const sorted = [...candidates].sort((one, other) => one.weight - other.weight);
   for (const candidate of sorted) best.offer([candidate]);
-  if (best.cost <= LIGHT) return best.candidates;
+  if (best.cost <= CHEAP_ENOUGH) return best.candidates;
   const lighter = sorted.filter(({ weight }) => weight < best.cost);
   const together = fromUnions(trials, lighter);
   if (together !== undefined) best.offer(together);

@@ -6,18 +6,18 @@ import type { Element } from "../../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../../kernel/messages.ts";
 import type { Schedule } from "../../result.ts";
 import type { Candidate } from "./candidate.ts";
-import { type Effect, effectsOf, harmOf, type Wish } from "./effects.ts";
+import { type Effect, effectsOf, harmOf, type Objective } from "./effects.ts";
 import type { Excerpt } from "./excerpt.ts";
 import { isReached } from "./goal.ts";
 
-export interface PlanWish {
+export interface PlanOptions {
   readonly explain?: boolean;
   /** The number of omitted resources on each node. */
   readonly elsewhere?: Readonly<Record<string, number>>;
 }
 
 /** Schedules a CIB, always at the same instant. */
-export type Planner = (cib: Element, wish?: PlanWish) => Schedule;
+export type Planner = (cib: Element, options?: PlanOptions) => Schedule;
 
 /** More than there are resources in any excerpt. */
 const MANY = 1_000_000;
@@ -28,7 +28,7 @@ export class Trials {
   readonly #whole: Element;
   readonly #excerpt: Excerpt;
   readonly #resource: string;
-  readonly #wish: Wish;
+  readonly #objective: Objective;
   readonly #planner: Planner;
   readonly #nodes: readonly string[];
   #before: Schedule | undefined;
@@ -36,32 +36,32 @@ export class Trials {
   constructor(
     whole: Element,
     excerpt: Excerpt,
-    asked: { readonly resource: string; readonly wish: Wish; readonly nodes: readonly string[] },
+    query: { readonly resource: string; readonly objective: Objective; readonly nodes: readonly string[] },
     planner: Planner,
     left: number,
   ) {
     this.left = left;
     this.#whole = whole;
     this.#excerpt = excerpt;
-    this.#resource = asked.resource;
-    this.#wish = asked.wish;
-    this.#nodes = asked.nodes;
+    this.#resource = query.resource;
+    this.#objective = query.objective;
+    this.#nodes = query.nodes;
     this.#planner = planner;
   }
 
-  #plan(cib: Element, share: number, wish?: PlanWish): Schedule {
+  #plan(cib: Element, share: number, options?: PlanOptions): Schedule {
     this.left -= share;
-    return this.#planner(cib, wish);
+    return this.#planner(cib, options);
   }
 
   /** Places all omitted resources where they work against the goal. */
   #elsewhere(): Readonly<Record<string, number>> {
-    const there = this.#wish.goal !== "absent";
-    return Object.fromEntries(this.#nodes.map((node) => [node, (node === this.#wish.node) === there ? MANY : 0]));
+    const there = this.#objective.goal !== "absent";
+    return Object.fromEntries(this.#nodes.map((node) => [node, (node === this.#objective.node) === there ? MANY : 0]));
   }
 
   #reached(cib: Element, plan: Schedule): boolean {
-    return isReached(cib, this.#resource, this.#wish.node, this.#wish.goal, plan);
+    return isReached(cib, this.#resource, this.#objective.node, this.#objective.goal, plan);
   }
 
   /** The side effects; undefined if the edits do not help, or the budget is spent. */
@@ -70,11 +70,11 @@ export class Trials {
     const { cib, whole, share } = this.#excerpt;
     const changed = applyEdits(cib, edits);
     if (!changed.ok) return undefined;
-    const wish = whole ? {} : { elsewhere: this.#elsewhere() };
-    const plan = this.#plan(changed.cib, share, wish);
+    const options = whole ? {} : { elsewhere: this.#elsewhere() };
+    const plan = this.#plan(changed.cib, share, options);
     if (!this.#reached(changed.cib, plan)) return undefined;
-    this.#before ??= this.#plan(cib, share, wish);
-    return effectsOf(this.#before, plan, this.#wish);
+    this.#before ??= this.#plan(cib, share, options);
+    return effectsOf(this.#before, plan, this.#objective);
   }
 
   /** Like `effects`, on the full CIB. */
@@ -83,7 +83,7 @@ export class Trials {
     if (!changed.ok) return undefined;
     const plan = this.#plan(changed.cib, 1);
     if (!this.#reached(changed.cib, plan)) return undefined;
-    return effectsOf(before ?? this.#plan(this.#whole, 1), plan, this.#wish);
+    return effectsOf(before ?? this.#plan(this.#whole, 1), plan, this.#objective);
   }
 
   /** Weight plus side effects; undefined if the candidates do not help. */

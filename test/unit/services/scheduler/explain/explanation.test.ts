@@ -5,7 +5,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import type { Element } from "../../../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../../../runtime/os/md5.ts";
-import type { PlanWish } from "../../../../../runtime/services/scheduler/explain/remedies/trials.ts";
+import type { PlanOptions } from "../../../../../runtime/services/scheduler/explain/remedies/trials.ts";
 import { explainReport } from "../../../../../runtime/services/scheduler/explain/report.ts";
 import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
@@ -15,7 +15,7 @@ import { randomCluster } from "./random-cib.ts";
 const RUNS = runs(200);
 const SEED = 20261122;
 
-function plan(cib: Element, wish?: PlanWish) {
+function plan(cib: Element, wish?: PlanOptions) {
   return schedule(cib, { nowEpochSeconds: 1_000_600, md5Hex, ...wish });
 }
 

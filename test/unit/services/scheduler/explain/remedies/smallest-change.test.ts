@@ -15,7 +15,7 @@ import { md5Hex } from "../../../../../../runtime/os/md5.ts";
 import { executionDate } from "../../../../../../runtime/services/scheduler/cluster.ts";
 import { type Goal, isReached, runsThere } from "../../../../../../runtime/services/scheduler/explain/remedies/goal.ts";
 import { smallestChange } from "../../../../../../runtime/services/scheduler/explain/remedies/smallest-change.ts";
-import type { PlanWish } from "../../../../../../runtime/services/scheduler/explain/remedies/trials.ts";
+import type { PlanOptions } from "../../../../../../runtime/services/scheduler/explain/remedies/trials.ts";
 import type { Schedule } from "../../../../../../runtime/services/scheduler/result.ts";
 import { schedule } from "../../../../../../runtime/services/scheduler/schedule.ts";
 import { cibFromLines } from "../../../../../golden/scheduler/cib-text.ts";
@@ -29,7 +29,7 @@ const SEED = 20261122;
 /** Every so many of the reference cases is looked at. */
 const REFERENCE_STEP = 60;
 
-type Plan = (cib: Element, wish?: PlanWish) => Schedule;
+type Plan = (cib: Element, wish?: PlanOptions) => Schedule;
 
 function planAt(nowEpochSeconds: number): Plan {
   return (cib, wish) => schedule(cib, { nowEpochSeconds, md5Hex, secretsRemoved: true, ...wish });
