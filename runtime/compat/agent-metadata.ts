@@ -21,7 +21,6 @@ export interface AgentParameter {
   readonly obsoletes?: string;
 }
 
-/** An action with its advised timeout. */
 export interface AgentAction {
   readonly name: string;
   readonly timeout?: string;

@@ -113,10 +113,7 @@ function decoderFor(bytes: Uint8Array): TextDecoder {
   }
 }
 
-/**
- * Decodes a file, and strips the byte order mark.
- * @throws TextError if it is not text, or exceeds `most` bytes when decompressed
- */
+/** @throws TextError if the file is not text, or exceeds `maxBytes` when decompressed */
 export function readText(bytes: Uint8Array, maxBytes: number): string {
   const plain = decompress(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength), maxBytes);
   const decoder = decoderFor(plain);

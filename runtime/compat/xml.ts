@@ -107,7 +107,6 @@ export function parseXml(text: string, limits: Partial<XmlLimits> = {}): Element
   return root ?? fail("xml-malformed", "There is no element in the text.");
 }
 
-/** Strips the parser's "line:column: " prefix. */
 function withoutPosition(message: string): string {
   return message.replace(/^\d+:\d+: /, "").replace(/\.$/, "");
 }
@@ -158,10 +157,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
   "\r": "&#13;",
 };
 
-/**
- * Escapes an attribute value, including line ends and tabs so that they survive parsing. Characters that XML cannot represent (older releases let them into
- * a CIB) are replaced.
- */
+/** Also escapes line ends and tabs, so that they survive parsing, and replaces non-XML characters, which older releases let into a CIB. */
 export function escapeXml(value: string): string {
   const fit = readable(value);
   if (!NEEDS_ESCAPE.test(fit)) return fit;

@@ -59,7 +59,6 @@ const DYNAMIC_PLUG = "dynamic";
 /** The parameter that passes the plug to an agent. */
 export interface PlugArgument {
   readonly name: string;
-  /** All names of this option. */
   readonly aliases: readonly string[];
   /** The device configures a fixed plug, which is used for every target. */
   readonly isFixed: boolean;

@@ -46,10 +46,7 @@ function forNewCluster(backup: Element, older: Element | undefined, nodes: NodeL
   ).cib;
 }
 
-/**
- * Appends the difference from the backup to the history. No primary view made it, so it has primary number 0 and is never mistaken for the entry at that
- * index in another node's log.
- */
+/** Logs the difference from the backup. No primary view made it, so it has primary number 0 and never matches another node's entry. */
 function withChange(snapshot: LogSnapshot, changed: Element): LogSnapshot {
   if (changed === snapshot.cib) return snapshot;
   const version = versionOf(snapshot.cib);

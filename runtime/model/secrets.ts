@@ -4,7 +4,8 @@
 // guessing, so they are redacted too.
 
 import { childNamed, type Element, withAttributes, withChildren } from "../kernel/cib/element.ts";
-import { baseId } from "./cib/resources.ts";
+import { baseId, primitiveIds } from "./cib/resources.ts";
+import { mapChildren } from "./cib/sections.ts";
 import { markedIn, REDACTED, redactPasswords, valueWithoutMarked } from "./secret-marks.ts";
 
 export { REDACTED as BLOT, redactPasswords as withoutMarked };
@@ -107,7 +108,7 @@ function changedResources(before: Element, after: Element): ReadonlyMap<string, 
   const changed = new Map<string, ReadonlySet<string>>();
   for (const [at, whole] of (old?.children ?? []).entries()) {
     const names = hasReferences(whole) ? everywhere : changedNames(whole, now?.children[at]);
-    if (names.size > 0) for (const id of primitivesIn(whole)) changed.set(id, names);
+    if (names.size > 0) for (const id of primitiveIds(whole)) changed.set(id, names);
   }
   return changed;
 }
@@ -123,11 +124,6 @@ function hasReferences({ attributes, children }: Element): boolean {
   return attributes["template"] !== undefined || attributes["id-ref"] !== undefined || children.some(hasReferences);
 }
 
-function primitivesIn(each: Element): string[] {
-  const own = each.name === "primitive" ? [each.attributes["id"] ?? ""] : [];
-  return [...own, ...each.children.flatMap(primitivesIn)];
-}
-
 /** Keeps the secure digest if it excludes all redacted parameters; the scheduler then compares that one (`secretsRemoved`). */
 function withoutDigests(
   top: Element,
@@ -136,10 +132,7 @@ function withoutDigests(
 ): Element {
   const clean = (each: Element, gone: ReadonlySet<string> | undefined): Element => {
     const names = each.name === "lrm_resource" ? changed.get(baseId(each.attributes["id"] ?? "")) : gone;
-    const kept = withChildren(
-      each,
-      each.children.map((child) => clean(child, names)),
-    );
+    const kept = mapChildren(each, (child) => clean(child, names));
     if (each.name === "nvpair" && each.attributes["name"] === "#digests-all")
       return withAttributes(kept, { value: REDACTED });
     if (each.name !== "lrm_rsc_op") return kept;

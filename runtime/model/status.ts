@@ -172,10 +172,7 @@ function withLeftRunning(
   return { ...node, leftRunning: { resources: active.length, upgrade } };
 }
 
-/**
- * Drops the histories of offline nodes. A node that went away with active resources and has not been fenced since (which would have cleared its history)
- * may still run them, and becomes unclean.
- */
+/** Drops offline nodes' histories. One that still shows active resources was not fenced (that clears it), so the node becomes unclean. */
 function markUncleanNodes(
   nodes: readonly NodeFacts[],
   histories: readonly ResourceOnNode[],

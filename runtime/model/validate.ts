@@ -72,9 +72,9 @@ export function validateCib(cib: Element): Problem[] {
 
 /** Errors that `previous` already had become warnings, so that a cluster imported with errors can still be changed. */
 export function validateConfiguration(next: Element, previous?: Element): Problem[] {
-  const found = problemsOf(next);
+  const found = runChecks(next).problems;
   if (previous === undefined || !found.some((problem) => problem.severity === "error")) return found;
-  const before = new Set(problemsOf(previous).map(problemKey));
+  const before = new Set(runChecks(previous).problems.map(problemKey));
   return found.map((problem) =>
     before.has(problemKey(problem))
       ? { ...problem, severity: "warning", text: `${problem.text} (This problem existed before.)` }
@@ -82,10 +82,7 @@ export function validateConfiguration(next: Element, previous?: Element): Proble
   );
 }
 
-/**
- * Creates the validator for a running cluster's successive configurations. It returns only new errors, and no warnings. While there are none, its cost is
- * proportional to the change (see validate/incremental.ts).
- */
+/** A validator for a running cluster: returns only new errors, and while there are none, checks only the change (validate/incremental.ts). */
 export function createConfigurationCheck(): (next: Element, previous: Element | undefined) => Problem[] {
   const incremental = new IncrementalValidator();
   return (next, previous) => {
@@ -104,10 +101,6 @@ function isError({ severity }: Problem): boolean {
 
 function problemKey(problem: Problem): string {
   return `${problem.code} ${problem.path} ${problem.text}`;
-}
-
-function problemsOf(configuration: Element): Problem[] {
-  return runChecks(configuration).problems;
 }
 
 function runChecks(configuration: Element): { readonly problems: Problem[]; readonly survey: Survey | undefined } {

@@ -5,10 +5,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 const PART =
   /<!--[\s\S]*?-->|<!\[CDATA\[[\s\S]*?\]\]>|<\?[\s\S]*?\?>|<([A-Za-z_][\w.:-]*)(?:[^"'>]|"[^"]*"|'[^']*')*>/g;
 
-/**
- * The 1-based line on which each opening tag ends.
- * @param tree an element of the document, the first of its name
- */
+/** The 1-based line on which each opening tag ends. `tree` must be the first element of its name in the document. */
 export function elementLines(tree: Element, text: string): Map<Element, number> {
   const tagLines: number[] = [];
   let line = 1;

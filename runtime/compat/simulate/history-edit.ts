@@ -160,10 +160,7 @@ export interface Counted {
   readonly attributes: readonly { readonly name: string; readonly value: string }[];
 }
 
-/**
- * Increments the fail count, unless the operation succeeded or is a probe that found nothing running.
- * @param fatal set the count to INFINITY
- */
+/** Increments the fail count (to INFINITY if `fatal`), unless the operation succeeded or is a probe that found nothing running. */
 export function countFailure(
   state: Element,
   resource: string,

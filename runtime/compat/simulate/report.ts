@@ -52,7 +52,6 @@ export interface OutputLine {
 export interface Simulation {
   readonly lines: readonly OutputLine[];
   readonly details: Details;
-  /** Descriptions of the injections. */
   readonly modifications: readonly string[];
   /** The scheduler's input, after injections. */
   readonly input: Element;

@@ -68,7 +68,6 @@ function firstViolation(section: Element, schema: number): Violation | undefined
   return undefined;
 }
 
-/** Formats a message with an element's line number. */
 type Formatter = (element: Element, sentence: string) => string;
 
 const failed = (parent: Element) => `Element ${parent.name} failed to validate content`;

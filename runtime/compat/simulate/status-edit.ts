@@ -9,7 +9,7 @@ import {
   withChildren,
 } from "../../kernel/cib/element.ts";
 import { versionOf, withVersion } from "../../kernel/cib/version.ts";
-import { configSection } from "../../model/cib/sections.ts";
+import { configSection, filterChildren, mapChildren } from "../../model/cib/sections.ts";
 
 /** Replaces the first matching child, or appends a new one. */
 export function replaceChild(
@@ -38,10 +38,7 @@ export function editChild(
   return replaceChild(parent, fits, () => element(name, attributes), change);
 }
 
-/**
- * Bumps the version: a configuration change increments `epoch` and resets `num_updates`, any other change increments `num_updates`. An unchanged CIB keeps
- * its version.
- */
+/** Bumps the version if anything changed: `epoch` for the configuration, which resets `num_updates`, and otherwise `num_updates`. */
 export function changed(before: Element, after: Element): Element {
   if (sameElement(before, after)) return before;
   const version = versionOf(before);
@@ -123,10 +120,7 @@ function withConfiguredNode(cib: Element, name: string): Element {
 export function editNodeState(cib: Element, name: string, change: (state: Element) => Element): Element {
   const edited = editStatus(cib, (status) => {
     const index = status.children.findIndex((child) => isState(child) && child.attributes["uname"] === name);
-    return withChildren(
-      status,
-      status.children.map((child, at) => (at === index ? change(child) : child)),
-    );
+    return mapChildren(status, (child, at) => (at === index ? change(child) : child));
   });
   return changed(cib, edited);
 }
@@ -134,13 +128,7 @@ export function editNodeState(cib: Element, name: string, change: (state: Elemen
 /** Removes a node's history and transient attributes, as two versioned changes. */
 export function withoutHistory(cib: Element, name: string): Element {
   return ["lrm", "transient_attributes"].reduce(
-    (current, gone) =>
-      editNodeState(current, name, (state) =>
-        withChildren(
-          state,
-          state.children.filter((child) => child.name !== gone),
-        ),
-      ),
+    (current, gone) => editNodeState(current, name, (state) => filterChildren(state, (child) => child.name !== gone)),
     cib,
   );
 }

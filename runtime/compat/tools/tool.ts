@@ -13,7 +13,6 @@ export interface ToolInvocation {
   readonly resource: string | undefined;
 }
 
-/** The local node's state. */
 export interface ToolFacts {
   readonly cib: Element;
   readonly self: string;

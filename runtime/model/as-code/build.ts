@@ -165,10 +165,7 @@ function nodeElements({ nodes = {} }: ClusterDocument, cib: Element): Element[] 
   });
 }
 
-/**
- * Parses a constraint, resolving its resources and nodes in `cib`.
- * @throws ConfigFileError
- */
+/** @throws ConfigFileError if the text is invalid, or names a resource or node that `cib` lacks */
 export function parseConstraintElement(given: string, cib: Element): Element {
   const found = constraintOf(cib, given);
   if ("refused" in found) throw new FileFault(`constraint "${given}": ${found.refused}`);
@@ -195,10 +192,7 @@ function withGeneratedIds({ name, attributes, children }: Element): Element {
   };
 }
 
-/**
- * The <configuration> that results from applying the file to the running one.
- * @throws ConfigFileError
- */
+/** Applies the file to the running <configuration>. Throws `ConfigFileError` for an invalid file. */
 export function configurationOf(
   document: ClusterDocument,
   cib: Element,

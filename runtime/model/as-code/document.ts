@@ -117,10 +117,7 @@ const checkCluster = Compile(clusterSchema);
 
 const NOT_A_CLUSTER = "The file exports no cluster. Write: export default cluster({ ... })";
 
-/**
- * Validates a file's default export.
- * @throws ConfigFileError
- */
+/** @throws ConfigFileError if the file's default export is not a valid cluster */
 export function readDocument(exported: unknown): ClusterDocument {
   if (!isRecord(exported) || exported["kind"] !== "cluster") throw new FileFault(NOT_A_CLUSTER);
   if (!checkCluster.Check(exported)) throw schemaError("cluster", exported, clusterSchema, checkCluster);
@@ -153,7 +150,6 @@ function readPart(part: unknown): Part {
   throw schemaError(subject, part, collectionSchema, checkCollection);
 }
 
-/** Describes the first schema violation. */
 function schemaError(
   subject: string,
   given: Readonly<Record<string, unknown>>,

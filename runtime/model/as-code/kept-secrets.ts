@@ -24,7 +24,6 @@ export function withPasswordTypes(parameters: NonNullable<Parameters>): NonNulla
   }));
 }
 
-/** The secrets in the value of a pair or recipient. */
 function secretsIn({ name: kind, attributes }: Element, parameters: Parameters, inAlerts: boolean): string[] {
   const { name = "", value = "" } = attributes;
   if ((kind !== "nvpair" && kind !== "recipient") || value === "" || value.startsWith("secret:")) return [];

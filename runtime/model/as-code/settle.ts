@@ -3,6 +3,7 @@
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { filterChildren } from "../cib/sections.ts";
 import { constraintText, isConstraint } from "../constraint-words.ts";
 import { adviceOf } from "../edits/advised-timeouts.ts";
 import { idMaker, resourcePlaces } from "../edits/plan.ts";
@@ -245,7 +246,6 @@ function reusableSet(set: Element, free: Iterable<Element>): Element | undefined
   return [...free].find(isHome);
 }
 
-/** Replaces generated ids with unique final ones. */
 function assignIds(configuration: Element): Element {
   const chosen = (element: Element): Element => ({
     ...element,
@@ -268,18 +268,12 @@ export function reconcileElement(wanted: Element, running: Element, above: reado
   return new Reconciler(running, new Set()).reconcile({ wanted, running }, above);
 }
 
-/** Drops the move constraints of deleted resources. */
 function withoutOrphanedMoves(configuration: Element, running: Element): Element {
   const has = (one: Element, id = ""): boolean =>
     resourcePlaces({ name: "cib", attributes: {}, children: [one] }).has(id);
   const isIdle = (child: Element): boolean =>
     isMove(child) && has(running, child.attributes["rsc"]) && !has(configuration, child.attributes["rsc"]);
-  const sections = configuration.children.map((section) =>
-    withChildren(
-      section,
-      section.children.filter((child) => !isIdle(child)),
-    ),
-  );
+  const sections = configuration.children.map((section) => filterChildren(section, (child) => !isIdle(child)));
   return withChildren(configuration, sections);
 }
 

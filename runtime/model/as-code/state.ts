@@ -3,6 +3,7 @@
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import { childNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { mapChildren } from "../cib/sections.ts";
 import { KEPT } from "../edits/standstill.ts";
 import { isAgentName, isAgentWritten, referencedIds } from "../records/agent-written.ts";
 import { HOLD } from "../records/cluster-stop.ts";
@@ -123,10 +124,7 @@ function withPropertyNames(configuration: Element, rename: (name: string) => str
     one.name === "nvpair" && nameOf(one) !== ""
       ? withAttributes(one, { name: rename(nameOf(one)) })
       : withChildren(one, one.children.map(renamed));
-  return withChildren(
-    configuration,
-    configuration.children.map((section) => (section.name === "crm_config" ? renamed(section) : section)),
-  );
+  return mapChildren(configuration, (section) => (section.name === "crm_config" ? renamed(section) : section));
 }
 
 /** The part of a running <configuration> to export. Properties saved by `cluster stop` get their original names back. */

@@ -71,7 +71,6 @@ function data(value: unknown): Code {
   return { open: "{", items: Object.entries(value).map(([name, member]) => labelled(name, data(member))), close: "}" };
 }
 
-/** An object literal without its empty members. */
 function members(entries: Readonly<Record<string, Code | undefined>>): Code {
   const items = Object.entries(entries).flatMap(([name, code]) =>
     code === undefined || isEmpty(code) ? [] : [labelled(name, code)],
@@ -79,7 +78,6 @@ function members(entries: Readonly<Record<string, Code | undefined>>): Code {
   return { open: "{", items, close: "}" };
 }
 
-/** Drops trailing empty arguments. */
 function withoutEmptyEnd(items: readonly Code[]): readonly Code[] {
   const last = items.findLastIndex((item) => !isEmpty(item));
   return items.slice(0, last + 1);

@@ -65,10 +65,7 @@ function setsByPrecedence(owner: Element, kind: string, resolve: Resolver): read
   return sets.sort((one, other) => rankOf(other) - rankOf(one) || scoreOf(other) - scoreOf(one));
 }
 
-/**
- * Adds the pairs of an owner's sets to `values`, where the name is not there yet.
- * @param sources receives the nvpair behind each value that is added
- */
+/** Adds the pairs of an owner's sets to `values`, keeping existing names. `sources` receives the nvpair behind each added value. */
 export function readSets(
   owner: Element | undefined,
   kind: string,
@@ -115,10 +112,7 @@ export function hasRules(owner: Element, kind: string, resolve: Resolver): boole
   return false;
 }
 
-/**
- * The first pair of that name in a set without a rule. For state that all nodes and releases must read identically, regardless of their clocks (votes).
- * Read options with `readSets`.
- */
+/** The first such pair in a set without a rule, for state that all nodes and releases must read alike at any time (votes). Options need `readSets`. */
 export function literalValue(owner: Element | undefined, kind: string, name: string): string | undefined {
   for (const set of owner?.children ?? []) {
     if (set.name !== kind || set.children.some((child) => child.name === "rule")) continue;

@@ -11,7 +11,6 @@ import { makeResolver, type Resolver } from "./attribute-sets.ts";
 import type { Moment } from "./moment.ts";
 
 export interface Configuration {
-  /** The <configuration> element. */
   readonly element: Element;
   /** For `readSets`. Its time gives the same date rule results as the requested moment. */
   readonly input: RuleInput;
@@ -101,7 +100,6 @@ export function nextRuleChange(cib: Element, { nowEpochSeconds, zoneMinutes }: M
   return next;
 }
 
-/** Memoizes `derive` for each `Configuration`. */
 export function cachedPerConfiguration<T>(derive: (configuration: Configuration) => T): (of: Configuration) => T {
   const known = new WeakMap<Configuration, { readonly value: T }>();
   return (configuration) => {

@@ -25,6 +25,10 @@ export function primitivesIn(parent: Element | undefined, found: Element[] = [])
   return found;
 }
 
+export function primitiveIds(resource: Element): string[] {
+  return primitivesIn(resource).map(({ attributes }) => attributes["id"] ?? "");
+}
+
 /** The template's content first, then the primitive's own; operations of the primitive replace those of the template. */
 export function withTemplate(primitive: Element, template: Element): Element {
   const own = childNamed(primitive, "operations");
@@ -58,10 +62,7 @@ function foreignReference(part: Element, scope: Element): string | undefined {
   return undefined;
 }
 
-/**
- * Removes the sets that reference a set or rule outside the resource and its template. Pacemaker 3 ignores them, and a running resource's parameters must
- * not change when Systole takes over.
- */
+/** Drops the sets with an id-ref outside the resource and its template, as Pacemaker 3 does: a takeover must not change running parameters. */
 export function withoutForeignSets(resource: Element, onIgnored?: (reference: string) => void): Element {
   const filtered = (owner: Element): Element => {
     const kept = owner.children.filter((part) => {
@@ -90,10 +91,7 @@ function addMissing(meta: Map<string, string>, from: ReadonlyMap<string, string>
   for (const [name, value] of from) if (!isDefault(value) && !meta.has(name)) meta.set(name, value);
 }
 
-/**
- * Adds a resource's meta attributes to `meta`: its own, its ancestors', the defaults, then its parent's effective ones.
- * @param input with the class, provider and type of the resource
- */
+/** Adds to `meta` a resource's own attributes, its ancestors', the defaults, then its parent's effective ones. `input` names its agent. */
 export function readMeta(
   { config, parent }: Omit<Lineage, "meta">,
   defaults: Element | undefined,
@@ -149,7 +147,6 @@ function templateOf(configuration: Configuration, { attributes }: Element): Elem
   return id === undefined ? undefined : templatesOf(configuration).get(id);
 }
 
-/** Reads a child of <resources> recursively. */
 export function readResource(
   configuration: Configuration,
   written: Element,
@@ -176,7 +173,7 @@ export function primitivesOf(resource: ConfiguredResource): ConfiguredResource[]
 }
 
 /** CLASS:PROVIDER:TYPE, or CLASS:TYPE. */
-export function agentOf({ config }: Lineage): string {
+export function agentOf({ config }: Pick<Lineage, "config">): string {
   const { class: resourceClass, provider, type } = config.attributes;
   return [resourceClass, provider, type].filter((part) => part !== undefined).join(":");
 }

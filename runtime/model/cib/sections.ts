@@ -1,6 +1,6 @@
-// Accessors and paths for the sections of a CIB.
+// Accessors and paths for the sections of a CIB, and helpers to rewrite their children.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
 
 export const CRM_CONFIG: CibPath = [{ name: "configuration" }, { name: "crm_config" }];
@@ -24,4 +24,12 @@ export function configuredNodes(cib: Element): readonly Element[] {
 
 export function configuredNode(cib: Element, id: string): Element | undefined {
   return childNamed(configSection(cib, "nodes"), "node", id);
+}
+
+export function mapChildren(parent: Element, change: (child: Element, index: number) => Element): Element {
+  return withChildren(parent, parent.children.map(change));
+}
+
+export function filterChildren(parent: Element, keep: (child: Element) => boolean): Element {
+  return withChildren(parent, parent.children.filter(keep));
 }

@@ -3,10 +3,11 @@
 // In a CIB, the timeout of an <op> overrides op_defaults, for every release and for Pacemaker. So an advised timeout is written only while no default applies.
 // The operation's id records the advice (`web-stop-advised-90s`), so commands that change the defaults can recognise and restore it.
 
-import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element, withAttributes } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { makeResolver, type Resolver, valuesOf } from "../cib/attribute-sets.ts";
 import { momentAt } from "../cib/moment.ts";
+import { filterChildren } from "../cib/sections.ts";
 import { parseIntervalMs, parseMilliseconds } from "../values/duration.ts";
 import { resourcePlaces, stepTo } from "./plan.ts";
 
@@ -37,10 +38,7 @@ export function defaultTimeouts(configuration: Element | undefined): DefaultTime
   const section = childNamed(configuration, "op_defaults");
   if (configuration === undefined || section === undefined) return () => undefined;
   const resolve = makeResolver(configuration);
-  const timeless = withChildren(
-    section,
-    section.children.filter((set) => !dependsOnDate(set, resolve)),
-  );
+  const timeless = filterChildren(section, (set) => !dependsOnDate(set, resolve));
   return ({ class: resourceClass, provider, type }, { attributes: { name, interval } }) => {
     const subject = { resourceClass, provider, type, operation: name, intervalMs: parseIntervalMs(interval) };
     const timeout = valuesOf(timeless, "meta_attributes", { ...momentAt(0), resolve, ...subject }).get("timeout");
@@ -63,7 +61,6 @@ export function underDefaults(operation: Element, agent: Attributes, defaults: D
   return timeout === operation.attributes["timeout"] ? operation : withAttributes(operation, { timeout });
 }
 
-/** Maximum number of operations named in a warning. */
 const MAX_NAMED = 5;
 
 /** Warns if the default timeout is shorter than an agent advises. */

@@ -1,8 +1,8 @@
 // `constraint add`: parses text such as `web with db` into a constraint. It replaces an existing constraint on the same resources and nodes, so that the two
 // cannot contradict each other.
 
-import { type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
-import { CONSTRAINTS, constraintsOf, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
+import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
+import { CONSTRAINTS, constraintsOf, mapChildren, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
 import { constraintText, VERBS, type Verb } from "../constraint-words.ts";
 import { didYouMean } from "../nearest.ts";
 import { ID, SCORE } from "../validate/values.ts";
@@ -84,10 +84,7 @@ export function addConstraint(cib: Element, tokens: readonly string[], ownId?: s
 
 function withFreshIds(parent: Element, fresh: (wanted: string) => string): Element {
   const renamed = (child: Element): Element => withAttributes(child, { id: fresh(child.attributes["id"] ?? "") });
-  return withChildren(
-    parent,
-    parent.children.map((child) => withFreshIds(renamed(child), fresh)),
-  );
+  return mapChildren(parent, (child) => withFreshIds(renamed(child), fresh));
 }
 
 /** Parses the leading operand, and returns the remaining tokens too. */

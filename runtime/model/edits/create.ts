@@ -2,7 +2,8 @@
 
 import { childNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { CONSTRAINTS, RESOURCES } from "../cib/sections.ts";
+import { agentOf } from "../cib/resources.ts";
+import { RESOURCES } from "../cib/sections.ts";
 import type { CloneMeta } from "../clone-needs.ts";
 import { didYouMean } from "../nearest.ts";
 import { RESOURCE_META } from "../validate/options.ts";
@@ -13,7 +14,16 @@ import { advisedId, defaultTimeouts, shortDefaultNotes, underDefaults } from "./
 import type { OperationSpec } from "./operation-words.ts";
 import { changeOperations, MONITOR_TIMEOUT } from "./operations.ts";
 import { refusedOption } from "./options.ts";
-import { type EditResult, findAnyNode, findResource, idMaker, plan, type Refused, resourcePlaces } from "./plan.ts";
+import {
+  type EditResult,
+  findAnyNode,
+  findResource,
+  idMaker,
+  plan,
+  putConstraint,
+  type Refused,
+  resourcePlaces,
+} from "./plan.ts";
 
 type Pair = readonly [name: string, value: string];
 
@@ -72,9 +82,7 @@ export function createEdits(cib: Element, request: NewResource): EditResult {
   if ("refused" in placed) return placed;
   const bound = locationEdits(cib, placed.whole, request, fresh);
   if ("refused" in bound) return bound;
-  const { class: kind, provider, type } = request.agent;
-  const reference = [kind, provider, type].filter((part) => part !== undefined).join(":");
-  const summary = `"${id}" (${reference}) is added${placed.where}.`;
+  const summary = `"${id}" (${agentOf({ config: primitive })}) is added${placed.where}.`;
   return plan([...placed.edits, ...bound.edits], summary, [
     ...placed.notes,
     ...bound.notes,
@@ -226,7 +234,6 @@ function findGroup(cib: Element, id: string): Refused {
   return "refused" in found ? found : { refused: `"${id}" is not a group.`, code: "not-a-group" };
 }
 
-/** Inserts members into an existing group. */
 export function joinGroup(
   cib: Element,
   { id, before, after }: GroupPlace,
@@ -259,7 +266,9 @@ function locationEdits(
 ): { readonly edits: readonly CibEdit[]; readonly notes: readonly string[] } | Refused {
   if (on.length === 0) return { edits: [], notes: [] };
   if (whole === undefined) {
-    return { refused: `The members of the group "${group?.id}" run together, so --on cannot apply to just one of them.` };
+    return {
+      refused: `The members of the group "${group?.id}" run together, so --on cannot apply to just one of them.`,
+    };
   }
   const names: string[] = [];
   for (const one of on) {
@@ -267,17 +276,13 @@ function locationEdits(
     if ("refused" in node) return node;
     if (!names.includes(node.name)) names.push(node.name);
   }
-  const edits: CibEdit[] = [put(onlyOn(whole, names, fresh))];
+  const edits: CibEdit[] = [putConstraint(onlyOn(whole, names, fresh))];
   const [first = "", ...others] = names;
   const list = names.join(", ");
   if (others.length === 0 || clone !== undefined) return { edits, notes: [`It runs only on ${list}.`] };
   const id = fresh(`${whole}-prefers-${first}`);
-  edits.push(put(element("rsc_location", { id, rsc: whole, node: first, score: PREFERENCE })));
+  edits.push(putConstraint(element("rsc_location", { id, rsc: whole, node: first, score: PREFERENCE })));
   return { edits, notes: [`It runs only on ${list}, and on ${first} whenever it can.`] };
-}
-
-function put(created: Element): CibEdit {
-  return { edit: "put", parent: CONSTRAINTS, element: created };
 }
 
 /** A constraint that bans a resource from all other nodes, including future ones. */

@@ -1,6 +1,7 @@
 // Adjusts a resource's monitors when it becomes promotable or stops being so. A monitor for another role never runs.
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { mapChildren } from "../cib/sections.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import { adviceOf, advisedId } from "./advised-timeouts.ts";
 
@@ -22,7 +23,6 @@ export function withPromotedMonitor(primitive: Element, fresh: (wanted: string) 
   });
 }
 
-/** Removes the roles from the monitors. */
 export function withoutMonitorRoles(primitive: Element): Element {
   return withOperations(primitive, (operations) => {
     const monitors = operations.filter(isMonitor);
@@ -40,8 +40,5 @@ function withOperations(primitive: Element, change: (operations: readonly Elemen
   const section = childNamed(primitive, "operations");
   if (section === undefined) return primitive;
   const next = withChildren(section, change(childrenNamed(section, "op")));
-  return withChildren(
-    primitive,
-    primitive.children.map((child) => (child === section ? next : child)),
-  );
+  return mapChildren(primitive, (child) => (child === section ? next : child));
 }

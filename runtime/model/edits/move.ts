@@ -9,7 +9,7 @@ import { CONSTRAINTS, configSection } from "../cib/sections.ts";
 import type { ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
 import { isTrue } from "../values/text.ts";
-import { type EditResult, findAnyNode, findResource, plan } from "./plan.ts";
+import { type EditResult, findAnyNode, findResource, plan, putConstraint } from "./plan.ts";
 
 export interface MoveOptions {
   /** The target node. Without it, the resource is banned from its current node. */
@@ -58,7 +58,10 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
     const wait = unavailabilityNote(cib, node.name);
     const when = wait === undefined ? "" : ` as soon as ${node.name} is online again`;
     return plan(
-      [...obsolete.filter((each) => each.attributes["id"] !== created.attributes["id"]).map(deletion), put(created)],
+      [
+        ...obsolete.filter((each) => each.attributes["id"] !== created.attributes["id"]).map(deletion),
+        putConstraint(created),
+      ],
       `"${resource}" will run on ${node.name}${untilText(options)}${when}.`,
       [...(wait === undefined ? [] : [wait]), stayNote(resource, options)],
     );
@@ -71,7 +74,7 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
     (location) => location.attributes["id"] === `cli-prefer-${resource}` && nodeOf(location) === from.name,
   );
   return plan(
-    [...preferred.map(deletion), put(created)],
+    [...preferred.map(deletion), putConstraint(created)],
     `"${resource}" will not ${options.promoted ? "be promoted" : "run"} on ${from.name}${untilText(options)}.`,
     [stayNote(resource, options)],
   );
@@ -96,10 +99,6 @@ function unavailabilityNote(cib: Element, name: string): string | undefined {
 
 function hasPermanentStandby(cib: Element, name: string): boolean {
   return isTrue(permanentAttributes(configurationAt(cib, lastWritten(cib)), name).get("standby"));
-}
-
-function put(created: Element): CibEdit {
-  return { edit: "put", parent: CONSTRAINTS, element: created };
 }
 
 function untilText(options: MoveOptions): string {

@@ -8,6 +8,7 @@ import {
   withAttributes,
   withChildren,
 } from "../../kernel/cib/element.ts";
+import { filterChildren } from "../cib/sections.ts";
 import { inheritedOperations } from "../operations.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import { adviceOf, advisedId, type DefaultTimeout, underDefaults } from "./advised-timeouts.ts";
@@ -36,7 +37,6 @@ export interface OperationOwner {
   /** The timeouts that its agent advises. */
   readonly advised: Readonly<Record<string, string>>;
   readonly defaults: DefaultTimeout;
-  /** The operations of its template. */
   readonly template?: readonly Element[];
   readonly fresh: (wanted: string) => string;
 }
@@ -225,14 +225,7 @@ function withCheckLevel(operation: Element, value: string, fresh: OperationOwner
   if ((present?.attributes["value"] ?? "") === value) return operation;
   const kept = operation.children.flatMap((set) => {
     if (set.name !== "instance_attributes" || !set.children.some(isLevel)) return [set];
-    return set.children.every(isLevel)
-      ? []
-      : [
-          withChildren(
-            set,
-            set.children.filter((pair) => !isLevel(pair)),
-          ),
-        ];
+    return set.children.every(isLevel) ? [] : [filterChildren(set, (pair) => !isLevel(pair))];
   });
   if (value === "") return withChildren(operation, kept);
   const id = fresh(`${advisedId(operation.attributes["id"] ?? "", undefined)}-instance_attributes`);

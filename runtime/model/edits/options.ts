@@ -44,7 +44,6 @@ export function readOption(optionTarget: OptionTarget, name: string): string | u
   return plainValues(optionTarget).get(name);
 }
 
-/** The effective values of the plain sets. */
 export function readOptions(optionTarget: OptionTarget): Record<string, string> {
   return Object.fromEntries(plainValues(optionTarget));
 }

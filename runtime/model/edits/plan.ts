@@ -3,7 +3,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath, PathStep } from "../../kernel/messages.ts";
 import { baseId } from "../cib/resources.ts";
-import { configSection, configuredNodes, RESOURCES } from "../cib/sections.ts";
+import { CONSTRAINTS, configSection, configuredNodes, RESOURCES } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { isTrue } from "../values/text.ts";
@@ -58,6 +58,10 @@ export function resourcePlaces(cib: Element): ReadonlyMap<string, ResourcePlace>
   collect(section, RESOURCES, []);
   KNOWN_PLACES.set(section, places);
   return places;
+}
+
+export function putConstraint(element: Element): CibEdit {
+  return { edit: "put", parent: CONSTRAINTS, element };
 }
 
 export function stepTo(element: Element): PathStep {

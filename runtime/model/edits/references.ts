@@ -2,7 +2,7 @@
 
 import { type Element, sameElement, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { CONSTRAINTS, constraintsOf, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
+import { CONSTRAINTS, constraintsOf, mapChildren, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
 
 export function constraintsOn(cib: Element, id: string): string[] {
   return constraintsOf(cib)
@@ -23,10 +23,7 @@ function renamed(constraint: Element, from: string, to: string): Element {
   const sets = own.children.map((set) =>
     set.name !== "resource_set"
       ? set
-      : withChildren(
-          set,
-          set.children.map((ref) => (ref.attributes["id"] === from ? withAttributes(ref, { id: to }) : ref)),
-        ),
+      : mapChildren(set, (ref) => (ref.attributes["id"] === from ? withAttributes(ref, { id: to }) : ref)),
   );
   return withChildren(own, sets);
 }

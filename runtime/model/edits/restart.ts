@@ -4,6 +4,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { baseId, primitivesIn } from "../cib/resources.ts";
+import { historiesOf } from "../status/history.ts";
 import { metaTarget } from "./meta.ts";
 import { setOption } from "./options.ts";
 import { type EditResult, findResource, plan, stepTo } from "./plan.ts";
@@ -45,7 +46,7 @@ export function restartEdits(cib: Element, id: string, moment: string): EditResu
 /** True while a requested restart has not begun. */
 export function isRestartDue(cib: Element, ids: ReadonlySet<string>): boolean {
   return childrenNamed(childNamed(cib, "status"), "node_state").some((state) =>
-    (childNamed(childNamed(state, "lrm"), "lrm_resources")?.children ?? []).some(
+    historiesOf(state).some(
       (resource) =>
         ids.has(baseId(resource.attributes["id"] ?? "")) &&
         resource.children.some(({ attributes }) => attributes["op-digest"] === RESTART_REQUESTED),

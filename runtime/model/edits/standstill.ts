@@ -78,10 +78,7 @@ export function releaseEdits(cib: Element, without: readonly string[] = []): Edi
   return plan([release, ...named, ...away], "All services start where they were.");
 }
 
-/**
- * Marks a node as cleanly down if it has not been seen since the cluster stop. It left nothing running, and both it and its fence device may be without
- * power.
- */
+/** Marks a node as down if it is unseen since the cluster stop: it left nothing running, and it and its fence device may have no power. */
 function awayEdits(cib: Element, id: string): CibEdit[] {
   const incarnation = emptyLifeOf(cib, id);
   const uname = configuredNode(cib, id)?.attributes["uname"];
@@ -92,7 +89,6 @@ function awayEdits(cib: Element, id: string): CibEdit[] {
   return [{ edit: "set", path: [{ name: "status" }, { name: "node_state", id }], attributes }];
 }
 
-/** Deletes the saved placement. */
 export function forgetPlaces(cib: Element): CibEdit[] {
   const constraints = configSection(cib, "constraints");
   return childrenNamed(constraints, "rsc_location")

@@ -10,7 +10,6 @@ import { constraintsOn } from "./references.ts";
 
 const TAGS: CibPath = [{ name: "configuration" }, { name: "tags" }];
 
-/** The members of each tag. */
 export function tagsOf(cib: Element): ReadonlyMap<string, readonly string[]> {
   const tags = childrenNamed(configSection(cib, "tags"), "tag");
   return new Map(tags.map((tag) => [tag.attributes["id"] ?? "", membersOf(tag)]));

@@ -82,7 +82,6 @@ export function silentSlots({ resources, nodes }: ClusterStatus): ReplicaSlot[] 
   });
 }
 
-/** Counts primitives. */
 export function countRunning(resources: readonly ResourceStatus[]): { readonly running: number; readonly all: number } {
   let running = 0;
   let all = 0;

@@ -28,7 +28,6 @@ interface Primitive extends Pick<HistoryContext, "promotable" | "failureTimeoutM
   readonly wantsPromotion: boolean;
 }
 
-/** The cache entry of a top-level resource. */
 interface CachedResource {
   /** The defaults and templates that it was read with. */
   readonly inherited: readonly Element[] | undefined;
@@ -102,7 +101,6 @@ export class Configured {
   readonly connections = new Map<string, Connection>();
   /** The resource tree with everything stopped. */
   readonly tree: ResourceStatus[] = [];
-  /** How many fence devices there are. */
   devices = 0;
 
   static *of(configuration: Configuration): Steps<Configured> {

@@ -6,7 +6,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { ocfResultText } from "../cib/ocf-codes.ts";
-import { baseId } from "../cib/resources.ts";
+import { agentOf, baseId } from "../cib/resources.ts";
 import type { Activity, FailedOperation } from "./schema.ts";
 
 export interface ResourceOnNode {
@@ -88,7 +88,6 @@ export interface HistoryContext {
   readonly fencing: boolean;
 }
 
-/** Reads one <lrm_resource>. */
 export function readHistory(resource: Element, node: string, context: HistoryContext): ResourceOnNode {
   const id = resource.attributes["id"] ?? "";
   const base = baseId(id);
@@ -109,7 +108,6 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
       failures.set(`${entry.operation} ${entry.callId}`, failedOperation(entry, id, node));
     apply(entry, failed, state, context);
   }
-  const { class: agentClass, provider, type } = resource.attributes;
   const activity: Activity = {
     node,
     role: state.role,
@@ -119,7 +117,7 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
     ...given({ degraded: state.degraded }),
     blocked: state.stopFailed && !context.fencing,
   };
-  const agent = [agentClass, provider, type].filter((part) => part !== undefined).join(":");
+  const agent = agentOf({ config: resource });
   const failedOperations = [...failures.values()];
   return { id, base, agent, node, activity, failedOperations, hasFailures, stopFailed: state.stopFailed };
 }
@@ -208,7 +206,6 @@ function failedOperation(entry: Entry, resource: string, node: string): FailedOp
   };
 }
 
-/** The <lrm_resource> elements of a node. */
 export function historiesOf(nodeState: Element): readonly Element[] {
   return childrenNamed(childNamed(childNamed(nodeState, "lrm"), "lrm_resources"), "lrm_resource");
 }

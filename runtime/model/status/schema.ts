@@ -256,7 +256,6 @@ export const MoveSchema = Type.Object({
 });
 export type ResourceMove = Static<typeof MoveSchema>;
 
-/** The transition that the coordinator is running. */
 const TransitionSchema = Type.Object({
   number: Type.Integer(),
   actions: Type.Integer({ description: "In the plan." }),

@@ -2,6 +2,7 @@
 // imported from Pacemaker may contain it.
 
 import { childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import { filterChildren } from "../cib/sections.ts";
 import { ITEMS_A_STEP, type Steps } from "../steps.ts";
 import { Problems } from "../validate/problem.ts";
 import { surveyConfiguration } from "../validate/structure.ts";
@@ -29,10 +30,7 @@ function* withoutSound(section: Element): Steps<Element> {
     if (textsOf([withChildren(section, some)]).length === 0) for (const child of some) sound.add(child);
     yield;
   }
-  return withChildren(
-    section,
-    section.children.filter((child) => !sound.has(child)),
-  );
+  return filterChildren(section, (child) => !sound.has(child));
 }
 
 /** A template's operations must be checked together with those of its users. */

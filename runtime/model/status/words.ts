@@ -56,7 +56,6 @@ export function quorumReason({ quorum: { reason, waitingFor }, localNode = "This
   return `${localNode} started and is waiting for ${waitingFor.join(", ")}. "systole status --full" has the details.`;
 }
 
-/** Cluster-wide warnings. */
 export function clusterRemarks(status: ClusterStatus, isFull = false): Words[] {
   const { quorum, maintenance, fencing } = status;
   const remarks: Words[] = [];

@@ -5,7 +5,6 @@ import { type Element, element, withAttributes, withChildren } from "../../kerne
 import { withoutDropped } from "./dropped-resources.ts";
 import { renamedPair, rewriteWithin, someWithin } from "./rewrite.ts";
 
-/** Prefix of generated ids. */
 const ID_PREFIX = "pcmk__3_10_upgrade-";
 
 const RENAMED_PROPERTIES: Readonly<Record<string, string>> = {
@@ -20,7 +19,6 @@ const OPERATIONS = new Set(["op", "op_defaults"]);
 const REMOVED_CLASSES = new Set(["nagios", "upstart"]);
 const REMOVED_ELEMENTS = new Set(["master", "rkt", "lifetime"]);
 
-/** Obsolete meta attributes. */
 function isRemovedMeta(name: string, set: Element, owner: Element): boolean {
   if (set.name !== "meta_attributes") return false;
   if (name === "restart-type") return RESOURCES.has(owner.name);

@@ -141,10 +141,7 @@ function hasPair(set: Element, name: string | undefined): boolean {
   return set.children.some((pair) => pair.name === "nvpair" && pair.attributes["name"] === name);
 }
 
-/**
- * Adds moved properties to the first set of defaults without a rule, where that has none of the name. Defaults that are
- * there without such a set stay as they are, and the properties are lost: Pacemaker's upgrade loses them too.
- */
+/** Adds moved properties to the first defaults set without a rule, unless it has them. If all sets have rules they are lost, as in Pacemaker. */
 function withDefaults(configuration: Element, name: "rsc_defaults" | "op_defaults", moved: Moved): Element {
   const pairs = moved[name];
   if (pairs.length === 0) return configuration;

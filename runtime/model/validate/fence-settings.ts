@@ -1,10 +1,10 @@
 // Checks fence device settings for likely mistakes: unknown nodes, plugs shared by two nodes, misspelt names.
 
 import { didYouMean } from "../nearest.ts";
-import { parseIsoDuration, parseMilliseconds } from "../values/duration.ts";
 import { readHostMap } from "../values/host-map.ts";
 import { type Problems, shownValue } from "./problem.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
+import { DURATION } from "./values.ts";
 
 const DURATIONS = ["pcmk_settle_time", "pcmk_min_off_time"];
 const SETTINGS = [
@@ -34,7 +34,7 @@ export function checkFenceSettings(survey: Survey, problems: Problems): void {
 
 function checkDuration({ element, place }: Found, name: string, problems: Problems): void {
   const value = element.attributes["value"] ?? "";
-  if (value.startsWith("P") ? parseIsoDuration(value) !== undefined : (parseMilliseconds(value) ?? -1) >= 0) return;
+  if (DURATION.accepts(value)) return;
   problems.add(
     "error",
     "invalid-value",

@@ -95,6 +95,16 @@ const RULES: ElementRule = rule(
   { oneAttributeOf: [["id", "id-ref"]] },
 );
 
+const CLONE = rule(
+  { id: ID },
+  { description: TEXT },
+  { ...OPTION_SETS, ...same("primitive", "group") },
+  {
+    oneChildOf: ["primitive", "group"],
+    once: ["primitive", "group"],
+  },
+);
+
 const CONTAINER = rule(
   { image: NAME },
   {
@@ -180,24 +190,8 @@ const RESOURCES: Readonly<Record<string, ElementRule>> = {
     { ...OPTION_SETS, ...same("primitive") },
     { oneChildOf: ["primitive"] },
   ),
-  clone: rule(
-    { id: ID },
-    { description: TEXT },
-    { ...OPTION_SETS, ...same("primitive", "group") },
-    {
-      oneChildOf: ["primitive", "group"],
-      once: ["primitive", "group"],
-    },
-  ),
-  master: rule(
-    { id: ID },
-    { description: TEXT },
-    { ...OPTION_SETS, ...same("primitive", "group") },
-    {
-      oneChildOf: ["primitive", "group"],
-      once: ["primitive", "group"],
-    },
-  ),
+  clone: CLONE,
+  master: CLONE,
   bundle: rule(
     { id: ID },
     { description: TEXT },

@@ -15,7 +15,6 @@ export const CIB_LIMITS = {
   /** Primitives, groups, clones, bundles and templates. */
   resources: 20_000,
   constraints: 100_000,
-  /** Instances of one clone. */
   cloneInstances: 10_000,
   /** Replicas of one bundle, each of which is also a node. */
   bundleReplicas: 1_000,

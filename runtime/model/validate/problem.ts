@@ -8,7 +8,6 @@ export interface Problem {
   readonly severity: "error" | "warning";
   /** Such as duplicate-id, unknown-element, dangling-reference. */
   readonly code: string;
-  /** Name of the element. */
   readonly element: string;
   readonly id?: string;
   /** An XPath: `/cib/configuration/resources/primitive[@id='web']`. */

@@ -7,6 +7,7 @@ import { didYouMean } from "../nearest.ts";
 import { type ElementRule, GRAMMAR } from "./grammar.ts";
 import { CIB_LIMITS } from "./limits.ts";
 import type { Place, Problems } from "./problem.ts";
+import { shownValue } from "./problem.ts";
 import { ID, type ValueKind } from "./values.ts";
 
 export interface Found {
@@ -15,7 +16,6 @@ export interface Found {
   readonly parent: Found | undefined;
 }
 
-/** An attribute that names another element. */
 export interface FoundReference {
   readonly place: Place;
   readonly attribute: string;
@@ -127,12 +127,7 @@ function checkAttributes(found: Found, rule: ElementRule, survey: Survey, proble
   }
   for (const group of rule.oneAttributeOf ?? []) {
     if (group.every((name) => element.attributes[name] === undefined)) {
-      problems.add(
-        "error",
-        "missing-attribute",
-        place,
-        `One of the attributes ${group.join(", ")} is required.`,
-      );
+      problems.add("error", "missing-attribute", place, `One of the attributes ${group.join(", ")} is required.`);
     }
   }
   if (element.attributes["id-ref"] !== undefined && element.attributes["id"] !== undefined) {
@@ -199,9 +194,8 @@ function checkValue(
 
 /** `kind="Optionl" is not one of …`, with a suggestion. */
 export function invalidValueText(name: string, value: string, kind: ValueKind): string {
-  const shown = value.length > 80 ? `${value.slice(0, 80)}…` : value;
   const hint = kind.words === undefined ? "" : didYouMean(value, kind.words);
-  return `${name}="${shown}" is not ${kind.wanted}.${hint}`;
+  return `${shownValue(name, value)} is not ${kind.wanted}.${hint}`;
 }
 
 const NESTED_CLONE =

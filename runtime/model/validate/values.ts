@@ -89,7 +89,6 @@ export const INSTANT: ValueKind = {
   accepts: (value) => parseInstant(value) !== undefined,
 };
 
-/** A field of a date_spec. */
 export const CALENDAR_RANGE: ValueKind = {
   wanted: 'a number or a range, such as "9" or "9-17". For several of them write several date expressions',
   accepts: (value) => parseRange(value) !== undefined,

@@ -6,10 +6,7 @@ import { leadingInteger } from "./score.ts";
 /** The longest interval that the history can hold: an unsigned 32-bit number of milliseconds. */
 export const MAX_INTERVAL_MS = 4_294_967_295;
 
-/**
- * Pacemaker reads only a unit's prefix, so "5milliseconds" and "5months" are both 5 minutes. Only the spellings that it reads correctly are accepted here;
- * validation reports the others.
- */
+/** Only the spellings that Pacemaker reads correctly. It looks at the prefix alone, so "5milliseconds" and "5months" would be 5 minutes. */
 const UNITS_MS: readonly (readonly [unit: RegExp, milliseconds: number])[] = [
   [/^(s|secs?|seconds?)?$/, 1000],
   [/^(ms|msecs?)$/, 1],

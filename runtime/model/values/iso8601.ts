@@ -19,10 +19,7 @@ export interface CalendarFields {
   readonly weekDay: number;
 }
 
-/**
- * A time zone's offset from UTC in minutes: a constant, or a function of the instant for zones with daylight saving time, since a rule may refer to an
- * instant across a transition.
- */
+/** A zone's offset from UTC in minutes. With daylight saving time it is a function, since a rule may refer to an instant across a transition. */
 export type ZoneOffset = number | ((epochSeconds: number) => number);
 
 export function zoneMinutesAt(zone: ZoneOffset, epochSeconds: number): number {
@@ -158,19 +155,12 @@ export function parseZonedInstant(text: string, local: ZoneOffset = 0): ZonedIns
   return { epochSeconds: instantOfClock(days * DAY_SECONDS + clock.seconds, zone), zoneMinutes: zone };
 }
 
-/**
- * Parses an ISO 8601 date with optional time and zone ("2005-020T12:30", "2026-11-22 08:00:00Z") to epoch seconds; undefined if invalid. A time without a
- * zone is in `local`; a date alone is midnight UTC.
- */
+/** Parses "2005-020T12:30" or "2026-11-22 08:00:00Z" to epoch seconds. A time without a zone is in `local`; a date alone is midnight UTC. */
 export function parseInstant(text: string, local: ZoneOffset = 0): number | undefined {
   return parseZonedInstant(text, local)?.epochSeconds;
 }
 
-/**
- * An instant later by a duration, by the calendar of its zone: the same day of the year some years later (so a leap day
- * moves the date), then the same day of the month some months later (or the month's last), then days, at the same hour by
- * the clocks of the zone, then seconds.
- */
+/** Adds by the zone's calendar: years (same day of the year), months (same or last day of the month), days (same local time), then seconds. */
 export function addDuration({ epochSeconds, zoneMinutes }: ZonedInstant, duration: CalendarDuration): number {
   const local = epochSeconds + zoneMinutesAt(zoneMinutes, epochSeconds) * 60;
   const day = Math.floor(local / DAY_SECONDS);

@@ -7,7 +7,6 @@ import { type Anchor, isWordCharacter, runProgram, type Step } from "./pattern/p
 
 /** Maximum program size, with counted repetitions expanded. */
 export const MAX_STEPS = 10_000;
-/** Maximum nesting of groups. */
 const MAX_DEPTH = 100;
 
 export interface Pattern {

@@ -3,7 +3,6 @@
 
 export const INFINITY = 1_000_000;
 
-/** The scores of the node health colours. */
 export interface HealthColors {
   readonly red: number;
   readonly yellow: number;

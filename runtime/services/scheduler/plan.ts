@@ -48,7 +48,6 @@ export function planCluster(cluster: Cluster): void {
   collectGraph(cluster);
 }
 
-/** Applies node-health-strategy as location scores. */
 function applyHealth(cluster: Cluster): void {
   const { healthStrategy: strategy, healthBase, colors } = cluster.properties;
   if (strategy === "none") return;

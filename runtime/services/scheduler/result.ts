@@ -25,7 +25,6 @@ export interface ScheduleOptions {
 
 export type PlacedRole = "Stopped" | "Started" | "Unpromoted" | "Promoted";
 
-/** The assignment of one resource instance. */
 export interface Placement {
   /** Instance id: the primitive's id, with `:N` for clone instances. */
   readonly resource: string;
@@ -51,7 +50,6 @@ export interface PlannedAction {
   readonly reason?: string;
 }
 
-/** An error or warning about the CIB. */
 export interface Problem {
   readonly severity: "error" | "warning";
   readonly code: string;
@@ -65,7 +63,6 @@ export interface ScoreLine {
   /** The assignment step that produced it. */
   readonly step: "primitive" | "group" | "clone" | "bundle" | "promotion";
   readonly resource: string;
-  /** Node name. */
   readonly node: string;
   /** -1000000 … 1000000, where the ends mean never and always. */
   readonly score: number;
@@ -76,7 +73,6 @@ export interface CapacityLine {
   readonly step: "original" | "used" | "remaining";
   /** The resource, for what is used. */
   readonly resource?: string;
-  /** Node name. */
   readonly node: string;
   /** Names and amounts (`utilization`), in the order in which they were read. */
   readonly amounts: readonly (readonly [name: string, amount: string])[];
@@ -108,7 +104,6 @@ export interface Reason extends Cause {
   readonly because?: readonly Reason[];
 }
 
-/** A prerequisite action. */
 export interface WaitExplanation {
   readonly operation: string;
   readonly operationKey: string;
@@ -130,7 +125,6 @@ export interface ActionExplanation {
   readonly waitsFor: readonly WaitExplanation[];
 }
 
-/** One reason's contribution to a score. */
 export interface ScoreStep {
   /** The delta, or ±INFINITY. */
   readonly change: number;

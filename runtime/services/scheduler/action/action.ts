@@ -27,7 +27,6 @@ export function isShared(meta: ActionMeta): boolean {
   return meta === EXPECT_STOPPED || meta === EXPECT_PROMOTED;
 }
 
-/** Sets a probe's expected result. */
 export function expectResult(action: Action, result: "stopped" | "promoted"): void {
   const shared = result === "stopped" ? EXPECT_STOPPED : EXPECT_PROMOTED;
   if (action.meta === undefined) action.meta = shared;

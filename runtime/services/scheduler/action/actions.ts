@@ -120,7 +120,6 @@ function updateOptional(action: Action, optional: boolean): void {
   }
 }
 
-/** The effective no-quorum-policy for a resource. */
 function quorumPolicyFor(cluster: Cluster, resource: Resource): NoQuorumPolicy {
   const policy = cluster.properties.noQuorumPolicy;
   if (cluster.quorate) return "ignore";
@@ -201,7 +200,6 @@ export function pseudoAction(cluster: Cluster, name: string): Action {
   return action;
 }
 
-/** A pseudo-action of a group, clone or bundle. */
 export function resourcePseudoAction(
   cluster: Cluster,
   resource: Resource,
@@ -327,7 +325,6 @@ export function triggerUnfencing(
   }
 }
 
-/** The remote node of a connection resource. */
 export function remoteNodeOf(cluster: Cluster, connection: Resource): Node | undefined {
   return connection.remoteConnection ? findNode(cluster, connection.id) : undefined;
 }

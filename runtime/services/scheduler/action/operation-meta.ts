@@ -260,7 +260,6 @@ function explicitOnFail(cluster: Cluster, resource: Resource, value: string | un
   }
 }
 
-/** The effective on-fail policy of an operation. */
 export function onFailOf(
   cluster: Cluster,
   resource: Resource,

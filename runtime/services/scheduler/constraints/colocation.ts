@@ -187,7 +187,6 @@ function unpackSimple(
   });
 }
 
-/** Colocates the members of one set. */
 function colocateSet(cluster: Cluster, id: string, set: Element, whole: number, influence: string | undefined): void {
   const { id: setId = id, score: scoreText, role, ordering, sequential } = set.attributes;
   const score = scoreText === undefined ? whole : parseScore(scoreText, cluster.properties.colors);

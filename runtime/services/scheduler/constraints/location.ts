@@ -178,7 +178,6 @@ export function applyLocation(resource: Resource, location: Location): void {
   }
 }
 
-/** Applies all location constraints, newest first. */
 export function applyLocations(cluster: Cluster): void {
   for (let i = cluster.locations.length - 1; i >= 0; i -= 1) {
     const location = cluster.locations[i];

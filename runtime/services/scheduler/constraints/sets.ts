@@ -13,7 +13,6 @@ export function constraintResource(cluster: Cluster, id: string | undefined): Re
   return undefined;
 }
 
-/** Reports an ignored constraint. */
 export function ignoreConstraint(
   cluster: Cluster,
   id: string | undefined,
@@ -90,11 +89,7 @@ function expandTags(cluster: Cluster, constraint: Element, sets: readonly Elemen
   return result;
 }
 
-/**
- * Converts a tag or template to a set.
- * @param alsoSingle convert a single resource too, because the other side became a set
- * @returns the set, "plain" if nothing needs to change, or undefined for an unknown name
- */
+/** Converts a tag or template (with `alsoSingle`, also a resource) to a set. "plain" if nothing changes; undefined for an unknown name. */
 export function nameAsSet(
   cluster: Cluster,
   constraint: Element,

@@ -281,7 +281,6 @@ function lastFailed(cluster: Cluster, resource: Resource, node?: Node): FailedOp
   );
 }
 
-/** The agent's exit reason and the kind of failure. */
 function formatError({ operation }: FailedOperation): string {
   const { result, status, element } = operation;
   const kind = status === TIMED_OUT ? "timed out" : ocfResultText(result ?? -1);

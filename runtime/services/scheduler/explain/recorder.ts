@@ -53,7 +53,6 @@ export interface Contribution {
   readonly reason: Reason;
 }
 
-/** The outcome of an assignment. */
 export interface Choice {
   readonly node: Node | undefined;
   /** Absent when the best score alone decided. */
@@ -74,7 +73,6 @@ export class Recorder implements ReasonRecorder {
   /** Memoized causes. */
   readonly causes = new Map<Action, Reason>();
   readonly impossible = new Map<Action, Reason[]>();
-  /** Resources whose parameters have changed. */
   readonly changed = new Map<Resource, ParameterChange>();
   /** Contributions to an instance's promotion priority, besides its promotion score. */
   readonly #promotionReasons = new Map<Resource, Reason[]>();

@@ -128,7 +128,6 @@ function withRemedy(cib: Element, wanted: readonly InstanceExplanation[], search
 
 const UNFIXABLE: ReadonlySet<string> = new Set(["remote-node", "bundle-node", "container"]);
 
-/** The goals worth searching for. */
 function goalsOf(cib: Element, one: InstanceExplanation, each: NodeExplanation, isNodeNamed: boolean): Goal[] {
   // A bundle's implicit resources are not in the CIB, and a node's type cannot be changed.
   if ("refused" in findResource(cib, one.resource)) return [];

@@ -205,7 +205,6 @@ function nodeLines(instance: InstanceReport, { names, node, text }: NodeGroup, o
   return lines;
 }
 
-/** A remedy and its side effects. */
 interface ChangeText {
   readonly text: string;
   readonly besides?: string;

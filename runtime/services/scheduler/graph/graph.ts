@@ -204,7 +204,6 @@ function primitiveOf(resource: Resource): GraphPrimitive {
   return resource.exported;
 }
 
-/** The resource as the executor identifies it. */
 function makePrimitive(resource: Resource): GraphPrimitive {
   const { historyId: known, configId, meta } = resource;
   let { id } = resource;

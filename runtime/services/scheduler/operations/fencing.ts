@@ -33,7 +33,7 @@ export function scheduleFencing(cluster: Cluster): void {
     let fencing: Action | undefined;
     if (managed && node.unclean && canFence(cluster, node)) {
       fencing = fenceAction(cluster, node, undefined, false, "node is unclean", false);
-      orderVsFencing(cluster, fencing);
+      for (const resource of cluster.resources) orderResource(cluster, resource, fencing);
       if (node === cluster.coordinator) coordinatorDown = fencing;
       else {
         const [newest] = fencings;
@@ -115,14 +115,10 @@ function fenceGuest(cluster: Cluster, node: Node): void {
   } else if (node.remote !== undefined) {
     orderActions(newestAction(node.remote, "stop", undefined), fencing, Order.Ordered);
   }
-  orderVsFencing(cluster, fencing);
-}
-
-/** Starts wait for the fencing; stops on the target are implied by it. */
-function orderVsFencing(cluster: Cluster, fencing: Action): void {
   for (const resource of cluster.resources) orderResource(cluster, resource, fencing);
 }
 
+/** Starts wait for the fencing; stops on the target are implied by it. */
 function orderResource(cluster: Cluster, resource: Resource, fencing: Action): void {
   if (resource.children.length > 0) {
     for (const child of resource.children) orderResource(cluster, child, fencing);

@@ -291,7 +291,6 @@ function newPostNotification(cluster: Cluster, resource: Resource, node: Node, d
 
 const CHANGES = new Set(["start", "stop", "promote", "demote"]);
 
-/** Creates the notifications for one operation. */
 function createFor(cluster: Cluster, resource: Resource, data: NotifyData): void {
   if (resource.children.length > 0) {
     for (const child of resource.children) createFor(cluster, child, data);

@@ -93,11 +93,7 @@ function stayIfEqual(resource: Resource, nodes: readonly Node[], best: Node): No
   return chosen;
 }
 
-/**
- * Assigns a resource and its descendants to a node, or to none, which stops it if `stopIfFail`.
- * @param force assign even to a banned node
- * @returns whether the assignment changed
- */
+/** Assigns a resource tree to a node (even a banned one, with `force`), or to none, which stops it if `stopIfFail`. True if that is a change. */
 export function assign(
   cluster: Cluster,
   resource: Resource,

@@ -51,7 +51,6 @@ function canInterleave(colocation: Colocation): boolean {
   return dependent.methods.maxPerNode(dependent) === primary.methods.maxPerNode(primary);
 }
 
-/** Applies a colocation whose primary is a clone. */
 export function applyWithClone(
   cluster: Cluster,
   dependent: Resource,

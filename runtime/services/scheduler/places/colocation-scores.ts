@@ -83,7 +83,6 @@ export function colocationAffects(
   return "location";
 }
 
-/** Applies a colocation between two primitives. */
 export function applyToPrimitive(
   cluster: Cluster,
   dependent: Resource,
@@ -246,11 +245,7 @@ function addMatching(
   return result;
 }
 
-/**
- * Adds the preferences of a resource, and of those colocated with it, to a table.
- * @param nodes the table, or undefined to start from the source's own
- * @returns the new table, or the old one if nothing was added
- */
+/** Adds the preferences of `source` and its colocated resources to `nodes` (by default its own table). Copies the table if it changes. */
 export function addColocatedScores(
   cluster: Cluster,
   source: Resource,

@@ -29,10 +29,7 @@ function stillAllowed(instance: Resource, node: Node | undefined): boolean {
   return scoreOf(instance.allowed, node) >= 0;
 }
 
-/**
- * Orders instances for assignment: the one with the most to lose goes first.
- * @param scoreCache colocation scores, cached during one sort
- */
+/** Orders instances for assignment: the one with the most to lose goes first. `scoreCache` lasts for one sort. */
 export function compareInstances(one: Resource, other: Resource, scoreCache: Map<Resource, number>): number {
   const [left, right] = [one.methods.activeNode(one), other.methods.activeNode(other)];
   if (left.all > 0 && right.all > 0 && left.all !== right.all) return left.all - right.all;

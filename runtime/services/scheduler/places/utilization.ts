@@ -51,10 +51,7 @@ function fits(node: Node, needed: ReadonlyMap<string, string>): boolean {
   return true;
 }
 
-/**
- * Bans a resource from nodes with too little capacity for it and its colocated resources.
- * @returns the node with the most capacity, if none fits them all
- */
+/** Bans the nodes that are too small for a resource and its colocated resources. If none fits them all, returns the largest. */
 export function banInsufficientCapacity(cluster: Cluster, resource: Resource): Node | undefined {
   if (cluster.properties.placement === "default") return undefined;
   const together = resource.methods.colocated(resource, undefined, []);

@@ -8,7 +8,7 @@ import { integerAtLeast } from "../state/attributes.ts";
 import { add, emptyTable, has, insert } from "../state/node-table.ts";
 import { type Cluster, type Node, ProbeMode, type Replica, type Resource } from "../state/state.ts";
 import { findNode } from "../state/tree.ts";
-import { limitedInstances } from "./instance-limits.ts";
+import { limitedInstances, reportError } from "./instance-limits.ts";
 import { connectionElement, createNode } from "./nodes.ts";
 
 const REMOTE_PORT = "3121";
@@ -48,10 +48,6 @@ interface BundleSpec {
   readonly mounts: Mount[];
   readonly primitive: Element | undefined;
   hostOptions: string;
-}
-
-function problem(cluster: Cluster, code: string, id: string, text: string): void {
-  cluster.problems.push({ severity: "error", code, element: id, text });
 }
 
 /** Returns false if the bundle is invalid. */
@@ -100,7 +96,7 @@ function readSpec(cluster: Cluster, bundle: Resource): BundleSpec | undefined {
   const docker = childNamed(bundle.config, "docker");
   const container = docker ?? childNamed(bundle.config, "podman");
   if (container === undefined) {
-    problem(
+    reportError(
       cluster,
       "bundle-without-container",
       bundle.id,
@@ -117,7 +113,7 @@ function readSpec(cluster: Cluster, bundle: Resource): BundleSpec | undefined {
   const controlPort = network?.attributes["control-port"];
   const primitive = childNamed(bundle.config, "primitive");
   if (primitive !== undefined && addressStart === undefined && controlPort === undefined) {
-    problem(
+    reportError(
       cluster,
       "bundle-without-network",
       bundle.id,

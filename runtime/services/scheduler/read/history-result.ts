@@ -303,7 +303,6 @@ function applyPending(entry: HistoryEntry): void {
   resource.pendingNode = node;
 }
 
-/** Updates the role after a successful operation. */
 function updateRole(entry: HistoryEntry, result: number): void {
   const { state, operation } = entry;
   const { resource } = state;

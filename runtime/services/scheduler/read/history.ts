@@ -212,7 +212,6 @@ function markProbed(resource: Resource, node: Node): void {
   }
 }
 
-/** Acts on a resource's final state on a node. */
 function applyResourceState(state: HistoryState): void {
   const { cluster, resource, node } = state;
   const active = resource.role > Role.Stopped;

@@ -1,7 +1,11 @@
-// Caps the instances of a clone or bundle, so that a typo cannot exhaust memory.
+// Reports configuration errors found while unpacking, and caps instance counts so that a typo cannot exhaust memory.
 
 import { CIB_LIMITS } from "../../../model/validate/limits.ts";
 import type { Cluster, Resource } from "../state/state.ts";
+
+export function reportError(cluster: Cluster, code: string, element: string, text: string): void {
+  cluster.problems.push({ severity: "error", code, element, text });
+}
 
 export function limitedInstances(cluster: Cluster, resource: Resource, option: string, count: number): number {
   const limit = option === "replicas" ? CIB_LIMITS.bundleReplicas : CIB_LIMITS.cloneInstances;

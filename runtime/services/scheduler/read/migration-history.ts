@@ -60,10 +60,7 @@ function unknownOn(cluster: Cluster, resource: Resource, nodeName: string): bool
   );
 }
 
-/**
- * Whether `one` came after `other`, which may be on another node. Transition numbers of one coordinator are exact; timestamps are whole seconds from two
- * clocks.
- */
+/** Compares across nodes too. Transition numbers of one coordinator are exact; timestamps are whole seconds from two clocks. */
 function isNewer(one: HistoryOperation, other: HistoryOperation): boolean {
   const [later, earlier] = [parseTransitionKey(one.transitionKey ?? ""), parseTransitionKey(other.transitionKey ?? "")];
   const areOfOne = later !== undefined && later.coordinator === earlier?.coordinator;

@@ -2,30 +2,25 @@
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
-import { INFINITY } from "../../../model/values/score.ts";
 import { parseBoolean } from "../../../model/values/text.ts";
-import type { Cause, GraphPrimitive } from "../../transition.ts";
-import { emptyTable } from "../state/node-table.ts";
-import {
-  type Action,
-  type ActionList,
-  type BundleData,
-  type CloneData,
-  type Cluster,
-  type Colocation,
-  type GroupData,
-  type Location,
-  type Methods,
-  type MultipleActive,
-  type Node,
-  type NodeTable,
-  type OperationConfig,
-  type OperationMeta,
-  type Ordering,
-  type Resource,
-  Role,
-  type TicketConstraint,
-  type Variant,
+import { ResourceFacts } from "../state/facts.ts";
+import type {
+  Action,
+  ActionList,
+  BundleData,
+  CloneData,
+  Cluster,
+  Colocation,
+  GroupData,
+  Location,
+  Methods,
+  Node,
+  OperationConfig,
+  OperationMeta,
+  Ordering,
+  Resource,
+  TicketConstraint,
+  Variant,
 } from "../state/state.ts";
 
 function readOperations(cluster: Cluster, config: Element): OperationConfig[] {
@@ -48,7 +43,7 @@ function readOperations(cluster: Cluster, config: Element): OperationConfig[] {
 }
 
 /** Initialises every field, so that all resources have the same hidden class. */
-export class NewResource implements Resource {
+export class NewResource extends ResourceFacts implements Resource {
   readonly cluster: Cluster;
   readonly id: string;
   readonly configId: string;
@@ -67,59 +62,14 @@ export class NewResource implements Resource {
   utilization: Map<string, string> = new Map();
   parameters: ReadonlyMap<string, string> | undefined = undefined;
   parametersByNode: Map<Node | undefined, ReadonlyMap<string, string>> | undefined = undefined;
-  managed = false;
-  blocked = false;
-  removed = false;
-  removedLaunched = false;
-  unique = false;
-  notify = false;
-  fenceDevice = false;
-  critical = false;
-  promotable = false;
-  migratable = false;
-  maintenance = false;
-  remoteConnection = false;
-  nestingAllowed = false;
-  replicaContainer = false;
-  exclusiveProbes = false;
-  needsQuorum = false;
-  needsFencing = false;
-  needsUnfencing = false;
-  ignoreFailure = false;
-  failed = false;
-  stopIfFailed = false;
-  stopUnexpected = false;
-  startPending = false;
-  reload = false;
-  restarting = false;
-  unassigned = true;
-  assigning = false;
-  updatingNodes = false;
-  priority: number = 0;
-  promotionPriority: number = 0;
-  stickiness: number = 0;
-  banAfterFailures: number = INFINITY;
-  failureExpirationMs: number = 0;
-  remoteReconnectMs: number = 0;
-  multipleActive: MultipleActive = "stop_start";
-  position: number = 0;
-  role: Role = Role.Stopped;
-  nextRole: Role = Role.Unknown;
-  historyId: string | undefined = undefined;
   activeNodes: Node[] = [];
   assigned: Node | undefined = undefined;
-  assignedScore: number = 0;
-  allowed: NodeTable = emptyTable();
-  probed: Uint8Array | undefined = undefined;
-  probedCount: number = 0;
-  pendingAction: string | undefined = undefined;
   pendingNode: Node | undefined = undefined;
   partialMigrationSource: Node | undefined = undefined;
   partialMigrationTarget: Node | undefined = undefined;
   danglingMigrationSources: Node[] = [];
   halfMigrated = false;
   lockNode: Node | undefined = undefined;
-  lockTime: number = 0;
   launcher: Resource | undefined = undefined;
   launched: Resource[] = [];
   actions: Action[] = [];
@@ -132,8 +82,6 @@ export class NewResource implements Resource {
   clone: CloneData | undefined = undefined;
   group: GroupData | undefined = undefined;
   bundle: BundleData | undefined = undefined;
-  causes: Cause[] = [];
-  exported: GraphPrimitive | undefined = undefined;
 
   constructor(
     cluster: Cluster,
@@ -143,6 +91,7 @@ export class NewResource implements Resource {
     parent: Resource | undefined,
     instance: string | undefined,
   ) {
+    super();
     cluster.nextSerial += 1;
     this.id = instance === undefined ? configId : `${configId}:${instance}`;
     this.configId = configId;

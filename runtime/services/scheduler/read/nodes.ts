@@ -9,7 +9,6 @@ import { ruleInput } from "../state/attributes.ts";
 import { type Cluster, type Node, ProbeMode } from "../state/state.ts";
 import { findNode, nodeAttribute } from "../state/tree.ts";
 
-/** Creates a node and indexes it. */
 export function createNode(cluster: Cluster, id: string, name: string, remoteKind: boolean, score: number): Node {
   const node: Node = {
     index: cluster.nodes.length,
@@ -133,7 +132,6 @@ export function isRemoteConnection(config: Element): boolean {
   );
 }
 
-/** The settings of an implicit connection resource. */
 export interface ConnectionSpec {
   readonly name: string;
   readonly container?: string | undefined;
@@ -195,10 +193,7 @@ function guestSpec(config: Element): ConnectionSpec | undefined {
   };
 }
 
-/**
- * Creates the remote and guest nodes.
- * @returns the guests' implicit connections, to be unpacked like configured resources
- */
+/** Creates the remote and guest nodes. Returns the guests' implicit connections, to be unpacked like configured resources. */
 export function unpackRemoteNodes(cluster: Cluster, resources: Element | undefined): Element[] {
   const created: Element[] = [];
   const ensure = (name: string) => {

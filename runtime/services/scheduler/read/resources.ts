@@ -13,7 +13,7 @@ import { parseRole } from "../state/roles.ts";
 import { type Cluster, type MultipleActive, type Resource, Role, Variant } from "../state/state.ts";
 import { findNode, isClone, topResource } from "../state/tree.ts";
 import { unpackBundle } from "./bundle.ts";
-import { limitedInstances } from "./instance-limits.ts";
+import { limitedInstances, reportError } from "./instance-limits.ts";
 import { NewResource } from "./new-resource.ts";
 import { assumeUnseen, isRemoteConnection } from "./nodes.ts";
 import { expandTemplate } from "./templates.ts";
@@ -25,17 +25,13 @@ const VARIANTS: Readonly<Record<string, Variant>> = {
   bundle: Variant.Bundle,
 };
 
-function problem(cluster: Cluster, code: string, id: string, text: string): void {
-  cluster.problems.push({ severity: "error", code, element: id, text });
-}
-
 /** Unpacks <resources> and the guests' implicit connections, and sorts them by priority. */
 export function unpackResources(cluster: Cluster, section: Element | undefined, created: readonly Element[]): void {
   const existing = new Set<string>();
   for (const config of [...(section?.children ?? []), ...created]) {
     const { id } = config.attributes;
     if (!id) {
-      problem(
+      reportError(
         cluster,
         "resource-without-id",
         config.name,
@@ -61,7 +57,6 @@ export function unpackResources(cluster: Cluster, section: Element | undefined, 
   numberResources(cluster);
 }
 
-/** Sets each top-level resource's `position`. */
 export function numberResources(cluster: Cluster): void {
   for (let i = 0; i < cluster.resources.length; i += 1) {
     const resource = cluster.resources[i];
@@ -78,7 +73,7 @@ function linkLauncher(cluster: Cluster, resource: Resource): void {
   if (id === undefined || id === resource.id) return;
   const launcher = cluster.resourcesById.get(id)?.[0];
   if (launcher === undefined) {
-    problem(
+    reportError(
       cluster,
       "container-unknown",
       resource.id,
@@ -99,10 +94,7 @@ export function linkRemoteNode(cluster: Cluster, resource: Resource): void {
   else node.attributes.set("#kind", "container");
 }
 
-/**
- * Unpacks a resource and its descendants.
- * @param instance the number of the clone instance that it belongs to
- */
+/** Unpacks a resource and its descendants. `instance` is the number of the clone instance that it belongs to. */
 export function unpackResource(
   cluster: Cluster,
   original: Element,
@@ -115,7 +107,7 @@ export function unpackResource(
   const merged = withOwnReferences(cluster, expanded);
   const variant = VARIANTS[merged.name];
   if (variant === undefined) {
-    problem(
+    reportError(
       cluster,
       "resource-kind-unknown",
       configId,
@@ -254,7 +246,7 @@ export function targetRoleOf(cluster: Cluster, resource: Resource): Role | undef
   if (value === undefined || value.toLowerCase() === "started" || value.toLowerCase() === "default") return undefined;
   const role = parseRole(value);
   if (role === Role.Unknown) {
-    problem(
+    reportError(
       cluster,
       "target-role-invalid",
       resource.id,
@@ -299,7 +291,7 @@ function unpackPrimitive(cluster: Cluster, resource: Resource): boolean {
     clearUnique(resource);
   }
   if (resource.resourceClass?.toLowerCase() !== "ocf" && top.promotable) {
-    problem(
+    reportError(
       cluster,
       "agent-not-promotable",
       resource.id,
@@ -331,7 +323,7 @@ function unpackGroup(cluster: Cluster, resource: Resource, instance: string | un
     if (member !== undefined) resource.children.push(member);
   }
   if (resource.children.length === 0) {
-    problem(cluster, "group-empty", resource.id, `Group "${resource.id}" has no members, so it is ignored.`);
+    reportError(cluster, "group-empty", resource.id, `Group "${resource.id}" has no members, so it is ignored.`);
     return false;
   }
   return true;
@@ -348,7 +340,7 @@ function unpackClone(cluster: Cluster, resource: Resource): boolean {
   };
   const template = resource.config.children.find((child) => child.name === "primitive" || child.name === "group");
   if (template === undefined) {
-    problem(cluster, "clone-empty", resource.id, `Clone "${resource.id}" has nothing to clone, so it is ignored.`);
+    reportError(cluster, "clone-empty", resource.id, `Clone "${resource.id}" has nothing to clone, so it is ignored.`);
     return false;
   }
   let cloneNodeMax = integer(["clone-node-max"], 1);

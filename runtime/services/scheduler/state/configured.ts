@@ -3,7 +3,6 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Role } from "./kinds.ts";
 
-/** A configured operation (op). */
 export interface OperationConfig {
   readonly element: Element;
   readonly id: string | undefined;
@@ -34,7 +33,6 @@ export interface TicketConstraint {
 
 /** A rule of a location constraint, or a set of another constraint. */
 export interface PartOfConstraint {
-  /** Id of the constraint. */
   readonly constraint: string;
   /** For a rule; absent if none of its dates lies ahead. */
   readonly changesInSeconds?: number;

@@ -1,8 +1,9 @@
 // The parts of the working state that refer to no nodes, resources or actions.
 
+import { INFINITY } from "../../../model/values/score.ts";
 import type { Cause, GraphPrimitive } from "../../transition.ts";
 import type { FailureCount, HistoryResource, OperationDigests } from "./history-records.ts";
-import type { MultipleActive, ProbeMode, Role } from "./kinds.ts";
+import { type MultipleActive, type ProbeMode, Role } from "./kinds.ts";
 
 /** A resource's allowed nodes and their scores, as arrays by node index. */
 export interface NodeTable {
@@ -37,7 +38,6 @@ export interface NodeFacts {
   remoteFenced: boolean;
   remoteMaintenance: boolean;
   unpacked: boolean;
-  /** The number of resources assigned here. */
   assignedCount: number;
   /** Sum of the priorities of what is active here (priority-fencing-delay). */
   priority: number;
@@ -48,63 +48,62 @@ export interface NodeFacts {
   readonly digests: Map<string, OperationDigests>;
 }
 
-export interface ResourceFacts {
-  managed: boolean;
-  blocked: boolean;
-  removed: boolean;
-  removedLaunched: boolean;
-  unique: boolean;
-  notify: boolean;
-  fenceDevice: boolean;
-  critical: boolean;
-  promotable: boolean;
-  migratable: boolean;
-  maintenance: boolean;
-  remoteConnection: boolean;
-  nestingAllowed: boolean;
-  replicaContainer: boolean;
-  exclusiveProbes: boolean;
-  needsQuorum: boolean;
-  needsFencing: boolean;
-  needsUnfencing: boolean;
-  ignoreFailure: boolean;
-  failed: boolean;
-  stopIfFailed: boolean;
-  stopUnexpected: boolean;
-  startPending: boolean;
-  reload: boolean;
-  restarting: boolean;
-  unassigned: boolean;
-  assigning: boolean;
-  updatingNodes: boolean;
+export class ResourceFacts {
+  managed = false;
+  blocked = false;
+  removed = false;
+  removedLaunched = false;
+  unique = false;
+  notify = false;
+  fenceDevice = false;
+  critical = false;
+  promotable = false;
+  migratable = false;
+  maintenance = false;
+  remoteConnection = false;
+  nestingAllowed = false;
+  replicaContainer = false;
+  exclusiveProbes = false;
+  needsQuorum = false;
+  needsFencing = false;
+  needsUnfencing = false;
+  ignoreFailure = false;
+  failed = false;
+  stopIfFailed = false;
+  stopUnexpected = false;
+  startPending = false;
+  reload = false;
+  restarting = false;
+  unassigned = true;
+  assigning = false;
+  updatingNodes = false;
 
-  priority: number;
-  promotionPriority: number;
-  stickiness: number;
-  banAfterFailures: number;
-  failureExpirationMs: number;
-  remoteReconnectMs: number;
-  multipleActive: MultipleActive;
+  priority = 0;
+  promotionPriority = 0;
+  stickiness = 0;
+  banAfterFailures = INFINITY;
+  failureExpirationMs = 0;
+  remoteReconnectMs = 0;
+  multipleActive: MultipleActive = "stop_start";
   /** Index among the top-level resources, to find the first of several with one name. */
-  position: number;
+  position = 0;
 
-  role: Role;
-  nextRole: Role;
+  role: Role = Role.Stopped;
+  nextRole: Role = Role.Unknown;
   /** Its id in the history, if that differs. */
-  historyId: string | undefined;
+  historyId: string | undefined = undefined;
   /** The assigned node's score at the time of assignment. */
-  assignedScore: number;
-  allowed: NodeTable;
-  probed: Uint8Array | undefined;
-  probedCount: number;
-  pendingAction: string | undefined;
-  lockTime: number;
-  causes: Cause[];
+  assignedScore = 0;
+  allowed: NodeTable = { scores: [], probes: [], counts: [] };
+  probed: Uint8Array | undefined = undefined;
+  probedCount = 0;
+  pendingAction: string | undefined = undefined;
+  lockTime = 0;
+  causes: Cause[] = [];
   /** Cached form for the transition graph. */
-  exported: GraphPrimitive | undefined;
+  exported: GraphPrimitive | undefined = undefined;
 }
 
-/** Options for `addColocatedScores`. */
 export interface ScoreOptions {
   readonly thisWith: boolean;
   readonly active: boolean;
@@ -123,7 +122,6 @@ export interface ExportedAttributes {
 export interface CachedFlags {
   at: number;
   flags: number;
-  /** By the index of a node. */
   readonly atByNode: number[];
   readonly flagsByNode: number[];
 }

@@ -33,7 +33,6 @@ function homeSlot(name: string, shift: number): number {
   return (Math.imul(hashOf(name), 11) >>> 0) % ((1 << shift) - (BELOW_POWER[shift - SMALLEST_SHIFT] ?? 0));
 }
 
-/** The first free slot from `from` on. */
 function probe(from: number, shift: number, isTaken: (place: number) => boolean): number {
   let place = from;
   for (let step = 1; isTaken(place); step += 1) place = (place + step) & ((1 << shift) - 1);

@@ -33,7 +33,6 @@ export type Needs = (typeof Needs)[keyof typeof Needs];
 
 export type MultipleActive = "stop_start" | "stop_only" | "block" | "stop_unexpected";
 
-/** Action flags. */
 export const Flag = {
   Optional: 1 << 0,
   Runnable: 1 << 1,
@@ -54,7 +53,6 @@ export const Flag = {
   Urgent: 1 << 12,
 } as const;
 
-/** Ordering flags. */
 export const Order = {
   None: 0,
   /** Plain ordering, if both actions happen. */

@@ -328,7 +328,6 @@ export interface ActionList {
 export interface Relation {
   readonly first: Action;
   readonly then: Action;
-  /** The original flags. */
   readonly originalFlags: number;
   /** The flags still in effect. */
   flags: number;

@@ -65,7 +65,6 @@ export function isRemoteMachine(node: Node | undefined): boolean {
   return node?.remoteKind === true && node.remote?.launcher === undefined;
 }
 
-/** The resource that launches a guest node. */
 export function launcherOf(node: Node): Resource | undefined {
   return node.remoteKind ? node.remote?.launcher : undefined;
 }

@@ -159,8 +159,9 @@ function dependency(cluster: Cluster, recorder: Recorder, action: Action, blocke
 
 function startReason(cluster: Cluster, recorder: Recorder, resource: Resource, action: Action): Reason {
   const other = dependency(cluster, recorder, action, false);
-  const fenced = previousFailure(resource, cluster);
-  if (fenced !== undefined) return fenced;
+  // A previous failure explains a start better than "is stopped" does.
+  const failure = resource.failed ? failureReason(cluster, resource) : undefined;
+  if (failure !== undefined) return failure;
   if (other !== undefined && other.code !== "dependency-blocked") return other;
   const where = resource.assigned?.name ?? "";
   const top = topResource(resource);
@@ -179,11 +180,6 @@ function lostReason(resource: Resource): Reason {
   if (guest === undefined || inside === undefined) return { code: "failed", text: "it failed", resource: resource.id };
   const text = `${inside.id}, in which its node ${guest.name} runs, failed or was lost`;
   return { code: "guest-failed", text, resource: inside.id, node: guest.name };
-}
-
-/** A previous failure explains a start better than "is stopped" does. */
-function previousFailure(resource: Resource, cluster: Cluster): Reason | undefined {
-  return resource.failed ? failureReason(cluster, resource) : undefined;
 }
 
 function stopReason(cluster: Cluster, recorder: Recorder, resource: Resource, action: Action): Reason {

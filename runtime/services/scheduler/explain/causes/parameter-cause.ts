@@ -8,7 +8,6 @@ import type { Cluster, HistoryResource, ParameterChange, Resource } from "../../
 import { currentNode } from "../../state/tree.ts";
 import type { Recorder } from "../recorder.ts";
 
-/** The resource's history on its current node. */
 function historyHere(resource: Resource): readonly HistoryResource[] {
   const ids = [resource.id, resource.historyId, resource.configId];
   return (currentNode(resource)?.history ?? []).filter((entry) => ids.includes(entry.id));

@@ -6,8 +6,9 @@ import { thisWithColocations } from "../../places/colocation-scores.ts";
 import { thresholdReached } from "../../places/thresholds.ts";
 import type { Reason } from "../../result.ts";
 import { ABSENT, scoreOf } from "../../state/node-table.ts";
-import { type Cluster, type Location, type Node, type Resource, Role } from "../../state/state.ts";
+import { type Cluster, type Node, type Resource, Role } from "../../state/state.ts";
 import { contains, isBundleNode, onlyNode, outermost } from "../../state/tree.ts";
+import { layers } from "../action-notes.ts";
 import { idText, propertyElement } from "../option-elements.ts";
 import {
   assignedNodes,
@@ -80,21 +81,15 @@ function insideBundle(resource: Resource, node: Node): Reason | undefined {
 }
 
 function tooManyFailures(cluster: Cluster, resource: Resource, node: Node): Reason | undefined {
-  for (let part: Resource | undefined = resource; part !== undefined; part = part.parent) {
+  for (const part of layers(resource)) {
     if (thresholdReached(cluster, part, node) !== undefined) return failuresReason(cluster, part, node);
   }
   return undefined;
 }
 
-function locationsOf(resource: Resource): Location[] {
-  const list: Location[] = [];
-  for (let part: Resource | undefined = resource; part !== undefined; part = part.parent) list.push(...part.locations);
-  return list;
-}
-
 function forbiddingLocation(cluster: Cluster, resource: Resource, node: Node): Reason | undefined {
   let worst: Reason | undefined;
-  for (const location of locationsOf(resource)) {
+  for (const location of layers(resource).flatMap((part) => part.locations)) {
     if (location.role > Role.Started) continue;
     const score = location.nodes.find((entry) => entry.node === node)?.score ?? 0;
     if (score < (worst?.score ?? 0)) worst = locationReason(cluster, location, node, score);
@@ -103,7 +98,7 @@ function forbiddingLocation(cluster: Cluster, resource: Resource, node: Node): R
 }
 
 function ticketMissing(resource: Resource): Reason | undefined {
-  for (let part: Resource | undefined = resource; part !== undefined; part = part.parent) {
+  for (const part of layers(resource)) {
     for (const constraint of part.tickets) {
       const { ticket, role } = constraint;
       if (role !== Role.Promoted && (!ticket.granted || ticket.standby)) return ticketReason(constraint);
@@ -129,7 +124,7 @@ function noCapacity(cluster: Cluster, resource: Resource, node: Node): Reason | 
 }
 
 function nodeMaxReached(resource: Resource, node: Node): Reason | undefined {
-  for (let part: Resource | undefined = resource; part !== undefined; part = part.parent) {
+  for (const part of layers(resource)) {
     const { clone, allowed, id } = part;
     if (clone === undefined || clone.cloneNodeMax < 1) continue;
     if ((allowed.counts[node.index] ?? 0) >= clone.cloneNodeMax) return nodeMaxReason(id, clone.cloneNodeMax, node);

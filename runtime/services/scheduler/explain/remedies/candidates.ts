@@ -2,7 +2,7 @@
 
 import { childNamed, childrenNamed, type Element, element } from "../../../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../../../kernel/messages.ts";
-import { baseId } from "../../../../model/cib/resources.ts";
+import { baseId, primitiveIds } from "../../../../model/cib/resources.ts";
 import { CONSTRAINTS, configSection } from "../../../../model/cib/sections.ts";
 import { commandLine } from "../../../../model/command-line.ts";
 import { maintenanceEdits, onlineEdits, standbyEdits } from "../../../../model/edits/cluster.ts";
@@ -173,9 +173,7 @@ function transientPairs(
 }
 
 function primitivesOf(neighbour: Neighbour): string[] {
-  const collect = (part: Element): string[] =>
-    part.name === "primitive" ? [part.attributes["id"] ?? ""] : part.children.flatMap(collect);
-  return collect(neighbour.place.element);
+  return primitiveIds(neighbour.place.element);
 }
 
 function isOf(id: string, primitives: readonly string[]): boolean {

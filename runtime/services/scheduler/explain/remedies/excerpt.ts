@@ -3,6 +3,8 @@
 // fewer resources.
 
 import { childNamed, childrenNamed, type Element, withChildren } from "../../../../kernel/cib/element.ts";
+import { mapChildren } from "../../../../model/cib/sections.ts";
+import { historiesOf } from "../../../../model/status/history.ts";
 import { hasReferences } from "../../state/own-references.ts";
 import { stripInstance } from "../../state/tree.ts";
 import { referencedIds } from "./neighbours.ts";
@@ -57,10 +59,6 @@ function failed({ attributes }: Element): boolean {
 function primitivesBelow(part: Element, templates: ReadonlyMap<string, Element>): Element["attributes"][] {
   if (part.name !== "primitive") return part.children.flatMap((child) => primitivesBelow(child, templates));
   return [{ ...templates.get(part.attributes["template"] ?? "")?.attributes, ...part.attributes }];
-}
-
-function historyEntries(state: Element): readonly Element[] {
-  return childNamed(childNamed(state, "lrm"), "lrm_resources")?.children ?? [];
 }
 
 export class Excerpts {
@@ -118,7 +116,7 @@ export class Excerpts {
   #failedIds(): ReadonlySet<string> {
     const ids = new Set<string>();
     for (const state of childNamed(this.#cib, "status")?.children ?? []) {
-      for (const entry of historyEntries(state)) {
+      for (const entry of historiesOf(state)) {
         if (entry.children.some(failed)) ids.add(stripInstance(entry.attributes["id"] ?? ""));
       }
     }
@@ -128,7 +126,7 @@ export class Excerpts {
   #historyOf(state: Element): History {
     const byId = new Map<string, (readonly [number, Element])[]>();
     const others: (readonly [number, Element])[] = [];
-    historyEntries(state).forEach((entry, place) => {
+    historiesOf(state).forEach((entry, place) => {
       const id = stripInstance(entry.attributes["id"] ?? "");
       if (!this.#owner.has(id)) others.push([place, entry]);
       else byId.set(id, [...(byId.get(id) ?? []), [place, entry]]);
@@ -199,15 +197,11 @@ export class Excerpts {
         .sort(([one], [other]) => one - other)
         .map(([, entry]) => entry);
       const replace = (parent: Element, name: string, make: (child: Element) => Element): Element =>
-        withChildren(
-          parent,
-          parent.children.map((child) => (child.name === name ? make(child) : child)),
-        );
+        mapChildren(parent, (child) => (child.name === name ? make(child) : child));
       return replace(part, "lrm", (lrm) => replace(lrm, "lrm_resources", (list) => withChildren(list, entries)));
     };
-    return withChildren(
-      this.#cib,
-      this.#cib.children.map((part) => withChildren(part, part.children.map(part.name === "status" ? state : section))),
+    return mapChildren(this.#cib, (part) =>
+      withChildren(part, part.children.map(part.name === "status" ? state : section)),
     );
   }
 }

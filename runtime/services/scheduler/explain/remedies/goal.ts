@@ -1,6 +1,7 @@
 // Goals of the remedy search, and the test whether a plan reaches one.
 
 import { childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
+import { primitiveIds } from "../../../../model/cib/resources.ts";
 import { findResource } from "../../../../model/edits/plan.ts";
 import { isTrue } from "../../../../model/values/text.ts";
 import type { GraphAction } from "../../../transition.ts";
@@ -42,15 +43,6 @@ export function isReached(cib: Element, resource: string, node: string, goal: Go
   const primitives = "refused" in place ? [] : primitiveIds(place.element);
   const plans = byPrimitive(plan);
   return primitives.length > 0 && primitives.every((id) => primitiveReached(plans.get(id), node, goal));
-}
-
-export function runsThere(cib: Element, resource: string, node: string, plan: Schedule): boolean {
-  return isReached(cib, resource, node, "runs", plan);
-}
-
-export function primitiveIds(resource: Element): string[] {
-  if (resource.name === "primitive") return [resource.attributes["id"] ?? ""];
-  return resource.children.flatMap(primitiveIds);
 }
 
 export function isPromotable(cib: Element, instance: string): boolean {

@@ -23,7 +23,6 @@ export interface Planned {
   readonly schedule: Planner;
 }
 
-/** The search result for one goal. */
 export interface ChangeReport extends SearchResult {
   readonly goal: Goal;
 }

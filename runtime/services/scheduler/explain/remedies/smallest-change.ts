@@ -8,6 +8,7 @@ import type { CibEdit } from "../../../../kernel/messages.ts";
 import { given } from "../../../../kernel/objects.ts";
 import { lastWritten } from "../../../../model/cib/moment.ts";
 import { propertiesOf } from "../../../../model/cib/properties.ts";
+import { primitiveIds } from "../../../../model/cib/resources.ts";
 import { configuredNodes } from "../../../../model/cib/sections.ts";
 import { stepTo } from "../../../../model/edits/plan.ts";
 import { isTrue } from "../../../../model/values/text.ts";
@@ -17,7 +18,7 @@ import type { Candidate } from "./candidate.ts";
 import { candidatesFor } from "./candidates.ts";
 import type { Effect } from "./effects.ts";
 import { Excerpts } from "./excerpt.ts";
-import { type Goal, isReached, primitiveIds } from "./goal.ts";
+import { type Goal, isReached } from "./goal.ts";
 import { neighboursOf } from "./neighbours.ts";
 import { missingFenceDevice, pingObstacle } from "./obstacles.ts";
 import { editsOf, type Planner, Trials, weightOf } from "./trials.ts";
@@ -34,7 +35,6 @@ export interface ChangeSearch {
   readonly cib: Element;
   /** A configured resource or an instance. */
   readonly resource: string;
-  /** Node name. */
   readonly node: string;
   /** Defaults to "runs". */
   readonly goal?: Goal;
@@ -157,7 +157,6 @@ function whyNone(search: ChangeSearch, trials: Trials, candidates: readonly Cand
   return { ...left, code: "nothing-helps", text: `${what}, because still ${left.text}` };
 }
 
-/** The cheapest change tried so far. */
 class Best {
   candidates: readonly Candidate[] | undefined;
   cost = Number.POSITIVE_INFINITY;

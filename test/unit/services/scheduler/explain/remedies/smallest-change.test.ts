@@ -13,7 +13,7 @@ import { applyPatchset, makePatchset } from "../../../../../../runtime/kernel/ci
 import type { CibEdit } from "../../../../../../runtime/kernel/messages.ts";
 import { md5Hex } from "../../../../../../runtime/os/md5.ts";
 import { executionDate } from "../../../../../../runtime/services/scheduler/cluster.ts";
-import { type Goal, isReached, runsThere } from "../../../../../../runtime/services/scheduler/explain/remedies/goal.ts";
+import { type Goal, isReached } from "../../../../../../runtime/services/scheduler/explain/remedies/goal.ts";
 import { smallestChange } from "../../../../../../runtime/services/scheduler/explain/remedies/smallest-change.ts";
 import type { PlanOptions } from "../../../../../../runtime/services/scheduler/explain/remedies/trials.ts";
 import type { Schedule } from "../../../../../../runtime/services/scheduler/result.ts";
@@ -137,7 +137,7 @@ test("in reference cases, the change helps and no part of it does", { skip: skip
         const other = nodes.find((one) => one !== node);
         const id = resource.replace(/:\d+$/, "");
         // An instance of a clone can have another one there.
-        if (other === undefined || runsThere(cib, id, other, plan(cib))) continue;
+        if (other === undefined || isReached(cib, id, other, "runs", plan(cib))) continue;
         asked += 1;
         if (judge(cib, { resource: id, node: other }, plan, 150)) found += 1;
       }
