@@ -7,7 +7,7 @@ import { WATCHDOG } from "./watchdog.ts";
 
 interface KindRow {
   /** The directory of the bundled plugins, below plugins/. */
-  readonly directory: string;
+  readonly folder: string;
   /** Accepted prefixes of a plugin reference; the first is canonical. */
   readonly prefixes: readonly [string, ...string[]];
   /** The label of its calls in the status; transports are not called. */
@@ -31,7 +31,7 @@ function ownName(text: string | undefined): string | undefined {
 /** In display order. */
 export const KINDS = {
   "resource-agent": {
-    directory: "agents",
+    folder: "agents",
     prefixes: ["ocf:systole:"],
     call: "agent",
     required: ["monitor", "start", "stop"],
@@ -42,7 +42,7 @@ export const KINDS = {
       attributes["class"] === "ocf" && attributes["provider"] === "systole" ? attributes["type"] : undefined,
   },
   "fence-device": {
-    directory: "fence",
+    folder: "fence",
     prefixes: ["stonith:systole:", PREFIX],
     call: "device",
     required: ["power", "setPower"],
@@ -53,7 +53,7 @@ export const KINDS = {
       attributes["class"] === "stonith" && attributes["type"] !== WATCHDOG ? ownName(attributes["type"]) : undefined,
   },
   alert: {
-    directory: "alerts",
+    folder: "alerts",
     prefixes: [PREFIX],
     call: "alert",
     required: ["deliver"],
@@ -63,7 +63,7 @@ export const KINDS = {
     usedBy: ({ name, attributes }) => (name === "alert" ? ownName(attributes["path"]) : undefined),
   },
   arbiter: {
-    directory: "arbiters",
+    folder: "arbiters",
     prefixes: [""],
     call: "arbiter",
     required: ["read", "replace"],
@@ -74,7 +74,7 @@ export const KINDS = {
     usedBy: () => undefined,
   },
   transport: {
-    directory: "comms",
+    folder: "comms",
     prefixes: [""],
     required: ["open"],
     optional: [],

@@ -55,13 +55,13 @@ function promotionName(resource: string): string {
 
 /** The older name of `crm_attribute --promotion`. */
 export const crmMaster: Tool = (invocation, facts) => {
-  const given = readOptions(invocation.args, ATTRIBUTE_OPTIONS);
+  const given = readOptions(invocation.words, ATTRIBUTE_OPTIONS);
   if (typeof given === "string") return fail(EXIT.usage, `crm_master: ${given}`);
   return attribute(invocation, new Map([["promotion", given.get("resource") ?? ""], ...given]), facts);
 };
 
 export const crmAttribute: Tool = (invocation, facts) => {
-  const given = readOptions(invocation.args, ATTRIBUTE_OPTIONS);
+  const given = readOptions(invocation.words, ATTRIBUTE_OPTIONS);
   return typeof given === "string" ? fail(EXIT.usage, `crm_attribute: ${given}`) : attribute(invocation, given, facts);
 };
 
@@ -173,7 +173,7 @@ const UPDATER_OPTIONS: OptionNames = {
 };
 
 /** Transient attributes, with dampening. Private attributes are stored like all others. */
-export const attrdUpdater: Tool = ({ name: tool, args }, facts) => {
+export const attrdUpdater: Tool = ({ name: tool, words: args }, facts) => {
   const given = readOptions(args, UPDATER_OPTIONS);
   if (typeof given === "string") return fail(EXIT.usage, `${tool}: ${given}`);
   if (given.has("refresh")) return { code: EXIT.ok };

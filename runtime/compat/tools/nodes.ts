@@ -12,7 +12,7 @@ const NODE_OPTIONS: OptionNames = {
 };
 
 /** The last query option wins. */
-export const crmNode: Tool = ({ args }, { nodes, self, quorate }) => {
+export const crmNode: Tool = ({ words: args }, { nodes, self, quorate }) => {
   const given = readOptions(args, NODE_OPTIONS);
   if (typeof given === "string") return fail(EXIT.usage, `crm_node: ${given}`);
   const queried = [...given.keys()].filter((name) => name !== "verbose" && name !== "quiet").at(-1);
@@ -37,7 +37,7 @@ export const crmNode: Tool = ({ args }, { nodes, self, quorate }) => {
 };
 
 /** Agents check the version before they trust `crm_node --name`. */
-export const pacemakerd: Tool = ({ args }) =>
+export const pacemakerd: Tool = ({ words: args }) =>
   args.some((arg) => arg === "-$" || arg === "--version")
     ? printLine(`Pacemaker ${PACEMAKER_VERSION}`)
     : fail(EXIT.usage, "pacemakerd: Systole runs this cluster. It only says which version of Pacemaker it is like.");

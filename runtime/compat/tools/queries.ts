@@ -29,7 +29,7 @@ const LINES = { indent: "  " };
 
 const flag = (value: boolean): string => (value ? "true" : "false");
 
-export const crmMon: Tool = ({ args }, facts) => {
+export const crmMon: Tool = ({ words: args }, facts) => {
   const given = readOptions(args, MONITOR_OPTIONS);
   const isXml = typeof given !== "string" && (given.has("as-xml") || given.get("output-as") === "xml");
   if (!isXml)
@@ -131,7 +131,7 @@ const CIB_OPTIONS: OptionNames = {
   flags: { query: "Q", local: "l", "no-children": "n", verbose: "V" },
 };
 
-export const cibadmin: Tool = ({ args }, { cib }) => {
+export const cibadmin: Tool = ({ words: args }, { cib }) => {
   const given = readOptions(args, CIB_OPTIONS);
   if (typeof given === "string" || !given.has("query"))
     return fail(

@@ -33,7 +33,7 @@ const OPTIONS: OptionNames = {
   },
 };
 
-export const crmResource: Tool = ({ args, resource }, facts) => {
+export const crmResource: Tool = ({ words: args, resource }, facts) => {
   const given = readOptions(args, OPTIONS);
   if (typeof given === "string")
     return fail(

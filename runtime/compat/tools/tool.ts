@@ -8,7 +8,7 @@ import type { ZoneOffset } from "../../model/values/iso8601.ts";
 export interface ToolInvocation {
   /** `crm_attribute` */
   readonly name: string;
-  readonly args: readonly string[];
+  readonly words: readonly string[];
   /** The resource for which the agent was called. */
   readonly resource: string | undefined;
 }

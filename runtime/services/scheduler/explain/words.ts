@@ -194,7 +194,7 @@ function nodeLines(instance: InstanceReport, { names, node, text }: NodeGroup, o
       ? []
       : [{ depth: 1, text: `${names.join(", ")} ${were} not chosen because ${text}` }];
   const depth = lines.length === 0 ? 1 : 2;
-  for (const { text: change, besides: sideEffects } of changeTexts(node, names)) {
+  for (const { text: change, sideEffects } of changeTexts(node, names)) {
     const key = `${stripInstance(instance.resource)} ${change}`;
     if (!offered.has(key)) {
       lines.push({ depth, text: change });
@@ -207,7 +207,7 @@ function nodeLines(instance: InstanceReport, { names, node, text }: NodeGroup, o
 
 interface ChangeText {
   readonly text: string;
-  readonly besides?: string;
+  readonly sideEffects?: string;
 }
 
 function changeTexts(node: NodeReport, names: readonly string[]): ChangeText[] {
@@ -230,7 +230,7 @@ function changeTexts(node: NodeReport, names: readonly string[]): ChangeText[] {
         ? `smallest change to ${aim}`
         : `to ${aim}, first review ${deleted.join(" and ")} (systole constraint list). Only if that is no longer wanted`;
     const text = `${lead}: ${parts.join("; and ")}`;
-    return { text, ...given({ besides: sideEffectsText(change) }) };
+    return { text, ...given({ sideEffects: sideEffectsText(change) }) };
   });
 }
 

@@ -88,7 +88,7 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   const nodes = configuredNodes(cib);
   const query = {
     resource,
-    wish: { primitives, node, goal },
+    objective: { primitives, node, goal },
     nodes: nodes.map(({ attributes }) => attributes["uname"] ?? attributes["id"] ?? ""),
   };
   const trials = new Trials(cib, excerpt, query, schedule, maxTrials - 1);
