@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { CliFailure } from "../../../runtime/cli/failure.ts";
 import { inspectCib } from "../../../runtime/cli/simulate/inspect.ts";
 import { simulate } from "../../../runtime/compat/simulate/report.ts";
 import { formatXml, parseXml, XmlError } from "../../../runtime/compat/xml.ts";
+import { SystoleError } from "../../../runtime/os/errors.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
 import { runs } from "../../runs.ts";
 import { cibOf } from "./history.ts";
@@ -94,7 +94,7 @@ function planOrRefusal(text: string, inspected: boolean): "planned" | "refused" 
     return "planned";
   } catch (error) {
     if (error instanceof XmlError) assert.match(error.message, /^line \d+, column \d+: .+\.$/);
-    else if (error instanceof CliFailure) assert.ok(error.exitCode === 65 && error.details.length > 0);
+    else if (error instanceof SystoleError) assert.ok(error.category === "data" && error.details.length > 0);
     else throw error;
     return "refused";
   }

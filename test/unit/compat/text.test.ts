@@ -52,8 +52,8 @@ test("what is wrong in JSON is said with its place", () => {
     '{\n "a": 1,\n}': "line 3, column 1: there is a comma too many before it",
     '{\n "a": 1\n "b": 2}': "line 3, column 2: a comma is missing before it",
     '{"a": 1 // one\n}': "line 1, column 9: JSON has no comments",
-    "{'a': 1}": "line 1, column 2: text stands in double quotes",
-    "{ a: 1 }": "line 1, column 3: names and text stand in double quotes",
+    "{'a': 1}": "line 1, column 2: strings need double quotes",
+    "{ a: 1 }": "line 1, column 3: keys and strings need double quotes",
     "": "it is empty",
   };
   for (const [text, message] of Object.entries(cases)) assert.throws(() => parseJson(text), { message });

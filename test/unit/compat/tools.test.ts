@@ -37,7 +37,7 @@ const facts: ToolFacts = {
 /** As a shell would split it. */
 function run(line: string, more: Partial<ToolFacts> = {}): ToolResult {
   const [name = "", ...words] = [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, word]) => quoted ?? word ?? "");
-  return answerTool({ name, args: words, resource: "db:0" }, { ...facts, ...more });
+  return answerTool({ name, words, resource: "db:0" }, { ...facts, ...more });
 }
 
 const out = (line: string): string | undefined => run(line).out;
@@ -127,13 +127,13 @@ test("the CIB is searched by simple paths", () => {
   assert.equal(
     [
       ...(
-        answerTool({ name: "cibadmin", args: ["-Q", "--xpath", path], resource: undefined }, facts).out ?? ""
+        answerTool({ name: "cibadmin", words: ["-Q", "--xpath", path], resource: undefined }, facts).out ?? ""
       ).matchAll(/value="\d+"/g),
     ].length,
     2,
   );
   const find = (xpath: string) =>
-    answerTool({ name: "cibadmin", args: ["-Q", `--xpath=${xpath}`], resource: undefined }, facts);
+    answerTool({ name: "cibadmin", words: ["-Q", `--xpath=${xpath}`], resource: undefined }, facts);
   assert.match(find('/cib/configuration/nodes/node[@uname="n2"]').out ?? "", /^<node id="2" uname="n2"\/>/);
   assert.equal(find("//nvpair[@name='none']").code, 105);
   assert.equal(find("//nvpair[position()=1]").code, 64);

@@ -213,7 +213,7 @@ test("what a configuration taken over from Pacemaker says in vain is told as a p
     `$1><operations>${monitors}</operations></primitive>`,
   );
   const { problems } = clusterStatus(parseXml(text));
-  assert.match(problems.join("\n"), /"a" and "b" are both a monitor every 10.*nothing watches web/);
+  assert.match(problems.join("\n"), /"a" and "b" are both a monitor every 10.*nothing monitors web/);
 });
 
 test("a degraded service runs, and its reason is shown", () => {

@@ -101,7 +101,7 @@ describe("against the configuration before", () => {
       problems.map(({ severity, code }) => [severity, code]),
       [["warning", "dangling-reference"]],
     );
-    assert.match(problems[0]?.text ?? "", /It was so before/);
+    assert.match(problems[0]?.text ?? "", /This problem existed before/);
   });
 
   test("a new fault refuses", () => {

@@ -103,7 +103,7 @@ describe("a resource that is deleted", () => {
 
   test("stays when others need it", () => {
     assert.match(refusal(deleteEdits(CIB, "db")), /Others need "db".*"web" runs with it \(constraint web-with-db\)/);
-    assert.match(refusal(deleteEdits(CIB, "disk")), /"address" behind it in the group "site"/);
+    assert.match(refusal(deleteEdits(CIB, "disk")), /"address" after it in the group "site"/);
     assert.match(refusal(deleteEdits(CIB, "spare")), /level 1 of n1 uses it; level 1 of n2 uses it/);
   });
 

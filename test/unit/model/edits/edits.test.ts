@@ -56,7 +56,7 @@ describe("resource start and stop", () => {
     const stopped = after(CIB, stopEdits(CIB, "shop"));
     assert.equal(
       refusal(startEdits(stopped, "basket")),
-      '"basket" stands in the group "shop", which is stopped as a whole. Start "shop".',
+      '"basket" is in the group "shop", which is stopped as a whole. Start "shop".',
     );
   });
 
@@ -76,7 +76,7 @@ describe("resource start and stop", () => {
 
   test("a name that does not exist gets the nearest one", () => {
     assert.equal(refusal(stopEdits(CIB, "wbe")), 'There is no resource "wbe". Did you mean "web"?');
-    assert.match(refusal(stopEdits(CIB, "mailserver")), /"systole resource list" names all/);
+    assert.match(refusal(stopEdits(CIB, "mailserver")), /"systole resource list" lists them/);
   });
 });
 
@@ -137,7 +137,10 @@ describe("resource move and clear", () => {
         .replace('value="false"', 'value="true"')
         .replace('uname="n2" in_ccm="true"', 'uname="n2" in_ccm="false"'),
     );
-    assert.match(said(lost)[1] ?? "", /^n2 is unclean, so nothing moves there now: "systole status" says how its fenc/);
+    assert.match(
+      said(lost)[1] ?? "",
+      /^n2 is unclean, so nothing moves there now: "systole status" shows the progress/,
+    );
   });
 
   test("for a time", () => {
@@ -193,7 +196,7 @@ describe("nodes and the cluster", () => {
     assert.match(refusal(propertyEdits(CIB, "no-quorum-policy", "freese")), /Did you mean "freeze"/);
     assert.match(
       refusal(propertyEdits(CIB, "no-quorum-polcy", "stop")),
-      /Did you mean "no-quorum-policy"\? With --force/,
+      /Did you mean "no-quorum-policy"\? Use --force/,
     );
     assert.equal(clusterProperties(after(CIB, propertyEdits(CIB, "site", "x", true)))["site"], "x");
     assert.equal(clusterProperties(after(CIB, propertyEdits(CIB, "systole-site", "x")))["systole-site"], "x");
@@ -221,7 +224,10 @@ describe("settings of resources", () => {
   });
 
   test("what nothing knows, or cannot be, is refused with the nearest", () => {
-    assert.match(refusal(metaEdits(CIB, "web", [["is-manged", "false"]])), /Nothing knows.*Did you mean "is-managed"/);
+    assert.match(
+      refusal(metaEdits(CIB, "web", [["is-manged", "false"]])),
+      /Unknown meta attribute.*Did you mean "is-managed"/,
+    );
     assert.match(refusal(metaEdits(CIB, "web", [["is-managed", "maybe"]])), /is-managed="maybe" is not/);
     assert.match(refusal(metaEdits(CIB, "web", [["is-managed", ""]])), /has no meta attribute "is-managed"/);
     assert.ok("edits" in metaEdits(CIB, "web", [["is-manged", "false"]], true));
@@ -254,7 +260,7 @@ test("a constraint is removed by its words, unless several say the same", () => 
   assert.match(refusal(removeConstraint(one, "web prefers n1")), /Did you mean "web prefers n2"/);
   const two = parseXml(`<cib><configuration><constraints><rsc_location id="a" rsc="web" node="n2" score="5"/>
 <rsc_location id="b" rsc="web" node="n2" score="7"/></constraints></configuration></cib>`);
-  assert.match(refusal(removeConstraint(two, "web prefers n2")), /^Several constraints say .*: a, b\./);
+  assert.match(refusal(removeConstraint(two, "web prefers n2")), /^Several constraints match .*: a, b\./);
 });
 
 test("a constraint is removed by its id", () => {

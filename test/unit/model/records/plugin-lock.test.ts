@@ -88,7 +88,7 @@ test("the same bytes again change nothing, other bytes are no addition", () => {
   assert.ok(!("refused" in again) && again.edits.length === 0);
   assert.match(
     refusal(addPluginEdits(added, "resource-agent", "blinker", version("b"))),
-    /agreed on other bytes of the resource-agent blinker \(sha512-a.*from blinker\.tgz\)\. Use "systole plugin update"/,
+    /has a different version of the resource-agent blinker \(sha512-a.*from blinker\.tgz\)\. Use "systole plugin update"/,
   );
 });
 
@@ -101,10 +101,7 @@ test("an update remembers what was before, and a rollback goes back and forth", 
   assert.equal(readPluginLock(back).plugins[0]?.current.sha512, digest("a"));
   assert.equal(readPluginLock(back).plugins[0]?.previous?.sha512, digest("b"));
   assert.match(refusal(rollbackPluginEdits(added, "blinker")), /was not updated since it was added/);
-  assert.match(
-    refusal(updatePluginEdits(EMPTY, "resource-agent", "blinker", version("b"))),
-    /agreed on no plugin "blinker"/,
-  );
+  assert.match(refusal(updatePluginEdits(EMPTY, "resource-agent", "blinker", version("b"))), /has no plugin "blinker"/);
 });
 
 test("an approval can be of less than is asked for, never of more", () => {
@@ -132,7 +129,7 @@ test("two kinds of one name have to be told apart", () => {
   const both = made(added, addPluginEdits(added, "fence-device", "blinker", version("c")));
   assert.match(
     refusal(rollbackPluginEdits(both, "blinker")),
-    /several plugins "blinker": fence-device and resource-agent\. Say which with --kind/,
+    /several plugins "blinker": fence-device and resource-agent\. Choose one with --kind/,
   );
   assert.match(refusal(rollbackPluginEdits(both, "blinkr")), /Did you mean "blinker"\?/);
 });

@@ -67,7 +67,7 @@ test("changed parameters make it restart, and those are named that can be the on
 
 test("another agent, and one that is no longer there", () => {
   const changed = causesOf(WEB, (xml) => xml.replace(/(<primitive [^>]*)type="Dummy"/, '$1type="Stateful"'));
-  assert.ok(changed.includes("stop n1: agent-changed: its agent is another one now"), changed.join("\n"));
+  assert.ok(changed.includes("stop n1: agent-changed: its agent has changed"), changed.join("\n"));
   const gone = causesOf(WEB, (xml) => xml.replace(/<primitive [^>]*\/>/, ""));
   assert.ok(gone.includes("stop n1: removed: it is no longer configured"), gone.join("\n"));
 });

@@ -48,6 +48,6 @@ ran db start n1 0`);
   const [problem] = problems.filter(({ code }) => code === "waits-for-nothing");
   assert.equal(
     problem?.text,
-    "load_stopped_n1 waits for db_stop_0, which is not in the plan, so 1 action is left out of the plan. What keeps that from being done has to go first.",
+    "load_stopped_n1 waits for db_stop_0, which is not in the plan, so 1 action is left out of the plan. Fix what blocks that action first.",
   );
 });
