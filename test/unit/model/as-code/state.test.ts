@@ -43,7 +43,7 @@ function after(cib: Element, ...lines: string[]): Element {
   return lines.reduce((now, line) => {
     const [name = "", ...words] = line.split(" ");
     const facts = { cib: now, self: "n1", nodes: [], quorate: true, epochMs: 0, pending: () => undefined };
-    const { wish } = answerTool({ name, args: words, resource: "db" }, facts);
+    const { wish } = answerTool({ name, words, resource: "db" }, facts);
     assert.ok(wish?.wish === "change", line);
     return edited(now, wish);
   }, cib);
