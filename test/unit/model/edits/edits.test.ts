@@ -154,7 +154,7 @@ describe("resource move and clear", () => {
   });
 
   test("what is not clear is asked back", () => {
-    assert.match(refusal(moveEdits(CIB, "shop", {})), /it runs nowhere. Name the node/);
+    assert.match(refusal(moveEdits(CIB, "shop", {})), /it runs nowhere. Name the target node/);
     assert.match(refusal(moveEdits(CIB, "web", { to: "n3" })), /There is no node "n3". Did you mean "n1"\?/);
     assert.match(refusal(moveEdits(CIB, "web", { to: "n1", from: "n2" })), /not both/);
     const nothing = clearEdits(CIB, "web");

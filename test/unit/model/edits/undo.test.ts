@@ -60,7 +60,7 @@ test("what was touched again is refused whole, with the place", () => {
     /class of .*primitive\[@id='b'\]/,
   );
   assert.match(undone(cib(B), cib(""), cib(changed)), /primitive\[@id='b'\]/);
-  assert.match(undone(cib("<n>1</n>".replace("1", "")), cib("<n/><n/>"), cib("<n/><n/><n/>")), /what stands in/);
+  assert.match(undone(cib("<n>1</n>".replace("1", "")), cib("<n/><n/>"), cib("<n/><n/><n/>")), /the children of/);
   assert.match(
     undone(cib(A, "", 'admin_epoch="0"'), cib(A, "", 'admin_epoch="1"'), cib(A, "", 'admin_epoch="1"')),
     /never goes back/,
