@@ -2,6 +2,7 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { recordedWho } from "../client/caller.ts";
+import { withRedactedTexts } from "../client/redacted.ts";
 import { stepsOfReport } from "../client/status-of-report.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
@@ -43,7 +44,7 @@ import type { Invitations } from "./invitations.ts";
 import { memberHandlers } from "./member-handlers.ts";
 import { operatorHandlers } from "./operator-actions.ts";
 import type { Placements } from "./placement-reasons.ts";
-import { redactedFile, withRedactedTexts } from "./redacted.ts";
+import { redactedFile } from "./redacted.ts";
 import type { ApiHandlers } from "./server.ts";
 import { runClusterTool } from "./tool-answers.ts";
 

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { redactedFile, withRedactedTexts } from "../../../../runtime/api/redacted.ts";
+import { redactedFile } from "../../../../runtime/api/redacted.ts";
+import { withRedactedTexts } from "../../../../runtime/client/redacted.ts";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import type { CibChange, PastChange } from "../../../../runtime/kernel/messages.ts";
 import { withoutMarked } from "../../../../runtime/model/secrets.ts";
