@@ -44,7 +44,6 @@ const isTrue = (value: string | undefined): boolean => value === "1" || value?.t
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** SAX event handler. */
 class Reader {
   readonly parameters: Mutable<AgentParameter>[] = [];
   readonly actions: AgentAction[] = [];

@@ -1,6 +1,5 @@
 // "Did you mean …?" suggestions, by edit distance.
 
-/** Bounds the time spent on a suggestion. */
 const MAX_CANDIDATES = 5_000;
 
 /** Longer names are compared by this prefix. */

@@ -149,7 +149,6 @@ function shownFailures(cluster: Cluster): ShownFailure[] {
   return shown;
 }
 
-/** Each section starts with an empty line. */
 export function detailLines(details: Details): string[] {
   const out = new Lines();
   const { nodeAttributes = [], failCounts, failures = [] } = details;

@@ -52,7 +52,6 @@ export function editStatus(cib: Element, change: (status: Element) => Element): 
   return editChild(cib, "status", {}, change);
 }
 
-/** The id of a cluster, remote or guest node. */
 export function nodeIdOf(cib: Element, name: string): string | undefined {
   const configuration = childNamed(cib, "configuration");
   const wanted = name.toLowerCase();

@@ -46,7 +46,6 @@ export interface ToolResult {
 
 export type Tool = (invocation: ToolInvocation, facts: ToolFacts) => ToolResult;
 
-/** Exit codes of Pacemaker's tools. */
 export const EXIT = { ok: 0, error: 1, usage: 64, notFound: 105 } as const;
 
 export function printLine(line: string): ToolResult {

@@ -86,7 +86,6 @@ function withoutEmptyEnd(items: readonly Code[]): readonly Code[] {
 const FUNCTION_NAMES = { "fence-device": "fenceDevice" } as const;
 
 class Writer {
-  /** The functions to import. */
   readonly used = new Set(["cluster"]);
 
   part(part: Part): Code {

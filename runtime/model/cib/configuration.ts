@@ -16,7 +16,6 @@ export interface Configuration {
   readonly input: RuleInput;
 }
 
-/** The time-independent part. */
 interface Parsed {
   readonly schema: string | undefined;
   readonly element: Element;

@@ -57,7 +57,6 @@ export interface GroupPlace {
   readonly after?: string;
 }
 
-/** The score of the preferred node. */
 const PREFERENCE = "100";
 /** Meta attributes that belong on the clone, not on its child. */
 const CLONE_META =

@@ -141,7 +141,6 @@ export function onlyNodeOf(cib: Element, id: string, promoted: boolean): { name:
   };
 }
 
-/** Finds a resource at any depth. */
 export function findStatus(resources: readonly ResourceStatus[], id: string): ResourceStatus | undefined {
   for (const resource of resources) {
     const found = resource.id === id ? resource : findStatus(resource.members, id);

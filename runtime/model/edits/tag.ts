@@ -29,7 +29,6 @@ export function findTag(cib: Element, name: string): { readonly members: readonl
   return { refused: `There is no tag "${name}".${hint === "" ? list : hint}` };
 }
 
-/** Creates the tag if needed. */
 export function addToTag(cib: Element, name: string, ids: readonly string[]): EditResult {
   const before = tagsOf(cib).get(name);
   const refusal = before === undefined ? refusedId(cib, name, "tag") : undefined;

@@ -29,13 +29,11 @@ const versionSchema = Type.Object(
   {
     /** `sha512-` and the digest of the bundle in base64. */
     sha512: Type.String({ pattern: "^sha512-[A-Za-z0-9+/]{86}==$" }),
-    /** The plugin API version. */
     api: Type.Integer({ minimum: 1, maximum: 1_000 }),
     /** The package version, if declared. */
     version: Type.Optional(text(64)),
     /** Its origin, for display. */
     source: text(512),
-    /** Requested permissions. */
     permissions: permissionsSchema,
     /** Granted permissions. Absent until approved; the plugin does not run before that. */
     grants: Type.Optional(permissionsSchema),
@@ -148,7 +146,6 @@ export function crmConfig(cib: Element): Element | undefined {
   return configSection(cib, "crm_config");
 }
 
-/** Formats the lock as plugins.lock.json. */
 export function lockFileText({ plugins }: PluginLock): string {
   const entries = plugins.map((plugin) => [`${plugin.kind} ${plugin.name}`, JSON.parse(lockValue(plugin))]);
   return `${JSON.stringify({ lockVersion: 1, plugins: Object.fromEntries(entries) }, null, 2)}\n`;

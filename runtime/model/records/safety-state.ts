@@ -61,7 +61,6 @@ export function safetyKindOf(of: SafetyKind["of"], name: string): SafetyKind | u
   return SAFETY_STATE.find((kind) => kind.of === of && isNamed(kind));
 }
 
-/** One nvpair of safety state in a CIB. */
 export interface SafetyRecord {
   readonly kind: SafetyKind;
   readonly name: string;

@@ -10,7 +10,6 @@ const INTERNAL = /^(?:fail-count-|last-failure-|systole-|#(?!health)|(?:standby|
 /** These names contain a resource id, which may look like the name of a secret: `master-keycloak`. */
 const PER_RESOURCE = /^(?:master|fail-count|last-failure|systole-report|replication)-/;
 
-/** Limits of the short view. */
 const MAX_VALUES = 3;
 const MAX_NODES = 4;
 const MAX_VALUE_CHARACTERS = 40;

@@ -179,7 +179,6 @@ function upgradePrimitive(primitive: Element): Element {
   return withChildren(inner, [...inner.children, element("meta_attributes", { id }, [pair])]);
 }
 
-/** Drops a set that has lost all its pairs. */
 function keepFilled(before: Element, after: Element): readonly Element[] {
   return after.children.length === 0 && before.children.length > 0 ? [] : [after];
 }

@@ -9,7 +9,6 @@ export interface HostMap {
   readonly plugs: ReadonlyMap<string, string>;
   /** Lower-case names of the nodes with an ambiguous entry. */
   readonly doubtful: ReadonlySet<string>;
-  /** Error messages. */
   readonly faults: readonly string[];
 }
 

@@ -38,7 +38,6 @@ export interface Placement {
   readonly causes: readonly Cause[];
 }
 
-/** One line of the transition summary. */
 export interface PlannedAction {
   /** Start, Stop, Restart, Recover, Move, Migrate, Promote, Demote, Reload, Fence, Leave, ... */
   readonly verb: string;
@@ -100,7 +99,6 @@ export interface Reason extends Cause {
   readonly expiresInSeconds?: number;
   /** Key of the responsible action. */
   readonly action?: string;
-  /** Underlying reasons. */
   readonly because?: readonly Reason[];
 }
 

@@ -105,7 +105,6 @@ function matchesFailure(name: string, config: Element, operation: HistoryOperati
   return sameText(operation.id, `${name}_${task}_${intervalMs}`) && operation.result !== operation.expected;
 }
 
-/** A node's history entries with this resource id. */
 export function historyOf(node: Node, id: string) {
   if (node.historyById === undefined) {
     node.historyById = new Map();

@@ -97,7 +97,6 @@ function applyTicket(cluster: Cluster, resource: Resource, constraint: TicketCon
   cluster.explain?.ticket(resource, constraint);
 }
 
-/** Applies the loss-policy to an active resource. */
 function loseTicket(cluster: Cluster, resource: Resource, constraint: TicketConstraint): void {
   const { role } = constraint;
   const concerned = role === Role.Unknown || role === resource.role;

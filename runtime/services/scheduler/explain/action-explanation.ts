@@ -36,7 +36,6 @@ export function explainActions(cluster: Cluster, recorder: Recorder, resource: R
   return list.sort((one, other) => rank(one) - rank(other));
 }
 
-/** Planned and blocked fencing and shutdowns. */
 export function explainNodeActions(cluster: Cluster, recorder: Recorder): ActionExplanation[] {
   const isOfNode = (action: Action) => action.task === "stonith" || action.task === "do_shutdown";
   const list = cluster.graphed

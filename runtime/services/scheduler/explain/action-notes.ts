@@ -6,7 +6,6 @@ import { hasFlag } from "../action/action.ts";
 import { type Action, type ActionRecorder, Flag, type Ordering, type Resource, Variant } from "../state/state.ts";
 import { contains } from "../state/tree.ts";
 
-/** Bounds the search for a cause. */
 const MAX_VISITED = 200;
 
 export type Effect = "needed" | "impossible";

@@ -48,7 +48,6 @@ function joined(names: readonly string[]): string {
   return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names[names.length - 1]}`;
 }
 
-/** Merges reasons that differ only in the node. */
 export function mergedReasons(reasons: readonly Reason[]): Reason[] {
   const groups = new Map<string, Reason[]>();
   for (const reason of reasons) {

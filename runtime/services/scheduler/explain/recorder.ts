@@ -70,7 +70,6 @@ export class Recorder implements ReasonRecorder {
   /** Why each instance of a promotable clone was or was not promoted. */
   readonly promotions = new Map<Resource, Reason>();
   readonly actions = new ActionNotes();
-  /** Memoized causes. */
   readonly causes = new Map<Action, Reason>();
   readonly impossible = new Map<Action, Reason[]>();
   readonly changed = new Map<Resource, ParameterChange>();

@@ -63,7 +63,6 @@ function changedMaintenance(cluster: Cluster): Node[] {
   return cluster.sortedNodes.filter((node) => node.remoteKind && node.maintenance !== node.remoteMaintenance);
 }
 
-/** Marks all actions that belong in the graph. */
 export function collectGraph(cluster: Cluster): void {
   // Parameter rules first evaluated while building the graph do not affect its recheck-by attribute.
   cluster.announcedRecheckAt = cluster.recheckAt;
@@ -218,7 +217,6 @@ function makePrimitive(resource: Resource): GraphPrimitive {
   return { id, longId, class: meta.get("class") ?? "", provider: meta.get("provider"), type: meta.get("type") ?? "" };
 }
 
-/** The nodes that are down after an action. */
 function downedBy(cluster: Cluster, action: Action, node: Node): string[] | undefined {
   if (action.task === "do_shutdown") return [node.id];
   if (action.task === "stonith") {

@@ -13,7 +13,6 @@ function shutdownTime(cluster: Cluster, node: Node): number {
   return (text === undefined ? 0 : (leadingInteger(text) ?? 0)) || cluster.now;
 }
 
-/** Applies or clears a resource's shutdown lock. */
 export function lockToNode(cluster: Cluster, resource: Resource): void {
   if (resource.fenceDevice || resource.remoteConnection) return;
   const [only] = resource.activeNodes;

@@ -260,7 +260,6 @@ function maskProbe(entry: HistoryEntry): void {
   entry.state.cluster.explain?.hardFailure(banned, resource);
 }
 
-/** Adds a failure to those shown in the status. */
 function recordFailure(entry: HistoryEntry): void {
   const { cluster, resource, node } = entry.state;
   if (!node.online) return;

@@ -389,7 +389,6 @@ function markRemoved(resource: Resource): void {
   for (const child of resource.children) markRemoved(child);
 }
 
-/** Creates an orphan from its history entry. */
 export function createRemoved(cluster: Cluster, id: string, entry: Element): Resource | undefined {
   const kept: Record<string, string | undefined> = { ...entry.attributes, id };
   const resource = unpackResource(cluster, element("primitive", kept), undefined);

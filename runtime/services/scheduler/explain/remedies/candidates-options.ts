@@ -79,7 +79,6 @@ function moreInstances(cib: Element, part: Element, path: CibPath): Proposal[] {
   });
 }
 
-/** Increments an option. */
 function raised(cib: Element, home: OptionTarget, id: string, option: string): Proposal[] {
   const more = Number(readOption(home, option) ?? 1) + 1;
   if (Number.isNaN(more)) return [];

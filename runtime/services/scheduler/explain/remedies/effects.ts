@@ -25,7 +25,6 @@ export interface Objective {
   readonly goal: Goal;
 }
 
-/** The cost of each side effect. */
 const HARM: Readonly<Record<EffectKind, number>> = {
   fences: 50,
   stops: 12,

@@ -17,7 +17,6 @@ export interface Excerpt {
   readonly share: number;
 }
 
-/** A top-level resource. */
 interface Entry {
   readonly element: Element;
   readonly ids: readonly string[];

@@ -257,7 +257,6 @@ function fromAll(trials: Trials, candidates: readonly Candidate[]): readonly Can
   return kept;
 }
 
-/** Tries each combination of `size` candidates. */
 function combine(
   trials: Trials,
   best: Best,
@@ -275,7 +274,6 @@ function combine(
   }
 }
 
-/** The smallest subset that helps. */
 function smallestPart(
   candidates: readonly Candidate[],
   help: (part: readonly Candidate[]) => boolean,
