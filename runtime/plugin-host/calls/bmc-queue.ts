@@ -41,7 +41,6 @@ const rank = ({ call }: Entry): number => URGENCIES.indexOf(call.urgency);
 const overlap = (one: readonly string[], other: readonly string[]): boolean => one.some((bmc) => other.includes(bmc));
 
 export class BmcQueue {
-  /** In the order of arrival. */
   readonly #entries = new Set<Entry>();
   readonly #reserved = new Map<NodeJS.Timeout, readonly string[]>();
 

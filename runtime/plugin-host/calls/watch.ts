@@ -47,7 +47,6 @@ export interface SeenCall {
 }
 
 interface CallInProgress {
-  /** The plugin, as messages name it. */
   readonly shown: string;
   readonly deeds: TracedCapabilityCall[];
   readonly log: TracedLogLine[];

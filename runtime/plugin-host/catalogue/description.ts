@@ -19,7 +19,6 @@ export interface ParameterDescription {
  */
 export type Trust = "in-process, trusted" | "sandboxed" | "not sandboxed" | "full trust";
 
-/** A plugin that was found, usable or not. */
 export interface PluginDescription extends AgentTraits {
   readonly kind: PluginKind | "unknown";
   readonly name: string;

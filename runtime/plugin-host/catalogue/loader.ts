@@ -27,7 +27,6 @@ const IMPORT_TIMEOUT_MS = 60_000;
 /** After a transient failure, a plugin can be evaluated again this much later. */
 const RETRY_MS = 5_000;
 
-/** A plugin that was found: usable, or with a problem. */
 export interface FoundPlugin {
   readonly origin: "bundled" | "configured" | "agreed";
   readonly file: string;

@@ -30,7 +30,6 @@ export interface Manifest extends AgentTraits {
   readonly memoryLimitMiB: number;
   /** Paths of its functions, `monitor` or `promotion.promote`, sorted. */
   readonly functions: readonly string[];
-  /** Of a fence device. */
   readonly device?: DeviceTraits;
 }
 

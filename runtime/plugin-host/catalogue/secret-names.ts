@@ -15,7 +15,6 @@ export interface AgentSources {
   readonly installed: AgentLookup;
 }
 
-/** The elements that name an agent. */
 const USERS: ReadonlySet<string> = new Set(["primitive", "template", "alert"]);
 
 /** Names of all secret parameters that the agents, devices and alerts of this configuration have. */

@@ -43,7 +43,6 @@ type Outcome = EvaluatedDropIn | { readonly problem: string; readonly retryAtMs?
 export class DropIns {
   readonly #options: DropInOptions;
   readonly #closing = new AbortController();
-  /** By path. */
   readonly #known = new Map<string, { readonly stamp: string; readonly outcome: Outcome }>();
   /** The stamps of the last scan, by path. */
   #stamps = new Map<string, string>();

@@ -14,7 +14,6 @@ const EXTENSION = /\.([cm]?[jt]s|tgz|tar\.gz)$/;
 /** Backup and temporary files of editors and package managers. Matched against the name without its extension. */
 const LEFTOVER = /^[.#]|~$|^node_modules$|\.(test|d|bak|old|orig|new|tmp|save|disabled|dpkg-\w+|rpm\w+)$/;
 
-/** A file or directory that may be a plugin. */
 export interface DropInEntry {
   readonly path: string;
   /** Changes whenever its content, owner, mode or signature does. */
@@ -23,7 +22,6 @@ export interface DropInEntry {
   readonly problem?: string;
 }
 
-/** The detached signature of an entry. */
 export function signatureFile(path: string): string {
   return `${path}.sig`;
 }

@@ -36,7 +36,6 @@ const PACKAGES: Readonly<Record<string, string>> = {
 
 const MARKER = "systoleDenoMarker";
 
-/** The advice for a `jsr:` specifier. */
 export function jsrEquivalent(specifier: string): string {
   const [, scope, name = ""] = /^jsr:\/?@([^/]+)\/([^/@]+)/.exec(specifier) ?? [];
   if (scope === "std" && Object.hasOwn(PACKAGES, name)) return `Use ${PACKAGES[name]} instead`;

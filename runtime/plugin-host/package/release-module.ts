@@ -13,7 +13,6 @@ export function releaseModule(source: string, built: string): Promise<string> {
   return text;
 }
 
-/** `systole/sdk`. */
 export function sdkModule(): Promise<string> {
   return releaseModule("sdk/mod.ts", "sdk.mjs");
 }

@@ -155,7 +155,6 @@ export class Resolver {
   }
 }
 
-/** The name of the generated entry. */
 export const ENTRY_FILE = "systole:entry.js";
 
 function defaultLookup(path: string, { kind, importer, resolveDir }: OnResolveArgs, build: PluginBuild) {

@@ -6,7 +6,6 @@ import { join } from "node:path";
 import { ALLOWED_MODULES } from "./allowed-modules.ts";
 import { releaseFile } from "./release-file.ts";
 
-/** The sources of the standard APIs. */
 export const STANDARD_DIRECTORY = releaseFile("sdk/standard/", "standard/");
 
 /** The globals that the bundler replaces by those of sdk/standard/globals.ts. */

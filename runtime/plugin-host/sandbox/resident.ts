@@ -87,7 +87,6 @@ export class Resident {
   #waiting = 0;
   #lastEnd = "";
   #closed = false;
-  /** By resource. */
   readonly #redactors = new Map<string, (text: string) => string>();
   readonly #restarts = new Restarts(() => this.#restart());
   /** Resolves when a process may have become available. */

@@ -69,7 +69,6 @@ export class HostConnection {
     }
   }
 
-  /** Takes over a connected socket. */
   adopt(socket: Socket): Connection {
     this.#use(socket);
     return this.#connection(socket);

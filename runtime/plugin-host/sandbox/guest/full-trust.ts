@@ -11,7 +11,6 @@ export const HOST_OUTPUT_DESCRIPTOR = 4;
 
 export const hasFullTrust = !("Deno" in globalThis) && process.argv.includes(FULL_TRUST_ARGUMENT);
 
-/** The streams from and to the host, in Node.js. */
 export function hostStreams(): { readonly stdin: Readable; readonly stdout: Writable } {
   if (!hasFullTrust) return process;
   // Not imported: every guest in Deno would load it.
