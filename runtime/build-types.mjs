@@ -1,8 +1,7 @@
-// Writes the types of the SDK, for who writes plugins against an installed package. That takes the compiler, which those have who pack a
-// release, and not those who install a checkout without the tools of its development.
+// Emits the type declarations of the package. That needs the compiler, which a production install of a checkout does not have.
 
 import { execFileSync } from "node:child_process";
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 
@@ -21,6 +20,8 @@ const OPTIONS = [
   ...["--strict", "--exactOptionalPropertyTypes"],
 ];
 
+const RELATIVE_IMPORT = /(from\s+"|import\(")(\.{1,2}\/[^"]+)\.ts"/g;
+
 function findCompiler() {
   try {
     return join(dirname(createRequire(import.meta.url).resolve("typescript/package.json")), "bin/tsc");
@@ -29,7 +30,7 @@ function findCompiler() {
   }
 }
 
-/** What `systole/testing` shows of itself: these files, and the SDK that they name. */
+/** The public files of `systole/testing`. Apart from each other, they may import only the SDK. */
 const TESTING = [
   "mod",
   "cluster",
@@ -37,32 +38,49 @@ const TESTING = [
   ...["bmc", "http-switch", "outlets", "pdu", "redfish", "serve"].map((name) => `devices/${name}`),
 ];
 
-/** Whoever tells stories needs the words of the story, and nothing of what is behind it. */
-function writeTestingTypes(compiler, root, folder) {
-  const made = join(folder, "all");
-  // With the settings of the project: in a fresh checkout, only they say where `systole/sdk` is.
-  const settings = join(folder, "testing.json");
-  const compilerOptions = { noEmit: false, declaration: true, emitDeclarationOnly: true, rootDir: root, outDir: made };
-  const files = [join(root, "runtime/testing/mod.ts")];
+/** Uses the project's settings: in a fresh checkout, only they say where `systole/sdk` is. */
+function emitRuntimeTypes(compiler, root, folder, outDir) {
+  const settings = join(folder, "runtime.json");
+  // `npm run check` checks the types; doing it here too would double the time of a build.
+  const compilerOptions = {
+    noCheck: true,
+    noEmit: false,
+    declaration: true,
+    emitDeclarationOnly: true,
+    rootDir: root,
+    outDir,
+  };
+  const files = ["runtime/testing/mod.ts", "runtime/client/mod.ts"].map((file) => join(root, file));
   writeFileSync(
     settings,
     JSON.stringify({ extends: join(root, "tsconfig.json"), compilerOptions, files, include: [] }),
   );
   execFileSync(process.execPath, [compiler, "-p", settings], { cwd: root, stdio: ["ignore", "inherit", "inherit"] });
   rmSync(settings);
+}
+
+/** Copies a declaration file and all that it imports. */
+function copyReachable(from, to, file) {
+  if (existsSync(join(to, file))) return;
+  cpSync(join(from, file), join(to, file));
+  for (const [, , path] of readFileSync(join(from, file), "utf8").matchAll(RELATIVE_IMPORT))
+    copyReachable(from, to, join(dirname(file), `${path}.d.ts`));
+}
+
+/** Only the public files: the simulator behind them stays hidden. */
+function writeTestingTypes(emitted, folder) {
   mkdirSync(join(folder, "cluster/devices"), { recursive: true });
   for (const name of TESTING) {
-    const text = readFileSync(join(made, `runtime/testing/${name}.d.ts`), "utf8");
+    const text = readFileSync(join(emitted, `runtime/testing/${name}.d.ts`), "utf8");
     const stranger = [...text.matchAll(/from "(\.[^"]+)"/g)]
       .map(([, from]) => join("runtime/testing", dirname(name), from).replace(/\.[jt]s$/, ""))
       .find(
         (file) => !/^sdk\/(testing\/)?mod$/.test(file) && !TESTING.some((own) => file === `runtime/testing/${own}`),
       );
     if (stranger !== undefined) throw new Error(`the types of systole/testing name ${stranger}`);
-    // The types of the SDK stand beside this folder.
+    // The SDK's declarations are beside this directory.
     writeFileSync(join(folder, `cluster/${name}.d.ts`), text.replace(/"\.\.\/((?:\.\.\/)+)sdk\//g, '"$1'));
   }
-  rmSync(made, { recursive: true });
 }
 
 /** `systole/config` imports nothing, so that its declarations can also stand alone. */
@@ -72,21 +90,25 @@ function writeConfigTypes(compiler, root, folder) {
   execFileSync(process.execPath, call, { cwd: root, stdio: ["ignore", "inherit", "inherit"] });
 }
 
-/** Into `folder`; nothing where there is no compiler. */
+/** Does nothing if the compiler is not installed. */
 export function writeTypes(root, folder) {
   const compiler = findCompiler();
   if (compiler === undefined) return;
   const files = ["sdk/mod.ts", "sdk/testing/mod.ts"];
   const call = [compiler, ...OPTIONS, "--outDir", folder, ...files];
   execFileSync(process.execPath, call, { cwd: root, stdio: ["ignore", "inherit", "inherit"] });
-  writeTestingTypes(compiler, root, folder);
+  const emitted = join(folder, "all");
+  emitRuntimeTypes(compiler, root, folder, emitted);
+  writeTestingTypes(emitted, folder);
+  copyReachable(emitted, join(folder, "client"), "runtime/client/mod.d.ts");
+  rmSync(emitted, { recursive: true });
   writeConfigTypes(compiler, root, folder);
-  // They name one another as the sources do, which only a project that allows that could read.
+  // Imports with a .ts extension would need a compiler option in the user's project.
   for (const file of readdirSync(folder, { recursive: true })) {
     const path = join(folder, file);
     if (!path.endsWith(".d.ts")) continue;
     const text = readFileSync(path, "utf8");
-    writeFileSync(path, text.replace(/(from\s+"|import\(")(\.{1,2}\/[^"]+)\.ts"/g, '$1$2.js"'));
+    writeFileSync(path, text.replace(RELATIVE_IMPORT, '$1$2.js"'));
   }
   const sandbox = ["--import", "tsx", "runtime/build-sandbox-types.ts", join(folder, "sandbox")];
   execFileSync(process.execPath, sandbox, { cwd: root, stdio: ["ignore", "inherit", "inherit"] });

@@ -1,5 +1,5 @@
-// Builds what ships into dist/: the program, its threads, the SDK that configured plugins are bundled against, and
-// each plugin of the release. Everything is bundled but esbuild itself. Does nothing when no source is newer than the last build.
+// Builds dist/: the program, its worker threads, the libraries and the bundled plugins. Everything but esbuild is bundled.
+// Does nothing if no source is newer than the last build.
 
 import {
   chmodSync,
@@ -20,10 +20,10 @@ import { writeTypes } from "./build-types.mjs";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
 const DIST = join(ROOT, "dist");
-/** Built here and put in place when it is whole: neither another build nor a program that starts sees half of it. */
+/** The staging directory. It is renamed into place when complete, so nobody sees a partial build. */
 const FRESH = join(ROOT, `dist.${process.pid}`);
 const OLD = join(ROOT, `dist.${process.pid}.old`);
-/** Written last: as old as the last build that was whole. */
+/** Written last, so its time is that of the last complete build. */
 const STAMP = join(DIST, ".built");
 const SOURCES = ["runtime", "sdk", "plugins", "package.json", "package-lock.json"];
 
@@ -38,7 +38,7 @@ const TOOLS = [
   "pacemakerd",
 ];
 
-/** When anything below a path was last changed, in milliseconds since 1970; a folder changes when a file in it comes or goes. */
+/** The latest modification time below a path. A directory's own time covers added and deleted files. */
 function newest(path) {
   const stat = statSync(path, { throwIfNoEntry: false });
   if (stat === undefined) return 0;
@@ -71,20 +71,20 @@ const OPTIONS = {
   alias: { "systole/sdk": join(ROOT, "sdk/mod.ts") },
   sourcemap: "external",
   legalComments: "none",
-  // Packages written for `require` (undici, commander) ask for Node's own modules by it.
+  // CommonJS packages (undici, commander) load Node's built-in modules with `require`.
   banner: {
     js: 'import { createRequire as createSystoleRequire } from "node:module";\nconst require = createSystoleRequire(import.meta.url);',
   },
   logLevel: "warning",
 };
 
-/** A node keeps its source in memory. Names stay, for the traces of bugs. */
+/** A node keeps its source in memory. Names are kept for stack traces. */
 const SHORT = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200 };
 
-/** Plugins and the program that they run in import nothing but what is pure computation (`node:crypto`). */
+/** Plugins and the sandbox guest import only modules without I/O (`node:crypto`). */
 const CLOSED = { ...OPTIONS, platform: "neutral", banner: {}, external: ["node:*"] };
 
-/** These go into bundles of others, which hold nothing but what may run in a sandbox: runtime/plugin-host/package/release-module.ts. */
+/** These are bundled into users' code, which must run in the sandbox: see runtime/plugin-host/package/release-module.ts. */
 const MODULE_OPTIONS = {
   entryPoints: {
     sdk: "sdk/mod.ts",
@@ -102,7 +102,7 @@ const MODULE_OPTIONS = {
   logLevel: "warning",
 };
 
-/** What OCF agents call: programs with the names of Pacemaker's tools (runtime/compat/tools/tools.ts), which ask the node. */
+/** Replacements for the Pacemaker tools that OCF agents call (runtime/compat/tools/tools.ts). They forward to the node. */
 async function writeTools() {
   const client = join(ROOT, "runtime/api/tool-client");
   const folder = join(FRESH, "cluster-tools");
@@ -123,13 +123,13 @@ async function writeTools() {
   }
 }
 
-/** Two renames: who starts a program meanwhile finds the old build or the new one. */
+/** Two renames, so a program that starts meanwhile finds either the old build or the new one. */
 function putInPlace() {
   try {
     if (existsSync(DIST)) renameSync(DIST, OLD);
     renameSync(FRESH, DIST);
   } catch (error) {
-    // Another build was faster by a hair, and has built the same.
+    // A concurrent build of the same sources finished first.
     if (!["ENOENT", "ENOTEMPTY", "EEXIST"].includes(error.code)) throw error;
   }
 }
@@ -146,15 +146,17 @@ if (changed >= built) {
   };
   const started = new Date();
   try {
-    // Programs share what they have in common, and load late what they import late (undici). A plugin is one closed file.
+    // Programs share chunks, and dynamic imports (undici) stay lazy. Each plugin is one self-contained file.
     await build({ ...OPTIONS, ...SHORT, entryPoints: programs, splitting: true });
+    // Separately: as one more entry point above, it would split the program into more chunks to load.
+    await build({ ...OPTIONS, ...SHORT, entryPoints: { client: join(ROOT, "runtime/client/mod.ts") } });
     await build({ ...CLOSED, entryPoints: pluginEntries() });
     await build({
       ...CLOSED,
       minify: true,
       entryPoints: { guest: join(ROOT, "runtime/plugin-host/sandbox/guest/main.ts") },
     });
-    // Scripts that whoever has an exported agent runs without this package: runtime/plugin-host/package/standalone.ts.
+    // The runtimes of exported agents, which work without this package: see runtime/plugin-host/package/standalone.ts.
     for (const [name, globalName] of [
       ["fence-agent", "systoleFenceAgent"],
       ["ocf-agent", "systoleOcfAgent"],
@@ -172,7 +174,7 @@ if (changed >= built) {
     await writeTools();
     copyFileSync(join(ROOT, "runtime/packaging/systole.service"), join(FRESH, "systole.service"));
     await build(MODULE_OPTIONS);
-    // As sources: the bundler of plugins takes from them only what a plugin uses.
+    // Copied as sources, so the plugin bundler can drop what a plugin does not use.
     cpSync(join(ROOT, "sdk/standard"), join(FRESH, "standard"), { recursive: true });
     const testing = {
       "sdk-testing": join(ROOT, "sdk/testing/mod.ts"),
@@ -181,10 +183,10 @@ if (changed >= built) {
       testing: join(ROOT, "runtime/testing/mod.ts"),
       conform: join(ROOT, "sdk/testing/conformance/program.ts"),
     };
-    // They share the kits and what the kits keep.
+    // Split, so that they share the test kits and their state.
     await build({ ...OPTIONS, entryPoints: testing, splitting: true, sourcemap: false });
     writeTypes(ROOT, join(FRESH, "types"));
-    // With the time at which the build began: what was changed meanwhile is built next time.
+    // Stamped with the start time, so a change during the build triggers the next one.
     const stamp = join(FRESH, basename(STAMP));
     writeFileSync(stamp, `${started.toISOString()}\n`);
     utimesSync(stamp, started, started);

@@ -1,0 +1,85 @@
+// The built `systole/client` against real nodes, used as an installed package.
+
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { test } from "node:test";
+import { promisify } from "node:util";
+import type { Progress } from "systole/client";
+import { allPages, ROOT } from "../docs/pages.ts";
+import { eventually } from "../eventually.ts";
+import { Field } from "./field.ts";
+
+const { connect, hasCode }: typeof import("systole/client") = await import(join(ROOT, "dist/client.mjs"));
+const run = promisify(execFile);
+
+const BROKEN = `import { defineResourceAgent, Type } from "systole/sdk";
+export default defineResourceAgent({
+  name: "broken", summary: "Cannot start", parameters: Type.Object({}), permissions: {},
+  monitor: async () => "stopped",
+  async start() { throw new Error("the port is taken"); },
+  async stop() {},
+});
+`;
+
+/** Compiles a program against the package's own declarations, and runs it. */
+async function compileAndRun(directory: string, source: string, socket: string): Promise<string> {
+  mkdirSync(join(directory, "node_modules"), { recursive: true });
+  symlinkSync(ROOT, join(directory, "node_modules/systole"));
+  symlinkSync(join(ROOT, "node_modules/@types"), join(directory, "node_modules/@types"));
+  const misuse = "// @ts-expect-error\nexport const wrong = () => cluster.resources.create({ id: 1 });\n";
+  writeFileSync(join(directory, "example.mts"), source + misuse);
+  const compiler = join(ROOT, "node_modules/typescript/bin/tsc");
+  const flags = ["--ignoreConfig", "--strict", "--module", "nodenext", "--target", "es2023", "--types", "node"];
+  await run(process.execPath, [compiler, ...flags, "example.mts"], { cwd: directory });
+  const env = { ...process.env, SYSTOLE_SOCKET: socket };
+  return (await run(process.execPath, ["example.mjs"], { cwd: directory, env })).stdout;
+}
+
+test("a program manages resources through the library alone", async (t) => {
+  const field = await Field.create(t);
+  const [one] = field.nodes;
+  assert.ok(one);
+  for (const node of field.nodes) field.start(node);
+  await field.together(...field.nodes);
+  const cluster = await connect({ socket: one.socketPath, who: "robot" });
+  t.after(() => cluster.close());
+  const resourceIds = async () => (await cluster.status()).resources.map(({ id }) => id);
+  await cluster.options.setProperty("stonith-enabled", "false").apply({ reason: "a test" });
+  assert.match(JSON.stringify((await cluster.cib.history()).at(-1)), /for robot.*a test/);
+
+  await t.test("the example of the manual creates, previews, moves and deletes", async () => {
+    const [example, output] = allPages().find(({ path }) => path.endsWith("/client.md"))?.blocks ?? [];
+    assert.ok(example && output);
+    const printed = await compileAndRun(join(dirname(one.socketPath), "example"), `${example.text}\n`, one.socketPath);
+    assert.equal(printed.trim(), output.text.trim());
+    await eventually(async () => (await resourceIds()).length === 0, "the resource is deleted");
+  });
+
+  await t.test("a preview, a refused confirmation and a wrong parameter change nothing", async () => {
+    const create = await cluster.resources.create({ id: "mail", agent: "dummy" });
+    assert.ok((await create.preview()).actions.some(({ verb, subject }) => verb === "Start" && subject === "mail"));
+    assert.deepEqual(await resourceIds(), []);
+    await (await create.apply()).settled();
+    const { version } = await cluster.cib.query();
+    const declined = cluster.resources.stop("mail").apply({ confirm: () => false });
+    await assert.rejects(declined, (error) => hasCode(error, "not-confirmed"));
+    const typo = await cluster.resources.update("mail", { parameters: { dealy: "1s" } });
+    await assert.rejects(typo.apply(), (error) => hasCode(error, "unknown-parameter"));
+    assert.equal((await cluster.cib.query()).version.epoch, version.epoch);
+    await (await cluster.resources.delete("mail")).apply();
+  });
+
+  await t.test("a failing agent makes settled throw, with its reason", async () => {
+    writeFileSync(join(field.directory, "broken.ts"), BROKEN);
+    assert.equal((await field.systole(one, "plugin", "add", "./broken.ts", "--yes")).code, 0);
+    const applied = await (await cluster.resources.create({ id: "db", agent: "broken" })).apply();
+    const progress: Progress[] = [];
+    await assert.rejects(
+      applied.settled({ onProgress: (each) => progress.push(each) }),
+      (error) => hasCode(error, "held") && error.message.includes("the port is taken"),
+    );
+    assert.ok(progress.some(({ kind }) => kind === "incident"));
+  });
+});
