@@ -42,7 +42,7 @@ export function processIo(): CliIo {
   process.stdout.on("error", (error) => {
     if ("code" in error && error.code === "EPIPE") process.exit(EXIT.ok);
     process.stderr.write(
-      `systole: The output cannot be written (${errorText(error)}), so it is not whole. Send it elsewhere.\n`,
+      `systole: The output cannot be written (${errorText(error)}), so it is incomplete. Redirect it elsewhere.\n`,
     );
     process.exit(EXIT.io);
   });

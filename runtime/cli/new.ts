@@ -82,7 +82,7 @@ export function createProject(kind: string, name: string, directory: string, tem
     if (existsSync(target)) rmSync(target, { recursive: true, force: true });
     throw new SystoleError(
       "directory-unwritable",
-      `The project ${target} could not be written: ${errorText(error)}. Choose a folder that you may write to.`,
+      `The project ${target} could not be written: ${errorText(error)}. Choose a writable directory.`,
     );
   }
   return target;

@@ -221,7 +221,7 @@ class SocketConnection implements Connection {
         done();
         reject(error);
       };
-      const onAbort = () => give(new SystoleError("no-answer", `The request "${method}" was given up.`));
+      const onAbort = () => give(new SystoleError("no-answer", `The request "${method}" was aborted.`));
       const timer =
         timeoutMs === undefined ? undefined : setTimeout(() => give(noAnswer(this.#path, timeoutMs)), timeoutMs);
       const done = () => {

@@ -105,7 +105,7 @@ function lostLinks(report: StatusReport, peer: StatusReport["transport"]["peers"
     if (silenceMs - freshestMs < LOST_LINK_MS) return [];
     const since = link.silenceMs === undefined ? "yet" : `for ${Math.round(silenceMs / 1_000)} s`;
     return [
-      `Nothing was heard of ${peer.name} from ${link.address} ${since}, so only the other link holds. Look at cable, interface and firewall of that network.`,
+      `Nothing was heard of ${peer.name} from ${link.address} ${since}, so only the other link holds. Check the cable, interface and firewall of that network.`,
     ];
   });
 }

@@ -260,7 +260,7 @@ test("a node that stops tells of what it has stopped before it goes, and the oth
     "--about",
     "fencing",
   );
-  assert.equal(await command(field, one, "alert", "test", "more"), `${tested} has taken the test from n1.\n`);
+  assert.equal(await command(field, one, "alert", "test", "more"), `${tested} accepted the test from n1.\n`);
   assert.match(receiver.at("/tested")[0]?.text ?? "", /^This is a test of alerts from n1/);
   const home = field.node(await field.runs(one, "app"));
   const other = field.nodes.find((node) => node !== home) ?? home;

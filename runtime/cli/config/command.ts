@@ -17,14 +17,14 @@ export function configCommand(io: CliIo): Command {
   ).argument("<file>", FILE);
   plan.addHelpText(
     "after",
-    "\nExit status: 0 if the cluster is as the file says, 2 if it differs, another one if that is not known.",
+    "\nExit status: 0 if the cluster matches the file, 2 if it differs, any other on an error.",
   );
   return family("config", "the whole configuration as a TypeScript file", [
     nodeVerb("export", "print the configuration of the cluster as a TypeScript file", [
       "systole config export > cluster.ts",
     ]).action(async (options: SessionOptions) => (await work()).printFile(io, options, "export")),
     plan.action(async (file: string, options: SessionOptions) => (await work()).planConfiguration(io, options, file)),
-    changeVerb("apply", "make the cluster what a file says; asks before anything is interrupted", [
+    changeVerb("apply", "make the cluster match a file; asks before anything is interrupted", [
       "systole config apply cluster.ts",
     ])
       .argument("<file>", FILE)
@@ -35,7 +35,7 @@ export function configCommand(io: CliIo): Command {
       .action(async (file: string, options: ApplyFlags) => (await work()).applyConfiguration(io, options, file)),
     nodeVerb(
       "types",
-      "print what an editor must know to check such a file: all agents of the cluster with their parameters",
+      "print the type declarations for such a file: all agents of the cluster with their parameters",
       ["systole config types > systole.d.ts"],
     ).action(async (options: SessionOptions) => (await work()).printFile(io, options, "types")),
   ]);

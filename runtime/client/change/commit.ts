@@ -79,6 +79,6 @@ export function commitError(outcome: Exclude<ChangeOutcome, { outcome: "done" }>
     const category = outcome.code.startsWith("invalid") ? "data" : "failed";
     return new SystoleError({ relayed: outcome.code }, `Refused, nothing was changed: ${outcome.reason}`, { category });
   }
-  const text = `It is unknown whether the change was made: ${outcome.reason} Look with "systole status" or "systole cib query" before you ask again.`;
+  const text = `It is unknown whether the change was made: ${outcome.reason} Check "systole status" or "systole cib query" before you retry.`;
   return new SystoleError("unknown", text);
 }

@@ -64,7 +64,7 @@ describe("changes", () => {
     node.outcomes.push(outcome, outcome, outcome);
     const { code, err } = await node.run("resource stop web");
     assert.equal(code, 69);
-    assert.match(err, /It is unknown whether the change was made: A view formed in between\. Look with/);
+    assert.match(err, /It is unknown whether the change was made: A view formed in between\. Check/);
   });
 
   test("of unknown outcome stay so when a node then refuses for itself alone", async () => {

@@ -10,17 +10,17 @@ import type { AlertFlags } from "./handlers.ts";
 
 export function alertCommand(io: CliIo): Command {
   const work = () => import("./handlers.ts");
-  return family("alert", "alerts: who is told of what happens", [
-    nodeVerb("list", "show who is told of what", ["systole alert list"]).action(async (options: SessionOptions) =>
+  return family("alert", "alerts: notifications about cluster events", [
+    nodeVerb("list", "show the alerts and their recipients", ["systole alert list"]).action(async (options: SessionOptions) =>
       (await work()).listAlerts(io, options),
     ),
-    previewVerb("add", "have somebody told", [
+    previewVerb("add", "add an alert", [
       "systole alert add ops systole:webhook --to https://hooks.example.net/systole --about nodes fencing",
       "systole alert add pager systole:webhook --to https://hooks.example.net/pager --failures-only",
       "systole alert add file /var/lib/pacemaker/alert_file.sh --to /var/log/cluster-alerts",
     ])
       .argument("<alert>", "its id, a name of your choice")
-      .argument("<path>", "what tells them: systole:webhook, systole:syslog, or a program")
+      .argument("<path>", "the alert agent: systole:webhook, systole:syslog, or a program")
       .option("--to <recipient>", "an address or a file; may be given several times", collect)
       .addOption(new Option("--about <what...>", "only this; without it, all but attributes").choices(ALERT_KINDS))
       .option("--failures-only", "only failed operations, lost nodes, fences, lost quorum and services that are down")
@@ -29,10 +29,10 @@ export function alertCommand(io: CliIo): Command {
       .action(async (id: string, path: string, options: AlertFlags) =>
         (await work()).createAlert(io, options, id, path),
       ),
-    previewVerb("remove", "tell them no longer", ["systole alert remove ops"])
+    previewVerb("remove", "remove an alert", ["systole alert remove ops"])
       .argument("<alert>", "its id")
       .action(async (id: string, options: ChangeOptions) => (await work()).dropAlert(io, options, id)),
-    nodeVerb("test", "send a test to all recipients of an alert, from the node that answers", [
+    nodeVerb("test", "send a test to all recipients of an alert, from this node", [
       "systole alert test ops",
     ])
       .argument("<alert>", "its id")

@@ -21,7 +21,7 @@ export interface AlertFlags extends ChangeOptions {
 export async function listAlerts(io: CliIo, options: SessionOptions): Promise<void> {
   const alerts = await withClient(io, options, library.listAlerts);
   if (options.json) return io.out(`${JSON.stringify(alerts)}\n`);
-  if (alerts.length === 0) return io.out("There are no alerts: nobody is told of what happens.\n");
+  if (alerts.length === 0) return io.out("There are no alerts: nobody is notified of events.\n");
   const rows = alerts.map(({ id, path, about, to, failuresOnly }) => [
     span(id),
     span(path),
@@ -53,13 +53,13 @@ export async function sendTest(io: CliIo, options: SessionOptions, id: string): 
   const lines = sent.map(({ recipient, path, problem }) => {
     const to = recipient ?? path;
     return problem === undefined
-      ? `${to} has taken the test from ${node}.`
-      : `${to} did not take the test from ${node}: ${problem}`;
+      ? `${to} accepted the test from ${node}.`
+      : `${to} did not accept the test from ${node}: ${problem}`;
   });
   if (options.json) io.out(`${JSON.stringify({ ok: isGood, node, sent })}\n`);
   else
     io.out(
-      `${[...lines, ...(sent.length === 0 ? [`"${id}" is switched off, so nobody was told.`] : [])].join("\n")}\n`,
+      `${[...lines, ...(sent.length === 0 ? [`"${id}" is disabled, so nothing was sent.`] : [])].join("\n")}\n`,
     );
   if (!isGood) throw refused("not-told", "");
 }

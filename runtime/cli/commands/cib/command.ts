@@ -13,14 +13,14 @@ const NUMBER = "its number, as systole cib history shows it";
 export function cibCommand(io: CliIo): Command {
   const work = () => import("./handlers.ts");
   const history = () => import("./history.ts");
-  return family("cib", "look at the configuration, change, compare and check it", [
+  return family("cib", "show, change, compare and verify the configuration", [
     nodeVerb("query", "print the CIB as XML", [
       "systole cib query > cib.xml",
       "systole cib query --section constraints",
     ])
       .option("--section <name>", "only this section: configuration, status, resources, constraints, nodes, …")
       .action(async (options: SessionOptions & { section?: string }) => (await work()).queryText(io, options)),
-    waitVerb("apply", "make the configuration the one in a file", [
+    waitVerb("apply", "replace the configuration with that of a file", [
       "systole cib apply cib.xml",
       "systole cib query | sed s/10s/5s/ | systole cib apply -",
       "systole cib apply cib.xml --plan",

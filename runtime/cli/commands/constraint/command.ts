@@ -11,7 +11,7 @@ export function constraintCommand(io: CliIo): Command {
   const work = () => import("./handlers.ts");
   const forms = FORMS.map(([form]) => `systole constraint add ${form}`);
   return family("constraint", "constraints: where resources run, together and in which order", [
-    nodeVerb("list", "show all constraints in words, with their ids", [
+    nodeVerb("list", "show all constraints as sentences, with their ids", [
       "systole constraint list",
       "systole constraint list web",
     ])
@@ -19,15 +19,15 @@ export function constraintCommand(io: CliIo): Command {
       .action(async (id: string | undefined, options: SessionOptions) =>
         (await work()).listConstraints(io, options, id),
       ),
-    waitVerb("add", "say where resources run, together, or in which order", forms)
+    waitVerb("add", "add a location, colocation or order constraint", forms)
       .argument("<words...>", "a sentence, as in the examples")
-      .option("--id <id>", "its id; without it, one is made of the words")
+      .option("--id <id>", "its id; without it, one is derived from the sentence")
       .action(async (words: readonly string[], options: AddFlags) => (await work()).addWords(io, options, words)),
     waitVerb("remove", "remove a constraint", [
       "systole constraint remove web-with-database",
       "systole constraint remove web with database",
     ])
-      .argument("<id...>", "its id, or its words")
+      .argument("<id...>", "its id, or its sentence")
       .action(async (words: readonly string[], options: ChangeOptions) =>
         (await work()).dropConstraint(io, options, words),
       ),

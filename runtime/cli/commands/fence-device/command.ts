@@ -25,11 +25,11 @@ export function deviceCommand(io: CliIo): Command {
     .argument("<type>", "what it is: redfish, ipmi, pdu, http, libvirt, watchdog, fence_NAME")
     .option("--param <name=value>", PARAM, collect)
     .option("--meta <name=value>", "a meta attribute; may be given several times", collect)
-    .option("--monitor <interval>", "how often to look whether it answers; 5min if you do not say it")
-    .option("--no-monitor", "never look: nobody notices when it fails")
+    .option("--monitor <interval>", "monitor interval; default 5min")
+    .option("--no-monitor", "do not monitor it: failures go unnoticed")
     .option("--disabled", "do not use it yet")
     .option("--force", "also when the device is missing or refuses a parameter")
-    .option("--no-wait", "return at once instead of when it answers")
+    .option("--no-wait", "do not wait until the device responds")
     .action(async (id: string, type: string, options: CreateFlags) =>
       (await import("../resource/edit.ts")).createDevice(io, options, id, type),
     );
@@ -39,18 +39,18 @@ export function deviceCommand(io: CliIo): Command {
     .argument("<device>", "its id")
     .option("--param <name=value>", `${PARAM}; without a value it is deleted`, collect)
     .option("--meta <name=value>", "a meta attribute; without a value it is deleted", collect)
-    .option("--monitor <interval>", "how often to look whether it answers")
-    .option("--no-monitor", "never look: nobody notices when it fails")
-    .option("--force", "also an unknown name")
+    .option("--monitor <interval>", "monitor interval")
+    .option("--no-monitor", "do not monitor it: failures go unnoticed")
+    .option("--force", "accept unknown names")
     .action(async (id: string, options: UpdateFlags) => (await import("./handlers.ts")).updateDevice(io, options, id));
-  const remove = planVerb("delete", "take a fence device out of the configuration", [
+  const remove = planVerb("delete", "delete a fence device", [
     "systole fence-device delete pdu1",
   ])
     .argument("<device>", "its id")
     .option("--force", "also when a level uses it, or it is the last one")
     .option("--no-wait", "delete it at once; the cluster stops it afterwards")
     .action(async (id: string, options: DeleteFlags) => (await import("./handlers.ts")).deleteDevice(io, options, id));
-  return family("fence-device", "show, add, change and delete fence devices, which switch nodes off", [
+  return family("fence-device", "show, add, change and delete fence devices, which power nodes off", [
     show,
     withOperations(create),
     withOperationChanges(update),
@@ -65,13 +65,13 @@ export function levelCommand(io: CliIo): Command {
       async (_options: SessionOptions, command: Command) =>
         (await work()).listLevels(io, command.optsWithGlobals<SessionOptions>()),
     ),
-    planVerb("add", "have devices tried for a node, on a level: level 1 comes first", [
+    planVerb("add", "add a fencing level for a node; level 1 is tried first", [
       "systole fence level add n1 1 bmc",
       "systole fence level add n1 2 rack1 rack2",
     ])
       .argument("<node>", "its name")
       .argument("<level>", "a number from 1 on")
-      .argument("<device...>", "the ids of the devices; all of them must switch the node off")
+      .argument("<device...>", "the ids of the devices; all of them must succeed")
       .action(
         async (node: string, level: string, devices: readonly string[], _options: ChangeOptions, command: Command) =>
           (await work()).addLevel(io, command.optsWithGlobals<ChangeOptions>(), node, level, devices),

@@ -8,11 +8,11 @@ import type { DefaultFlags, OptionFlags } from "./handlers.ts";
 
 const work = () => import("./handlers.ts");
 const ONE = "only this one; its value alone is printed";
-const ANY_NAME = "also an unknown name";
+const ANY_NAME = "accept unknown names";
 
 export function propertyCommand(io: CliIo): Command {
   return family("property", "properties of the whole cluster", [
-    nodeVerb("list", "show all properties: what they mean, what they can be, and what holds now", [
+    nodeVerb("list", "show all properties: meaning, allowed values and current value", [
       "systole property list",
       "systole property list no-quorum-policy",
     ])
@@ -35,7 +35,7 @@ export function propertyCommand(io: CliIo): Command {
       .action(async (name: string, value: string, options: OptionFlags) =>
         (await work()).setProperty(io, options, name, value),
       ),
-    waitVerb("delete", "delete a property, so that its default holds", ["systole property delete batch-limit"])
+    waitVerb("delete", "delete a property, so that its default applies", ["systole property delete batch-limit"])
       .argument("<name>", "its name")
       .action(async (name: string, options: OptionFlags) => (await work()).setProperty(io, options, name, undefined)),
   ]);
@@ -46,7 +46,7 @@ export function defaultsCommand(io: CliIo): Command {
     verb.option("--operations", "defaults of operations (start, stop, monitor) instead of resources");
   return family("defaults", "default meta attributes of all resources, and of all operations", [
     withOperations(
-      nodeVerb("list", "show all meta attributes: what they mean, what they can be, and what holds now", [
+      nodeVerb("list", "show all meta attributes: meaning, allowed values and current value", [
         "systole defaults list",
         "systole defaults list --operations",
       ]),

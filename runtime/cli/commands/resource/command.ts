@@ -60,7 +60,7 @@ export function resourceCommand(io: CliIo): Command {
       .addOption(new Option("--wait").hideHelp())
       .action(async (id: string, options: ChangeOptions) => (await import("./debug.ts")).debugStart(io, options, id)),
     ...actionVerbs(io),
-    nodeVerb("why", "say why a resource runs where it does, or does not run", ["systole resource why web"])
+    nodeVerb("why", "explain why a resource runs where it does, or does not run", ["systole resource why web"])
       .argument("<resource>", "its id")
       .action(async (id: string, options: SessionOptions) => {
         const { explainResource } = await import("../../explain/explain.ts");
@@ -80,7 +80,7 @@ function moveVerbs(io: CliIo): Command[] {
       .option("--from <node>", "the node it shall leave, where it runs on several")
       .option("--promoted", "of a promotable clone: move its promoted instance")
       .option("--lifetime <duration>", "end of the move, after a time such as 30min or PT1H")
-      .option("--no-wait", "return at once instead of when the resource is there")
+      .option("--no-wait", "do not wait until the resource has moved")
       .action(async (id: string, node: string | undefined, options: MoveFlags) =>
         (await work()).moveResource(io, options, id, node),
       ),
@@ -89,7 +89,7 @@ function moveVerbs(io: CliIo): Command[] {
       .argument("[node]", "where it shall not run; without it, where it runs now")
       .option("--promoted", "of a promotable clone: only keep it from being promoted there")
       .option("--lifetime <duration>", "end of the ban, after a time such as 30min or PT1H")
-      .option("--no-wait", "return at once instead of when the resource has left")
+      .option("--no-wait", "do not wait until the resource has left")
       .action(async (id: string, from: string | undefined, options: MoveFlags) =>
         (await work()).moveResource(io, from === undefined ? options : { ...options, from }, id, undefined),
       ),

@@ -29,11 +29,11 @@ export function lifecycleVerbs(io: CliIo): Command[] {
       .argument("<agent>", "what runs it: nginx, ocf:heartbeat:IPaddr2, systemd:postfix, lsb:NAME")
       .option("--param <name=value>", "a parameter of the agent; may be given several times", collect)
       .option("--meta <name=value>", "a meta attribute; may be given several times", collect)
-      .option("--monitor <interval>", "how often to look whether it runs; 10s if you do not say it")
-      .option("--no-monitor", "never look: nobody notices when it fails")
-      .option("--group <group>", "put it at the end of this group, which is made if there is none")
+      .option("--monitor <interval>", "monitor interval; default 10s")
+      .option("--no-monitor", "do not monitor it: failures go unnoticed")
+      .option("--group <group>", "put it at the end of this group, which is created if necessary")
       .option("--before <member>", "with --group: before this member")
-      .option("--after <member>", "with --group: behind this member")
+      .option("--after <member>", "with --group: after this member")
       .option("--clone", "run it on every node")
       .option("--promotable", "run it on every node, and promote one instance")
       .option(
@@ -42,12 +42,12 @@ export function lifecycleVerbs(io: CliIo): Command[] {
       )
       .option("--disabled", "do not start it yet")
       .option("--force", "also when the agent is missing or refuses a parameter")
-      .option("--no-wait", "return at once instead of when it runs")
+      .option("--no-wait", "do not wait until it runs")
       .action(async (id: string, agent: string, options: CreateFlags) =>
         (await work()).createResource(io, options, id, agent),
       ),
     selecting(
-      planVerb("delete", "stop resources, and take them out of the configuration", [
+      planVerb("delete", "stop resources, and delete them from the configuration", [
         "systole resource delete web",
         "systole resource delete --tag shop --plan",
       ]),
@@ -76,9 +76,9 @@ export function editVerbs(io: CliIo): Command[] {
         "a meta attribute; without a value it is deleted; may be given several times",
         collect,
       )
-      .option("--monitor <interval>", "how often to look whether it runs")
-      .option("--no-monitor", "never look: nobody notices when it fails")
-      .option("--force", "also an unknown name")
+      .option("--monitor <interval>", "monitor interval")
+      .option("--no-monitor", "do not monitor it: failures go unnoticed")
+      .option("--force", "accept unknown names")
       .action(async (id: string, options: UpdateFlags) => (await work()).updateResource(io, options, id)),
     selecting(
       planVerb("restart", "stop and start resources where they run, with all that depends on them", [
@@ -87,7 +87,7 @@ export function editVerbs(io: CliIo): Command[] {
       ]),
     )
       .option("--ignore-failed-reload", "restart although its last reload has failed")
-      .option("--no-wait", "return at once instead of when it runs again")
+      .option("--no-wait", "do not wait until it runs again")
       .action(async (ids: readonly string[], options: RestartFlags) =>
         (await control()).restartResources(io, options, ids),
       ),
@@ -99,7 +99,7 @@ export function editVerbs(io: CliIo): Command[] {
       (await control()).manageResources(io, options, ids, false),
     ),
     selecting(
-      waitVerb("manage", "have the cluster look after resources again", ["systole resource manage web"]),
+      waitVerb("manage", "let the cluster manage resources again", ["systole resource manage web"]),
     ).action(async (ids: readonly string[], options: ManyFlags) =>
       (await control()).manageResources(io, options, ids, true),
     ),
@@ -113,10 +113,10 @@ function placeVerbs(io: CliIo): Command[] {
       "systole resource group site disk address web",
       "systole resource group site mail --after address",
     ])
-      .argument("<group>", "its id; it is made if there is none")
-      .argument("<resource...>", "what joins it")
+      .argument("<group>", "its id; it is created if necessary")
+      .argument("<resource...>", "the resources to add")
       .option("--before <member>", "before this member; without it, at the end")
-      .option("--after <member>", "behind this member")
+      .option("--after <member>", "after this member")
       .action(async (group: string, ids: readonly string[], options: GroupFlags) =>
         (await work()).groupResources(io, options, group, ids),
       ),

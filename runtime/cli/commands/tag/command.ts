@@ -8,21 +8,21 @@ import type { ChangeOptions, SessionOptions } from "../../session.ts";
 export function tagCommand(io: CliIo): Command {
   const work = () => import("./handlers.ts");
   return family("tag", "tags: one name for several resources, for constraints and commands", [
-    nodeVerb("list", "show the tags, and what they stand for", ["systole tag list"])
+    nodeVerb("list", "show the tags and their resources", ["systole tag list"])
       .argument("[tag]", "only this one")
       .action(async (tag: string | undefined, options: SessionOptions) => (await work()).listTags(io, options, tag)),
-    planVerb("add", "put resources under a tag", ["systole tag add shop web database"])
-      .argument("<tag>", "its name; it is made if there is none")
-      .argument("<resource...>", "what it stands for besides")
+    planVerb("add", "add resources to a tag", ["systole tag add shop web database"])
+      .argument("<tag>", "its name; it is created if necessary")
+      .argument("<resource...>", "the resources to add")
       .action(async (tag: string, ids: readonly string[], options: ChangeOptions) =>
         (await work()).extendTag(io, options, tag, ids),
       ),
-    planVerb("remove", "take resources from under a tag, or remove the tag", [
+    planVerb("remove", "remove resources from a tag, or delete the tag", [
       "systole tag remove shop web",
       "systole tag remove shop",
     ])
       .argument("<tag>", "its name")
-      .argument("[resource...]", "only these; without any, the tag goes")
+      .argument("[resource...]", "only these; without any, the tag is deleted")
       .action(async (tag: string, ids: readonly string[], options: ChangeOptions) =>
         (await work()).reduceTag(io, options, tag, ids),
       ),

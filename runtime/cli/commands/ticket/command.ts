@@ -17,7 +17,7 @@ export function ticketCommand(io: CliIo): Command {
       async (options: SessionOptions) => (await work()).listTickets(io, options),
     ),
     verb("grant", "grant a ticket to this cluster; no other site may have it"),
-    verb("revoke", "take a ticket away from this cluster: what needs it stops"),
+    verb("revoke", "revoke a ticket; the resources that need it stop"),
     verb("standby", "stop what needs a ticket, and keep the ticket"),
     verb("activate", "end the standby of a ticket"),
   ]);
