@@ -32,9 +32,9 @@ export function processIo(): CliIo {
   let interrupt: AbortController | undefined;
   const interrupted = (): AbortSignal => {
     if (interrupt === undefined) {
-      const made = new AbortController();
-      process.once("SIGINT", () => made.abort());
-      interrupt = made;
+      const controller = new AbortController();
+      process.once("SIGINT", () => controller.abort());
+      interrupt = controller;
     }
     return interrupt.signal;
   };

@@ -69,7 +69,7 @@ export function createProgram(io: CliIo): Command {
     .addCommand(fencingCommand(io))
     .addCommand(cibCommand(io))
     .addCommand(configCommand(io))
-    .addCommand(simulateLater(io))
+    .addCommand(lazySimulateCommand(io))
     .addCommand(explainCommand(io))
     .addCommand(pluginCommand(io))
     .addCommand(nodeCommand(io))
@@ -99,7 +99,7 @@ export function createProgram(io: CliIo): Command {
 }
 
 /** A placeholder that forwards its arguments: the real command needs the scheduler, which is large. */
-function simulateLater(io: CliIo): Command {
+function lazySimulateCommand(io: CliIo): Command {
   return new Command("simulate")
     .description("show what the cluster would do with a CIB; needs no running node")
     .argument("[words...]")
@@ -158,7 +158,7 @@ function tellFailure(io: CliIo, json: boolean, report: FailureReport): void {
 
 /** Describes a usage error, with a suggestion. */
 function usageReport(error: CommanderError, argv: readonly string[], program: Command): FailureReport {
-  const helpOf = commandMeant(withoutAlias(argv), program);
+  const helpOf = innermostCommand(withoutAlias(argv), program);
   const next = `"${helpOf} --help" says how it is used.`;
   const common = { code: "usage", exitCode: EXIT.usage, details: [] } as const;
   if (error.code === "commander.help") {
@@ -170,14 +170,14 @@ function usageReport(error: CommanderError, argv: readonly string[], program: Co
   const meant =
     unknown === undefined
       ? /\(Did you mean ((?:one of )?--.+?)\?\)/.exec(suggestion ?? "")?.[1]
-      : suggestCommand(program, wordsBefore(unknown, argv, program), unknown);
+      : suggestCommand(program, argumentsBefore(unknown, argv, program), unknown);
   const sentence = `${said.charAt(0).toUpperCase()}${said.slice(1).replace(/'/g, '"').replace(/\.$/, "")}.`;
   const hint = meant === undefined ? "" : ` Did you mean "${meant}"?`;
   return { ...common, message: `${sentence}${hint} ${next}` };
 }
 
 /** The arguments before the unknown command, with an alias as it was typed. */
-function wordsBefore(unknown: string, argv: readonly string[], program: Command): readonly string[] {
+function argumentsBefore(unknown: string, argv: readonly string[], program: Command): readonly string[] {
   const at = argv.findIndex(
     (word, index) => word === unknown && !commandAt(program, withoutAlias(argv.slice(0, index + 1))),
   );
@@ -185,7 +185,7 @@ function wordsBefore(unknown: string, argv: readonly string[], program: Command)
 }
 
 /** The innermost command that the arguments name, whose help the error refers to. */
-function commandMeant(argv: readonly string[], program: Command): string {
+function innermostCommand(argv: readonly string[], program: Command): string {
   let command = program;
   const words = ["systole"];
   for (const word of argv) {

@@ -26,7 +26,7 @@ function isHarmless(command: Command): boolean {
 }
 
 /** Whether `typed` is `name` with one letter missing, or two neighbours swapped. A substituted letter could be another word: top, shop, step. */
-function isSlipOf(typed: string, name: string): boolean {
+function isTypoOf(typed: string, name: string): boolean {
   return [...name].some((letter, at) => {
     const [before, after] = [name.slice(0, at), name.slice(at + 1)];
     return at > 0 && (typed === before + after || typed === before + after.slice(0, 1) + letter + after.slice(1));
@@ -41,6 +41,6 @@ export function suggestCommand(program: Command, path: readonly string[], typed:
   const harmless = all.flatMap(([word, command]) => (command !== undefined && isHarmless(command) ? [word] : []));
   if (HARMLESS.has(typed) && path.length === 0 && commandAt(program, ["resource", typed])) return `resource ${typed}`;
   const isMeantHarmless = HARMLESS.has(typed) || harmless.some((word) => word.startsWith(typed));
-  const slipped = isMeantHarmless ? undefined : all.find(([word]) => isSlipOf(typed, word))?.[0];
+  const slipped = isMeantHarmless ? undefined : all.find(([word]) => isTypoOf(typed, word))?.[0];
   return slipped ?? nearest(typed, harmless) ?? harmless.find((word) => typed.length > 2 && word.startsWith(typed));
 }

@@ -3,12 +3,12 @@
 
 import { hostname, userInfo } from "node:os";
 
-let known: string | undefined;
+let cachedUser: string | undefined;
 
 /** `root@n1`. Cached, because every change needs it. */
 export function thisUser(): string {
-  known ??= lookUp();
-  return known;
+  cachedUser ??= lookUp();
+  return cachedUser;
 }
 
 function lookUp(): string {
@@ -21,6 +21,6 @@ function lookUp(): string {
 }
 
 /** The verified user, followed by the claimed caller if that differs. */
-export function recordedWho(said: string, user = thisUser()): string {
-  return said === user || said === "" ? user : `${user} (for ${said})`;
+export function recordedWho(claimed: string, user = thisUser()): string {
+  return claimed === user || claimed === "" ? user : `${user} (for ${claimed})`;
 }

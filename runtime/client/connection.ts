@@ -29,7 +29,7 @@ import { thisUser } from "./caller.ts";
 /** A busy node responds within this; a hung one never does. */
 const DEFAULT_HELLO_TIMEOUT_MS = 5_000;
 
-const FOR_GROUP = 0o020;
+const GROUP_WRITE = 0o020;
 
 export type ApiClient = Connection;
 
@@ -96,7 +96,7 @@ function connectError(path: string, error: Error): SystoleError {
       );
     case "EACCES":
     case "EPERM":
-      return new SystoleError("socket-permission", notLetIn(path));
+      return new SystoleError("socket-permission", formatPermissionError(path));
     case "ENOTSOCK":
       return new SystoleError("not-running", `${path} is not a socket. Name the node's control socket with --socket.`);
     default:
@@ -104,11 +104,11 @@ function connectError(path: string, error: Error): SystoleError {
   }
 }
 
-function notLetIn(path: string): string {
-  const facts = statOf(path);
-  if (facts === undefined || (facts.mode & FOR_GROUP) === 0)
+function formatPermissionError(path: string): string {
+  const stats = statOf(path);
+  if (stats === undefined || (stats.mode & GROUP_WRITE) === 0)
     return `The control socket ${path} may only be opened by the user whose node made it. Run this command as that user.`;
-  const [group, user] = [groupName(facts.gid), thisUser().replace(/@.*/, "")];
+  const [group, user] = [groupName(stats.gid), thisUser().replace(/@.*/, "")];
   return `${user} may not use this node. This needs the group ${group}: have an administrator run "usermod -aG ${group} ${user}", and log in again.`;
 }
 
@@ -127,7 +127,7 @@ function noAnswer(path: string, timeoutMs: number): SystoleError {
   );
 }
 
-interface Waiting {
+interface PendingRequest {
   readonly method: ApiMethod;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: SystoleError) => void;
@@ -162,11 +162,11 @@ class SocketConnection implements Connection {
   readonly #socket: Socket;
   readonly #path: string;
   readonly #reader = new LineReader(API_LIMITS.replyBytes);
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #pending = new Map<number, PendingRequest>();
   #nextId = 1;
   #onHello: ((hello: Hello) => void) | undefined;
   readonly #subscribers = new Set<(push: Push) => void>();
-  #end: SystoleError | undefined;
+  #closeError: SystoleError | undefined;
   #finish: (cause: string) => void = () => {};
 
   constructor(socket: Socket, path: string) {
@@ -203,7 +203,7 @@ class SocketConnection implements Connection {
       };
       void this.closed.then((cause) => {
         clearTimeout(timer);
-        reject(this.#end ?? new SystoleError("connection-lost", cause));
+        reject(this.#closeError ?? new SystoleError("connection-lost", cause));
       });
     });
   }
@@ -213,26 +213,26 @@ class SocketConnection implements Connection {
     params: ApiParams<Method>,
     options: { readonly timeoutMs?: number; readonly signal?: AbortSignal } = {},
   ): Promise<ApiResult<Method>> {
-    if (this.#end !== undefined) return Promise.reject(this.#end);
+    if (this.#closeError !== undefined) return Promise.reject(this.#closeError);
     const id = this.#nextId++;
     return new Promise<ApiResult<Method>>((resolve, reject) => {
       const timeoutMs = options.timeoutMs;
-      const give = (error: SystoleError) => {
+      const fail = (error: SystoleError) => {
         done();
         reject(error);
       };
-      const onAbort = () => give(new SystoleError("no-answer", `The request "${method}" was aborted.`));
+      const onAbort = () => fail(new SystoleError("no-answer", `The request "${method}" was aborted.`));
       const timer =
-        timeoutMs === undefined ? undefined : setTimeout(() => give(noAnswer(this.#path, timeoutMs)), timeoutMs);
+        timeoutMs === undefined ? undefined : setTimeout(() => fail(noAnswer(this.#path, timeoutMs)), timeoutMs);
       const done = () => {
         clearTimeout(timer);
         options.signal?.removeEventListener("abort", onAbort);
-        this.#waiting.delete(id);
+        this.#pending.delete(id);
       };
       const validator = resultValidator(method);
-      this.#waiting.set(id, {
+      this.#pending.set(id, {
         method,
-        reject: (error) => give(this.#explained(error, method, params)),
+        reject: (error) => fail(this.#withUpgradeHint(error, method, params)),
         resolve: (result) => {
           done();
           if (isResult(validator, result)) return resolve(result);
@@ -248,7 +248,7 @@ class SocketConnection implements Connection {
       if (options.signal?.aborted) return onAbort();
       options.signal?.addEventListener("abort", onAbort);
       const level = this.hello.featureLevel === undefined ? {} : { featureLevel: FEATURE_LEVEL };
-      writeLine(this.#socket, { id, method, params, ...level }, this.#waiting.size > 1);
+      writeLine(this.#socket, { id, method, params, ...level }, this.#pending.size > 1);
     });
 
     function isResult(validator: { Check(value: unknown): boolean }, value: unknown): value is ApiResult<Method> {
@@ -257,7 +257,7 @@ class SocketConnection implements Connection {
   }
 
   /** When a node rejects a request that is valid in this release, the node is older, and the user has made no mistake. */
-  #explained(error: SystoleError, method: ApiMethod, params: unknown): SystoleError {
+  #withUpgradeHint(error: SystoleError, method: ApiMethod, params: unknown): SystoleError {
     const { node, featureLevel = 0 } = this.hello;
     const isRejected =
       error.code === "request-unknown" ||
@@ -274,14 +274,16 @@ class SocketConnection implements Connection {
   }
 
   close(): void {
-    this.#ended("The connection was closed here.");
+    this.#terminate("The connection was closed here.");
     this.#socket.destroy();
   }
 
   #receive(bytes: Buffer): void {
     const lines = this.#reader.push(bytes);
     if (lines === undefined) {
-      this.#ended(`The node sent a line of more than ${API_LIMITS.replyBytes} bytes, so the connection was closed.`);
+      this.#terminate(
+        `The node sent a line of more than ${API_LIMITS.replyBytes} bytes, so the connection was closed.`,
+      );
       this.#socket.destroy();
       return;
     }
@@ -289,33 +291,33 @@ class SocketConnection implements Connection {
   }
 
   #line(line: string): void {
-    let said: unknown;
+    let message: unknown;
     try {
-      said = JSON.parse(line);
+      message = JSON.parse(line);
     } catch {
-      this.#nonsense();
+      this.#protocolError();
       return;
     }
-    if (checkReply().Check(said)) {
-      const waiting = this.#waiting.get(said.id);
-      if (said.id === REFUSAL_ID && "error" in said) this.#refused(said.error);
-      if (waiting === undefined) return;
-      if ("result" in said) waiting.resolve(said.result);
+    if (checkReply().Check(message)) {
+      const request = this.#pending.get(message.id);
+      if (message.id === REFUSAL_ID && "error" in message) this.#refused(message.error);
+      if (request === undefined) return;
+      if ("result" in message) request.resolve(message.result);
       else {
-        const code = isErrorCode(said.error.code) ? said.error.code : "reply-invalid";
-        waiting.reject(new SystoleError(code, said.error.message));
+        const code = isErrorCode(message.error.code) ? message.error.code : "reply-invalid";
+        request.reject(new SystoleError(code, message.error.message));
       }
-    } else if (checkHello().Check(said)) {
-      this.hello = said;
-      this.#onHello?.(said);
-    } else if (this.hello.api === API_VERSION && isRecord(said) && "push" in said) {
-      const known = narrow(pushShape(), said);
+    } else if (checkHello().Check(message)) {
+      this.hello = message;
+      this.#onHello?.(message);
+    } else if (this.hello.api === API_VERSION && isRecord(message) && "push" in message) {
+      const known = narrow(pushShape(), message);
       if (checkPush().Check(known)) for (const onPush of this.#subscribers) onPush(known);
-    } else this.#nonsense();
+    } else this.#protocolError();
   }
 
-  #nonsense(): void {
-    this.#ended(
+  #protocolError(): void {
+    this.#terminate(
       `What listens at ${this.#path} does not speak Systole's control API. Name the node's socket with --socket.`,
     );
     this.#socket.destroy();
@@ -323,19 +325,19 @@ class SocketConnection implements Connection {
 
   /** The node has rejected the connection as a whole. */
   #refused({ code, message }: { readonly code: string; readonly message: string }): void {
-    this.#ended(message, isErrorCode(code) ? code : "connection-lost");
+    this.#terminate(message, isErrorCode(code) ? code : "connection-lost");
     this.#socket.destroy();
   }
 
   #lost(): void {
-    this.#ended(`The node at ${this.#path} ended the connection: it stopped or died.`);
+    this.#terminate(`The node at ${this.#path} ended the connection: it stopped or died.`);
   }
 
-  #ended(cause: string, code: ErrorCode = "connection-lost"): void {
-    if (this.#end !== undefined) return;
-    this.#end = new SystoleError(code, cause);
-    for (const waiting of [...this.#waiting.values()]) waiting.reject(this.#end);
-    this.#waiting.clear();
+  #terminate(cause: string, code: ErrorCode = "connection-lost"): void {
+    if (this.#closeError !== undefined) return;
+    this.#closeError = new SystoleError(code, cause);
+    for (const request of [...this.#pending.values()]) request.reject(this.#closeError);
+    this.#pending.clear();
     this.#finish(cause);
   }
 }

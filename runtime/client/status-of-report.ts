@@ -34,8 +34,8 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
     events,
     fencingHistory: report.fencingHistory,
     ...given({ changedAt: report.changedAt }),
-    ...(report.transition === undefined ? {} : { transition: underWay(report.transition) }),
-    inFlight: [...report.operations, ...report.inFlight.filter((call) => call.overdue).map(hanging)],
+    ...(report.transition === undefined ? {} : { transition: transitionOf(report.transition) }),
+    inFlight: [...report.operations, ...report.inFlight.filter((call) => call.overdue).map(overdueCall)],
     plugins: pluginsOf(report),
     problems: [...problemsOf(report), ...sharedPlugs(report.cib, moment, names), ...pluginProblems(report)],
   };
@@ -56,7 +56,7 @@ function pluginsOf({ plugins: { used, fullTrust, dropIns, ...rest } }: StatusRep
   };
 }
 
-function underWay({ moves = [], ...rest }: NonNullable<StatusReport["transition"]>): TransitionStatus {
+function transitionOf({ moves = [], ...rest }: NonNullable<StatusReport["transition"]>): TransitionStatus {
   return { ...rest, moves: [...moves] };
 }
 
@@ -88,7 +88,7 @@ export function failedFences(status: ClusterStatus): string[] {
 }
 
 /** The services report pending operations; only the plugin host knows of a call that hangs. */
-function hanging(call: StatusReport["inFlight"][number]): InFlight {
+function overdueCall(call: StatusReport["inFlight"][number]): InFlight {
   const what = `${call.verb} of ${call.subject} is overdue: the plugin ${call.plugin} hangs`;
   return { what, sinceMs: call.ageMs };
 }
@@ -112,8 +112,8 @@ function lostLinks(report: StatusReport, peer: StatusReport["transport"]["peers"
 
 /** Reported for as long as they last, except those that an alert problem already mentions. */
 function pluginProblems({ node, plugins, alertProblems = [] }: StatusReport): string[] {
-  const toldAlready = (problem = ""): boolean => problem !== "" && alertProblems.some((one) => one.includes(problem));
-  const refused = plugins.used.filter(({ state, problem }) => state === "refused" && !toldAlready(problem));
+  const isReported = (problem = ""): boolean => problem !== "" && alertProblems.some((one) => one.includes(problem));
+  const refused = plugins.used.filter(({ state, problem }) => state === "refused" && !isReported(problem));
   const names = refused.map(({ plugin }) => plugin).join(", ");
   if (plugins.confinement === "refused") {
     const without = refused.length === 0 ? "" : ` ${names} cannot be used here.`;

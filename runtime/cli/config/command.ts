@@ -9,7 +9,7 @@ import type { ApplyFlags } from "./handlers.ts";
 const FILE = "a configuration in TypeScript, as systole config export writes it";
 
 export function configCommand(io: CliIo): Command {
-  const work = () => import("./handlers.ts");
+  const handlers = () => import("./handlers.ts");
   const plan = nodeVerb(
     "plan",
     "show where the cluster differs from a file, and what would follow if it were applied",
@@ -22,8 +22,10 @@ export function configCommand(io: CliIo): Command {
   return family("config", "the whole configuration as a TypeScript file", [
     nodeVerb("export", "print the configuration of the cluster as a TypeScript file", [
       "systole config export > cluster.ts",
-    ]).action(async (options: SessionOptions) => (await work()).printFile(io, options, "export")),
-    plan.action(async (file: string, options: SessionOptions) => (await work()).planConfiguration(io, options, file)),
+    ]).action(async (options: SessionOptions) => (await handlers()).printFile(io, options, "export")),
+    plan.action(async (file: string, options: SessionOptions) =>
+      (await handlers()).planConfiguration(io, options, file),
+    ),
     changeVerb("apply", "make the cluster match a file; asks before anything is interrupted", [
       "systole config apply cluster.ts",
     ])
@@ -32,11 +34,9 @@ export function configCommand(io: CliIo): Command {
       .option("--wait", WAIT_FOR_REST)
       .option("--force", "also when agents cannot run it")
       .addOption(forceSwitchover())
-      .action(async (file: string, options: ApplyFlags) => (await work()).applyConfiguration(io, options, file)),
-    nodeVerb(
-      "types",
-      "print the type declarations for such a file: all agents of the cluster with their parameters",
-      ["systole config types > systole.d.ts"],
-    ).action(async (options: SessionOptions) => (await work()).printFile(io, options, "types")),
+      .action(async (file: string, options: ApplyFlags) => (await handlers()).applyConfiguration(io, options, file)),
+    nodeVerb("types", "print the type declarations for such a file: all agents of the cluster with their parameters", [
+      "systole config types > systole.d.ts",
+    ]).action(async (options: SessionOptions) => (await handlers()).printFile(io, options, "types")),
   ]);
 }

@@ -6,7 +6,7 @@ import type { Connection } from "../connection.ts";
 
 const SINCE_MS = 90 * 86_400_000;
 /** The estimate is the median of this many recent operations. */
-const LAST = 5;
+const SAMPLES = 5;
 const EVENTS = 500;
 /** The node waits for the events of the others no longer than half of this. */
 const TIMEOUT_MS = 15_000;
@@ -28,22 +28,22 @@ export async function estimateDowntime(
   const ids = [...new Set(actions.filter(({ verb }) => INTERRUPTING.has(verb)).map(({ subject }) => baseId(subject)))];
   if (ids.length === 0) return [];
   const now = Date.now();
-  const question = { sinceEpochMs: now - SINCE_MS, untilEpochMs: now, resources: ids, limit: EVENTS };
-  const { events } = await connection.call("events", question, { timeoutMs: TIMEOUT_MS });
+  const query = { sinceEpochMs: now - SINCE_MS, untilEpochMs: now, resources: ids, limit: EVENTS };
+  const { events } = await connection.call("events", query, { timeoutMs: TIMEOUT_MS });
   return ids.flatMap((resource): Interruption[] => {
     const last = (code: string): number[] =>
       events
         .filter((event) => event.code === code && baseId(event.resource ?? "") === resource)
         .flatMap(({ durationMs }) => durationMs ?? [])
-        .slice(-LAST);
+        .slice(-SAMPLES);
     const [stops, starts] = [last("stop-done"), last("start-done")];
-    const [stop, start] = [middle(stops), middle(starts)];
+    const [stop, start] = [median(stops), median(starts)];
     if (stop === undefined || start === undefined) return [];
     return [{ resource, durationMs: Math.round(stop + start), stops: stops.length, starts: starts.length }];
   });
 }
 
-function middle(values: readonly number[]): number | undefined {
+function median(values: readonly number[]): number | undefined {
   return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)];
 }
 

@@ -24,7 +24,7 @@ import { votersText } from "../../services/controller/voters.ts";
 type Exists = (path: string) => boolean;
 
 /** Source: systemd.unit(5), "Unit File Load Path". */
-const UNIT_FOLDERS = [
+const UNIT_DIRECTORIES = [
   ...["/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"].map((root) => `${root}/systemd/system`),
   ...["transient", "generator.early", "generator", "generator.late"].map((name) => `/run/systemd/${name}`),
 ];
@@ -33,7 +33,7 @@ const UNIT_TYPE = /\.(service|socket|target|mount|automount|swap|path|timer|slic
 function hasUnit(name: string, exists: Exists): boolean {
   const unit = UNIT_TYPE.test(name) ? name : `${name}.service`;
   const template = unit.replace(/@.*(\.\w+)$/, "@$1");
-  return UNIT_FOLDERS.some((folder) => exists(join(folder, unit)) || exists(join(folder, template)));
+  return UNIT_DIRECTORIES.some((directory) => exists(join(directory, unit)) || exists(join(directory, template)));
 }
 
 function missingService(agentClass: string, type: string, exists: Exists): string | undefined {
@@ -55,7 +55,11 @@ function missingProgram(attributes: Element["attributes"], exists: Exists): stri
   if ((serviceNameProblem(attributes) ?? needsPacemaker(attributes) ?? agentRefusal(type)) !== undefined)
     return undefined;
   if (["lsb", "systemd", "service"].includes(agentClass)) return missingService(agentClass, type, exists);
-  if (agentClass !== "stonith" || !isFenceAgent(type) || FENCE_FOLDERS.some((folder) => exists(join(folder, type))))
+  if (
+    agentClass !== "stonith" ||
+    !isFenceAgent(type) ||
+    FENCE_FOLDERS.some((directory) => exists(join(directory, type)))
+  )
     return undefined;
   return `The fence agent ${type} cannot run here: it is not in ${FENCE_FOLDERS.join(", ")}. Install it on each node.`;
 }
@@ -63,7 +67,7 @@ function missingProgram(attributes: Element["attributes"], exists: Exists): stri
 function unusableAlert(alert: Element, exists: Exists): string | undefined {
   const { path = "" } = alert.attributes;
   if (path === "" || KINDS.alert.usedBy(alert) !== undefined) return undefined;
-  if (!ALERT_FOLDERS.some((folder) => normalize(path).startsWith(`${folder}/`)))
+  if (!ALERT_FOLDERS.some((directory) => normalize(path).startsWith(`${directory}/`)))
     return `The alert program ${path} runs only if "alertFolders" in each node's configuration has its directory. The default is ${ALERT_FOLDERS.join(", ")}.`;
   return exists(path)
     ? undefined

@@ -9,10 +9,10 @@ import type { ChangeOptions, SessionOptions } from "../../session.ts";
 import type { AlertFlags } from "./handlers.ts";
 
 export function alertCommand(io: CliIo): Command {
-  const work = () => import("./handlers.ts");
+  const handlers = () => import("./handlers.ts");
   return family("alert", "alerts: notifications about cluster events", [
-    nodeVerb("list", "show the alerts and their recipients", ["systole alert list"]).action(async (options: SessionOptions) =>
-      (await work()).listAlerts(io, options),
+    nodeVerb("list", "show the alerts and their recipients", ["systole alert list"]).action(
+      async (options: SessionOptions) => (await handlers()).listAlerts(io, options),
     ),
     previewVerb("add", "add an alert", [
       "systole alert add ops systole:webhook --to https://hooks.example.net/systole --about nodes fencing",
@@ -27,15 +27,13 @@ export function alertCommand(io: CliIo): Command {
       .option("--param <name=value>", "a parameter; may be given several times", collect)
       .option("--force", "also when the plugin is missing or refuses a parameter")
       .action(async (id: string, path: string, options: AlertFlags) =>
-        (await work()).createAlert(io, options, id, path),
+        (await handlers()).createAlert(io, options, id, path),
       ),
     previewVerb("remove", "remove an alert", ["systole alert remove ops"])
       .argument("<alert>", "its id")
-      .action(async (id: string, options: ChangeOptions) => (await work()).dropAlert(io, options, id)),
-    nodeVerb("test", "send a test to all recipients of an alert, from this node", [
-      "systole alert test ops",
-    ])
+      .action(async (id: string, options: ChangeOptions) => (await handlers()).deleteAlert(io, options, id)),
+    nodeVerb("test", "send a test to all recipients of an alert, from this node", ["systole alert test ops"])
       .argument("<alert>", "its id")
-      .action(async (id: string, options: SessionOptions) => (await work()).sendTest(io, options, id)),
+      .action(async (id: string, options: SessionOptions) => (await handlers()).sendTest(io, options, id)),
   ]);
 }

@@ -43,7 +43,7 @@ export async function createAlert(io: CliIo, options: AlertFlags, id: string, ag
   await runChange(io, options, (session) => library.createAlert(session, alert));
 }
 
-export async function dropAlert(io: CliIo, options: ChangeOptions, id: string): Promise<void> {
+export async function deleteAlert(io: CliIo, options: ChangeOptions, id: string): Promise<void> {
   await runChange(io, options, (session) => library.deleteAlert(session, id));
 }
 
@@ -58,8 +58,6 @@ export async function sendTest(io: CliIo, options: SessionOptions, id: string): 
   });
   if (options.json) io.out(`${JSON.stringify({ ok: isGood, node, sent })}\n`);
   else
-    io.out(
-      `${[...lines, ...(sent.length === 0 ? [`"${id}" is disabled, so nothing was sent.`] : [])].join("\n")}\n`,
-    );
+    io.out(`${[...lines, ...(sent.length === 0 ? [`"${id}" is disabled, so nothing was sent.`] : [])].join("\n")}\n`);
   if (!isGood) throw refused("not-told", "");
 }

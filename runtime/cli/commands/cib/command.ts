@@ -11,7 +11,7 @@ const FILE = "a CIB in XML; - reads standard input";
 const NUMBER = "its number, as systole cib history shows it";
 
 export function cibCommand(io: CliIo): Command {
-  const work = () => import("./handlers.ts");
+  const handlers = () => import("./handlers.ts");
   const history = () => import("./history.ts");
   return family("cib", "show, change, compare and verify the configuration", [
     nodeVerb("query", "print the CIB as XML", [
@@ -19,7 +19,7 @@ export function cibCommand(io: CliIo): Command {
       "systole cib query --section constraints",
     ])
       .option("--section <name>", "only this section: configuration, status, resources, constraints, nodes, …")
-      .action(async (options: SessionOptions & { section?: string }) => (await work()).queryText(io, options)),
+      .action(async (options: SessionOptions & { section?: string }) => (await handlers()).queryText(io, options)),
     waitVerb("apply", "replace the configuration with that of a file", [
       "systole cib apply cib.xml",
       "systole cib query | sed s/10s/5s/ | systole cib apply -",
@@ -31,7 +31,7 @@ export function cibCommand(io: CliIo): Command {
         "--force",
         "also when the running configuration has changed since the file was made, or its agents cannot run it",
       )
-      .action(async (file: string, options: ApplyFlags) => (await work()).applyFile(io, options, file)),
+      .action(async (file: string, options: ApplyFlags) => (await handlers()).applyFile(io, options, file)),
     nodeVerb("diff", "print the difference between two CIBs, as a patchset in Pacemaker's format", [
       "systole cib diff old.xml new.xml",
       "systole cib diff new.xml",
@@ -40,7 +40,7 @@ export function cibCommand(io: CliIo): Command {
       .argument("<file>", `${FILE}; or the number of a change, as "systole cib history" shows it: the CIB after it`)
       .argument("[other]", "the CIB to compare with; by default the running one")
       .action(async (file: string, other: string | undefined, options: SessionOptions) =>
-        (await work()).diffFiles(io, options, file, other),
+        (await handlers()).diffFiles(io, options, file, other),
       ),
     nodeVerb("history", "show who changed the configuration, when and why", [
       "systole cib history",
@@ -62,9 +62,9 @@ export function cibCommand(io: CliIo): Command {
       "systole cib recover --accept-loss",
     ])
       .option("--accept-loss", "yes, acknowledged changes of the missing nodes may be lost")
-      .action(async (options: SessionOptions & { acceptLoss?: true }) => (await work()).recover(io, options)),
+      .action(async (options: SessionOptions & { acceptLoss?: true }) => (await handlers()).recover(io, options)),
     verb("verify", "check a CIB; needs no running node", ["systole cib verify cib.xml"])
       .argument("<file>", FILE)
-      .action(async (file: string, options: { json?: true }) => (await work()).verifyFile(io, options, file)),
+      .action(async (file: string, options: { json?: true }) => (await handlers()).verifyFile(io, options, file)),
   ]);
 }

@@ -8,7 +8,7 @@ import type { ChangeOptions, SessionOptions } from "../../session.ts";
 import type { AddFlags } from "./handlers.ts";
 
 export function constraintCommand(io: CliIo): Command {
-  const work = () => import("./handlers.ts");
+  const handlers = () => import("./handlers.ts");
   const forms = FORMS.map(([form]) => `systole constraint add ${form}`);
   return family("constraint", "constraints: where resources run, together and in which order", [
     nodeVerb("list", "show all constraints as sentences, with their ids", [
@@ -17,19 +17,21 @@ export function constraintCommand(io: CliIo): Command {
     ])
       .argument("[resource]", "only those that name this resource")
       .action(async (id: string | undefined, options: SessionOptions) =>
-        (await work()).listConstraints(io, options, id),
+        (await handlers()).listConstraints(io, options, id),
       ),
     waitVerb("add", "add a location, colocation or order constraint", forms)
       .argument("<words...>", "a sentence, as in the examples")
       .option("--id <id>", "its id; without it, one is derived from the sentence")
-      .action(async (words: readonly string[], options: AddFlags) => (await work()).addWords(io, options, words)),
+      .action(async (words: readonly string[], options: AddFlags) =>
+        (await handlers()).createConstraint(io, options, words),
+      ),
     waitVerb("remove", "remove a constraint", [
       "systole constraint remove web-with-database",
       "systole constraint remove web with database",
     ])
       .argument("<id...>", "its id, or its sentence")
       .action(async (words: readonly string[], options: ChangeOptions) =>
-        (await work()).dropConstraint(io, options, words),
+        (await handlers()).deleteConstraint(io, options, words),
       ),
   ]);
 }

@@ -20,11 +20,11 @@ export interface AddFlags extends ChangeOptions {
   readonly id?: string;
 }
 
-export async function addWords(io: CliIo, options: AddFlags, words: readonly string[]): Promise<void> {
+export async function createConstraint(io: CliIo, options: AddFlags, words: readonly string[]): Promise<void> {
   await runChange(io, options, (session) => constraints.createConstraint(session, sentenceOf(words), options.id));
 }
 
-export async function dropConstraint(io: CliIo, options: ChangeOptions, words: readonly string[]): Promise<void> {
+export async function deleteConstraint(io: CliIo, options: ChangeOptions, words: readonly string[]): Promise<void> {
   await runChange(io, options, (session) => constraints.deleteConstraint(session, sentenceOf(words)));
 }
 

@@ -43,9 +43,7 @@ export function deviceCommand(io: CliIo): Command {
     .option("--no-monitor", "do not monitor it: failures go unnoticed")
     .option("--force", "accept unknown names")
     .action(async (id: string, options: UpdateFlags) => (await import("./handlers.ts")).updateDevice(io, options, id));
-  const remove = planVerb("delete", "delete a fence device", [
-    "systole fence-device delete pdu1",
-  ])
+  const remove = planVerb("delete", "delete a fence device", ["systole fence-device delete pdu1"])
     .argument("<device>", "its id")
     .option("--force", "also when a level uses it, or it is the last one")
     .option("--no-wait", "delete it at once; the cluster stops it afterwards")
@@ -59,11 +57,11 @@ export function deviceCommand(io: CliIo): Command {
 }
 
 export function levelCommand(io: CliIo): Command {
-  const work = () => import("./handlers.ts");
+  const handlers = () => import("./handlers.ts");
   return family("level", "the order in which the fence devices of a node are tried", [
     nodeVerb("list", "show which devices are tried first for each node", ["systole fence level list"]).action(
       async (_options: SessionOptions, command: Command) =>
-        (await work()).listLevels(io, command.optsWithGlobals<SessionOptions>()),
+        (await handlers()).listLevels(io, command.optsWithGlobals<SessionOptions>()),
     ),
     planVerb("add", "add a fencing level for a node; level 1 is tried first", [
       "systole fence level add n1 1 bmc",
@@ -74,13 +72,13 @@ export function levelCommand(io: CliIo): Command {
       .argument("<device...>", "the ids of the devices; all of them must succeed")
       .action(
         async (node: string, level: string, devices: readonly string[], _options: ChangeOptions, command: Command) =>
-          (await work()).addLevel(io, command.optsWithGlobals<ChangeOptions>(), node, level, devices),
+          (await handlers()).addLevel(io, command.optsWithGlobals<ChangeOptions>(), node, level, devices),
       ),
     planVerb("remove", "remove a level of a node", ["systole fence level remove n1 2"])
       .argument("<node>", "its name")
       .argument("<level>", "its number")
       .action(async (node: string, level: string, _options: ChangeOptions, command: Command) =>
-        (await work()).removeLevel(io, command.optsWithGlobals<ChangeOptions>(), node, level),
+        (await handlers()).removeLevel(io, command.optsWithGlobals<ChangeOptions>(), node, level),
       ),
   ]);
 }

@@ -6,7 +6,7 @@ import { family, nodeVerb, waitVerb } from "../../options.ts";
 import type { SessionOptions } from "../../session.ts";
 import type { DefaultFlags, OptionFlags } from "./handlers.ts";
 
-const work = () => import("./handlers.ts");
+const handlers = () => import("./handlers.ts");
 const ONE = "only this one; its value alone is printed";
 const ANY_NAME = "accept unknown names";
 
@@ -18,7 +18,7 @@ export function propertyCommand(io: CliIo): Command {
     ])
       .argument("[name]", "only this one")
       .action(async (name: string | undefined, options: SessionOptions) =>
-        (await work()).listProperties(io, options, name),
+        (await handlers()).listProperties(io, options, name),
       ),
     nodeVerb("get", "show the properties that are set", [
       "systole property get",
@@ -26,18 +26,20 @@ export function propertyCommand(io: CliIo): Command {
     ])
       .argument("[name]", ONE)
       .action(async (name: string | undefined, options: SessionOptions) =>
-        (await work()).getProperties(io, options, name),
+        (await handlers()).getProperties(io, options, name),
       ),
     waitVerb("set", "set a property", ["systole property set no-quorum-policy stop"])
       .argument("<name>", "its name")
       .argument("<value>", "the new value")
       .option("--force", ANY_NAME)
       .action(async (name: string, value: string, options: OptionFlags) =>
-        (await work()).setProperty(io, options, name, value),
+        (await handlers()).setProperty(io, options, name, value),
       ),
     waitVerb("delete", "delete a property, so that its default applies", ["systole property delete batch-limit"])
       .argument("<name>", "its name")
-      .action(async (name: string, options: OptionFlags) => (await work()).setProperty(io, options, name, undefined)),
+      .action(async (name: string, options: OptionFlags) =>
+        (await handlers()).setProperty(io, options, name, undefined),
+      ),
   ]);
 }
 
@@ -53,11 +55,13 @@ export function defaultsCommand(io: CliIo): Command {
     )
       .argument("[name]", "only this one")
       .action(async (name: string | undefined, options: DefaultFlags) =>
-        (await work()).listDefaults(io, options, name),
+        (await handlers()).listDefaults(io, options, name),
       ),
     withOperations(nodeVerb("get", "show the defaults that are set", ["systole defaults get"]))
       .argument("[name]", ONE)
-      .action(async (name: string | undefined, options: DefaultFlags) => (await work()).getDefaults(io, options, name)),
+      .action(async (name: string | undefined, options: DefaultFlags) =>
+        (await handlers()).getDefaults(io, options, name),
+      ),
     withOperations(
       waitVerb("set", "set a default", [
         "systole defaults set resource-stickiness 100",
@@ -68,10 +72,12 @@ export function defaultsCommand(io: CliIo): Command {
       .argument("<value>", "the new value")
       .option("--force", ANY_NAME)
       .action(async (name: string, value: string, options: DefaultFlags) =>
-        (await work()).setDefault(io, options, name, value),
+        (await handlers()).setDefault(io, options, name, value),
       ),
     withOperations(waitVerb("delete", "delete a default", ["systole defaults delete resource-stickiness"]))
       .argument("<name>", "its name")
-      .action(async (name: string, options: DefaultFlags) => (await work()).setDefault(io, options, name, undefined)),
+      .action(async (name: string, options: DefaultFlags) =>
+        (await handlers()).setDefault(io, options, name, undefined),
+      ),
   ]);
 }

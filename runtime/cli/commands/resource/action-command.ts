@@ -6,7 +6,7 @@ import { nodeVerb } from "../../options.ts";
 import type { ActionFlags } from "./action.ts";
 
 export function actionVerbs(io: CliIo): Command[] {
-  const work = () => import("./action.ts");
+  const handlers = () => import("./action.ts");
   const withFlags = (command: Command): Command =>
     command
       .option("--node <node>", "the node of the instance; needed for a clone, and for a resource that is stopped")
@@ -23,8 +23,8 @@ export function actionVerbs(io: CliIo): Command[] {
       .argument("[action]", "its name; without it, the actions are listed")
       .action(async (id: string, name: string | undefined, options: ActionFlags) =>
         name === undefined
-          ? (await work()).listActions(io, options, id)
-          : (await work()).runAction(io, options, id, name),
+          ? (await handlers()).listActions(io, options, id)
+          : (await handlers()).runAction(io, options, id, name),
       ),
     withFlags(
       nodeVerb("reinit", 'copy a replica again from the primary: the action "reinit" of its agent', [
@@ -32,6 +32,6 @@ export function actionVerbs(io: CliIo): Command[] {
       ]),
     )
       .argument("<resource>", "its id, or that of its clone")
-      .action(async (id: string, options: ActionFlags) => (await work()).runAction(io, options, id, "reinit")),
+      .action(async (id: string, options: ActionFlags) => (await handlers()).runAction(io, options, id, "reinit")),
   ];
 }

@@ -9,12 +9,12 @@ import { actionVerbs } from "./action-command.ts";
 import { editVerbs, lifecycleVerbs } from "./edit-command.ts";
 import type { ManyFlags, MoveFlags } from "./handlers.ts";
 
-const work = () => import("./handlers.ts");
+const handlers = () => import("./handlers.ts");
 
 export function resourceCommand(io: CliIo): Command {
   return family("resource", "add, change, start, stop, move and explain resources", [
     nodeVerb("list", "show all resources and where they run", ["systole resource list"]).action(
-      async (options: SessionOptions) => (await work()).listResources(io, options),
+      async (options: SessionOptions) => (await handlers()).listResources(io, options),
     ),
     nodeVerb("show", "show the configuration, operations, constraints, state and failures of a resource", [
       "systole resource show web",
@@ -31,7 +31,9 @@ export function resourceCommand(io: CliIo): Command {
       ]),
     )
       .option("--wait", "return when they run")
-      .action(async (ids: readonly string[], options: ManyFlags) => (await work()).startResources(io, options, ids)),
+      .action(async (ids: readonly string[], options: ManyFlags) =>
+        (await handlers()).startResources(io, options, ids),
+      ),
     selecting(
       planVerb("stop", "stop resources and keep them stopped", [
         "systole resource stop web",
@@ -39,7 +41,7 @@ export function resourceCommand(io: CliIo): Command {
       ]),
     )
       .option("--wait", "return when they are stopped")
-      .action(async (ids: readonly string[], options: ManyFlags) => (await work()).stopResources(io, options, ids)),
+      .action(async (ids: readonly string[], options: ManyFlags) => (await handlers()).stopResources(io, options, ids)),
     ...editVerbs(io),
     ...moveVerbs(io),
     selecting(
@@ -49,7 +51,7 @@ export function resourceCommand(io: CliIo): Command {
       ]),
       "only on this node",
     ).action(async (ids: readonly string[], options: SessionOptions & SelectionFlags) =>
-      (await work()).cleanupResources(io, options, ids),
+      (await handlers()).cleanupResources(io, options, ids),
     ),
     planVerb(
       "debug-start",
@@ -82,7 +84,7 @@ function moveVerbs(io: CliIo): Command[] {
       .option("--lifetime <duration>", "end of the move, after a time such as 30min or PT1H")
       .option("--no-wait", "do not wait until the resource has moved")
       .action(async (id: string, node: string | undefined, options: MoveFlags) =>
-        (await work()).moveResource(io, options, id, node),
+        (await handlers()).moveResource(io, options, id, node),
       ),
     planVerb("ban", "keep a resource off a node: the same as move --from", ["systole resource ban web node2"])
       .argument("<resource>", "its id")
@@ -91,13 +93,13 @@ function moveVerbs(io: CliIo): Command[] {
       .option("--lifetime <duration>", "end of the ban, after a time such as 30min or PT1H")
       .option("--no-wait", "do not wait until the resource has left")
       .action(async (id: string, from: string | undefined, options: MoveFlags) =>
-        (await work()).moveResource(io, from === undefined ? options : { ...options, from }, id, undefined),
+        (await handlers()).moveResource(io, from === undefined ? options : { ...options, from }, id, undefined),
       ),
     waitVerb("clear", "end the moves and bans of a resource", ["systole resource clear web"])
       .argument("<resource>", "its id")
       .option("--node <node>", "only what concerns this node")
       .action(async (id: string, options: SessionOptions & { node?: string }) =>
-        (await work()).clearResource(io, options, id),
+        (await handlers()).clearResource(io, options, id),
       ),
   ];
 }

@@ -10,7 +10,7 @@ import type { ChangeOptions } from "../../session.ts";
 import type { CreateFlags, DeleteFlags, GroupFlags, UpdateFlags } from "./edit.ts";
 import type { ManyFlags, RestartFlags } from "./handlers.ts";
 
-const work = () => import("./edit.ts");
+const handlers = () => import("./edit.ts");
 const control = () => import("./handlers.ts");
 
 const ID = "its id";
@@ -44,7 +44,7 @@ export function lifecycleVerbs(io: CliIo): Command[] {
       .option("--force", "also when the agent is missing or refuses a parameter")
       .option("--no-wait", "do not wait until it runs")
       .action(async (id: string, agent: string, options: CreateFlags) =>
-        (await work()).createResource(io, options, id, agent),
+        (await handlers()).createResource(io, options, id, agent),
       ),
     selecting(
       planVerb("delete", "stop resources, and delete them from the configuration", [
@@ -54,7 +54,9 @@ export function lifecycleVerbs(io: CliIo): Command[] {
     )
       .option("--force", "also when other resources need it")
       .option("--no-wait", "delete it at once; the cluster stops it afterwards")
-      .action(async (ids: readonly string[], options: DeleteFlags) => (await work()).deleteResources(io, options, ids)),
+      .action(async (ids: readonly string[], options: DeleteFlags) =>
+        (await handlers()).deleteResources(io, options, ids),
+      ),
   ];
 }
 
@@ -79,7 +81,7 @@ export function editVerbs(io: CliIo): Command[] {
       .option("--monitor <interval>", "monitor interval")
       .option("--no-monitor", "do not monitor it: failures go unnoticed")
       .option("--force", "accept unknown names")
-      .action(async (id: string, options: UpdateFlags) => (await work()).updateResource(io, options, id)),
+      .action(async (id: string, options: UpdateFlags) => (await handlers()).updateResource(io, options, id)),
     selecting(
       planVerb("restart", "stop and start resources where they run, with all that depends on them", [
         "systole resource restart web",
@@ -98,10 +100,8 @@ export function editVerbs(io: CliIo): Command[] {
     ).action(async (ids: readonly string[], options: ManyFlags) =>
       (await control()).manageResources(io, options, ids, false),
     ),
-    selecting(
-      waitVerb("manage", "let the cluster manage resources again", ["systole resource manage web"]),
-    ).action(async (ids: readonly string[], options: ManyFlags) =>
-      (await control()).manageResources(io, options, ids, true),
+    selecting(waitVerb("manage", "let the cluster manage resources again", ["systole resource manage web"])).action(
+      async (ids: readonly string[], options: ManyFlags) => (await control()).manageResources(io, options, ids, true),
     ),
     ...placeVerbs(io),
   ];
@@ -118,21 +118,21 @@ function placeVerbs(io: CliIo): Command[] {
       .option("--before <member>", "before this member; without it, at the end")
       .option("--after <member>", "after this member")
       .action(async (group: string, ids: readonly string[], options: GroupFlags) =>
-        (await work()).groupResources(io, options, group, ids),
+        (await handlers()).groupResources(io, options, group, ids),
       ),
     waitVerb("ungroup", "take a resource out of its group, or dissolve a group", ["systole resource ungroup mail"])
       .argument("<resource>", "a member, or the group")
-      .action(async (id: string, options: ChangeOptions) => (await work()).ungroupResource(io, options, id)),
+      .action(async (id: string, options: ChangeOptions) => (await handlers()).ungroupResource(io, options, id)),
     waitVerb("clone", "run a resource on every node", ["systole resource clone web"])
       .argument("<resource>", ID)
-      .action(async (id: string, options: ChangeOptions) => (await work()).cloneResource(io, options, id, false)),
+      .action(async (id: string, options: ChangeOptions) => (await handlers()).cloneResource(io, options, id, false)),
     waitVerb("promotable", "run a resource on every node, and promote one instance", [
       "systole resource promotable database",
     ])
       .argument("<resource>", ID)
-      .action(async (id: string, options: ChangeOptions) => (await work()).cloneResource(io, options, id, true)),
+      .action(async (id: string, options: ChangeOptions) => (await handlers()).cloneResource(io, options, id, true)),
     planVerb("unclone", "run a cloned resource on one node only", ["systole resource unclone web"])
       .argument("<resource>", "its id, or that of the clone")
-      .action(async (id: string, options: ChangeOptions) => (await work()).uncloneResource(io, options, id)),
+      .action(async (id: string, options: ChangeOptions) => (await handlers()).uncloneResource(io, options, id)),
   ];
 }

@@ -6,16 +6,18 @@ import { family, nodeVerb, planVerb } from "../../options.ts";
 import type { ChangeOptions, SessionOptions } from "../../session.ts";
 
 export function tagCommand(io: CliIo): Command {
-  const work = () => import("./handlers.ts");
+  const handlers = () => import("./handlers.ts");
   return family("tag", "tags: one name for several resources, for constraints and commands", [
     nodeVerb("list", "show the tags and their resources", ["systole tag list"])
       .argument("[tag]", "only this one")
-      .action(async (tag: string | undefined, options: SessionOptions) => (await work()).listTags(io, options, tag)),
+      .action(async (tag: string | undefined, options: SessionOptions) =>
+        (await handlers()).listTags(io, options, tag),
+      ),
     planVerb("add", "add resources to a tag", ["systole tag add shop web database"])
       .argument("<tag>", "its name; it is created if necessary")
       .argument("<resource...>", "the resources to add")
       .action(async (tag: string, ids: readonly string[], options: ChangeOptions) =>
-        (await work()).extendTag(io, options, tag, ids),
+        (await handlers()).tagResources(io, options, tag, ids),
       ),
     planVerb("remove", "remove resources from a tag, or delete the tag", [
       "systole tag remove shop web",
@@ -24,7 +26,7 @@ export function tagCommand(io: CliIo): Command {
       .argument("<tag>", "its name")
       .argument("[resource...]", "only these; without any, the tag is deleted")
       .action(async (tag: string, ids: readonly string[], options: ChangeOptions) =>
-        (await work()).reduceTag(io, options, tag, ids),
+        (await handlers()).untagResources(io, options, tag, ids),
       ),
   ]);
 }

@@ -14,10 +14,20 @@ export async function listTags(io: CliIo, options: SessionOptions, name: string 
   io.out(`${columns(rows, "  ", renderOptions(io)).join("\n")}\n`);
 }
 
-export async function extendTag(io: CliIo, options: ChangeOptions, tag: string, ids: readonly string[]): Promise<void> {
+export async function tagResources(
+  io: CliIo,
+  options: ChangeOptions,
+  tag: string,
+  ids: readonly string[],
+): Promise<void> {
   await runChange(io, options, (session) => tags.tagResources(session, tag, ids));
 }
 
-export async function reduceTag(io: CliIo, options: ChangeOptions, tag: string, ids: readonly string[]): Promise<void> {
+export async function untagResources(
+  io: CliIo,
+  options: ChangeOptions,
+  tag: string,
+  ids: readonly string[],
+): Promise<void> {
   await runChange(io, options, (session) => tags.untagResources(session, tag, ids));
 }

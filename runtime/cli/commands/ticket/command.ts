@@ -7,14 +7,14 @@ import { family, nodeVerb, waitVerb } from "../../options.ts";
 import type { ChangeOptions, SessionOptions } from "../../session.ts";
 
 export function ticketCommand(io: CliIo): Command {
-  const work = () => import("./handlers.ts");
+  const handlers = () => import("./handlers.ts");
   const verb = (wish: TicketWish, description: string) =>
     waitVerb(wish, description, [`systole ticket ${wish} paris`])
       .argument("<ticket>", "its name")
-      .action(async (name: string, options: ChangeOptions) => (await work()).changeTicket(io, options, name, wish));
+      .action(async (name: string, options: ChangeOptions) => (await handlers()).changeTicket(io, options, name, wish));
   return family("ticket", "tickets: which site of several may run a service", [
     nodeVerb("list", "show the tickets, and what needs them", ["systole ticket list"]).action(
-      async (options: SessionOptions) => (await work()).listTickets(io, options),
+      async (options: SessionOptions) => (await handlers()).listTickets(io, options),
     ),
     verb("grant", "grant a ticket to this cluster; no other site may have it"),
     verb("revoke", "revoke a ticket; the resources that need it stop"),
