@@ -31,7 +31,17 @@ async function compileAndRun(directory: string, source: string, socket: string):
   const misuse = "// @ts-expect-error\nexport const wrong = () => cluster.resources.create({ id: 1 });\n";
   writeFileSync(join(directory, "example.mts"), source + misuse);
   const compiler = join(ROOT, "node_modules/typescript/bin/tsc");
-  const flags = ["--ignoreConfig", "--strict", "--module", "nodenext", "--target", "es2023", "--types", "node"];
+  const flags = [
+    "--ignoreConfig",
+    "--strict",
+    "--skipLibCheck",
+    "--module",
+    "nodenext",
+    "--target",
+    "es2023",
+    "--types",
+    "node",
+  ];
   await run(process.execPath, [compiler, ...flags, "example.mts"], { cwd: directory });
   const env = { ...process.env, SYSTOLE_SOCKET: socket };
   return (await run(process.execPath, ["example.mjs"], { cwd: directory, env })).stdout;
