@@ -28,7 +28,8 @@ const INTRODUCTION = `# Control API
 
 ${GENERATED}
 
-Every node serves this API on a Unix socket, \`/run/systole/control.sock\` by default. The \`systole\` command is one of its clients. This page describes the wire
+Every node serves this API on a Unix socket, \`/run/systole/control.sock\` by default. The \`systole\` command and the library [\`systole/client\`](client.md) are its clients.
+This page describes the wire
 protocol. [Internals](internals/control-api.md) covers compatibility between releases.
 
 ## Protocol
