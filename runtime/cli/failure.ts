@@ -1,48 +1,34 @@
 // Converts errors to failure reports, and formats the table of exit codes for --help.
 
-import { EXIT, type ExitCode, SystoleError } from "../os/errors.ts";
+import { EXIT, SystoleError } from "../os/errors.ts";
 
-/** Monitoring systems expect 2 and 3 of a plugin (`systole status --check`). */
-type AnyExitCode = ExitCode | 2 | 3;
+/** Ends a command that has printed its result, with an exit code outside the table: `status --check` and `config diff`. */
+export class CommandExit extends Error {
+  readonly exitCode: number;
 
-/** A command that did not do what was asked. `message` is for people: cause, effect, next step. */
-export class CliFailure extends Error {
-  override readonly name = "CliFailure";
-  readonly code: string;
-  readonly exitCode: AnyExitCode;
-  /** More lines for people, below the first. */
-  readonly details: readonly string[];
-
-  constructor(code: string, exitCode: AnyExitCode, message: string, details: readonly string[] = []) {
-    super(message);
-    this.code = code;
+  constructor(exitCode: number) {
+    super();
     this.exitCode = exitCode;
-    this.details = details;
   }
-}
-
-/** What was asked for does not exist, or the cluster does not want it. */
-export function refused(code: string, message: string): CliFailure {
-  return new CliFailure(code, EXIT.failed, message);
 }
 
 export interface FailureReport {
   readonly code: string;
+  /** Nothing is printed if it is empty. */
   readonly message: string;
-  readonly exitCode: AnyExitCode;
+  readonly exitCode: number;
   readonly details: readonly string[];
 }
 
 /** Undefined for an unexpected error, which is a bug. */
 export function reportOf(error: unknown): FailureReport | undefined {
-  if (error instanceof CliFailure || error instanceof SystoleError) {
-    const { message, exitCode, details } = error;
-    return { code: error instanceof SystoleError ? error.originalCode : error.code, message, exitCode, details };
-  }
-  return undefined;
+  if (error instanceof CommandExit) return { code: "", message: "", exitCode: error.exitCode, details: [] };
+  if (!(error instanceof SystoleError)) return undefined;
+  const { originalCode: code, message, exitCode, details } = error;
+  return { code, message, exitCode, details };
 }
 
-const EXIT_WORDS: Readonly<Record<keyof typeof EXIT, string>> = {
+const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT, string>> = {
   ok: "done",
   failed: "not done: refused by the cluster, not found, or failed",
   usage: "the command line is wrong",
@@ -57,10 +43,8 @@ const EXIT_WORDS: Readonly<Record<keyof typeof EXIT, string>> = {
   config: "the configuration is wrong",
 };
 
-const EXIT_NAMES = ["ok", "failed", "usage", "data", "unavailable", "bug", "system"] as const;
-const MORE_EXIT_NAMES = ["cannotCreate", "io", "inUse", "permission", "config"] as const;
-
 export function exitCodesText(): string {
-  const names = [...EXIT_NAMES, ...MORE_EXIT_NAMES];
-  return ["Exit codes:", ...names.map((name) => `  ${`${EXIT[name]}`.padStart(2)}  ${EXIT_WORDS[name]}`)].join("\n");
+  const meanings = new Map(Object.entries(EXIT_MEANINGS));
+  const rows = Object.entries(EXIT).map(([name, code]) => `  ${`${code}`.padStart(2)}  ${meanings.get(name)}`);
+  return ["Exit codes:", ...rows].join("\n");
 }

@@ -8,7 +8,7 @@ import { formatVersion } from "../../kernel/cib/version.ts";
 import { refused } from "../../os/errors.ts";
 import { redact } from "../../plugin-host/catalogue/redact.ts";
 import { askYes } from "../confirm.ts";
-import { CliFailure } from "../failure.ts";
+import { CommandExit } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { applyChange, previewChange, printApplied, renderPreview } from "../run-change.ts";
 import { type ChangeOptions, type SessionOptions, tell, withClient } from "../session.ts";
@@ -38,7 +38,7 @@ export async function planConfiguration(io: CliIo, options: SessionOptions, file
     ? `The cluster is as ${file} says.`
     : `The cluster differs from ${file}. To make it the same: systole config apply ${file}`;
   tell(io, options, { ...data, same: isSame, version: preview.version }, text, isSame ? preview.warnings : lines);
-  if (!isSame) throw new CliFailure("differs", DIFFERS, "");
+  if (!isSame) throw new CommandExit(DIFFERS);
 }
 
 export interface ApplyFlags extends ChangeOptions {

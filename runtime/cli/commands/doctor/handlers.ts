@@ -26,10 +26,8 @@ export function findingLines({ node, text, command }: NodeFinding): string[] {
 }
 
 export function isDown(error: unknown): error is Error {
-  return hasCode(error, "not-running") || (error instanceof CliFailure && error.code === "not-running");
+  return hasCode(error, "not-running");
 }
-
-import { CliFailure } from "../../failure.ts";
 
 export {
   checkHealthOffline as findingsWithoutNode,

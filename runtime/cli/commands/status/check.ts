@@ -2,7 +2,7 @@
 
 import { checkStatus, type StatusCheck } from "../../../client/diagnostics/status.ts";
 import { countRunning, LEVELS, type Level } from "../../../model/status/check.ts";
-import { CliFailure, reportOf } from "../../failure.ts";
+import { CommandExit, reportOf } from "../../failure.ts";
 import type { CliIo } from "../../io.ts";
 import { printable } from "../../render/text.ts";
 import { type SessionOptions, withClient } from "../../session.ts";
@@ -42,5 +42,5 @@ function printResult(
   const line = `SYSTOLE ${state} - ${printable(summary).replaceAll("|", "/")}`;
   if (options.json) io.out(`${JSON.stringify({ level, state, texts })}\n`);
   else io.out(`${performanceData === "" ? line : `${line} | ${performanceData}`}\n`);
-  if (level !== 0) throw new CliFailure("check", level, "");
+  if (level !== 0) throw new CommandExit(level);
 }
