@@ -43,8 +43,8 @@ export function constraintOf(cib: Element, text: string): Element | Refused {
   if ("refused" in parsed) return parsed;
   const id = constrainedId(cib, parsed.subject.id);
   if (typeof id !== "string") return id;
-  const statement = { ...parsed, who: { ...parsed.subject, id } };
-  const { tokens, who: subject, verb, rest } = statement;
+  const statement = { ...parsed, subject: { ...parsed.subject, id } };
+  const { tokens, subject, verb, rest } = statement;
   if (verb === "before" || verb === "after") return order(cib, statement);
   if (subject.action !== undefined) return syntaxError(tokens);
   if (verb === "with-ticket") return withTicket(statement);
