@@ -1,5 +1,4 @@
-// A service of which nothing depends: one sleeping process. Everything about it is real (it is started, found again after a
-// restart of Systole, killed by fencing), so it stands in for a service in trials and tests.
+// Dummy resource agent for trials and tests. Its service is a real sleeping process, which survives a restart of Systole and dies by fencing.
 
 import { Duration, defineResourceAgent, Type } from "systole/sdk";
 

@@ -1,7 +1,6 @@
-// The load balancer HAProxy. Its configuration is tested before a start and before a reload: a wrong one never ends what runs.
+// Resource agent for HAProxy. The configuration is validated before each start and reload, so an invalid one never stops a running server.
 //
-// The master process runs in the foreground as a process of the node and starts the workers. At a reload it starts a new worker, hands it the
-// open sockets, and lets the old one finish its connections: no connection is lost.
+// The master process runs in the foreground. On a reload it passes its sockets to a new worker and lets the old one drain, so no connection is lost.
 
 import { defineResourceAgent, type Run, Type } from "systole/sdk";
 import { haproxyBinds } from "./shared/binds.ts";
@@ -16,7 +15,7 @@ import {
 } from "./shared/web-server.ts";
 import { WORKER_PERMISSIONS } from "./shared/workers.ts";
 
-/** One process is the master (-W), and it stays in the foreground whatever the configuration says (-db). */
+/** Master-worker mode (-W), in the foreground whatever the configuration says (-db). */
 const AS_MASTER = ["-W", "-db"];
 
 async function test(

@@ -1,14 +1,13 @@
-// A resource that is healthy while an HTTP address answers as wanted. It runs nothing: what depends on it in the cluster goes where
-// the address answers.
+// Resource agent that is healthy while a URL responds as expected, so that dependent resources run where the URL is reachable.
 //
-// A sleeping process marks where it is active. So it ends with the machine, as a service would, and is found again after a restart of Systole.
+// A sleeping process marks where it is active. Like a service, it dies with the machine and survives a restart of Systole.
 
 import { AgentError, Duration, defineResourceAgent, Type } from "systole/sdk";
 import { urlProblem } from "./shared/http.ts";
 import { Url } from "./shared/web-server.ts";
 
 const PAUSE_MS = 200;
-/** Before its time is over, a start says what is wrong with the address. */
+/** Time reserved for reporting the last problem before a start times out. */
 const LAST_WORD_MS = 1_000;
 
 export default defineResourceAgent({

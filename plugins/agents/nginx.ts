@@ -1,6 +1,6 @@
-// The web server nginx. Its configuration is tested before a start and before a reload: a wrong one never ends what runs.
+// Resource agent for nginx. The configuration is validated before each start and reload, so an invalid one never stops a running server.
 //
-// nginx runs in the foreground as a process of the node, so a monitor costs one read below /proc, and one request if there is a URL.
+// nginx runs in the foreground, so a monitor costs one read below /proc, and one request if there is a URL.
 
 import { defineResourceAgent, type Run, Type } from "systole/sdk";
 import { nginxBinds } from "./shared/binds.ts";
@@ -15,7 +15,7 @@ import {
 } from "./shared/web-server.ts";
 import { WORKER_PERMISSIONS } from "./shared/workers.ts";
 
-/** What a configuration without `daemon off;` gets besides. */
+/** Added unless the configuration has `daemon off;`. */
 const IN_FOREGROUND = ["-g", "daemon off;"];
 
 interface Parameters {
@@ -23,7 +23,7 @@ interface Parameters {
   readonly configuration: string;
 }
 
-/** Tests the configuration; returns the words that run nginx in the foreground with it. */
+/** Validates the configuration, and returns the arguments that run nginx in the foreground with it. */
 async function test(
   run: Run,
   { program, configuration }: Parameters,
@@ -66,7 +66,7 @@ export default defineResourceAgent({
   async reload(ctx) {
     const { params, run } = ctx;
     const words = await test(run, params, "reload");
-    // With all included files, which may be too long.
+    // The dump has all included files, and may exceed the output limit.
     const dump = await run(params.program, ["-T", "-q", "-c", params.configuration]).catch(() => undefined);
     await reloadServer(ctx, {
       words,

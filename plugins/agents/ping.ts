@@ -1,7 +1,7 @@
-// Which nodes reach the network outside: a node attribute that says how many hosts answer, for rules of location constraints.
+// Resource agent that publishes the number of reachable hosts as a node attribute, for location rules. Run it as a clone.
 //
-// Run it as a clone. A host that is lost is no failure of the resource: the attribute falls, and the cluster moves what the rules say.
-// A sleeping process marks where it is active, so that it ends with the machine and is found again after a restart of Systole.
+// An unreachable host is no resource failure: the attribute drops, and the rules move resources. A sleeping process marks where the agent is active, so that it
+// dies with the machine and survives a restart of Systole.
 
 import { AgentError, type Context, Duration, defineResourceAgent, type Run, Type, Words } from "systole/sdk";
 
@@ -46,7 +46,7 @@ const permissions = {
   attributes: ["{attribute}"],
 } as const;
 
-/** Whether the host answers. What keeps `ping` itself from working is an error, not a lost host. */
+/** A failure of `ping` itself is an error, not an unreachable host. */
 async function answers(run: Run, host: string, { attempts, timeout }: Parameters): Promise<boolean> {
   for (let attempt = 0; attempt < attempts; attempt += 1) {
     const words = ["-n", "-q", "-c", "1", "-W", `${timeout / 1_000}`, "--", host];
@@ -58,7 +58,6 @@ async function answers(run: Run, host: string, { attempts, timeout }: Parameters
   return false;
 }
 
-/** Counts those that answer, and says it to the cluster. */
 async function count({ attributes, log, params, run }: Context<Parameters, typeof permissions>): Promise<void> {
   const reached = await Promise.all(params.hosts.map((host) => answers(run, host, params)));
   const lost = params.hosts.filter((_, at) => reached[at] !== true);

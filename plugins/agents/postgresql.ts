@@ -1,6 +1,6 @@
-// PostgreSQL with one primary and standbys, by streaming replication. The promoted instance is the primary, and all others follow it.
+// Resource agent for PostgreSQL with streaming replication. The promoted instance is the primary, and all others are its standbys.
 //
-// Each start makes a standby; shared/replication/ decides who may be promoted. Needs PostgreSQL 13, which takes another primary without a restart.
+// Every instance starts as a standby; shared/replication/ decides which may be promoted. Needs PostgreSQL 13, which can change its primary without a restart.
 
 import { AgentError, defineResourceAgent, pollUntil, type ResourceReport, type ResourceState } from "systole/sdk";
 import { advance, bringUp, clearJob, currentJob, progress, reinit, repairIfBroken } from "./shared/postgresql/copy.ts";
@@ -24,11 +24,11 @@ import { noteProbedPrimary, switchoverProblem } from "./shared/replication/prima
 import { NotCommitted } from "./shared/replication/record.ts";
 
 const POLL_MS = 50;
-/** A start waits so long for the end of recovery. A longer one goes on under the monitor. */
+/** How long a start waits for recovery. A longer one continues under the monitor. */
 const SHORT_RECOVERY_MS = 5_000;
-/** A replica normally connects to its primary within this. If it does not, the monitor takes over: nothing fails. */
+/** A standby normally connects within this time. Otherwise the monitor takes over, and nothing fails. */
 const CONNECT_MS = 500;
-/** From a failed query to the end of a server that gives up. */
+/** Time from a failed query to the exit of a dying server. */
 const ENDING_MS = 3_000;
 
 async function isServing(ctx: Ctx): Promise<boolean> {
@@ -36,7 +36,7 @@ async function isServing(ctx: Ctx): Promise<boolean> {
   return isAlive && (await currentJob(ctx)) === undefined && (await hasData(ctx));
 }
 
-/** A server that is about to end fails a query in many ways. Its end is the cause, and may be repaired. */
+/** A dying server fails queries in many ways. Its exit is then the real cause, which may be repairable. */
 async function unlessEnding(ctx: Ctx, error: unknown): Promise<undefined> {
   if (!(error instanceof AgentError)) throw error;
   const hasExited = async () => (await ctx.daemon.adopt()).identity === undefined;
@@ -44,7 +44,7 @@ async function unlessEnding(ctx: Ctx, error: unknown): Promise<undefined> {
   throw error;
 }
 
-/** Rejects if the server ends, as it does with a wrong configuration. */
+/** Rejects if the server exits, as it does with an invalid configuration. */
 async function untilSettled(ctx: Ctx): Promise<void> {
   const hasPrimary = primaryOf(await readPeers(ctx)) !== undefined;
   for (let waitedMs = 0; waitedMs < SHORT_RECOVERY_MS; waitedMs += POLL_MS) {
@@ -54,7 +54,7 @@ async function untilSettled(ctx: Ctx): Promise<void> {
       throw new AgentError("generic", `${ended ?? "PostgreSQL ended"}.`);
     if (identity === undefined && (await currentJob(ctx)) !== undefined) return;
     const reading = await readIfReady(ctx).catch((error: unknown) => unlessEnding(ctx, error));
-    // The first WAL from the primary can still end it.
+    // The first WAL from the primary can still crash it.
     if (reading?.isSettled === true && (!hasPrimary || reading.isStreaming || waitedMs >= CONNECT_MS)) return;
   }
 }
@@ -75,10 +75,10 @@ async function watch(
 }
 
 async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
-  // A probe only observes.
+  // A probe is read-only.
   const isRecurring = (await ctx.schedule.intervalMs()) > 0;
   const { identity, leftBehind, ended } = await ctx.daemon.adopt();
-  // Release 5ee2072 waited for data without noting a job.
+  // Release 5ee2072 waited for data without recording a job.
   const job = (await currentJob(ctx)) ?? (identity === undefined || (await hasData(ctx)) ? undefined : "waiting");
   // pg_rewind runs a server of its own.
   if ((job === "waiting" || (job === undefined && identity === undefined)) && (await hasStrayServer(ctx)))

@@ -1,16 +1,14 @@
-// Runs a program and watches it: the agent for services that are one process in the foreground.
+// Resource agent for a program that runs in the foreground.
 //
-// A monitor costs one read below /proc, and one HTTP request if there is a URL to ask. A start is over as soon as that URL
-// answers.
+// A monitor costs one read below /proc, and one HTTP request if there is a URL. A start completes as soon as that URL responds.
 
 import { AgentError, Duration, defineResourceAgent, Signal, Type, Words } from "systole/sdk";
 import { untilReady } from "./shared/http.ts";
 import { serverState } from "./shared/web-server.ts";
 
-/** A program with a wrong configuration usually ends right away. This is within the second for which a waiting command observes a start. */
+/** A misconfigured program usually exits at once. This is within the second for which a waiting command observes a start. */
 const EARLY_MONITOR_MS = 750;
 
-/** NAME=value words as an environment. */
 function readEnvironment(words: readonly string[]): Record<string, string> {
   const environment: Record<string, string> = {};
   for (const word of words) {

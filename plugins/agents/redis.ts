@@ -1,6 +1,6 @@
-// Redis with one primary and replicas. The promoted instance is the primary, and all others follow it.
+// Resource agent for Redis with replication. The promoted instance is the primary, and all others are its replicas.
 //
-// Each start makes a replica of nobody; shared/replication/ decides who may be promoted.
+// Every instance starts as a detached replica; shared/replication/ decides which may be promoted.
 
 import { AgentError, defineResourceAgent, pollUntil, type ResourceReport, type ResourceState } from "systole/sdk";
 import type { Connection } from "./shared/redis/client.ts";
@@ -19,14 +19,14 @@ import { NotCommitted, readRecord } from "./shared/replication/record.ts";
 
 const POLL_MS = 20;
 const RETRY_MS = 500;
-/** A start waits so long for the data to be loaded. A longer load goes on under the monitor. */
+/** How long a start waits for the data to load. A longer load continues under the monitor. */
 const SHORT_LOAD_MS = 5_000;
 
 async function isAlive({ daemon }: Ctx): Promise<boolean> {
   return (await daemon.adopt()).identity !== undefined;
 }
 
-/** Rejects if the server ends, as it does with a wrong configuration, or if it listens and refuses the agent. */
+/** Rejects if the server exits, as it does with an invalid configuration, or if it refuses the agent. */
 async function untilAnswering(ctx: Ctx): Promise<void> {
   await pollUntil(ctx, { interval: POLL_MS }, async (waitedMs) => {
     try {

@@ -1,10 +1,9 @@
-// A promotable service of which nothing depends: a sleeping process with a role. For trials and tests of promotion.
+// Promotable dummy agent for trials and tests: a sleeping process with a role.
 //
-// The role is kept together with the process's identity, so that it is lost with the process and never outlives it.
+// The role is stored with the process's identity, so it never outlives the process.
 
 import { defineResourceAgent, type ProcessIdentity, type State, Type } from "systole/sdk";
 
-/** What stands in the state while the process is promoted. */
 function roleMark({ pid, startTicks, bootId }: ProcessIdentity): string {
   return `promoted ${bootId} ${startTicks} ${pid}`;
 }

@@ -1,5 +1,4 @@
-// Writes each alert to a syslog server, one message in the form of RFC 5424: over TCP or TLS (RFC 6587 and 5425, with counted
-// octets), where a server that cannot be reached is noticed and tried again, or over UDP (RFC 5426), where nobody notices.
+// Alert sink for syslog (RFC 5424). Over TCP or TLS (RFC 6587 and 5425, octet counting) a failed delivery is retried; over UDP (RFC 5426) it goes unnoticed.
 
 import { AgentError, type Alert, defineAlertSink, type Tcp, Type } from "systole/sdk";
 
@@ -15,7 +14,7 @@ const WARNING = 4;
 const NOTICE = 5;
 /** The largest sequenceId (RFC 5424, 7.3.1). */
 const MAXIMUM_SEQUENCE = 2_147_483_647;
-/** A datagram leaves a moment after it was given away. */
+/** `send` is asynchronous, so the socket stays open for this long. */
 const DATAGRAM_MS = 20;
 const BYTE_ORDER_MARK = "\ufeff";
 

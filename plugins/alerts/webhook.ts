@@ -1,13 +1,12 @@
-// Tells a web server of each alert: one POST with the alert as JSON. An answer of 2xx means that it has arrived; anything else is
-// tried again, after the time that the server asks for; 410 ends it. With a key, each request is signed, so that the server can tell who sent it and that nothing was changed.
+// Alert sink that POSTs each alert as JSON. 2xx is success, 410 stops delivery, and anything else is retried, honoring Retry-After.
+// With a key, each request is signed, so that the server can authenticate it.
 
 import { createHmac } from "node:crypto";
 import { AgentError, type Alert, defineAlertSink, Secret, Type } from "systole/sdk";
 
-/** Of an answer that is no good, so much is quoted. */
 const QUOTED_CHARACTERS = 200;
 
-/** Nobody takes alerts at this address any more (RFC 9110, 15.5.11). */
+/** RFC 9110, 15.5.11. */
 const GONE = 410;
 
 /** Retry-After: seconds, or a date (RFC 9110, 10.2.3). */
@@ -27,7 +26,7 @@ function headersFor(
   const signature = key === undefined ? undefined : createHmac("sha256", key).update(body).digest("hex");
   return {
     "content-type": "application/json",
-    // The same again when an alert comes a second time.
+    // The same in every retry.
     "x-systole-delivery": alert.deliveryId,
     ...(signature === undefined ? {} : { "x-systole-signature": `sha256=${signature}` }),
     ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),

@@ -1,10 +1,8 @@
-// A register on a web server, by conditional requests (RFC 9110, section 13): GET tells the content and its ETag, PUT with If-Match
-// replaces what has that ETag, PUT with If-None-Match: * creates what is not there. `systole arbiter` is such a server; another one must
-// obey If-Match for PUT and keep what it has answered.
+// Arbiter on a web server, with conditional requests (RFC 9110, section 13): GET returns the content and its ETag, PUT with If-Match replaces it, and PUT with
+// If-None-Match: * creates it. `systole arbiter` is such a server. Any other must honor If-Match for PUT and write durably.
 
 import { AgentError, defineArbiter, type RegisterContent, Secret, Type } from "systole/sdk";
 
-/** Of an answer that is no good, so much is quoted. */
 const QUOTED_CHARACTERS = 200;
 
 interface Parameters {
@@ -13,7 +11,6 @@ interface Parameters {
   readonly pinSha256?: string;
 }
 
-/** What every request has. */
 function common({ token, ca, pinSha256 }: Parameters) {
   const proof = { ...(ca === undefined ? {} : { ca }), ...(pinSha256 === undefined ? {} : { pinSha256 }) };
   const authorization: Record<string, string> = token === undefined ? {} : { authorization: `Bearer ${token}` };
@@ -27,7 +24,7 @@ function unexpected(what: string, { status, text }: { readonly status: number; r
 }
 
 function contentOf(text: string, etag: string | undefined): RegisterContent {
-  // A weak tag says that two contents mean the same, not that they are the same (RFC 9110, section 8.8.1).
+  // A weak ETag does not identify the exact content (RFC 9110, section 8.8.1).
   if (etag === undefined || !/^"[^"]*"$/.test(etag))
     throw new AgentError(
       "not-configured",

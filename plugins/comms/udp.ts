@@ -1,7 +1,7 @@
-// Unicast UDP between the configured nodes, over one or several links. Each node has one address a link and sends from it, so
-// the source address says which peer speaks, on which link; what comes from anywhere else is dropped here.
+// Unicast UDP transport with one or more links. Each node has one address per link and sends from it, so the source address identifies peer and link.
+// Datagrams from other addresses are dropped.
 //
-// A link whose address this machine does not have (a dead card, a late DHCP lease) is down until the address appears. One link is enough to start.
+// A link whose address is missing (a dead card, a late DHCP lease) is down until the address appears. One link is enough to start.
 
 import {
   type BaseContext,
@@ -19,7 +19,7 @@ interface Endpoint {
 }
 
 const REBIND_INTERVAL_MS = 1_000;
-/** The address, its interface (of a link-local address: EINVAL) or its family is not on this machine. Other errors do not pass by waiting. */
+/** The address, its interface (EINVAL for a link-local address) or its family is missing. Other errors are permanent. */
 const ADDRESS_MISSING = /\b(EADDRNOTAVAIL|ENODEV|EINVAL|EAFNOSUPPORT)\b/;
 
 export default defineTransport({
@@ -27,7 +27,7 @@ export default defineTransport({
   summary: "Unicast UDP between the configured nodes, over one or several links",
   parameters: Type.Object({}),
   permissions: { net: ["{self}/udp", "{peers}/udp"] },
-  // The largest that IPv4 carries, less some for options. Small ones are never in pieces; the kernel keeps bulk small.
+  // The IPv4 maximum, less room for options. Small datagrams are never fragmented, and the kernel keeps bulk transfers small.
   provides: { maxBytes: 60_000, ordered: false, views: false },
   async open(sink, ctx) {
     const { self, peers, log, signal } = ctx;
@@ -55,14 +55,14 @@ export default defineTransport({
 });
 
 interface Link {
-  /** Of this node, with its port. */
+  /** The local address and port. */
   readonly address: string;
   readonly receive: (bytes: Uint8Array, address: string, port: number) => void;
 }
 
 type LinksContext = Pick<BaseContext<unknown>, "log" | "sleep"> & { readonly udp: Udp };
 
-/** The sockets of this node, one for each link that has its address. */
+/** The local sockets, one per link whose address exists. */
 class Links {
   isOpen = true;
   readonly #ctx: LinksContext;
@@ -77,7 +77,7 @@ class Links {
     this.#links = links;
   }
 
-  /** Rejects if no link can be bound, or if one cannot for another reason than its address. */
+  /** Rejects if no link can be bound, or if one fails for a reason other than a missing address. */
   async open(): Promise<void> {
     await this.#bindAll();
     const failures = [...this.#failures.values()];
@@ -87,7 +87,7 @@ class Links {
       await this.close();
       throw fatal;
     }
-    // `sleep` rejects when the node goes down.
+    // `sleep` rejects when the node stops.
     this.#rebind().catch(() => undefined);
   }
 
@@ -146,7 +146,6 @@ function endpoint(written: string): Endpoint {
   return { address: written.slice(0, at).replace(/^\[|\]$/g, ""), port: Number(written.slice(at + 1)) };
 }
 
-/** What takes the datagrams of one link. */
 function receiver(sink: TransportSink, peers: readonly TransportPeer[], link: number, warn: (text: string) => void) {
   const senders = new Map<string, string>();
   for (const peer of peers) {
@@ -167,7 +166,7 @@ function receiver(sink: TransportSink, peers: readonly TransportPeer[], link: nu
   };
 }
 
-/** At the 1st, 10th, 100th, ... of a kind. */
+/** Throttles logging to the 1st, 10th, 100th, ... occurrence. */
 function isTimeToTell(count: number): boolean {
   return Number.isInteger(Math.log10(count));
 }

@@ -1,11 +1,10 @@
-// A fence device that switches nothing but a file, and misbehaves as told: for trials and tests of fencing. Never for a
-// cluster with data to lose.
+// Dummy fence device for trials and tests: it only writes a file, and can inject faults. Never use it with real data.
 
 import { AgentError, defineFenceDevice, type ReadFiles, Type, type WriteFiles } from "systole/sdk";
 
 const modes = ["ok", "fail", "lie", "hang", "unknown"] as const;
 
-/** What the file of a victim holds; no file means that it has never been switched, so it is on. */
+/** A target without a file has never been switched, so it is on. */
 async function readPower(files: ReadFiles, path: string): Promise<"on" | "off" | "unknown"> {
   const text = (await files.readText(path))?.trim();
   if (text === undefined) return "on";

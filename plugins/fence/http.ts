@@ -1,4 +1,4 @@
-// The power of plugs whose switch is asked over HTTP, whatever its paths and answers are: the parameters describe them.
+// Generic fence device for HTTP power switches. Parameters describe their paths and responses.
 
 import { AgentError, defineFenceDevice, type Fetch, type Power, Secret, type Static, Type } from "systole/sdk";
 
@@ -48,7 +48,7 @@ function login({ username, password = "", authorization }: Settings): Record<str
   return { authorization: `Basic ${btoa(String.fromCharCode(...bytes))}` };
 }
 
-/** What it answers, if it agrees. */
+/** Returns the body of a successful response. */
 async function ask({ fetch, params }: Surroundings, path: string, change: { method?: string; body?: string } = {}) {
   const { server, fingerprint, contentType } = params;
   const headers = { ...login(params), ...(change.body === undefined ? {} : { "content-type": contentType }) };
@@ -64,7 +64,7 @@ function pathFor(path: string, target: string): string {
   return path.replaceAll(TARGET, encodeURIComponent(target));
 }
 
-/** Whether a text is in the answer. Plug 1 is not found in "11 is off". */
+/** Matches whole plug names: plug 1 is not found in "11 is off". */
 function says(answer: string, text: string, target: string): boolean {
   const wanted = text.replaceAll(TARGET, () => target).replace(/[^\w\s]/g, "\\$&");
   const before = text.startsWith(TARGET) ? "(?<![\\w.-])" : "";
@@ -72,10 +72,7 @@ function says(answer: string, text: string, target: string): boolean {
   return new RegExp(before + wanted + after).test(answer);
 }
 
-/**
- * Either all that is asked names the plug, or nothing does, for a switch with one plug. Otherwise the power of one plug would be read
- * after another was switched: an "off" that is none.
- */
+/** Either all requests name the plug, or none does (a switch with one plug). Otherwise one plug would be read after another was switched: a false "off". */
 function checkPlug({ powerPath, onText, offText, onPath, onBody = "", offPath, offBody = "" }: Settings): void {
   const asked = {
     "powerPath, or both onText and offText,": [powerPath, onText.includes(TARGET) ? offText : ""],
@@ -114,7 +111,7 @@ export default defineFenceDevice({
     checkPlug(ctx.params);
     const { method, onPath, offPath, onBody, offBody } = ctx.params;
     const body = want === "on" ? onBody : offBody;
-    // In JSON a quote has to be escaped, and elsewhere no plug has one.
+    // JSON needs quotes escaped, and in other formats no plug name has one.
     const text = body?.replaceAll(TARGET, () => JSON.stringify(target).slice(1, -1));
     const path = pathFor(want === "on" ? onPath : offPath, target);
     await ask(ctx, path, { method, ...(text === undefined ? {} : { body: text }) });

@@ -1,13 +1,11 @@
-// The power of virtual machines, through the program virsh of libvirt. A node's target is the name of its machine.
+// Fence device for libvirt virtual machines, through virsh. A node's target is its domain name.
 
 import { AgentError, defineFenceDevice, type Run, type RunResult, Type } from "systole/sdk";
 
 const ON: ReadonlySet<string> = new Set(["running", "idle", "paused", "in shutdown", "pmsuspended"]);
-/** Why a machine is off. One that has moved runs on another host, and after a start of libvirt nobody knows whether it has. */
+/** Shutoff reasons that count as off. A migrated machine runs on another host, and after a restart of libvirt the reason is unknown. */
 const OFF_REASONS: ReadonlySet<string> = new Set(["destroyed", "shutdown", "crashed", "failed", "saved"]);
-/** What it says of a machine that is as it is wanted already. */
 const IS_SO_ALREADY = /domain is (not|already) (running|active)/i;
-/** What it says of a machine that does not exist. */
 const IS_GONE = /failed to get domain|domain not found/i;
 const QUOTED_CHARACTERS = 300;
 
@@ -29,7 +27,7 @@ function fault({ uri }: VirshContext["params"], what: string, { stderr, code }: 
   return new AgentError("generic", `virsh cannot ${what} at ${uri}: ${said}${gone}`);
 }
 
-/** Whether libvirt keeps the memory of the machine, to resume it at the next start. Undefined: it does not say, as drivers that cannot save. */
+/** Whether libvirt has a managed save image, which the next start would resume. Undefined if the driver does not report it. */
 async function hasSavedState(ctx: VirshContext, target: string): Promise<boolean | undefined> {
   const { stdout } = await virsh(ctx, "dominfo", "--domain", target);
   const said = /^Managed save:\s*(yes|no)\s*$/m.exec(stdout)?.[1];

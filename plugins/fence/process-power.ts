@@ -1,24 +1,22 @@
-// Fences nodes that are processes of this same machine, by killing the victim and everything that it started. For several
-// nodes on one machine: demonstrations, trials, tests.
+// Fence device for nodes that are processes on this machine, for demonstrations and tests. It kills the target and everything that it started.
 //
-// A victim is known by a variable in the environment of its node. What belongs to it is the host's knowledge: services are found
-// even when they have overwritten their environment, left their session, and the node is dead.
-// "off" is read, not assumed: none of these processes lives any more (a zombie does not live). A node on another machine would
-// look like "off" from here, hence the parameter bootId.
+// A target is identified by an environment variable of its node. The host finds its services even if they have overwritten their environment or left their
+// session, and the node is dead. "off" is observed: none of these processes is alive (a zombie is not).
+// A node on another machine would also look "off", hence the parameter bootId.
 
 import { AgentError, backoff, defineFenceDevice, type Processes, pollUntil, Type, Words } from "systole/sdk";
 
-/** "off" is said after so many looks that found nothing. */
+/** "off" needs this many empty scans. */
 const LOOKS = 2;
-/** A victim that still has new processes after so many rounds of killing is out of reach of this device. */
+/** A target that still has new processes after this many rounds cannot be fenced by this device. */
 const MAXIMUM_ROUNDS = 20;
 
 /**
- * When nothing was left of a victim after an order "off". What is there a moment later was started anew, by a supervisor perhaps:
- * the power was off, and the newcomer is not to be killed in place of the one before.
+ * When each target was last observed gone after a power-off. A process that appears later was restarted, perhaps by a supervisor:
+ * the fence has succeeded, and the new process must not be killed in place of the old one.
  */
 const seenOffMs = new Map<string, number>();
-/** The reading that follows an order comes at once; a later one looks for itself. */
+/** The reading after a power-off comes at once. A later one scans again. */
 const SEEN_FOR_MS = 5_000;
 
 function wasJustSeenOff(mark: string): boolean {
@@ -27,21 +25,20 @@ function wasJustSeenOff(mark: string): boolean {
   return atMs !== undefined && performance.now() - atMs < SEEN_FOR_MS;
 }
 
-/** The mark of a victim: `{node}` stands for its name. */
 function markOf(params: { readonly marker: string; readonly value: string }, target: string): string {
   return `${params.marker}=${params.value.replaceAll("{node}", target)}`;
 }
 
-/** Why this machine's processes say nothing of the victim; undefined if they do. */
+/** Why this machine's processes say nothing about the target; undefined if they do. */
 async function elsewhere(processes: Processes, wanted: string | undefined): Promise<string | undefined> {
-  // Fencing is what a failover waits for: nothing is asked of the host that is not needed.
+  // A failover waits for fencing, so needless host calls are avoided.
   if (wanted === undefined) return undefined;
   const here = await processes.bootId();
   if (wanted === here) return undefined;
   return `this machine's boot id is ${here}, not ${wanted}: the victim's processes cannot be seen from here`;
 }
 
-/** Whether anything with the mark lives. One look can miss the child of a process that forked and ended meanwhile. */
+/** A single scan can miss the child of a process that forked and exited meanwhile. */
 async function anyLeft(mark: string, processes: Processes): Promise<boolean> {
   for (let look = 0; look < LOOKS; look += 1) {
     if ((await processes.find({ marker: mark })).length > 0) return true;
@@ -49,7 +46,6 @@ async function anyLeft(mark: string, processes: Processes): Promise<boolean> {
   return false;
 }
 
-/** Kills until there is nothing left to kill. */
 async function killAll(mark: string, processes: Processes, sleep: (ms: number) => Promise<void>): Promise<void> {
   for (let round = 0; round < MAXIMUM_ROUNDS; round += 1) {
     const victims = await processes.find({ marker: mark });

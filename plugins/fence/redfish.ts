@@ -1,5 +1,5 @@
-// The power of servers through their management controllers (BMC, iDRAC, iLO, XCC and others), by Redfish over HTTPS.
-// One device for all nodes: a node's target is the address of its BMC, by pcmk_host_map; with /ID behind it where a BMC has several systems.
+// Fence device for management controllers (BMC, iDRAC, iLO, XCC and others), by Redfish over HTTPS.
+// One device serves all nodes: pcmk_host_map maps each node to the address of its BMC, with /ID if the BMC has several systems.
 // Source: DMTF DSP0266 (protocol, sessions), DSP2046 (ComputerSystem: PowerState, Reset).
 
 import {
@@ -22,17 +22,17 @@ const POWERS: ReadonlyMap<unknown, Power> = new Map([
   ["On", "on"],
   ["Off", "off"],
 ]);
-/** In the order in which they are wanted. */
+/** In order of preference. */
 const RESETS = { off: ["ForceOff"], on: ["On", "ForceOn"] } as const;
 const MISSING = 404;
 const CREATED = 201;
 const UNAUTHORIZED = 401;
-/** Answers to a login that blame whoever logs in; some makers say 400. */
+/** Statuses that reject the credentials. Some vendors use 400. */
 const REFUSALS: ReadonlySet<number> = new Set([400, UNAUTHORIZED, 403]);
 const BUSY = 503;
 const BUSY_TRIES = 3;
 const BUSY_PAUSE_MS = 1_000;
-/** The same request is to be made elsewhere. Not 303, which says that a POST was carried out. */
+/** Redirects that repeat the request. Not 303, which means that a POST was carried out. */
 const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 307, 308]);
 const MAX_REDIRECTS = 3;
 const QUOTED_CHARACTERS = 200;
@@ -60,7 +60,7 @@ interface Surroundings {
   readonly params: Settings;
 }
 
-/** One BMC, and who we are there. */
+/** Redfish client for one BMC. */
 class Bmc {
   readonly address: string;
   readonly #around: Surroundings;
@@ -68,7 +68,7 @@ class Bmc {
   #login: Readonly<Record<string, string>>;
   #session: string | undefined;
   #begun = false;
-  /** Whether a session is still to be tried when the password is refused. */
+  /** Whether a session login may still be tried when basic authentication fails. */
   #maySwitch = true;
 
   constructor(address: string, around: Surroundings) {
@@ -87,7 +87,7 @@ class Bmc {
     return `The BMC at ${this.address}`;
   }
 
-  /** The document there; with a body, it is posted, and there may be no answer. `mayMiss`: undefined where there is none. */
+  /** GETs a document, or POSTs `body`. `mayMiss`: returns undefined for 404. */
   async ask(path: string, body?: object, mayMiss = false): Promise<unknown> {
     if (!this.#begun) await this.#begin();
     let answer = await this.#request(body === undefined ? "GET" : "POST", path, body);
@@ -104,14 +104,14 @@ class Bmc {
     }
   }
 
-  /** So that it does not run out of sessions. */
+  /** BMCs allow only a few sessions. */
   async leave(): Promise<void> {
     if (this.#session !== undefined) await this.#request("DELETE", this.#session).catch(() => undefined);
   }
 
   /**
-   * BMCs lock an account after a few wrong passwords. So where the plain way has failed before, a call begins with a session, which all
-   * take, and a wrong password is heard once.
+   * BMCs lock an account after a few wrong passwords. So if basic authentication has failed before, a call starts with a session login, which all BMCs
+   * accept, and a wrong password is sent only once.
    */
   async #begin(): Promise<void> {
     const { state } = this.#around;
@@ -124,11 +124,11 @@ class Bmc {
     if (status === CREATED && before === "refused") await state.remove(this.#loginKey).catch(() => undefined);
   }
 
-  /** Some BMCs take a password only in a session. */
+  /** Some BMCs accept the password only for a session. */
   async #switchToSession(): Promise<boolean> {
     this.#maySwitch = false;
     const isOpen = (await this.#openSession()) === CREATED;
-    // A full disk is no reason not to fence.
+    // A full disk must not prevent fencing.
     await this.#around.state.set(this.#loginKey, isOpen ? "session" : "refused").catch(() => undefined);
     return isOpen;
   }
@@ -137,7 +137,7 @@ class Bmc {
     return `login ${this.address}`;
   }
 
-  /** The status of the answer. Without a session, the login stays as it was. */
+  /** Returns the response status. On failure, the credentials stay unchanged. */
   async #openSession(): Promise<number> {
     const { username, password } = this.#around.params;
     const plain = this.#login;
@@ -165,7 +165,7 @@ class Bmc {
         const text = `${this.name} redirects ${path} to ${where}, which is not its own Redfish service. The password is not sent there. Check addresses and port.`;
         throw new AgentError("not-configured", text);
       }
-      // Behind a forwarded port, a BMC does not know under which port it is reached.
+      // Behind port forwarding, a BMC does not know its external port.
       url = `${origin}${next.pathname}${next.search}`;
     }
     throw new AgentError(
@@ -192,7 +192,7 @@ class Bmc {
     const said = error instanceof Error ? error.message : "";
     if (said.includes("TLS 1.2"))
       return new AgentError("not-configured", `${said} Update the firmware of the BMC, or use the device ipmi.`);
-    // Nearly every BMC has signed its certificate itself.
+    // Nearly every BMC has a self-signed certificate.
     const code = /\((\w*(?:SELF_SIGNED|UNABLE_TO|CERT_)\w*)\)/.exec(said)?.[1];
     if (code === undefined) return error;
     const next = "Give the SHA-256 of its certificate in the parameter fingerprints.";
@@ -223,7 +223,7 @@ class Bmc {
   }
 }
 
-/** A member of a document, as deep as wanted; undefined where there is none. */
+/** Reads a nested member; undefined if it is missing. */
 function member(document: unknown, ...names: readonly string[]): unknown {
   return names.reduce<unknown>(
     (value, name) =>
@@ -234,7 +234,7 @@ function member(document: unknown, ...names: readonly string[]): unknown {
   );
 }
 
-/** Only the path of an address that a BMC gives: the password goes nowhere else. */
+/** Keeps only the path of a URL from the BMC, so that the password is sent nowhere else. */
 function pathOf(address: unknown): string | undefined {
   if (typeof address !== "string" || !URL.canParse(address, "https://bmc/")) return undefined;
   const { pathname } = new URL(address, "https://bmc/");
@@ -243,7 +243,7 @@ function pathOf(address: unknown): string | undefined {
 
 const idOf = (path: string): string => path.split("/").findLast((part) => part !== "") ?? "";
 
-/** The path of the system with that id; without one, of the only one. */
+/** The path of the system with that id, or of the only system. */
 async function findSystem(bmc: Bmc, id: string | undefined): Promise<string> {
   const members = member(await bmc.ask(`${ROOT}/Systems`), "Members");
   const systems = (Array.isArray(members) ? members : []).flatMap((one) => pathOf(member(one, "@odata.id")) ?? []);
@@ -259,19 +259,18 @@ async function findSystem(bmc: Bmc, id: string | undefined): Promise<string> {
   );
 }
 
-/** Where it was the last time it most probably still is: a BMC takes its time for each question. */
+/** Tries the cached path first, because BMCs are slow. */
 async function systemOf(bmc: Bmc, id: string | undefined, state: State): Promise<unknown> {
   const key = id === undefined ? bmc.address : `${bmc.address}/${id}`;
   const known = await state.get(key);
   const there = known === undefined ? undefined : await bmc.ask(known, undefined, true);
   if (there !== undefined) return there;
   const path = await findSystem(bmc, id);
-  // A full disk is no reason not to fence.
+  // A full disk must not prevent fencing.
   if (path !== known) await state.set(key, path).catch(() => undefined);
   return await bmc.ask(path);
 }
 
-/** Does the work with the system that the target names. */
 async function withSystem<Result>(
   target: string,
   around: Surroundings,
@@ -316,12 +315,12 @@ export default defineFenceDevice({
   power: (target, ctx) => withSystem(target, ctx, async (_bmc, system) => powerOf(system)),
   async setPower(target, want, ctx) {
     await withSystem(target, ctx, async (bmc, system) => {
-      // "Off" is no reason to leave ForceOff out: OpenBMC says so of a host that has power and does not answer it.
+      // ForceOff is sent even for "Off": OpenBMC reports that for a powered host that does not respond.
       if (want === "on" && powerOf(system) === "on") return;
       try {
         await reset(bmc, system, want);
       } catch (error) {
-        // Some refuse to switch off what is off.
+        // Some BMCs refuse to power off a machine that is off.
         if (powerOf(await systemOf(bmc, target.split("/")[1], ctx.state)) !== want) throw error;
       }
     });

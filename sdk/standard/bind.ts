@@ -3,20 +3,20 @@
 import { AgentError, isAgentError } from "../mod.ts";
 import { Call, type StandardContext } from "./call.ts";
 
-/** Makes `ctx.$`. Only bundled with plugins that use it. */
+/** Creates `ctx.$`. Bundled only with plugins that use it. */
 type DollarFactory = (context: StandardContext, fail: (error: unknown) => void) => unknown;
 
 interface Binding {
-  /** A transport's call goes on after `open` has returned, until its signal fires. */
+  /** A transport's call continues after `open` has returned, until its signal fires. */
   readonly outlivesResult: boolean;
   readonly createDollar: DollarFactory | undefined;
 }
 
-/** Leads the conformance kit from a wrapper to the author's function. */
+/** Lets the conformance kit find the original function behind a wrapper. */
 const WRAPPED = Symbol.for("systole.wrapped");
 /** As deep as `actions.NAME.run`. */
 const FUNCTION_DEPTH = 3;
-/** Of the chain of causes that is searched for a denial. */
+/** How far a chain of causes is searched for a denial. */
 const CAUSE_DEPTH = 8;
 
 function isRecord(value: unknown): value is Record<string, unknown> {
@@ -27,7 +27,7 @@ function isContext(value: unknown): value is StandardContext {
   return isRecord(value) && "params" in value && typeof value["remainingMs"] === "function";
 }
 
-/** The plugin with its functions bound. Anything else is returned as it is, for the loader to refuse. */
+/** Binds the functions of a plugin. Any other value is returned unchanged, for the loader to refuse. */
 export function bindCalls(plugin: unknown, createDollar?: DollarFactory): unknown {
   if (!isRecord(plugin) || !isRecord(plugin["spec"])) return plugin;
   const binding = { outlivesResult: plugin["kind"] === "transport", createDollar };
@@ -115,7 +115,7 @@ function explained(error: unknown, call: Call): unknown {
   try {
     return withDenial(error, call);
   } catch {
-    // To read what a plugin threw can throw again, and the call must still end.
+    // Inspecting a thrown value can throw again, and the call must still end.
     return error;
   }
 }

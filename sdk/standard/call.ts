@@ -1,4 +1,4 @@
-// The running call, as the standard APIs find it. They have no rights of their own: each is a layer over the `ctx` of that call.
+// Tracks the running plugin call for the standard APIs. They have no privileges of their own: each is a layer over that call's `ctx`.
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import type {
@@ -29,7 +29,6 @@ export interface StandardContext extends BaseContext<unknown> {
 
 const storage = new AsyncLocalStorage<Call | undefined>();
 
-/** One call of a plugin's function. */
 export class Call {
   readonly context: StandardContext;
   readonly #onFailure: (error: unknown) => void;
@@ -59,7 +58,7 @@ export class Call {
     return storage.run(this, work);
   }
 
-  /** Runs a callback or emits an event for this call: an exception fails the call. */
+  /** Runs a callback within this call. An exception fails the call. */
   guard(work: () => void): void {
     try {
       this.run(work);
@@ -68,7 +67,7 @@ export class Call {
     }
   }
 
-  /** Emits an event of one of its streams. After the call, they are silent. Returns whether there was a listener. */
+  /** Emits a stream event, unless the call has ended. Returns whether there was a listener. */
   emit(emit: () => boolean): boolean {
     let heard = false;
     if (!this.#ended) {
@@ -84,7 +83,7 @@ export class Call {
     this.#onFailure(error);
   }
 
-  /** Registers a cleanup for the end of the call. Returns what unregisters it. */
+  /** Registers a cleanup for the end of the call. Returns a function that unregisters it. */
   onEnd(cleanup: () => void): () => void {
     this.#cleanups.add(cleanup);
     return () => void this.#cleanups.delete(cleanup);
@@ -108,7 +107,6 @@ export class Call {
     return toSystemError(error, details);
   }
 
-  /** Marks the use of a standard API. */
   use(): this {
     this.#usedStandardApi = true;
     return this;
@@ -127,7 +125,7 @@ export function findCall(): Call | undefined {
   return storage.getStore();
 }
 
-/** The running call. Throws a denial outside of one. `api`: what the author used, such as `fetch`. */
+/** The running call. Throws a denial outside of one. `api`: the name for the message, such as `fetch`. */
 export function currentCall(api: string): Call {
   const call = storage.getStore();
   if (call !== undefined && !call.ended) return call.use();

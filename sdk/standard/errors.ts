@@ -12,19 +12,18 @@ export function systemError(code: string, message: string, details: object = {})
   return Object.assign(new Error(message), details, { code });
 }
 
-/** The failure of a capability as Node would report it. A denial is `EACCES`, with the manifest line to add in its message. */
+/** Converts a capability error as Node would report it. A denial is `EACCES`, with the manifest line to add in its message. */
 export function toSystemError(error: unknown, details: object = {}): Error {
   if (!isAgentError(error)) return error instanceof Error ? error : new Error(String(error));
   const code = error.denied === true ? "EACCES" : (error.systemCode ?? "EIO");
   return systemError(code, error.message, { ...details, cause: error });
 }
 
-/** The error of something that the sandbox does not offer. `instead`: a sentence that names what does work. */
+/** The error for an API that the sandbox lacks. `instead`: a sentence that names an alternative. */
 export function unsupported(api: string, instead: string): AgentError {
   return new AgentError("unimplemented", `${api} is not available to plugins. ${instead}`);
 }
 
-/** What Node's modules report when a signal has fired. */
 export function abortError(signal: AbortSignal): SystemError {
   return systemError("ABORT_ERR", "The operation was aborted", { name: "AbortError", cause: signal.reason });
 }

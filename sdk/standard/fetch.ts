@@ -34,7 +34,7 @@ export async function fetch(input: string | URL | Request, init?: FetchInit): Pr
   let hop = await firstHop(request, init);
   const { origin } = hop.url;
   for (let redirects = 0; ; redirects += 1) {
-    // A client certificate or a relaxed check is meant for the server that was asked.
+    // A client certificate or relaxed verification applies only to the original server.
     const response = await send(call, hop, signal, hop.url.origin === origin ? init?.tls : undefined);
     const location = response.headers.find(([name]) => name === "location")?.[1];
     if (!REDIRECTS.has(response.status) || location === undefined || request.redirect === "manual") {

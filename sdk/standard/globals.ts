@@ -23,7 +23,7 @@ function isDispatcherKey(key: PropertyKey): boolean {
   return typeof key === "symbol" && key.description?.startsWith("undici.globalDispatcher") === true;
 }
 
-/** The default dispatchers that undici made when it was loaded. */
+/** The default dispatchers that undici created when it was loaded. */
 const defaults = new Map<PropertyKey, unknown>();
 const perCall = new WeakMap<Call, Map<PropertyKey, unknown>>();
 
@@ -33,7 +33,7 @@ function dispatchersOf(call: Call): Map<PropertyKey, unknown> {
   return dispatchers;
 }
 
-/** A connection serves one call, so each call gets a pool of its own in place of the default one. */
+/** A connection serves one call, so each call gets its own pool. */
 function dispatcherFor(key: PropertyKey): unknown {
   const call = findCall();
   const shared = own[key];

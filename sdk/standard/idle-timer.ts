@@ -10,13 +10,12 @@ export class IdleTimer {
     this.#onIdle = onIdle;
   }
 
-  /** 0 switches it off. */
+  /** 0 disables it. */
   set(timeoutMs: number): void {
     this.#timer?.close();
     this.#timer = timeoutMs > 0 ? setTimeout(this.#onIdle, timeoutMs) : undefined;
   }
 
-  /** There was activity. */
   touch(): void {
     this.#timer?.refresh();
   }

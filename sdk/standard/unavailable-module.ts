@@ -2,7 +2,7 @@
 
 import { systemError, unavailable } from "./errors.ts";
 
-/** What `require` and `import()` do with a module that is not in the bundle. */
+/** Thrown by `require` and `import()` for a module that is not in the bundle. */
 export function missingModule(name: string): never {
   const advice = name.endsWith(".node")
     ? "A native addon needs full trust."
@@ -21,7 +21,7 @@ const VALUES: Readonly<Record<string, unknown>> = {
   constants: {},
   markAsUncloneable: () => undefined,
 };
-/** Names by which tools and `await` examine any object, and optional features that libraries test for. */
+/** Names that tools and `await` probe on any object, and optional features that libraries test for. */
 const ABSENT = new Set(["__esModule", "default", "then", "toJSON", "startupSnapshot"]);
 
 /** The exports of such a module: any name is a function that throws. They are inherited, so that a copy of the namespace keeps them. */

@@ -1,12 +1,12 @@
-// Whether a mounted filesystem works. Nothing here writes to it.
+// Read-only health check of a mounted filesystem.
 
 import type { ResourceReport } from "systole/sdk";
 import { type Ctx, READ_ONLY_TYPES, SHARE_TYPES, TOLERANT } from "./manifest.ts";
 import { isOnDisk, type Mount, mountOf } from "./mounts.ts";
 
-/** How long a server has to answer, and at most which part of the call's remaining time. */
+/** Timeout for a file server, and its largest share of the call's remaining time. */
 const SERVER_TIMEOUT = { ms: 5_000, share: 0.25 };
-/** Errors that only a new mount cures. Others, such as a share that refuses root, say nothing about its health. */
+/** Errors that only a remount fixes. Others, such as a share that refuses root, say nothing about health. */
 const BROKEN = /Input\/output error|Stale file handle|Transport endpoint is not connected|Structure needs cleaning/;
 const SEE_KERNEL_LOG = "See the kernel's messages (dmesg) for the error of the disk.";
 
@@ -14,7 +14,7 @@ export function hasServer({ type }: Mount): boolean {
   return SHARE_TYPES.includes(type) || /^fuse(\.|$)/.test(type);
 }
 
-/** Asks the server of a share: `statfs` is never answered from a cache. */
+/** Probes the server of a share: `statfs` is never cached. */
 export async function askServer(ctx: Ctx, { directory }: Mount): Promise<{ isSilent: boolean; stderr: string }> {
   const timeoutMs = Math.max(100, Math.min(SERVER_TIMEOUT.ms, ctx.remainingMs() * SERVER_TIMEOUT.share));
   const words = ["-s", "KILL", (timeoutMs / 1_000).toFixed(1), "stat", "-f", "-c", "%T", directory];
@@ -39,7 +39,7 @@ export async function healthOf(ctx: Ctx, mounts: readonly Mount[], mount: Mount)
     return { failed: `${name} is read-only. ${SEE_KERNEL_LOG}` };
   if (hasServer(mount)) {
     const { isSilent, stderr } = await askServer(ctx, mount);
-    // No failure: the server is the same for all nodes, and a hard mount resumes without loss when it returns.
+    // Not a failure: all nodes use the same server, and a hard mount resumes without loss when it returns.
     if (isSilent)
       return { state: "running", degraded: `The server of ${name} does not answer. Check it and the network.` };
     const error = BROKEN.exec(stderr)?.[0];

@@ -1,17 +1,16 @@
-// What keeps a disk in use on this node when it is no longer mounted on the resource's directory. The stop waits for it, and the monitor reports it:
-// the cluster takes a failed stop for done if the monitor then says "stopped".
+// Finds what keeps a disk in use after it was unmounted from the resource's directory. Stop waits for that, and the monitor reports it:
+// the cluster accepts a failed stop if the monitor then returns "stopped".
 
 import { driverEntry, type Identified, isBind, mediumOf, mountTable } from "./identity.ts";
 import type { Ctx, Parameters } from "./manifest.ts";
 import { isOnDisk, isSystemDisk, isViewOf, type Mount } from "./mounts.ts";
 import { namespaceHolders } from "./users.ts";
 
-/** Whether the resource answers for the whole disk of its mount. */
 export function ownsDisk(params: Parameters, mounts: readonly Mount[], mount: Mount): boolean {
   return !isBind(params) && isOnDisk(mount) && !isSystemDisk(mounts, mount);
 }
 
-/** The mount of another subvolume of the same disk. It may be a resource of its own. */
+/** A mount of another subvolume of the same disk, which may be a separate resource. */
 export function siblingOf(mounts: readonly Mount[], mount: Mount): Mount | undefined {
   return mounts.find((one) => isViewOf(one, { ...mount, root: "/" }));
 }
@@ -24,11 +23,11 @@ function renumbered(mounts: readonly Mount[], mount: Mount): Mount {
 
 export interface Hold {
   readonly why: string;
-  /** The processes whose end releases the disk, if they can be found. */
+  /** Processes whose exit releases the disk, if they can be found. */
   readonly pids: readonly string[];
 }
 
-/** Undefined if nothing on this node has the files of the mount any more. */
+/** Undefined if nothing on this node holds the mount's files any more. */
 export async function holdOn(ctx: Ctx, { mount: recorded, medium }: Identified): Promise<Hold | undefined> {
   const mounts = await mountTable(ctx);
   const mount = renumbered(mounts, recorded);

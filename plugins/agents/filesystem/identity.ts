@@ -1,6 +1,6 @@
-// Which mount is the resource's own: the one of its device on its directory. Anything else there is foreign.
+// Identifies the resource's own mount: its device on its directory. Any other mount there is foreign.
 //
-// A mount that was identified once is recorded. The name of a disk disappears when the disk fails, and that is when it must be unmounted.
+// An identified mount is recorded, because the name of a disk disappears when the disk fails, which is when it must be unmounted.
 
 import { AgentError } from "systole/sdk";
 import { type Ctx, type Parameters, TOLERANT } from "./manifest.ts";
@@ -30,7 +30,7 @@ async function loopAttribute({ fs }: Ctx, { source }: Mount, attribute: string):
   return text?.replace(/( \(deleted\))?\n$/, "");
 }
 
-/** What is in the mount's loop device; empty for other mounts. The next image gets the same device number as soon as it is free. */
+/** Identifies the image in the mount's loop device, whose number is reused at once. Empty for other mounts. */
 export async function mediumOf(ctx: Ctx, mount: Mount): Promise<string> {
   const file = await loopAttribute(ctx, mount, "loop/backing_file");
   // Unlike the name of the file, the sequence number (Linux 5.15) survives a rename.
@@ -44,7 +44,6 @@ async function blockDevice({ run }: Ctx, path: string): Promise<string | undefin
   return numbers?.map((hex) => Number.parseInt(hex, 16)).join(":");
 }
 
-/** The configured block device, if it is one and exists. */
 export async function configuredDisk(ctx: Ctx): Promise<{ path: string; number: string } | undefined> {
   const { device } = ctx.params;
   const path = /^[A-Z]+=/.test(device) ? (await ctx.run("findfs", [device], TOLERANT)).stdout.trim() : device;
@@ -100,7 +99,7 @@ async function isConfiguredBind(ctx: Ctx, mounts: readonly Mount[], mount: Mount
   return parts(mount.root) === parts(`${origin.root}/${path.slice(origin.directory.length)}`);
 }
 
-/** A share or memory has no identity but its name. */
+/** A share or a tmpfs is identified only by its name. */
 function isConfiguredName({ device, type: configuredType }: Parameters, { source, type }: Mount): boolean {
   // Some FUSE programs list only their own name.
   if (type === `fuse.${source}`) return configuredType === type || device.startsWith(`${source}#`) || device === source;
@@ -119,13 +118,12 @@ async function isConfigured(ctx: Ctx, mounts: readonly Mount[], mount: Mount): P
   return isOnDisk(mount) ? await isConfiguredDisk(ctx, mount) : isConfiguredName(ctx.params, mount);
 }
 
-/** A mount as it was when it was identified. */
 export interface Identified {
   readonly mount: Mount;
   readonly medium: string;
 }
 
-/** What a record is valid for. After a reboot, the same device number may be another disk. */
+/** The validity scope of a record. After a reboot, the same device number may be another disk. */
 async function scopeOf({ fs, params }: Ctx): Promise<string> {
   const boot = await fs.readText("/proc/sys/kernel/random/boot_id");
   return `${boot?.trim()} ${params.device} ${params.directory}`;
@@ -134,7 +132,7 @@ async function scopeOf({ fs, params }: Ctx): Promise<string> {
 const escaped = (field: string): string =>
   field.replace(/[ \t\n\\]/g, (character) => `\\${character.charCodeAt(0).toString(8).padStart(3, "0")}`);
 
-/** What identifies a mounted subvolume or directory under any name; empty for a whole filesystem. It asks no server. */
+/** Identifies a mounted subvolume or directory across renames, without contacting a server. Empty for a whole filesystem. */
 async function rootIdOf({ run }: Ctx, { root, directory, options }: Mount): Promise<string> {
   if (root === "/") return "";
   const { stdout } = await run("stat", ["-L", "--cached=always", "-c", "%i", directory], TOLERANT);
@@ -153,7 +151,7 @@ interface Recorded extends Identified {
   readonly rootId: string;
 }
 
-/** The recorded mount, whether or not it is still there; undefined if its device has become another one. */
+/** The recorded mount, even if it is gone; undefined if its device is now a different one. */
 async function recorded(ctx: Ctx): Promise<Recorded | undefined> {
   const [scope, medium = "", line = "", rootId = ""] = (await ctx.state.get(RECORD))?.split("\n") ?? [];
   const [mount] = parseMounts(line);
@@ -178,7 +176,7 @@ export interface Located {
   readonly renamedFrom?: string;
 }
 
-/** The recorded mount, if it is still there. The next mount gets the same id as soon as it is free, so another root may be a rename or a swap. */
+/** Finds the recorded mount. Mount ids are reused at once, so a different root may be a rename or another mount. */
 async function findRecorded(ctx: Ctx, mounts: readonly Mount[]): Promise<Located | undefined> {
   const known = await recorded(ctx);
   if (known === undefined) return undefined;
@@ -189,7 +187,7 @@ async function findRecorded(ctx: Ctx, mounts: readonly Mount[]): Promise<Located
   return (await rootIdOf(ctx, own)) === known.rootId ? { mounts, directory, own, renamedFrom: root } : undefined;
 }
 
-/** Finds the resource's mount. Where it can, it does so without touching the filesystem, which may hang. */
+/** Finds the resource's mount, if possible without touching the filesystem, which may hang. */
 export async function locate(ctx: Ctx): Promise<Located> {
   const mounts = await mountTable(ctx);
   const known = await findRecorded(ctx, mounts);
@@ -204,14 +202,13 @@ export async function locate(ctx: Ctx): Promise<Located> {
   return { mounts, directory, own: undefined };
 }
 
-/** The disk that was mounted for the resource and not released by a stop. After an unmount by hand, something else may still hold it. */
+/** The resource's disk, if no stop has released it. After a manual unmount, something else may still hold it. */
 export async function unreleasedDisk(ctx: Ctx): Promise<Identified | undefined> {
   const known = await recorded(ctx);
   if (known === undefined || isBind(ctx.params) || !isOnDisk(known.mount)) return undefined;
   return (await isConfiguredDisk(ctx, known.mount)) ? known : undefined;
 }
 
-/** What a stop has to remove. */
 export async function locateForStop(ctx: Ctx): Promise<Identified | undefined> {
   const { own } = await locate(ctx);
   return own === undefined ? await unreleasedDisk(ctx) : { mount: own, medium: await mediumOf(ctx, own) };

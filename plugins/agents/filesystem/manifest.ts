@@ -70,7 +70,7 @@ export const permissions = {
   ],
 } as const;
 
-/** Types whose data is on a server. */
+/** Network filesystems. */
 export const SHARE_TYPES = [
   "nfs",
   "nfs4",
@@ -84,7 +84,6 @@ export const SHARE_TYPES = [
   "9p",
   "virtiofs",
 ];
-/** Types that cannot be written to. */
 export const READ_ONLY_TYPES = ["iso9660", "squashfs", "erofs", "cramfs", "romfs"];
 
 /** The option `ro` is no exception: ext4 and XFS replay their journal even then. */

@@ -1,4 +1,4 @@
-// Mounts a filesystem: a disk, an image file, a share, a directory (`bind`), or memory (`tmpfs`). Needs root.
+// Resource agent that mounts a disk, an image file, a share, a directory (`bind`) or memory (`tmpfs`). Needs root.
 
 import { AgentError, defineResourceAgent, type ResourceState } from "systole/sdk";
 import { healthOf } from "./health.ts";
@@ -17,7 +17,7 @@ import { type Ctx, exclusive, type Parameters, parameters, permissions, TOLERANT
 import { isWithin, type Mount, mountOf } from "./mounts.ts";
 import { unmount } from "./unmount.ts";
 
-/** Why `mount` failed, so that the cluster knows whether another node could succeed. */
+/** Classifies a failure of `mount`, so that the cluster knows whether another node could succeed. */
 function mountError({ device, directory }: Parameters, stderr: string): AgentError {
   const text = `${device} cannot be mounted on ${directory}: ${stderr.trim().replace(/\s*\n\s*/g, " ")}`;
   if (/does not exist|can't find (UUID|LABEL|PARTUUID|PARTLABEL)/i.test(stderr))

@@ -1,6 +1,5 @@
-// The mount table as /proc/PID/mountinfo lists it, and questions about its tree. Pure.
+// Parses /proc/PID/mountinfo and queries the mount tree. Pure.
 
-/** One mount. */
 export interface Mount {
   readonly id: string;
   readonly parent: string;
@@ -9,16 +8,16 @@ export interface Mount {
   /** The directory within the filesystem that is mounted; `/` for all of it. */
   readonly root: string;
   readonly directory: string;
-  /** Of this mount and of the whole filesystem: either can say `ro`. */
+  /** Both per-mount and per-filesystem options: either can contain `ro`. */
   readonly options: readonly string[];
-  /** Mounts and unmounts below one member of a peer group are repeated below the others. */
+  /** Mounts and unmounts propagate between the members of a peer group. */
   readonly peerGroup: string | undefined;
   readonly type: string;
-  /** What was mounted: `/dev/sdb1`, `server:/export`. */
+  /** Such as `/dev/sdb1` or `server:/export`. */
   readonly source: string;
 }
 
-/** Blanks and backslashes are written as `\040`. */
+/** Spaces and backslashes are escaped in octal, as `\040`. */
 function unescaped(field: string): string {
   return field.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
 }
@@ -43,17 +42,15 @@ export function parseMounts(mountinfo: string): readonly Mount[] {
   });
 }
 
-/** Whether the path is the directory or lies below it. */
 export function isWithin(path: string, directory: string): boolean {
   return path === directory || directory === "/" || path.startsWith(`${directory}/`);
 }
 
-/** Whether its data is on a block device. */
 export function isOnDisk({ device, type }: Mount): boolean {
   return !device.startsWith("0:") || type === "btrfs" || type === "bcachefs";
 }
 
-/** The mount that a path leads into. The order of the table does not say that: a mount can be moved, or hidden by one on a parent directory. */
+/** The mount that a path resolves to. Table order is not enough: a mount can be moved, or hidden by one on a parent directory. */
 export function mountOf(mounts: readonly Mount[], path: string): Mount | undefined {
   const onPath = mounts
     .filter(({ directory }) => isWithin(path, directory))
@@ -66,7 +63,7 @@ export function mountOf(mounts: readonly Mount[], path: string): Mount | undefin
   return top && descend(top);
 }
 
-/** A mount and all that is mounted on it or inside it, in an order in which they can be unmounted. */
+/** A mount and all mounts on or below it, in unmount order. */
 export function subtree(mounts: readonly Mount[], mount: Mount): readonly Mount[] {
   const children = mounts
     .filter(({ id, parent }) => parent === mount.id && id !== mount.id)
@@ -76,12 +73,12 @@ export function subtree(mounts: readonly Mount[], mount: Mount): readonly Mount[
 
 /** Whether `other` shows the files of `mount`, or some of them. Sibling subvolumes of btrfs do not. */
 export function isViewOf(other: Mount, mount: Mount): boolean {
-  // The number of a filesystem without a block device goes to the next one as soon as it is free.
+  // The number of a filesystem without a block device is reused at once.
   const isSameSource = other.source === mount.source || !mount.device.startsWith("0:");
   return other.device === mount.device && isSameSource && isWithin(other.root, mount.root);
 }
 
-/** Whether the machine itself runs on the disk of this mount. */
+/** Whether the operating system runs on this mount's disk. */
 export function isSystemDisk(mounts: readonly Mount[], mount: Mount): boolean {
   const index = mounts.findIndex(({ id }) => id === mount.id);
   // A later mount on /home, say, is a bind mount that was made from the resource.
@@ -91,7 +88,7 @@ export function isSystemDisk(mounts: readonly Mount[], mount: Mount): boolean {
   );
 }
 
-/** A device number as `stat` prints it (`%d`, `%r`), as `MAJOR:MINOR`. */
+/** Converts a device number as `stat` prints it (`%d`, `%r`). */
 export function majorMinor(number: number): string {
   return `${(number >>> 8) & 0xfff}:${(number & 0xff) | ((number >>> 12) & 0xfff00)}`;
 }

@@ -1,5 +1,5 @@
-// The stop. It ends when nothing on this machine holds the resource's filesystem any more. A lazy unmount would report that earlier, while processes
-// go on writing to a disk that another node has mounted by then, so there is none here.
+// Unmounts a filesystem, and waits until nothing on this machine holds it. It never unmounts lazily: that would report success while processes still write to a
+// disk that another node then mounts.
 
 import { AgentError } from "systole/sdk";
 import { askServer, hasServer } from "./health.ts";
@@ -9,21 +9,20 @@ import { type Ctx, TOLERANT } from "./manifest.ts";
 import { isViewOf, type Mount, mountOf, subtree } from "./mounts.ts";
 import { describeProcesses, usersOf } from "./users.ts";
 
-/** Between two attempts to unmount what is in use. */
 const RETRY_MS = 50;
-/** At most this part of a stop's time is the grace period after SIGTERM. */
+/** Largest share of the stop timeout for the grace period after SIGTERM. */
 const GRACE_SHARE = 0.6;
-/** Before its timeout, a stop reports what keeps the filesystem busy. On a loaded machine that takes longer, so a part of a long timeout is reserved. */
+/** Time reserved for reporting what keeps the filesystem busy. It grows with the timeout, for loaded machines. */
 const REPORT_MS = { least: 1_000, most: 5_000, share: 0.25 };
 
-/** Ends the processes that are in the way: with SIGTERM, and after the grace period with SIGKILL. */
+/** Terminates the processes that block an unmount: SIGTERM, then SIGKILL after the grace period. */
 class Eviction {
   readonly #ctx: Ctx;
   readonly #graceMs: number;
   readonly #reportMs: number;
   /** The remaining time of the call when each process got SIGTERM. */
   readonly #signalledAtMs = new Map<string, number>();
-  /** When so little time remains, no grace period goes on. */
+  /** All grace periods end at this remaining time. */
   readonly #graceEndsAtMs: number;
 
   constructor(ctx: Ctx) {
@@ -34,7 +33,7 @@ class Eviction {
     this.#reportMs = Math.min(REPORT_MS.most, Math.max(REPORT_MS.least, remainingMs * REPORT_MS.share));
   }
 
-  /** Signals the processes and pauses; throws when the time is nearly over. `why`: what prevents the unmount. */
+  /** Signals the processes and sleeps. Throws shortly before the deadline. `why`: what blocks the unmount. */
   async turn(pids: readonly string[], why: string): Promise<void> {
     const ctx = this.#ctx;
     const { directory } = ctx.params;
@@ -63,7 +62,7 @@ class Eviction {
   }
 }
 
-/** An unmount below a mount is repeated below its peers. Those that are to stay, such as the source of a bind mount, must keep what they have. */
+/** An unmount propagates to the peers of its parent. Peers that stay, such as the source of a bind mount, must keep their submounts. */
 async function isolateParent(
   ctx: Ctx,
   mounts: readonly Mount[],
@@ -76,7 +75,7 @@ async function isolateParent(
     await ctx.run("mount", ["--no-canonicalize", "--make-private", parent.directory]);
 }
 
-/** Unmounts what `select` picks from the mount table, with all that is mounted inside. */
+/** Unmounts the selected mounts and their submounts. */
 async function unmountAll(ctx: Ctx, eviction: Eviction, select: (mount: Mount) => boolean): Promise<void> {
   const silent = new Set<string>();
   for (;;) {
@@ -95,7 +94,7 @@ async function unmountAll(ctx: Ctx, eviction: Eviction, select: (mount: Mount) =
       throw new AgentError("generic", `${ctx.params.directory} cannot be unmounted: ${why}. Unmount that first.`);
     }
     await isolateParent(ctx, mounts, doomed, mount);
-    // Force aborts the requests in flight, so a server that answers is spared it.
+    // Force aborts the requests in flight, so it is used only if the server does not respond.
     if (hasServer(mount) && !silent.has(mount.device) && (await askServer(ctx, mount)).isSilent)
       silent.add(mount.device);
     const force = silent.has(mount.device) ? ["--force", "--internal-only"] : [];
@@ -106,7 +105,7 @@ async function unmountAll(ctx: Ctx, eviction: Eviction, select: (mount: Mount) =
   }
 }
 
-/** Waits until the disk is free for another node, and ends the containers that still have it. */
+/** Waits until the disk is free for another node, and terminates the containers that still hold it. */
 async function releaseDisk(ctx: Ctx, eviction: Eviction, identified: Identified): Promise<void> {
   for (let hold = await holdOn(ctx, identified); hold !== undefined; hold = await holdOn(ctx, identified))
     await eviction.turn(hold.pids, hold.why);
@@ -118,7 +117,7 @@ async function releaseDisk(ctx: Ctx, eviction: Eviction, identified: Identified)
     );
 }
 
-/** Removes the resource's mount, which may be gone already. Of a disk, it also removes every other mount of the same files. */
+/** Removes the resource's mount, which may be gone already. For a disk, also removes every other mount of the same files. */
 export async function unmount(ctx: Ctx, identified: Identified): Promise<void> {
   const { mount } = identified;
   const eviction = new Eviction(ctx);

@@ -1,17 +1,17 @@
-// Processes that keep a mount busy: by an open or mapped file, their program, their directory or a bound socket; or because their mount namespace
-// has the disk. A path alone proves nothing: in a container, or underneath the mount, the same path is another file.
+// Finds the processes that keep a mount busy: by an open or mapped file, their executable, their working directory, a bound socket or their mount namespace. A
+// path alone proves nothing: in a container, or underneath the mount, it names another file.
 
 import { isAgentError } from "systole/sdk";
 import { realPath } from "./identity.ts";
 import { type Ctx, TOLERANT } from "./manifest.ts";
 import { isViewOf, isWithin, type Mount, majorMinor, parseMounts } from "./mounts.ts";
 
-/** Paths in one command line. */
+/** Paths per command line. */
 const BATCH = 500;
-/** Of a process with more open files on the path, the device is not checked. */
+/** The device is not checked for a process with more open files on the path. */
 const MAXIMUM_CHECKED_LINKS = 32;
 
-/** The output of a command over any number of paths. Processes end while they are examined, so errors are expected. */
+/** Runs a command over the paths in batches. Errors are expected, because processes exit meanwhile. */
 async function overPaths(
   ctx: Ctx,
   program: string,
@@ -24,7 +24,7 @@ async function overPaths(
   return output;
 }
 
-/** Processes outside this node's own namespace of a kind, with the namespace of each. */
+/** Maps each process outside this node's own namespace of that kind to its namespace. */
 async function inOtherNamespaces({ run }: Ctx, kind: "mnt" | "net"): Promise<ReadonlyMap<string, string>> {
   const search = ["/proc/self/ns", "/proc", "-maxdepth", "3", "-lname", `${kind}:*`, "-printf", "%h %l\\n"];
   const { stdout } = await run("find", search, TOLERANT);
@@ -38,7 +38,7 @@ interface View {
   readonly directory: string;
 }
 
-/** Where these processes see the files of the mount. */
+/** The directories on which these processes see the mount's files. */
 async function viewsOf(ctx: Ctx, mount: Mount, pids: Iterable<string>): Promise<readonly View[]> {
   const tables = [...pids].map((pid) => `/proc/${pid}/mountinfo`);
   const lines = await overPaths(ctx, "grep", ["-HsF", ` ${mount.device} `], tables);
@@ -49,18 +49,18 @@ async function viewsOf(ctx: Ctx, mount: Mount, pids: Iterable<string>): Promise<
   );
 }
 
-/** Without duplicates, and without init, which must never be signalled. */
+/** Removes duplicates and init, which must never be signalled. */
 function signallable(pids: readonly string[]): readonly string[] {
   return [...new Set(pids)].filter((pid) => pid !== "1");
 }
 
-/** Processes whose mount namespace (that of a container, for example) still has the disk. */
+/** Processes whose mount namespace, such as a container's, still has the disk. */
 export async function namespaceHolders(ctx: Ctx, mount: Mount): Promise<readonly string[]> {
   const views = await viewsOf(ctx, mount, (await inOtherNamespaces(ctx, "mnt")).keys());
   return signallable(views.map(({ pid }) => pid));
 }
 
-/** Processes with a link below /proc/PID that leads to this directory of the mount. Neither command waits for a server. */
+/** Processes with a link below /proc/PID into this directory of the mount. Neither command blocks on a server. */
 async function linkUsers(ctx: Ctx, mount: Mount, directory: string): Promise<readonly string[]> {
   const path = directory.replace(/[\\*?[]/g, "\\$&");
   const below = path === "/" ? "/*" : `${path}/*`;
@@ -96,13 +96,13 @@ async function linkUsers(ctx: Ctx, mount: Mount, directory: string): Promise<rea
   return [...links].filter(([, own]) => own.some((link) => !elsewhere.has(link))).map(([pid]) => pid);
 }
 
-/** `ss` splits the kernel's internal device number as if it were one of `stat`. This undoes that. */
+/** `ss` splits the kernel's internal device number as if it came from `stat`. This reverses that. */
 function socketDevice(major: number, minor: number): string {
   const internal = (minor & 0xff) | (major << 8) | ((minor & ~0xff) << 12);
   return `${internal >>> 20}:${internal & 0xfffff}`;
 }
 
-/** Without `ss` the stop goes on: the mount may be busy only for a moment. */
+/** The stop continues without `ss`: the mount may be busy only briefly. */
 async function listSockets({ run, log }: Ctx): Promise<string> {
   try {
     return (await run("ss", ["-xaHpe"], TOLERANT)).stdout;
@@ -127,14 +127,13 @@ async function socketUsers(ctx: Ctx, { mount, isWhole }: Busy, listing: string):
   return pids;
 }
 
-/** A mount that cannot be unmounted. */
 export interface Busy {
   readonly mount: Mount;
-  /** No mount of its filesystem is to stay, so a user is in the way by whichever path it came. */
+  /** No mount of this filesystem stays, so every user blocks the stop, through whichever path. */
   readonly isWhole: boolean;
 }
 
-/** Who keeps the mount busy. The costlier searches run only when the cheaper ones find nobody. */
+/** The costlier searches run only when the cheaper ones find nothing. */
 export async function usersOf(ctx: Ctx, busy: Busy): Promise<readonly string[]> {
   const { mount, isWhole } = busy;
   const others = await inOtherNamespaces(ctx, "mnt");

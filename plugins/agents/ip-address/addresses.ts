@@ -1,22 +1,21 @@
-// The addresses that a resource has, as its parameters write them: `192.0.2.10/24 2001:db8::10`.
+// Parses the parameter `address` of a virtual IP: `192.0.2.10/24 2001:db8::10`.
 
 import { AgentError } from "systole/sdk";
 
-/** One address of the resource. */
 export interface Address {
   readonly local: string;
   readonly prefix: number;
   readonly version: 4 | 6;
 }
 
-/** No leading zeros: `ip` reads 010 as octal, and would add another address than the one that is looked for. */
+/** No leading zeros: `ip` reads 010 as octal, and would add a different address than the monitor checks. */
 const NUMBER = "(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])";
 const ONE = `(${NUMBER}(\\.${NUMBER}){3}|(?!\\S*::\\S*::)[0-9A-Fa-f]{0,4}(:[0-9A-Fa-f]{0,4}){2,7})(/[0-9]{1,3})?`;
 
-/** What the parameter may be: one address or several, each with its own prefix length or without. */
+/** One or more addresses, each with an optional prefix length. */
 export const ADDRESSES_PATTERN = `^\\s*${ONE}(\\s+${ONE})*\\s*$`;
 
-/** Reads the parameters. An address without a prefix length gets `prefix`, or that of a single host. */
+/** An address without a prefix length gets `prefix`, or else that of a single host. */
 export function readAddresses(written: string, prefix: number | undefined): readonly Address[] {
   return written
     .trim()
@@ -35,7 +34,7 @@ export function readAddresses(written: string, prefix: number | undefined): read
     });
 }
 
-/** The same form for the same address: IPv6 without leading zeros, in lower case, nothing shortened. */
+/** Canonical form for comparison: IPv6 in lower case, without leading zeros and without `::`. */
 export function spelledOut(address: string): string {
   if (!address.includes(":")) return address;
   const [head = "", tail] = address.toLowerCase().split("::");

@@ -1,15 +1,14 @@
-// Announces to the neighbours where an address is: by gratuitous ARP requests (`arping`), or for IPv6 by the kernel's own unsolicited neighbour
-// advertisement. An address works without that, so a failure is returned as a reason, never thrown.
+// Announces a virtual IP to its neighbours: by gratuitous ARP (`arping`), or by the kernel's unsolicited neighbour advertisement for IPv6.
+// An address works without that, so a failure is returned as a reason, never thrown.
 
 import type { Run } from "systole/sdk";
 import type { Address } from "./addresses.ts";
 import { add, look, remove, sysctl, sysctlName, tryRun } from "./interface.ts";
 import { inTurn } from "./turns.ts";
 
-/** Announcements within a start. Any one packet may be lost. */
+/** Announcements per start, because any packet may be lost. */
 export const BURST = 3;
 
-/** An interface, and the means to work on it. */
 export interface Link {
   readonly run: Run;
   readonly sleep: (ms: number) => Promise<void>;
@@ -17,8 +16,8 @@ export interface Link {
 }
 
 /**
- * Sends `count` requests for each address within `withinMs`; resolves with the reason if that fails. `arping` sends at once, and then waits a second
- * even for a single request. So each request has a process of its own, and nobody waits for its end.
+ * Sends `count` requests per address within `withinMs`. Resolves with the reason if that fails. `arping` sends at once and then waits a second, so each
+ * request has its own process, whose exit is not awaited.
  */
 export async function announceVersion4(
   { run, sleep, device }: Link,
@@ -33,16 +32,16 @@ export async function announceVersion4(
       const result = await tryRun(run, "arping", ["-q", "-U", "-c", "3", "-I", device, local]);
       if ("problem" in result) problem ??= `${result.problem}. It needs arping of iputils (Debian: iputils-arping)`;
     });
-    // The end of the call rejects what still runs.
+    // Those that still run are rejected when the call ends.
     const ended = Promise.allSettled(requests);
-    // On a busy machine arping is slow to begin. The last pause counts only once a program that was started after it has ended.
+    // On a busy machine arping starts slowly. The last delay begins only after a later program has finished.
     if (sent === count) await look(run, device);
     await Promise.race([ended, sleep(withinMs / count)]);
   }
   return problem;
 }
 
-/** An IPv6 address, and whether connections of this node may come from it. */
+/** `isSource`: outgoing connections may use this address. */
 export interface Version6 {
   readonly address: Address;
   readonly isSource: boolean;
@@ -66,12 +65,12 @@ export async function addVersion6(link: Link, addresses: readonly Version6[]): P
   return problem;
 }
 
-/** Advertises IPv6 addresses that are there. Resolves with the reason if that is not possible. */
+/** Advertises existing IPv6 addresses. Resolves with the reason if that fails. */
 export async function announceVersion6(link: Link, addresses: readonly Version6[]): Promise<string | undefined> {
   return addresses.length === 0 ? undefined : await advertising(link, () => addAgain(link, addresses));
 }
 
-/** The kernel advertises only a new address, so each is gone for some milliseconds. Connections survive: a lost packet is sent again. */
+/** The kernel advertises only new addresses, so each is removed for a few milliseconds. Connections survive by retransmission. */
 async function addAgain({ run, device }: Link, addresses: readonly Version6[]): Promise<void> {
   for (const one of addresses) {
     await remove(run, one.address, device);
@@ -80,9 +79,9 @@ async function addAgain({ run, device }: Link, addresses: readonly Version6[]): 
 }
 
 /**
- * Runs `perform` while the kernel advertises new addresses at once; if it cannot be made to, resolves with the reason instead. The kernel advertises
- * (`ndisc_notify`) when duplicate address detection is over, which takes a second or two: too long for a failover, and needless after fencing. With
- * the flag `nodad` it would not advertise; so detection is off on this interface meanwhile (`accept_dad`).
+ * Runs `perform` while the kernel advertises new addresses immediately, or resolves with the reason why it cannot. The kernel advertises (`ndisc_notify`)
+ * after duplicate address detection, which takes a second or two: too long for a failover, and needless after fencing. With the flag `nodad` it would not
+ * advertise at all, so detection is disabled on this interface meanwhile (`accept_dad`).
  */
 async function advertising({ run, device }: Link, perform: () => Promise<void>): Promise<string | undefined> {
   const [dad, notify] = [sysctlName(6, device, "accept_dad"), sysctlName(6, device, "ndisc_notify")];
@@ -98,6 +97,6 @@ async function advertising({ run, device }: Link, perform: () => Promise<void>):
     }
     return undefined;
   };
-  // Two at once would restore each other's temporary setting.
+  // Concurrent calls would restore each other's temporary setting.
   return await inTurn(dad, work);
 }

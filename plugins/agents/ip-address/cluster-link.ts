@@ -1,13 +1,13 @@
-// Recognizes the node's own address, given as `address` by mistake: its removal would cut the node off, and get it fenced.
+// Detects that `address` is the node's own address by mistake. Removing it would isolate the node and get it fenced.
 //
-// That the agent did not add an address proves nothing: it may be taken over from another cluster manager, and then has to be stopped. The proof is
-// a UDP socket of the cluster on it. The node says so in an attribute, for the others must not start that address either.
+// That the agent did not add an address proves nothing: it may come from another cluster manager, and must then be stopped. The proof is a UDP socket of the
+// cluster on it. The node publishes that in an attribute, because other nodes must not start the address either.
 
 import type { Attributes, Cluster, ReadFiles, Run } from "systole/sdk";
 import { type Address, spelledOut } from "./addresses.ts";
 import { tryRun } from "./interface.ts";
 
-/** What the agent needs for this. Files are read by the node's process, so `self` is the node. */
+/** The node's process reads the files, so `self` is the node. */
 export const LINK_PERMISSIONS = {
   run: "ss -Hlunp",
   read: "/proc/self/stat",
@@ -23,14 +23,14 @@ interface Around {
   readonly resource: string;
 }
 
-/** Addresses that were added here, or examined already: `ss` reads the open files of all processes. */
+/** Addresses that were added here or checked already. Cached, because `ss` reads the open files of all processes. */
 const floating = new Set<string>();
 
 export function noteFloating(addresses: readonly Address[]): void {
   for (const { local } of addresses) floating.add(local);
 }
 
-/** Those of the addresses that Systole or Corosync talks to the other nodes from. None where that cannot be seen. */
+/** The addresses that Systole or Corosync uses for cluster traffic. Empty if that cannot be determined. */
 export async function clusterLinksAmong(
   { attributes, fs, resource, run }: Around,
   present: readonly Address[],
@@ -47,7 +47,7 @@ export async function clusterLinksAmong(
   const links = present.filter(({ local }) => bound.includes(spelledOut(local)));
   noteFloating(present.filter((address) => !links.includes(address)));
   const value = links.map(({ local }) => spelledOut(local)).join(" ");
-  // A stop must not fail for this.
+  // This must not fail a stop.
   if (value !== "") await attributes.set(`own-address-${resource}`, value).catch(() => undefined);
   return links;
 }
@@ -56,7 +56,7 @@ export function linkWarning({ local }: Address, node: string): string {
   return `${local} is the own address of node ${node}: the cluster communicates through it. It is neither removed nor moved. Set the parameter address to a free one.`;
 }
 
-/** Why the addresses must not start here: another node has found one of them to be its own. */
+/** Returns a warning if another node has found one of the addresses to be its own. */
 export async function linkOfOtherNode(
   { attributes, cluster, node, resource }: Around,
   addresses: readonly Address[],

@@ -1,24 +1,22 @@
-// A network interface through Linux `ip`: what is on it, and how it is changed.
+// Reads and changes a network interface with Linux `ip`.
 
 import { AgentError, isAgentError, type Run } from "systole/sdk";
 import { type Address, spelledOut } from "./addresses.ts";
 
-/** An address that is on the interface. */
 export interface Present {
   readonly local: string;
   readonly prefix: number;
-  /** Duplicate address detection has not passed, or has found another machine. */
+  /** Duplicate address detection is pending or has failed. */
   readonly tentative: boolean;
   /** IPv4: an earlier address of the interface has the same network. */
   readonly secondary: boolean;
 }
 
-/** What `ip -j address show` says of an interface, as far as it is used here. */
+/** The relevant part of `ip -j address show`. */
 export interface Interface {
   readonly up: boolean;
-  /** False for loopback and tunnels: there is nobody to announce an address to. */
+  /** False for loopback and tunnels, which need no announcements. */
   readonly hasNeighbours: boolean;
-  /** Whether it has a link, and how often it has got and lost one. */
   readonly carrier: boolean;
   readonly carrierChanges: string;
   readonly addresses: readonly Present[];
@@ -34,7 +32,7 @@ function list(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
 }
 
-/** The interface as it is; undefined if there is none of that name. */
+/** Undefined if there is no such interface. */
 export async function look(run: Run, device: string): Promise<Interface | undefined> {
   const { code, stdout, stderr } = await run("ip", ["-j", "-s", "-s", "address", "show", "dev", device], {
     allowFailure: true,
@@ -62,12 +60,11 @@ export async function look(run: Run, device: string): Promise<Interface | undefi
 
 type Prefixed = Pick<Address, "local" | "prefix">;
 
-/** Whether it is the same address, in whatever spelling and with whatever prefix length. */
+/** Ignores spelling and prefix length. */
 export function isSame(one: Prefixed, other: Prefixed): boolean {
   return spelledOut(one.local) === spelledOut(other.local);
 }
 
-/** The address on the interface. */
 export function find(found: Interface | undefined, address: Address): Present | undefined {
   return found?.addresses.find((one) => isSame(one, address));
 }
@@ -85,7 +82,7 @@ export async function remove(run: Run, { local, prefix }: Prefixed, device: stri
   await change(run, ["address", "del", `${local}/${prefix}`, "dev", device]);
 }
 
-/** Runs a program that the agent can do without: a failure, also a missing program, is a clause. */
+/** Runs an optional program. A failure or a missing program is returned as a clause. */
 export async function tryRun(
   run: Run,
   program: string,
@@ -100,7 +97,6 @@ export async function tryRun(
   }
 }
 
-/** The name of a kernel setting of the interface. */
 export function sysctlName(version: 4 | 6, device: string, setting: string): string {
   return `net.ipv${version}.conf.${device.replaceAll(".", "/")}.${setting}`;
 }
@@ -111,7 +107,7 @@ export async function sysctl(run: Run, ...assignments: readonly string[]): Promi
   return "problem" in result ? result.problem : undefined;
 }
 
-/** `ip` as an error of ours: a missing right is no reason to try the same again here. */
+/** Runs `ip`. Missing privileges get their own code, because a retry on this node would not help. */
 async function change(run: Run, args: readonly string[]): Promise<void> {
   const { code, stderr } = await run("ip", args, { allowFailure: true });
   if (code === 0) return;

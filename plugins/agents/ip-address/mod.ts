@@ -1,7 +1,7 @@
-// Floating IPv4 and IPv6 addresses on a network interface, by Linux `ip`. Needs root (or CAP_NET_ADMIN and CAP_NET_RAW).
+// Resource agent for virtual IPs (IPv4 and IPv6), with Linux `ip`. Needs root, or CAP_NET_ADMIN and CAP_NET_RAW.
 //
-// The addresses are announced at the start, and again when the interface had lost its link or a node came back: the neighbours may have heard
-// otherwise meanwhile. The next monitors repeat an IPv4 announcement, so that it spans seconds and the start does not have to wait.
+// Addresses are announced at the start, and again after a link loss or when a node rejoins, because neighbour caches may be stale then. The following monitors
+// repeat an IPv4 announcement, so that it spans seconds without delaying the start.
 
 import {
   AgentError,
@@ -22,19 +22,19 @@ import { removeAddresses } from "./removal.ts";
 import { type Claim, claimSource, releaseSource, sourcesOf } from "./source.ts";
 import { inTurn } from "./turns.ts";
 
-/** How things were when the neighbours were told: see whyAgain. */
+/** The link and member state at the last announcement; see reannounceReason. */
 const STATE_KEY = "announced";
-/** By IP version, the warning while its last announcement has failed. */
+/** By IP version: the warning while its last announcement has failed. */
 const UNANNOUNCED_KEYS = { 4: "unannounced-4", 6: "unannounced-6" } as const;
 /** The parameter `address` at the last stop that left the node's own address in place. */
 const SPARED_KEY = "spared";
 const REPEATS = 4;
 const REPEAT_INTERVAL_MS = 1_000;
-/** The time that a monitor gives arping to send. */
+/** Time that a monitor gives arping to send. */
 const MONITOR_ANNOUNCE_MS = 100;
-/** By resource, what a quick look saw when all was well. It is only a short cut: a new process looks closely first. */
+/** By resource: the fast-path fingerprint at the last healthy monitor. A new process runs the full check first. */
 const calm = new Map<string, string>();
-/** By resource, how many monitors still have to repeat the announcement. */
+/** By resource: how many monitors still have to repeat the announcement. */
 const repeats = new Map<string, number>();
 
 function ofVersion(addresses: readonly Address[], wanted: 4 | 6): readonly Address[] {
@@ -45,7 +45,7 @@ function presentOf(found: Interface | undefined, addresses: readonly Address[]):
   return addresses.filter((address) => find(found, address) !== undefined);
 }
 
-/** What is wrong with addresses of which at least one is there; undefined if nothing is. */
+/** The problem with addresses of which at least one is present; undefined if there is none. */
 function problemOf(found: Interface | undefined, addresses: readonly Address[], device: string): string | undefined {
   if (found?.up !== true) return `interface ${device} is down`;
   for (const address of addresses) {
@@ -98,8 +98,8 @@ async function onlineNodes({ cluster }: Pick<Ctx, "cluster">): Promise<string> {
 }
 
 /**
- * Why the neighbours have to be told again; undefined if they know. `now` and `told`: how often the link changed, and after a bar the nodes that were
- * there. While this node was cut off from others, the address may have been theirs.
+ * Why the addresses must be announced again; undefined if not. Both arguments are `CARRIER_CHANGES|ONLINE NODES`. During a partition, another node may have
+ * held the address.
  */
 function whyAgain(now: string, told: string): string | undefined {
   const [[links, nodes = ""], [linksThen, nodesThen = ""]] = [now.split("|"), told.split("|")];
@@ -108,7 +108,7 @@ function whyAgain(now: string, told: string): string | undefined {
   return back.length === 0 ? undefined : `${back.join(" and ")} came back into the cluster`;
 }
 
-/** The kernel takes a moment before connections can come from a new address of version 6. Without a link it never does: then the routes say so. */
+/** A new IPv6 address needs a moment before it can be a source. Without a link it never can, which the route check reports. */
 async function usable({ params, run, sleep }: Ctx, addresses: readonly Address[]): Promise<void> {
   if (addresses.length === 0) return;
   await pollUntil({ sleep }, { interval: 50, timeoutMs: 2_500 }, async () => {
@@ -117,7 +117,7 @@ async function usable({ params, run, sleep }: Ctx, addresses: readonly Address[]
   });
 }
 
-/** Runs `work` with the interface as it is, while no other resource changes the source of its routes. */
+/** Runs `work` on the current interface state, while no other resource changes the source of its routes. */
 function withRoutes<Result>({ params, run }: Ctx, work: (found: Interface) => Promise<Result>) {
   return inTurn(`routes ${params.device}`, async () => {
     const found = await look(run, params.device);
@@ -125,7 +125,7 @@ function withRoutes<Result>({ params, run }: Ctx, work: (found: Interface) => Pr
   });
 }
 
-/** With `source`: resolves with a warning if connections do not come from the addresses. */
+/** With `source`: resolves with a warning if outgoing connections do not use the addresses. */
 async function keepSource(ctx: Ctx, addresses: readonly Address[], claim: Claim): Promise<string | undefined> {
   if (!ctx.params.source) return undefined;
   return await withRoutes(ctx, (found) => claimSource(ctx, found, addresses, claim));
@@ -135,13 +135,12 @@ function linkOf({ params, run, sleep }: Ctx): Link {
   return { run, sleep, device: params.device };
 }
 
-/** The IPv6 addresses among `some`. */
 function version6({ params }: Ctx, all: readonly Address[], some = all): readonly Version6[] {
   const sources = params.source ? sourcesOf(all) : [];
   return ofVersion(some, 6).map((address) => ({ address, isSource: sources.includes(address) }));
 }
 
-/** Remembers how the announcement of one IP version went: monitors report a failure, and try again. */
+/** Records the outcome of an announcement. Monitors report a failure and retry. */
 async function noteAnnouncement(
   { log, params, state }: Ctx,
   version: 4 | 6,
@@ -157,7 +156,7 @@ async function noteAnnouncement(
   await state.set(key, warning);
 }
 
-/** Announces what is due in a monitor: everything if `isStale`, else repeats and what has failed. */
+/** Sends the announcements that are due in a monitor: all if `isStale`, otherwise repeats and retries. */
 async function announceDue(ctx: Ctx, addresses: readonly Address[], isStale: boolean): Promise<void> {
   const { params, resource, schedule, state } = ctx;
   // The start waits for its read-back, which is not a recurring monitor.
@@ -178,7 +177,7 @@ async function announceDue(ctx: Ctx, addresses: readonly Address[], isStale: boo
   await schedule.recheck(REPEAT_INTERVAL_MS);
 }
 
-/** Looks at everything by `ip`, and announces the addresses where that is due. */
+/** The full monitor: checks everything with `ip`, and sends due announcements. */
 async function lookClosely(
   ctx: Ctx,
   addresses: readonly Address[],
@@ -197,7 +196,7 @@ async function lookClosely(
   }
   const problem = problemOf(found, addresses, device);
   if (problem !== undefined) return { failed: problem };
-  // Without a link nobody can be told: that is made up for.
+  // Without a link, the announcement is postponed.
   if (found.carrier && found.hasNeighbours) {
     const now = `${found.carrierChanges}|${nodes}`;
     const told = (await state.get(STATE_KEY)) ?? now;
@@ -211,7 +210,7 @@ async function lookClosely(
   return degraded === undefined ? "running" : { state: "running", degraded };
 }
 
-/** Takes the addresses out of the routes and off the interface. */
+/** Removes the addresses from the routes and the interface. */
 async function giveUp(ctx: Ctx, found: Interface, addresses: readonly Address[]): Promise<void> {
   const { log, params, state } = ctx;
   const links = await clusterLinksAmong(ctx, presentOf(found, addresses));
@@ -258,7 +257,7 @@ export default defineResourceAgent({
     const { fs, params, resource } = ctx;
     if (isIncomplete(params)) return "stopped";
     const addresses = readAddresses(params.address, params.prefix);
-    // Asked at once: the node is then woken once, which costs more than the looks themselves.
+    // Requested together, so that the node wakes only once. That costs more than the reads themselves.
     const [nodes, quick] = await Promise.all([
       onlineNodes(ctx),
       params.source ? undefined : quickLook(fs, addresses, params.device),

@@ -1,10 +1,8 @@
-// Whether addresses are still where they were, from files of the kernel: a monitor that starts no program. It can only confirm. Whatever is not as it
-// was, `ip` has to look at.
+// Fast path of the monitor: reads kernel files and starts no program. It can only confirm that nothing has changed; otherwise `ip` decides.
 
 import type { ReadFiles } from "systole/sdk";
 import { type Address, spelledOut } from "./addresses.ts";
 
-/** The files that are read; `{device}` stands for the interface. */
 export const KERNEL_FILES = [
   "/proc/net/fib_trie",
   "/proc/net/if_inet6",
@@ -13,7 +11,7 @@ export const KERNEL_FILES = [
 ] as const;
 
 const IS_UP = 0x1;
-/** Duplicate address detection has not passed, or has found another machine. */
+/** Duplicate address detection is pending or has failed. */
 const IS_TENTATIVE = 0x40 | 0x08;
 
 /** `2001:db8::1` as 32 digits, as the kernel lists it. */
@@ -33,16 +31,13 @@ function hasVersion6(list: string, { local }: Address, device: string): boolean 
   return fields !== undefined && (Number.parseInt(fields[4] ?? "", 16) & IS_TENTATIVE) === 0;
 }
 
-/** On how many interfaces an IPv4 address is: each has a route of 32 bits that leads to this machine. The file does not name them. */
+/** Counts the interfaces with this IPv4 address: each has a local /32 route. The file does not name them. */
 function countVersion4(tree: string, { local }: Address): number {
   const [, ...entries] = tree.split(`|-- ${local}\n`);
   return entries.flatMap((entry) => (entry.split("-- ")[0] ?? "").match(/\/32 host LOCAL/g) ?? []).length;
 }
 
-/**
- * What the interface went through until now, if it is up and all addresses are there: the same text again means that nothing has happened to it.
- * Undefined if anything is missing.
- */
+/** A fingerprint of the interface, if it is up and has all addresses. An equal fingerprint means that nothing has happened to it. */
 export async function quickLook(
   fs: ReadFiles,
   addresses: readonly Address[],

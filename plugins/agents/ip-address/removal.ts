@@ -1,11 +1,11 @@
-// Removes a resource's addresses and no others. With the first IPv4 address of a network the kernel removes all later ones of that network, unless
-// `promote_secondaries` is set. They may be other resources, or the node's own.
+// Removes a resource's addresses and no others. With the first IPv4 address of a network, the kernel removes all later ones of that network unless
+// `promote_secondaries` is set. They may belong to other resources or to the node.
 
 import type { Log, Run } from "systole/sdk";
 import type { Address } from "./addresses.ts";
 import { add, type Interface, isSame, look, type Present, remove, sysctl, sysctlName } from "./interface.ts";
 
-/** Removes the addresses from the interface, with whatever prefix lengths they are there. */
+/** Ignores their configured prefix lengths. */
 export async function removeAddresses(
   { run, log }: { readonly run: Run; readonly log: Log },
   device: string,

@@ -1,13 +1,13 @@
-// The routes through an interface, as `ip route` writes them, and their source address (`src`).
+// Parses and writes the routes of an interface with `ip route`, and their source address (`src`).
 
 import type { Run } from "systole/sdk";
 import { spelledOut } from "./addresses.ts";
 import { type Interface, type Present, tryRun } from "./interface.ts";
 
-/** Words of `ip route show` that `ip route replace` does not know. */
+/** Flags that `ip route show` prints and `ip route replace` rejects. */
 const SHOWN_ONLY = /^(linkdown|dead|offload|rt_offload|rt_offload_failed|trap|rt_trap)$/;
 
-/** A route, word by word; the first is its destination. */
+/** The tokens of a route; the first is its destination. */
 export type Route = readonly string[];
 
 function wordAfter(route: Route, name: string): string | undefined {
@@ -24,17 +24,16 @@ export function comesFrom(route: Route, local: string): boolean {
   return source !== undefined && spelledOut(source) === spelledOut(local);
 }
 
-/** Only IPv6 routes have a preference, and `default` alone does not tell. */
+/** Only IPv6 routes have a preference, and `default` alone is ambiguous. */
 export function versionOf(route: Route): 4 | 6 {
   return route.includes("pref") || route[0]?.includes(":") ? 6 : 4;
 }
 
-/** What makes two routes the same one. */
 export function keyOf(route: Route): string {
   return [versionOf(route), route[0], wordAfter(route, "metric") ?? "", wordAfter(route, "tos") ?? ""].join(" ");
 }
 
-/** Whether it is the route that the kernel adds with an address, to that address's network. */
+/** Whether it is the prefix route that the kernel adds with an address. */
 export function isOfKernel(route: Route): boolean {
   return wordAfter(route, "proto") === "kernel";
 }
@@ -47,14 +46,14 @@ function networkOf({ local, prefix }: Present): string {
     .join(".")}/${prefix}`;
 }
 
-/** The source that the kernel itself gives an IPv4 route to a network: the first address in it. It removes the route only if that still stands there. */
+/** The source that the kernel gives an IPv4 prefix route: the network's first address. It removes the route only if that source is unchanged. */
 export function kernelSourceOf(route: Route, found: Interface): string | undefined {
   if (!isOfKernel(route)) return undefined;
   return found.addresses.find((one) => !one.secondary && !one.local.includes(":") && networkOf(one) === route[0])
     ?.local;
 }
 
-/** The routes through an interface that can be told a source: not those of the link itself, nor those that a router announces and renews. */
+/** The routes whose source can be set: not link-local ones, nor those from router advertisements. */
 export async function routesOf(run: Run, device: string, version: 4 | 6): Promise<readonly Route[]> {
   const { stdout } = await run("ip", [`-${version}`, "route", "show", "dev", device]);
   return stdout

@@ -1,10 +1,9 @@
-// Connections that this node opens come from the resource's address: the routes through its interface say so (`src`).
+// Makes the virtual IP the source address (`src`) of the routes through its interface.
 //
-// A route has one source. Of several resources that want it, the first keeps the routes and the others wait. A route that lacks the source is
-// repaired or reported, and never a failure: a restart of the address would be an outage.
+// A route has one source. If several resources want it, the first keeps the routes and the others wait. A route without the source is repaired or reported, but
+// is never a failure: restarting the address would be an outage.
 //
-// The kernel drops a route together with the address that it names. So the routes get back what they said before, and only then
-// the address goes.
+// The kernel drops a route together with its source address, so the routes are restored before the address is removed.
 
 import { isAgentError, type Log, type Run, type State } from "systole/sdk";
 import type { Address } from "./addresses.ts";
@@ -22,10 +21,10 @@ import {
 } from "./routes.ts";
 
 const STATE_KEY = "routes";
-/** With less time left in a call, further routes wait for the next monitor. */
+/** With less time left in a call, the remaining routes wait for the next monitor. */
 const RESERVE_MS = 2_000;
 
-/** By device and IP version, the address that has the routes. */
+/** By device and IP version: the address that owns the routes. */
 const holders = new Map<string, string>();
 
 interface Routing {
@@ -36,7 +35,7 @@ interface Routing {
   readonly params: { readonly device: string };
 }
 
-/** A `start` takes all routes. A `repair` leaves out networks that the interface has got since, and a `look` changes nothing. */
+/** `start` takes all routes. `repair` skips networks that were added since. `look` is read-only. */
 export type Claim = "start" | "repair" | "look";
 
 /** The first address of each version is the source. */
@@ -45,21 +44,21 @@ export function sourcesOf(addresses: readonly Address[]): readonly Address[] {
   return first.filter((one) => one !== undefined);
 }
 
-/** Whether the kernel made the route, and somebody has given it another source. */
+/** Whether a kernel route has been given another source. */
 function isClaimed(route: Route, found: Interface): boolean {
   if (!isOfKernel(route) || sourceOf(route) === undefined) return false;
   const original = kernelSourceOf(route, found);
   return versionOf(route) === 6 || (original !== undefined && !comesFrom(route, original));
 }
 
-/** Another address that has the routes. A new process knows no holder, and goes by the routes alone. */
+/** Another address that owns the routes. A new process knows no holder, and decides by the routes alone. */
 function rivalOf(routes: readonly Route[], found: Interface, holder: string | undefined, own: string) {
   const isHeld = (route: Route) => isClaimed(route, found) || (holder !== undefined && comesFrom(route, holder));
   const held = routes.find((route) => isHeld(route) && !comesFrom(route, own));
   return held && sourceOf(held);
 }
 
-/** Lets the routes say the addresses, and remembers what they said. Resolves with a warning if some do not. */
+/** Sets the source of the routes and records their previous state. Resolves with a warning if some were not changed. */
 export async function claimSource(
   routing: Routing,
   found: Interface,
@@ -94,7 +93,7 @@ async function claimRoutes(
   const isWanted = (route: Route): boolean => claim === "start" || !isOfKernel(route) || known.has(keyOf(route));
   const wanted = routes.filter((route) => !comesFrom(route, local) && isWanted(route));
   if (claim === "look") return wanted[0] && `the route to ${wanted[0][0]} has another source.`;
-  // A route that was deleted is forgotten, so that no stop brings it back.
+  // A deleted route is forgotten, so that no stop restores it.
   const taken = new Set(routes.filter((route) => comesFrom(route, local)).map(keyOf));
   const kept = before.filter((route) => versionOf(route) !== version || taken.has(keyOf(route)));
   if (wanted.length > 0 || kept.length < before.length)
@@ -110,8 +109,8 @@ async function claimRoutes(
 }
 
 /**
- * Gives the routes back what they said before, and brings back those that the kernel has dropped because somebody had removed the address.
- * A route that refuses is a warning: a failed stop would fence the node.
+ * Restores the routes, including those that the kernel dropped because the address was removed manually. A failure is only a warning, because a failed stop
+ * would fence the node.
  */
 export async function releaseSource(routing: Routing, found: Interface, addresses: readonly Address[]): Promise<void> {
   const { log, params, run, state } = routing;
@@ -121,7 +120,7 @@ export async function releaseSource(routing: Routing, found: Interface, addresse
     const { local, version } = address;
     if (holders.get(`${device} ${version}`) === local) holders.delete(`${device} ${version}`);
     const routes = await routesOf(run, device, version);
-    // Of IPv6, the kernel drops no route. While the interface is down, it has no routes, and takes none.
+    // The kernel drops no IPv6 routes. An interface that is down has no routes and accepts none.
     const isDropped = version === 4 && found.up && find(found, address) === undefined;
     const lost = isDropped ? missingOf(before, routes) : [];
     for (const route of [...routes.filter((one) => comesFrom(one, local)), ...lost]) {
@@ -136,7 +135,7 @@ export async function releaseSource(routing: Routing, found: Interface, addresse
   await state.remove(STATE_KEY);
 }
 
-/** The IPv4 routes that are gone. A gateway needs the route to its network first. */
+/** The missing IPv4 routes, direct ones first: a gateway needs the route to its network. */
 function missingOf(before: readonly Route[], routes: readonly Route[]): readonly Route[] {
   const left = new Set(routes.map(keyOf));
   const lost = before.filter((route) => versionOf(route) === 4 && !left.has(keyOf(route)));

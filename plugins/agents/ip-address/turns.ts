@@ -1,9 +1,8 @@
-// Serializes changes that the resources of one interface would otherwise make at the same time.
+// Mutex by key. It serializes the changes that several resources make to one interface.
 
-/** By subject, the end of the last work. */
 const queues = new Map<string, Promise<unknown>>();
 
-/** Runs `work` when all earlier work on `subject` has ended, however it ended. */
+/** Runs `work` after all earlier work on `subject` has settled. */
 export function inTurn<Result>(subject: string, work: () => Promise<Result>): Promise<Result> {
   const result = (queues.get(subject) ?? Promise.resolve()).then(work, work);
   queues.set(subject, result);

@@ -1,9 +1,8 @@
-// The TCP addresses that a configuration of nginx or HAProxy listens on, and whether a reload to them can work. The servers' own tests pass a port
-// that is taken. This reading is not complete, so what it does not understand never refuses a reload.
+// Extracts the TCP listen addresses from an nginx or HAProxy configuration, and detects reloads that would fail. The servers' own checks miss a port that is in
+// use. The parser is incomplete, so syntax that it does not understand never blocks a reload.
 
 import { covers, inUseText, isOwn, listening, overlap, type Sockets } from "./workers.ts";
 
-/** A range of ports. */
 export interface Bind {
   /** As `ss` shows it. Undefined: the server may listen on these ports, at any address, or not at all. */
   readonly host: string | undefined;
@@ -47,7 +46,7 @@ export function nginxBinds(dump: string): readonly Bind[] {
     }
     const block = token === "}" ? blocks.pop() : blocks.at(-1);
     if (token === "{") blocks.push({ name: words[0], listens: false });
-    // A server without `listen` has a default port.
+    // A server block without `listen` has a default port.
     else if (token === "}" && block?.name === "server" && !block.listens)
       binds.push(bindOf(undefined, "80"), bindOf(undefined, "8000"));
     else if (token === ";" && words[0] === "listen") {
@@ -90,7 +89,7 @@ function hasPort({ first, last }: Bind, port: string): boolean {
   return first <= Number(port) && Number(port) <= last;
 }
 
-/** Whether the server has the listener that `url` leads to, and would give it up. */
+/** Whether the reload would remove the listener that serves `url`. */
 function dropsListener(binds: readonly Bind[], sockets: Sockets, url: string): boolean {
   const [, secure, name = "", port = secure ? "443" : "80"] =
     /^http(s)?:\/\/(?:[^/]*@)?([^/]*?)(?::(\d+))?(?:[/?]|$)/.exec(url) ?? [];
@@ -99,9 +98,9 @@ function dropsListener(binds: readonly Bind[], sockets: Sockets, url: string): b
   return has && !binds.some((bind) => hasPort(bind, port) && serves(bind.host));
 }
 
-/** Why the running server must not be reloaded to these addresses; undefined if nothing is known against it. */
+/** Why the server must not be reloaded with these addresses; undefined if no problem is known. */
 export function bindProblem(binds: readonly Bind[], sockets: Sockets, url: string | undefined): string | undefined {
-  // Then its own listeners cannot be told from others.
+  // Its own listeners cannot be distinguished from others then.
   if (listening(sockets).length === 0) return undefined;
   const taken = sockets.listeners.find(
     (other) =>

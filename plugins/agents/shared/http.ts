@@ -1,19 +1,17 @@
-// Whether a service answers over HTTP as it should: for every agent that watches a service by a URL.
+// HTTP health and readiness checks, for agents that monitor a service by URL.
 
 import { AgentError, backoff, type Daemon, type Fetch } from "systole/sdk";
 
-/** What an answer has to be. */
 export interface WantedAnswer {
-  /** `200`, `200-299,401`; any below 400 if not given. */
+  /** Such as `200` or `200-299,401`. Default: any below 400. */
   readonly status?: string;
-  /** Stands somewhere in the answer. */
+  /** Must occur in the body. */
   readonly text?: string;
   readonly timeoutMs?: number;
   /** SHA-256 of the server's certificate. */
   readonly pinSha256?: string;
 }
 
-/** Of an answer that is wrong, so much is shown. */
 const SHOWN_CHARACTERS = 60;
 
 function isWanted(status: number, wanted: string): boolean {
@@ -23,7 +21,7 @@ function isWanted(status: number, wanted: string): boolean {
   });
 }
 
-/** Why the URL does not count as healthy; undefined if it does. */
+/** Returns why the URL is unhealthy, or undefined. */
 export async function urlProblem(fetch: Fetch, url: string, wanted: WantedAnswer = {}): Promise<string | undefined> {
   const { status: allowed = "200-399", text: part, timeoutMs, pinSha256 } = wanted;
   try {
@@ -39,15 +37,15 @@ export async function urlProblem(fetch: Fetch, url: string, wanted: WantedAnswer
   }
 }
 
-/** Pauses between the first questions to a starting program double from 2 ms to 8 ms: this wait is a part of every failover. */
+/** Short, because this wait is part of every failover. */
 const FAST_BACKOFF = backoff(2, 8);
-/** A program that takes longer than this to start is asked less often. */
+/** A program that takes longer to start is polled less often. */
 const IMPATIENCE_MS = 1_000;
 const LONG_PAUSE_MS = 100;
-/** One question; a program that accepts and does not answer is asked again. */
+/** Per request. A program that accepts connections without responding is polled again. */
 const QUESTION_TIMEOUT_MS = 1_000;
 
-/** The end of a call's time that is kept for saying what was wrong: at most this, and this share of it. */
+/** Time reserved for reporting the last problem: at most this long, and at most this share of the call. */
 const REPORTING_MS = 500;
 const REPORTING_SHARE = 0.1;
 
@@ -58,7 +56,7 @@ interface Starting {
   readonly remainingMs: () => number;
 }
 
-/** Waits until the URL answers. Fails when the program has ended, or with the last answer shortly before the call's deadline. */
+/** Polls until the URL responds. Rejects when the program exits, or with the last problem shortly before the deadline. */
 export async function untilReady(url: string, { daemon, fetch, sleep, remainingMs }: Starting): Promise<void> {
   const reserveMs = Math.min(REPORTING_MS, remainingMs() * REPORTING_SHARE);
   let waitedMs = 0;
@@ -73,7 +71,7 @@ export async function untilReady(url: string, { daemon, fetch, sleep, remainingM
     const timeoutMs = Math.max(1, Math.min(QUESTION_TIMEOUT_MS, Math.ceil(remainingMs() - reserveMs)));
     const problem = await urlProblem(fetch, url, { timeoutMs });
     if (problem === undefined) return;
-    // A request that the deadline has cut short says less than the one before.
+    // A request that the deadline cut short is less informative than the previous one.
     if (lastProblem === undefined || remainingMs() > reserveMs + 1) lastProblem = problem;
   }
   throw new AgentError("generic", `It did not become ready in time. Last answer: ${lastProblem ?? "none"}`);

@@ -1,4 +1,4 @@
-// What servers that answer over HTTP have in common as resources: parameters, how they are observed, and when they have started.
+// Shared parts of the web server agents: parameters, start, reload and monitor.
 
 import {
   AgentError,
@@ -25,10 +25,9 @@ import {
   type Waiting,
 } from "./workers.ts";
 
-/** Where its sockets cannot be seen, a server counts as started if it lives this long. */
+/** If its sockets are not visible, a server counts as started after surviving this long. */
 const FIRST_LOOK_MS = 100;
 
-/** A URL that is asked. */
 export function Url(description: string) {
   return Type.String({
     description,
@@ -37,7 +36,7 @@ export function Url(description: string) {
   });
 }
 
-/** The parameters of a server. `name`: its program; `file`: its configuration. */
+/** `name`: the default program. `file`: the default configuration. */
 export function serverParameters(name: string, file: string, finish: string) {
   return {
     configuration: Type.String({
@@ -70,10 +69,9 @@ interface Around {
 }
 
 const STATE_KEY = "runs-with";
-/** Set from a reload after which another server had one of the ports too. */
+/** State key, set when another server shares one of the ports after a reload. */
 const SHARES_KEY = "shares-port";
 
-/** A server that is to run, and with what. */
 interface Service extends Around {
   readonly params: {
     readonly program: string;
@@ -84,36 +82,31 @@ interface Service extends Around {
   readonly state: State;
 }
 
-/** Starts the server with these words, unless it runs. */
 export async function startServer({ daemon, params, state }: Service, words: readonly string[]): Promise<void> {
   await state.set(STATE_KEY, `${params.program} ${params.configuration}`);
   await daemon.start(params.program, words);
 }
 
-/** Lets open connections finish, and ends it. */
+/** Lets open connections drain first. */
 export async function stopServer({ daemon, params }: Service, signal: string): Promise<void> {
   await daemon.stop({ signal, to: "leader", graceMs: params.finishWithin });
 }
 
-/** The error for a configuration that the server's own test refuses. */
+/** The error for a configuration that fails the server's own check. */
 export function refusal(server: string, why: string, action: "start" | "reload"): AgentError {
   const consequence = action === "reload" ? ", so a restart would fail too" : "";
   return new AgentError("arguments", `${server} refuses its configuration on this node${consequence}: ${why.trim()}`);
 }
 
-/** A configuration that was tested, and how the server takes it. */
 interface Reload {
-  /** With which it would start. */
+  /** The arguments for a start. */
   readonly words: readonly string[];
   /** Undefined if the configuration cannot be read. */
   readonly binds: readonly Bind[] | undefined;
   readonly signals: { readonly reload: "SIGHUP" | "SIGUSR2"; readonly stop: string };
 }
 
-/**
- * Has the server read its files anew, by `signals.reload`, and waits until every new request is answered with them. Another program or another name of the
- * configuration file, it takes only by a restart.
- */
+/** Reloads the server, and waits until the new configuration serves all new requests. A changed program or configuration path needs a restart. */
 export async function reloadServer(service: Service & Waiting, { words, binds, signals }: Reload): Promise<void> {
   const { daemon, params, state } = service;
   const before = await socketsOf(service);
@@ -126,7 +119,7 @@ export async function reloadServer(service: Service & Waiting, { words, binds, s
     await stopServer(service, signals.stop);
     await startServer(service, words);
   }
-  // The reload has happened by now, so a shared port is a warning of the monitor.
+  // The reload has already happened, so a shared port is only a monitor warning.
   if (sharedPort(await untilStarted(service)) !== undefined) await state.set(SHARES_KEY, "yes");
   if (params.url === undefined) return;
   await untilReady(params.url, service).catch((error: unknown) => {
@@ -135,7 +128,7 @@ export async function reloadServer(service: Service & Waiting, { words, binds, s
   });
 }
 
-/** How the daemon is; with a URL, whether it answers. */
+/** Checks the daemon, and the URL if there is one. */
 export async function serverState({ daemon, fetch }: Around, url: string | undefined): Promise<ResourceState> {
   const { identity, leftBehind, ended } = await daemon.adopt();
   if (identity === undefined && leftBehind.length === 0) return "stopped";
@@ -145,7 +138,7 @@ export async function serverState({ daemon, fetch }: Around, url: string | undef
   return problem === undefined ? "running" : { failed: problem };
 }
 
-/** The same for a server with workers. It warns while the server shares a port since a reload. */
+/** Also warns while the server shares a port after a reload. */
 export async function monitorServer(service: Service & Look): Promise<ResourceState | ResourceReport> {
   const { params, state } = service;
   const [seen, shares] = await Promise.all([serverState(service, params.url), state.get(SHARES_KEY)]);
@@ -156,7 +149,7 @@ export async function monitorServer(service: Service & Look): Promise<ResourceSt
   return seen;
 }
 
-/** Waits until the server has bound its ports; resolves with its sockets where they can be seen. */
+/** Waits until the server has bound its ports. Resolves with its sockets, if they are visible. */
 async function untilStarted(waiting: Waiting): Promise<Sockets | undefined> {
   const sockets = await untilListening(waiting);
   if (sockets !== undefined && listening(sockets).length > 0) return sockets;
@@ -166,7 +159,7 @@ async function untilStarted(waiting: Waiting): Promise<Sockets | undefined> {
   return sockets;
 }
 
-/** Waits until the server has its ports to itself, and the URL answers. */
+/** Waits until the server owns its ports exclusively and the URL responds. */
 export async function untilServes(around: Around & Waiting, url: string | undefined): Promise<void> {
   const other = sharedPort(await untilStarted(around));
   if (other !== undefined) throw new AgentError("generic", inUseText(other));

@@ -1,14 +1,13 @@
-// The worker processes of a server, and their listening sockets. A start is complete when a worker listens. After a reload the old workers go on
-// taking requests for a moment, with the old configuration: the new one is in force when none of them listens any more.
+// Tracks the worker processes of a server and their listening sockets. A start is complete when a worker listens. A reload is complete when no old worker
+// listens any more, because those briefly keep accepting requests with the old configuration.
 
 import { AgentError, backoff, type Daemon, pollUntil, type ReadFiles, type Run } from "systole/sdk";
 
-/** What an agent needs for this. */
 export const WORKER_PERMISSIONS = { run: "ss -Hltnp", read: "/proc/*/task/*/children" } as const;
 
-/** Pauses between two looks, which read the open files of all processes: they double. */
+/** Each poll reads the open files of all processes. */
 const BACKOFF = backoff(5, 160);
-/** Before the call's end, so much is left to say what was wrong. */
+/** Time reserved for reporting an error before the deadline. */
 const LAST_WORD_MS = 500;
 /** nginx retries a taken port for 2.5 s before it exits. A server that lives longer without a listening worker may have only Unix sockets. */
 const BIND_WAIT_MS = 10_000;
@@ -45,7 +44,7 @@ function listenerOf(line: string): Listener {
   return { host, port, pids: line.match(/(?<=pid=)\d+/g) ?? [], program: /\(\("([^"]*)"/.exec(line)?.[1] };
 }
 
-/** Undefined if the server does not run, or where this cannot be seen: without the program ss, for example. */
+/** Undefined if the server is not running or its sockets are not visible, as without `ss`. */
 export async function socketsOf({ daemon, fs, run }: Look): Promise<Sockets | undefined> {
   const { identity } = await daemon.adopt();
   if (identity === undefined) return undefined;
@@ -57,7 +56,7 @@ export async function socketsOf({ daemon, fs, run }: Look): Promise<Sockets | un
   return { master: String(identity.pid), workers: children.trim().split(" "), listeners };
 }
 
-/** Pids of the workers that take connections over TCP. */
+/** Pids of the workers that accept TCP connections. */
 export function listening({ workers, listeners }: Sockets): readonly string[] {
   return workers.filter((pid) => listeners.some(({ pids }) => pids.includes(pid)));
 }
@@ -74,7 +73,6 @@ export function isOwn({ master, workers }: Sockets, { pids }: Listener): boolean
   return pids.some((pid) => pid === master || workers.includes(pid));
 }
 
-/** Names the server that has a port. */
 export function inUseText({ host, port, pids, program }: Listener): string {
   const who = program === undefined ? "another process" : `${program} (pid ${pids[0]})`;
   return `${host}:${port} is already in use by ${who}, which this resource did not start. Stop that server and disable its systemd unit, or use another port.`;
@@ -90,8 +88,8 @@ export function sharedPort(sockets: Sockets | undefined): Listener | undefined {
 }
 
 /**
- * Waits until a worker listens, which it does only when all ports are bound; until then an answer may be another server's. Resolves with the last
- * look, in which none listens if the server has no such workers. Undefined if it has ended, or its sockets are not visible.
+ * Waits until a worker listens, which means that all ports are bound; before that, a response may come from another server. Resolves with the last reading,
+ * even if no worker listens. Undefined if the server has exited or its sockets are not visible.
  */
 export async function untilListening(look: Waiting): Promise<Sockets | undefined> {
   let sockets: Sockets | undefined;
@@ -104,15 +102,15 @@ export async function untilListening(look: Waiting): Promise<Sockets | undefined
 }
 
 /**
- * Waits until new workers take the connections, and none of the `old` ones. That the old ones have stopped is not enough: an HAProxy that cannot
- * bind pauses them for some seconds, and then lets them go on.
+ * Waits until only new workers accept connections. It is not enough that the `old` ones have stopped: an HAProxy that cannot bind pauses them for some
+ * seconds, and then resumes them.
  */
 export async function untilReplaced(old: readonly string[], look: Waiting): Promise<void> {
   let silentMs = 0;
   if (old.length === 0) return;
   await pollUntil(look, { interval: BACKOFF }, async (waitedMs) => {
     const sockets = await socketsOf(look);
-    // The caller says how it has ended.
+    // The caller reports the exit.
     if (sockets === undefined && (await look.daemon.adopt()).identity === undefined) return true;
     const current = sockets === undefined ? [] : listening(sockets);
     const isOld = current.some((pid) => old.includes(pid));

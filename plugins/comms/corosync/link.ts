@@ -1,4 +1,4 @@
-// A node's place in the group: joins it, tells views and messages, and joins anew when the daemon has ended and is there again.
+// Connection to the corosync process group: reports views and messages, and rejoins after a restart of the daemon.
 
 import {
   AgentError,
@@ -13,7 +13,6 @@ import { packMessage, unpackMessage } from "./message.ts";
 import { idsOf } from "./names.ts";
 import { Ring } from "./ring.ts";
 
-/** Until a daemon that has ended is looked for again. */
 const RETRY_MS = 500;
 
 type Surroundings = TransportContext<{ readonly group: string }, { readonly corosync: true }>;
@@ -22,7 +21,7 @@ export class Link implements TransportConnection {
   readonly links = 1;
   readonly #sink: TransportViewSink;
   readonly #ctx: Surroundings;
-  /** The `nodeid` of each configured node that corosync.conf has. */
+  /** The `nodeid` of each configured node that is in corosync.conf. */
   #ids: ReadonlyMap<string, number> = new Map();
   #ring: Ring;
   /** Undefined while there is no daemon. */
@@ -37,7 +36,7 @@ export class Link implements TransportConnection {
     this.#ring = new Ring(ctx.self.id);
   }
 
-  /** Joins the group. Rejects with AgentError when that cannot be. */
+  /** Rejects with AgentError. */
   async join(): Promise<void> {
     const { corosync, params, self } = this.#ctx;
     await this.#learnNodes();
@@ -53,7 +52,6 @@ export class Link implements TransportConnection {
     this.#group = group;
   }
 
-  /** Finds the configured nodes in corosync.conf. */
   async #learnNodes(): Promise<void> {
     const { corosync, peers, self, log } = this.#ctx;
     const nodes = await corosync.nodes();
@@ -77,7 +75,7 @@ export class Link implements TransportConnection {
     }
     ring.take(event);
     const known = new Set(this.#ids.values());
-    // corosync.conf may have got new nodes since it was read.
+    // Nodes may have been added to corosync.conf since it was read.
     if (event.type === "members" && [...ring.nodes].some((node) => !known.has(node)))
       void this.#learnNodes().then(() => this.#tell(ring), this.#complain);
     else this.#tell(ring);
@@ -98,7 +96,7 @@ export class Link implements TransportConnection {
     else if (unpacked.to === own && from.node !== own) this.#sink.datagram(sender, 0, unpacked.bytes);
   }
 
-  /** Tells of the 1st, 10th, 100th, ... of a kind. There are as many kinds as nodes in the configuration, whoever sends. */
+  /** Logs the 1st, 10th, 100th, ... drop of a kind. The number of kinds is bounded by the configured nodes. */
   #drop(kind: string, why: string, { pid }: CorosyncProcess): void {
     const count = (this.#counts.get(kind) ?? 0) + 1;
     this.#counts.set(kind, count);
@@ -129,7 +127,7 @@ export class Link implements TransportConnection {
         log.info("The corosync daemon is back, and this node is in its group again.");
         return;
       } catch {
-        // Not yet; or this node closes.
+        // The daemon is not back yet, or this node is stopping.
       }
     }
   }

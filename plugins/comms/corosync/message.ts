@@ -1,12 +1,12 @@
-// A message as it goes through the group: everybody gets it, and its head says whom it is for. What has no such head is not ours.
+// Message framing for the corosync group. Every member receives a message, so its header names the recipient.
 
-/** "SYS" and the version of this form. */
+/** "SYS" and the format version. */
 const MARK = 0x53_59_53_01;
 
-/** Mark, node, length of the rest: 4 bytes each. */
+/** Magic number, recipient and payload length: 4 bytes each. */
 export const HEAD_BYTES = 12;
 
-/** For the node with this `nodeid`. */
+/** `to`: the recipient's `nodeid`. */
 export function packMessage(to: number, bytes: Uint8Array): Uint8Array {
   const message = new Uint8Array(HEAD_BYTES + bytes.length);
   const head = new DataView(message.buffer);
@@ -17,7 +17,7 @@ export function packMessage(to: number, bytes: Uint8Array): Uint8Array {
   return message;
 }
 
-/** Undefined for what is not ours, or not whole. */
+/** Undefined for a foreign or truncated message. */
 export function unpackMessage(message: Uint8Array): { readonly to: number; readonly bytes: Uint8Array } | undefined {
   if (message.length < HEAD_BYTES) return undefined;
   const head = new DataView(message.buffer, message.byteOffset, HEAD_BYTES);

@@ -1,4 +1,4 @@
-// Lets the corosync daemon of each node carry the messages and say who is there. The Systole nodes of a cluster are a group of it (CPG).
+// Transport over the local corosync daemon, which provides messaging and membership. The Systole nodes form a closed process group (CPG).
 
 import { defineTransport, Type } from "systole/sdk";
 import { Link } from "./link.ts";

@@ -1,16 +1,15 @@
-// Which node of corosync.conf is which node of Systole's configuration: the one with the same name, or else with one of its addresses.
-// Capital letters make no difference, as in names of hosts.
+// Maps Systole's nodes to those of corosync.conf: by name (ignoring case, as for host names), or else by address.
 
 import type { CorosyncNode, TransportPeer } from "systole/sdk";
 
-/** `192.0.2.1:7001`, `[::1]:7001`: without the port. */
+/** Strips the port from `192.0.2.1:7001` or `[::1]:7001`. */
 function hostOf(written: string): string {
   return written.slice(0, written.lastIndexOf(":")).replace(/^\[|\]$/g, "");
 }
 
 type Match = (configured: TransportPeer, node: CorosyncNode) => boolean;
 
-/** The surest first. */
+/** Most reliable first. */
 const MATCHES: readonly Match[] = [
   ({ id }, { name }) => name === id,
   ({ id }, { name }) => name?.toLowerCase() === id.toLowerCase(),
@@ -18,7 +17,7 @@ const MATCHES: readonly Match[] = [
     node.addresses.some((address) => address === id || addresses.map(hostOf).includes(address)),
 ];
 
-/** The `nodeid` of each configured node that corosync.conf has. No two get the same one. */
+/** The `nodeid` of each configured node that is in corosync.conf. No id is assigned twice. */
 export function idsOf(
   configured: readonly TransportPeer[],
   nodes: readonly CorosyncNode[],

@@ -1,6 +1,6 @@
-// Wakes a machine when its deadline has come. What becomes due earlier than before gets a sleep of its own, and the one before wakes nobody.
+// Deadline timer on top of `ctx.sleep`. An earlier deadline starts a new sleep, and the old one is then ignored.
 
-/** Makes an alarm; the function that it returns sets it, to no later than `dueMs`. */
+/** The returned function sets the alarm to no later than `dueMs`. */
 export function createAlarm(
   sleep: (ms: number) => Promise<void>,
   nowMs: () => number,
@@ -15,7 +15,7 @@ export function createAlarm(
       setToMs = Number.POSITIVE_INFINITY;
       wake();
     };
-    // It rejects when the node goes down.
+    // It rejects when the node stops.
     sleep(Math.max(1, dueMs - nowMs())).then(ring, () => undefined);
   };
 }

@@ -1,14 +1,13 @@
-// How much work the messages of others may make in a second. Heartbeat's key is not Systole's, and with `crc` there is none: whoever sends many
-// messages, or small ones that unpack to large ones, must not keep this node from its own heartbeats. What is left out counts as lost.
+// Token bucket that limits the work caused by incoming messages. Heartbeat's key is not Systole's, and `crc` has none, so a flood or a compression bomb must
+// not delay this node's own heartbeats. Skipped messages count as lost.
 
-/** A budget that fills up again within a second. */
 export interface Budget {
-  /** Whether something is left. What is begun may cost more than that: it is missing later. */
+  /** Work may overdraw the budget; the debt is paid from the next refill. */
   isLeft(): boolean;
   spend(cost: number): void;
 }
 
-/** `perSecond` is also the most that is saved up. */
+/** `perSecond` is also the burst size. */
 export function createBudget(perSecond: number, nowMs: () => number): Budget {
   let left = perSecond;
   let countedMs = nowMs();

@@ -1,62 +1,58 @@
-// Heartbeat's messages as bytes. A message is an ordered list of fields; there are two ways to write it, with `###` and `%%%` around
-// it (what daemons send) or with `>>>` and `<<<` (the older one). Both are read, the first one is written.
+// Wire format of Linux-HA Heartbeat. A message is an ordered list of fields, in netstring format (`###` to `%%%`, which daemons send) or in the classic format
+// (`>>>` to `<<<`). Both are parsed; the first is written.
 //
-// Reading has two steps, so that nobody without the key gets far: `unwrap` finds the digest and what it covers, and only after the digest was
-// checked does `readFields` look inside.
+// Parsing has two steps, to limit unauthenticated work: `unwrap` finds the digest and the bytes it covers, and `readFields` runs only after the digest was
+// verified.
 
 import { Buffer } from "node:buffer";
 import { inflateSync } from "node:zlib";
 import type { Budget } from "./budget.ts";
 
-/** What a field holds, as the digit in front of its name says. */
+/** Field types: the digit before a field's name. */
 export const TEXT = 0;
 export const BINARY = 1;
 
-/** A field to write. */
 export interface Field {
   readonly name: string;
   readonly type: typeof TEXT | typeof BINARY;
   readonly value: Uint8Array;
 }
 
-/** The fields of a message that was read: texts and bytes as bytes, and what is inside of other fields as it came. */
+/** The raw values of a parsed message, by name. */
 export type Fields = ReadonlyMap<string, Uint8Array>;
 
-/** A message in its cover. */
 export interface Wrapped {
-  /** Key id and digest, as they stand there. */
+  /** Key id and digest, unparsed. */
   readonly auth: string;
   /** The bytes that the digest covers, in order. */
   readonly covered: readonly Uint8Array[];
-  /** The fields, without what stands around them. */
+  /** The fields, without delimiters. */
   readonly body: Uint8Array;
   readonly form: Form;
 }
 
 type Form = "netstring" | "classic";
 
-/** More than any message has. */
 const MOST_FIELDS = 4_096;
-/** What Heartbeat allows before compression. */
+/** Heartbeat's limit before compression. */
 const LONGEST_UNPACKED = 2 * 1024 * 1024;
-/** Digits of a length; a longer number is no length. */
 const LENGTH_DIGITS = 7;
 const LONGEST_AUTH = 64;
 
 const [COLON, COMMA, EQUALS, OPEN, CLOSE, NEWLINE, ZERO, NINE] = [...":,=()\n09"].map((one) => one.charCodeAt(0));
-/** A newline inside a text, in the older form. */
+/** Encodes a newline inside a value in the classic format. */
 const HIDDEN_NEWLINE = 19;
 
 function viewOf(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** A text field; text is Latin-1, as bytes are what counts. */
+/** Latin-1 maps characters to bytes one to one. */
 export function text(name: string, value: string): Field {
   return { name, type: TEXT, value: Buffer.from(value, "latin1") };
 }
 
-/** The message up to and including `%%%`: what a digest covers. */
+/** The message up to and including `%%%`, which is what the digest covers. */
 export function writeMessage(fields: readonly Field[]): Uint8Array {
   const pieces: Uint8Array[] = [Buffer.from("###\n")];
   for (const { name, type, value } of fields) {
@@ -66,12 +62,12 @@ export function writeMessage(fields: readonly Field[]): Uint8Array {
   return Buffer.concat([...pieces, Buffer.from("%%%\n")]);
 }
 
-/** Puts the digest behind the message. */
+/** Appends the digest. */
 export function wrap(message: Uint8Array, auth: string): Uint8Array {
   return Buffer.concat([message, Buffer.from(`${auth.length}:${auth},`)]);
 }
 
-/** Finds the digest and what it covers; undefined when this is no message of Heartbeat. */
+/** Undefined if this is no Heartbeat message. */
 export function unwrap(datagram: Uint8Array): Wrapped | undefined {
   const bytes = viewOf(datagram);
   if (bytes.subarray(0, 4).equals(Buffer.from("###\n"))) return unwrapNetstring(bytes);
@@ -80,7 +76,7 @@ export function unwrap(datagram: Uint8Array): Wrapped | undefined {
 }
 
 function unwrapNetstring(bytes: Buffer): Wrapped | undefined {
-  // A digest has no percent sign, so the last ones are the end of the fields.
+  // A digest has no percent sign, so the last ones end the fields.
   const end = bytes.lastIndexOf("%%%\n");
   if (end < 4 || bytes.length - end - 4 > LONGEST_AUTH) return undefined;
   const [, length, auth = ""] = /^(\d+):([^,]*),$/.exec(bytes.toString("latin1", end + 4)) ?? [];
@@ -92,7 +88,7 @@ function unwrapClassic(bytes: Buffer): Wrapped | undefined {
   const end = bytes.lastIndexOf("\n<<<\n");
   if (end < 3) return undefined;
   const body = bytes.subarray(4, end + 1);
-  // The digest is a line among the others, which it covers without itself.
+  // The digest is one of the lines, and covers all the others.
   const start = body.subarray(0, 5).equals(Buffer.from("auth=")) ? 0 : body.indexOf("\nauth=") + 1;
   if (start === 0 && !body.subarray(0, 5).equals(Buffer.from("auth="))) return undefined;
   const stop = body.indexOf(NEWLINE ?? 0, start) + 1;
@@ -105,10 +101,10 @@ function unwrapClassic(bytes: Buffer): Wrapped | undefined {
   };
 }
 
-/** What is wrong with a message whose digest is right. */
+/** Why an authenticated message cannot be parsed. */
 export type Unreadable = "malformed" | "bz2" | "too-much";
 
-/** The fields, unpacked if they were packed. A name that occurs twice counts as it stood first. `unpacking`: of unpacked bytes. */
+/** Decompresses if necessary. For a repeated name, the first value wins. `unpacking`: the budget for decompressed bytes. */
 export function readFields({ body, form }: Pick<Wrapped, "body" | "form">, unpacking?: Budget): Fields | Unreadable {
   const fields = form === "netstring" ? readNetstring(viewOf(body)) : readClassic(viewOf(body));
   const packed = fields?.get("_compressed_payload");
@@ -119,7 +115,6 @@ export function readFields({ body, form }: Pick<Wrapped, "body" | "form">, unpac
   return inner === undefined || inner.has("_compressed_payload") ? "malformed" : inner;
 }
 
-/** A text field of a message. */
 export function textOf(fields: Fields, name: string): string | undefined {
   const value = fields.get(name);
   return value && viewOf(value).toString("latin1");
@@ -140,7 +135,7 @@ function unpack(packed: Uint8Array, unpacking: Budget | undefined): Fields | und
   return undefined;
 }
 
-/** `LEN:(TYPE)NAME=VALUE,` again and again, to the end. */
+/** A sequence of `LEN:(TYPE)NAME=VALUE,`. */
 function readNetstring(bytes: Buffer): Fields | undefined {
   const fields = new Map<string, Uint8Array>();
   let at = 0;
@@ -170,7 +165,7 @@ function lengthIn(bytes: Buffer, start: number, end: number): number | undefined
   return length;
 }
 
-/** Lines `NAME=VALUE` or `(TYPE)NAME=VALUE`; bytes are base64. */
+/** Lines of `NAME=VALUE` or `(TYPE)NAME=VALUE`; binary values are base64. */
 function readClassic(bytes: Buffer): Fields | undefined {
   const fields = new Map<string, Uint8Array>();
   let at = 0;

@@ -1,4 +1,4 @@
-// One datagram of Heartbeat: a message with the digest that guards it.
+// Encodes and decodes authenticated Heartbeat datagrams.
 
 import type { Budget } from "./budget.ts";
 import { type Field, readFields, unwrap, wrap, writeMessage } from "./codec.ts";
@@ -6,7 +6,7 @@ import { type Keys, refusalOf, sign } from "./digests.ts";
 import type { Drop } from "./drops.ts";
 import { type Message, readMessage } from "./message.ts";
 
-/** The message, or why there is none. Nothing of it is looked at before its digest was checked. */
+/** Returns the message, or the reason for dropping it. The digest is verified before any field is parsed. */
 export function readDatagram(bytes: Uint8Array, keys: Keys, unpacking?: Budget): Message | Drop {
   const wrapped = unwrap(bytes);
   if (wrapped === undefined) return "foreign";
@@ -16,7 +16,6 @@ export function readDatagram(bytes: Uint8Array, keys: Keys, unpacking?: Budget):
   return typeof fields === "string" ? fields : (readMessage(fields) ?? "incomplete");
 }
 
-/** The message as it is sent. */
 export function writeDatagram(fields: readonly Field[], keys: Keys): Uint8Array {
   const message = writeMessage(fields);
   return wrap(message, sign(keys, message));

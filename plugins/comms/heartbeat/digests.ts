@@ -1,18 +1,17 @@
-// The digests that guard Heartbeat's messages, and the file `authkeys` that says which keys there are.
+// Message authentication of Heartbeat, and the parser for its key file `authkeys`.
 
 import { createHmac } from "node:crypto";
 
 type Method = "crc" | "md5" | "sha1";
 
-/** A key of `authkeys`; `crc` finds broken messages only and has no secret. */
+/** `crc` only detects corruption and has no secret. */
 interface Key {
   readonly method: Method;
   readonly secret: string;
 }
 
-/** The keys of this node. */
 export interface Keys {
-  /** The number of the key that messages are sent with. */
+  /** The number of the key for outgoing messages. */
   readonly sending: number;
   readonly byNumber: ReadonlyMap<number, Key>;
 }
@@ -23,7 +22,7 @@ function isMethod(word: string): word is Method {
   return word === "crc" || word === "md5" || word === "sha1";
 }
 
-/** Reads `authkeys`; a text says what is wrong with it. It never quotes a key. */
+/** Parses `authkeys`, or returns an error text, which never quotes a key. */
 export function readKeys(file: string): Keys | string {
   const byNumber = new Map<number, Key>();
   let sending: number | undefined;
@@ -42,16 +41,15 @@ export function readKeys(file: string): Keys | string {
   return byNumber.has(sending) ? { sending, byNumber } : `"auth ${sending}" names a key that is not there`;
 }
 
-/** What stands behind a message: the key's number and the digest. */
+/** Returns the key number and the digest. */
 export function sign(keys: Keys, message: Uint8Array): string {
   const key = keys.byNumber.get(keys.sending);
   return `${keys.sending} ${key === undefined ? "" : digest(key, [message])}`;
 }
 
-/** Why a message is refused: its key is not in `authkeys`, or the digest is another one. */
 export type Refusal = "unknown-key" | "wrong-key";
 
-/** Whether the digest is right. Any key of the file will do, so that keys can be changed while nodes run. */
+/** Verifies the digest. Any key in the file is accepted, so that keys can be rotated while nodes run. */
 export function refusalOf(keys: Keys, auth: string, covered: readonly Uint8Array[]): Refusal | undefined {
   const blank = auth.indexOf(" ");
   const number = auth.slice(0, blank);
@@ -75,7 +73,7 @@ const TABLE = Uint32Array.from({ length: 256 }, (_, index) => {
   return value >>> 0;
 });
 
-/** CRC-32 with the highest bit first, from 0, inverted at the end: `cksum` without the length. */
+/** CRC-32, most significant bit first, starting at 0 and inverted at the end: `cksum` without the length. */
 function crc(pieces: readonly Uint8Array[]): number {
   let value = 0;
   for (const piece of pieces) {

@@ -1,12 +1,10 @@
-// Counts what is dropped, and says so in words that help: at the first of a kind from an address, at the tenth, the hundredth and so on.
+// Counts dropped messages, with throttled logging: the 1st, 10th, 100th, ... per reason and address.
 
 import type { Unreadable } from "./codec.ts";
 import type { Refusal } from "./digests.ts";
 
-/** Why something was dropped. */
 export type Drop = "foreign" | "incomplete" | "not-a-node" | Refusal | Unreadable;
 
-/** What is the case, and what to do. */
 const REASONS: Readonly<Record<Drop, string>> = {
   foreign: "are no messages of Heartbeat. Stop what sends them, or use another port in ha.cf",
   "unknown-key": "are signed with a key number that is not in authkeys here. Copy authkeys to all nodes",
@@ -21,15 +19,14 @@ const REASONS: Readonly<Record<Drop, string>> = {
     'come from a node that is not in "nodes" of Systole\'s configuration. Add it there, or stop Systole on it',
 };
 
-/** Senders that are counted one by one; all others together. */
+/** Senders beyond this are counted together. */
 const MOST_SENDERS = 64;
 
-/** At the 1st, 10th, 100th, ... of a kind. */
 export function isTimeToTell(count: number): boolean {
   return Number.isInteger(Math.log10(count));
 }
 
-/** Makes the counter. It returns a line for the log when it is time for one. */
+/** The returned counter gives a log line when one is due. */
 export function createDrops(): (drop: Drop, address: string) => string | undefined {
   const counts = new Map<string, number>();
   return (drop, address) => {

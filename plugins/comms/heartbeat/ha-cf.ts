@@ -1,6 +1,5 @@
-// Reads `ha.cf`, Heartbeat's configuration, as far as it says how daemons talk. What else it says is not for this node.
+// Parses the communication settings of Heartbeat's `ha.cf`, and ignores the rest.
 
-/** A way to the other nodes. */
 export type Medium =
   | { readonly type: "ucast"; readonly device: string; readonly address: string }
   | { readonly type: "bcast"; readonly device: string }
@@ -12,19 +11,18 @@ export type Medium =
       readonly hops: number;
     };
 
-/** What `ha.cf` says. */
 export interface HaCf {
   readonly port: number;
   readonly keepaliveMs: number;
   readonly deadtimeMs: number;
-  /** How long a node that was never heard may take to start. */
+  /** Startup grace period for a node that has not been seen yet. */
   readonly initdeadMs: number;
   readonly media: readonly Medium[];
-  /** In lower case, as Heartbeat has them. */
+  /** In lower case, as in Heartbeat. */
   readonly nodes: readonly string[];
   /** Nodes that are not in the file may join. */
   readonly mayJoin: boolean;
-  /** Lines that name a way to others which this node cannot go. */
+  /** Lines with media that this transport does not support. */
   readonly unsupported: readonly string[];
 }
 
@@ -50,7 +48,7 @@ function isIPv4(word: string): boolean {
   return /^\d{1,3}(\.\d{1,3}){3}$/.test(word) && word.split(".").every((part) => Number(part) < 256);
 }
 
-/** What a line of this kind says; undefined if it is wrong. */
+/** Undefined for an invalid line. */
 function mediaIn(type: "ucast" | "bcast" | "mcast", words: readonly string[]): Medium[] | undefined {
   const [device, address = "", port = "", hops = "1"] = words;
   if (device === undefined) return undefined;
@@ -74,7 +72,7 @@ interface Draft {
   readonly unsupported: string[];
 }
 
-/** Takes one line; false if it is wrong. */
+/** Returns false for an invalid line. */
 function takeLine(draft: Draft, keyword: string, words: readonly string[]): boolean {
   const [first = ""] = words;
   switch (keyword) {
@@ -104,7 +102,7 @@ function takeLine(draft: Draft, keyword: string, words: readonly string[]): bool
   }
 }
 
-/** Reads the file; a text says what is wrong with it. */
+/** Parses the file, or returns an error text. */
 export function readHaCf(file: string): HaCf | string {
   const unset = { port: undefined, keepalive: undefined, deadtime: undefined, initdead: undefined };
   const draft: Draft = { ...unset, mayJoin: false, media: [], nodes: [], unsupported: [] };
@@ -128,7 +126,7 @@ export function readHaCf(file: string): HaCf | string {
   };
 }
 
-/** What Heartbeat takes where `initdead` is not given. */
+/** Heartbeat's default for `initdead`. */
 function usualInitdead(deadtimeMs: number): number {
   if (deadtimeMs > 10_000) return deadtimeMs;
   return deadtimeMs < 6_000 ? 12_000 : 2 * deadtimeMs;

@@ -1,9 +1,9 @@
-// The last messages that this node has sent, for nodes that ask for one again.
+// Retransmission buffer with this node's most recent messages.
 
 import type { Field } from "./codec.ts";
 
 const MOST_KEPT = 500;
-/** Several nodes ask for one number at the same time; once is enough for all. */
+/** Several nodes request the same message at once, and one retransmission serves all. */
 const REPEAT_MS = 240;
 
 interface Sent {
@@ -11,12 +11,12 @@ interface Sent {
   repeatedMs: number;
 }
 
-/** Pure: time comes in as an argument. */
+/** Pure: time is an argument. */
 export class History {
   #last = 0;
   readonly #sent = new Map<number, Sent>();
 
-  /** The number of the next message. */
+  /** Allocates the next sequence number. */
   next(): number {
     this.#last += 1;
     return this.#last;
@@ -31,7 +31,7 @@ export class History {
     this.#sent.delete(seq - MOST_KEPT);
   }
 
-  /** The message to send again, `gone` if it is kept no more, undefined if there is nothing to do. */
+  /** The message to retransmit, `gone` if it was evicted, or undefined if nothing is due. */
   again(seq: number, nowMs: number): readonly Field[] | "gone" | undefined {
     if (seq > this.#last) return undefined;
     const sent = this.#sent.get(seq);

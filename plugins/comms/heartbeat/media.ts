@@ -1,36 +1,32 @@
-// The ways to the other nodes that `ha.cf` names, as sockets. The media of one network interface are one link.
+// Opens the media of `ha.cf` as UDP sockets. The media of one network interface form one link.
 
 import { AgentError, type TransportPeer, type Udp, type UdpSocket } from "systole/sdk";
 import type { HaCf, Medium } from "./ha-cf.ts";
 
-/** All machines in the network of a socket's interface. */
 const EVERYONE = "255.255.255.255";
 
-/** The open media. */
 export interface Media {
   readonly links: number;
-  /** Over everything there is, as Heartbeat sends each of its messages. Returns how many datagrams that are. */
+  /** Sends over all media, as Heartbeat does. Returns the number of datagrams. */
   toAll(bytes: Uint8Array): number;
-  /** Over one link, and to one node where its address is known. */
+  /** Sends over one link, by unicast if the node's address is known. */
   toOne(peer: TransportPeer, link: number, bytes: Uint8Array): void;
-  /** May be called twice. */
+  /** Idempotent. */
   close(): Promise<void>;
 }
 
-/** A way that something can be sent. */
 interface Way {
   readonly link: number;
-  /** Of a single machine; undefined for many. */
+  /** Undefined for broadcast and multicast. */
   readonly address: string | undefined;
   send(bytes: Uint8Array): void;
 }
 
-/** The address without its port. */
 function bare(address: string): string {
   return address.slice(0, address.lastIndexOf(":"));
 }
 
-/** Opens all media. Rejects with AgentError. */
+/** Rejects with AgentError. */
 export async function openMedia(
   { media, port }: HaCf,
   self: TransportPeer,
@@ -68,7 +64,7 @@ export async function openMedia(
     toOne(peer, link, bytes) {
       const onLink = ways.filter((way) => way.link === link);
       const address = bare(peer.addresses[link] ?? "");
-      // Twice would look like somebody who replays recorded traffic.
+      // A duplicate would look like a replay attack.
       const one = onLink.find((way) => way.address === address) ?? onLink.find((way) => way.address === undefined);
       for (const way of one === undefined ? onLink : [one]) way.send(bytes);
     },
@@ -76,7 +72,7 @@ export async function openMedia(
   };
 }
 
-/** One socket for each port that others send to, the usual one first. */
+/** One socket per destination port, the main one first. */
 async function listen(
   media: readonly Medium[],
   port: number,
@@ -92,7 +88,7 @@ async function listen(
   return [...sockets];
 }
 
-/** Broadcast and multicast belong to an interface, so each has a socket of its own; nobody answers to it. */
+/** Broadcast and multicast are bound to an interface, so each has its own send-only socket. */
 async function openSender(medium: Exclude<Medium, { type: "ucast" }>, udp: Udp): Promise<UdpSocket> {
   const hops = medium.type === "mcast" ? { hops: medium.hops } : {};
   return await udp.bind({ address: "0.0.0.0", port: 0, device: medium.device, ...hops }, () => undefined);

@@ -1,5 +1,5 @@
-// This node as a member among Heartbeat's daemons: says that it lives, notices who lives, who has started again and who is dead, and sees to it
-// that no numbered message is lost. A pure machine: messages and the time come in, messages and lines for the log come out.
+// Membership protocol of Linux-HA Heartbeat: sends heartbeats, detects dead and restarted nodes, and retransmits lost messages.
+// A pure state machine: messages and time go in, messages and log lines come out.
 
 import { type Field, text, textOf } from "./codec.ts";
 import { isTimeToTell } from "./drops.ts";
@@ -7,7 +7,6 @@ import { History } from "./history.ts";
 import { complete, decimalIn, hexIn, isName, type Message, type Origin } from "./message.ts";
 import { MOST_ASKED, Sequence } from "./sequence.ts";
 
-/** What the machine knows from `ha.cf`. */
 export interface MembersOptions {
   readonly origin: Origin;
   /** The other nodes. */
@@ -19,41 +18,38 @@ export interface MembersOptions {
   readonly initdeadMs: number;
 }
 
-/** What comes in; `tick` when the time has come that `deadlineMs` names. */
+/** `tick`: the time of `deadlineMs` has come. */
 export type MembersInput = { readonly type: "tick" } | { readonly type: "message"; readonly message: Message };
 
-/** What is to be done. */
 export type MembersEffect =
-  /** `isAnswer`: others have caused it, and may cause too much of it. */
+  /** `isAnswer`: caused by a peer, and therefore rate-limited. */
   | { readonly type: "send"; readonly fields: readonly Field[]; readonly isAnswer: boolean }
   | { readonly type: "tell"; readonly level: "debug" | "info" | "warn"; readonly text: string };
 
-/** Heartbeat's words for how a node is. */
+/** Heartbeat's node states. */
 type Status = "init" | "up" | "active" | "dead";
 
 interface Peer {
   readonly name: string;
-  /** It is in the configuration: nobody can remove it. */
+  /** Configured nodes cannot be removed by peers. */
   readonly isConfigured: boolean;
   readonly sequence: Sequence;
   status: Status;
   generation: number;
   statusSeq: number;
-  /** When it counts as dead, if nothing comes. */
   deadAtMs: number;
-  /** Up to this number it has all messages of this node. */
+  /** It has all messages of this node up to this sequence number. */
   acknowledged: number;
   refused: number;
 }
 
 const MOST_NODES = 256;
 const ASK_NODES_MS = 1_000;
-/** Nobody announces a longer one. */
+/** Upper bound for the deadtime that a peer announces. */
 const LONGEST_DEADTIME_MS = 3_600_000;
-/** Which of ten messages of a node this node acknowledges. */
+/** Each node acknowledges one in this many messages. */
 const SHARES = 10;
 
-/** The machine. */
 export class Members {
   readonly #options: MembersOptions;
   readonly #share: number;
@@ -83,7 +79,7 @@ export class Members {
     return this.#effects;
   }
 
-  /** `step({ type: "tick" }, now)` no later than this. */
+  /** The latest time for the next `tick`. */
   deadlineMs(): number {
     let earliest = this.#beatAtMs;
     for (const peer of this.#peers.values())
@@ -115,7 +111,7 @@ export class Members {
     this.#effects.push({ type: "send", fields: complete(this.#options.origin, fields, nowMs), isAnswer: true });
   }
 
-  /** A message with a number, which others can ask for again. */
+  /** Sends with a sequence number, so that peers can request a retransmission. */
   #sendNumbered(fields: readonly Field[], nowMs: number, isAnswer = true): void {
     const seq = this.#history.next();
     const whole = complete(this.#options.origin, fields, nowMs, seq);
@@ -126,7 +122,7 @@ export class Members {
   #start(nowMs: number): void {
     this.#startedMs = nowMs;
     for (const peer of this.#peers.values()) peer.deadAtMs = nowMs + this.#options.initdeadMs;
-    // Others learn of a new life by a status only, so it comes first.
+    // Peers learn of a new generation only from a status message, so it goes first.
     this.#sendStatus(nowMs);
     this.#become("up", nowMs);
   }
@@ -181,13 +177,13 @@ export class Members {
     }
   }
 
-  /** A node that starts is told by another one which nodes there are. After that, it is active. */
+  /** A starting node requests the node list from a peer, and then becomes active. */
   #askForNodes(nowMs: number): void {
     this.#askNodesAtMs = nowMs + ASK_NODES_MS;
     const living = [...this.#peers.values()].filter(({ status }) => status === "up" || status === "active");
     const asked = living[this.#asked % Math.max(1, living.length)];
     const everybodyIsHereMs = this.#startedMs + this.#options.initdeadMs;
-    // Where all have just started, nobody may know the nodes yet.
+    // If all nodes have just started, none may know the list yet.
     if (nowMs >= everybodyIsHereMs && living.every(({ status }) => status === "up")) this.#become("active", nowMs);
     else if (asked !== undefined) {
       this.#asked += 1;
@@ -221,7 +217,7 @@ export class Members {
     else if (isForMe) this.#takeNodes(peer, message, nowMs);
   }
 
-  /** With broadcast, a node hears itself. Another generation is somebody else. */
+  /** A node receives its own broadcasts. Another generation means a duplicate node name. */
   #hearOwnName({ from, generation }: Message): void {
     if (generation === undefined || generation === this.#options.origin.generation) return;
     this.#doubles += 1;
@@ -246,7 +242,7 @@ export class Members {
     return undefined;
   }
 
-  /** Messages from before the last start of a node are refused: somebody may have recorded them. */
+  /** Messages of an older generation are refused, because they may be replayed. */
   #isOfThisLife(peer: Peer, { type, generation = 0, seq = 0 }: Message): boolean {
     if (generation < peer.generation) {
       peer.refused += 1;
@@ -275,13 +271,13 @@ export class Members {
 
   #takeStatus(peer: Peer, { fields }: Message, seq: number, nowMs: number): void {
     const status = textOf(fields, "st");
-    // One that came late says how it was.
+    // A late status is stale.
     if (seq <= peer.statusSeq || (status !== "init" && status !== "up" && status !== "active")) return;
     const announcedMs = hexIn(fields, "dt") ?? this.#options.deadtimeMs;
     peer.statusSeq = seq;
     peer.deadAtMs = nowMs + Math.min(announcedMs, LONGEST_DEADTIME_MS);
     if (status === peer.status) return;
-    // Whoever comes first is asked at once. In a large cluster, all come within a moment.
+    // The first peer is queried at once. In a large cluster, all appear within a moment.
     if (peer.status !== "up" && peer.status !== "active")
       this.#askNodesAtMs = Math.max(nowMs, this.#askedMs + ASK_NODES_MS);
     peer.status = status;
@@ -294,14 +290,14 @@ export class Members {
     this.#send([text("t", "NS_ackmsg"), text("dest", peer.name), text("ackseq", seq.toString(16))], nowMs);
   }
 
-  /** A program on another node asks for a program of the same name here. Heartbeat's programs do not run with Systole. */
+  /** A client on another node queries its counterpart here. Heartbeat's clients do not run with Systole. */
   #denyClient(peer: Peer, { fields }: Message, nowMs: number): void {
     const [client = "", asker = ""] = [textOf(fields, "cn"), textOf(fields, "from_id")];
     const answer = [text("result", "OK"), text("cn", client), text("to_id", asker), text("cs", "offline")];
     this.#sendNumbered([text("t", "respond-cstatus"), text("dest", peer.name), ...answer], nowMs);
   }
 
-  /** What nodes say to each other about numbered messages. */
+  /** Handles acknowledgements and retransmission requests. */
   #control(peer: Peer, { type, fields }: Message, nowMs: number): void {
     if (type === "NS_ackmsg") {
       const seq = hexIn(fields, "ackseq") ?? 0;
@@ -327,7 +323,7 @@ export class Members {
     }
   }
 
-  /** Who starts asks for the list of nodes, and adds and removes nodes by it: it has to be whole. */
+  /** A starting node adds and removes nodes according to this list, so it must be complete. */
   #takeNodes(peer: Peer, { type, fields }: Message, nowMs: number): void {
     if (type === "reqnodes" && (this.#status === "active" || !this.#options.mayJoin)) {
       const names = [this.#options.origin.name, ...this.#peers.keys()].sort();

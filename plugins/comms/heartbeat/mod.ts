@@ -1,5 +1,5 @@
-// This node as a member of a cluster of Linux-HA Heartbeat daemons. What the nodes of Systole say to each other is sealed, and travels as
-// messages of a type of its own, which the daemons ignore. The kernel of Systole makes up for those that are lost.
+// Transport that joins a cluster of Linux-HA Heartbeat daemons. Systole's encrypted datagrams travel as a message type that the daemons ignore.
+// Systole's kernel retransmits lost ones.
 
 import { defineTransport, Type } from "systole/sdk";
 import { createAlarm } from "./alarm.ts";
@@ -14,9 +14,9 @@ import { Members, type MembersInput } from "./members.ts";
 import { complete, hexIn, type Message } from "./message.ts";
 import { beginLife, otherNodes, readSettings, refuseTwins } from "./settings.ts";
 
-/** Without a number: daemons neither acknowledge it nor ask for it again. */
+/** Has no sequence number, so daemons neither acknowledge nor re-request it. */
 const SEALED = "NS_systole";
-/** What others may cause here in a second: bytes that are unpacked, and datagrams that answer. Both keep a processor busy for 40 ms or so. */
+/** Rate limits per second: decompressed bytes and response datagrams. Each costs about 40 ms of CPU time. */
 const UNPACKED_BYTES = 4 * 1024 * 1024;
 const ANSWERS = 4_000;
 
@@ -29,7 +29,7 @@ export default defineTransport({
   }),
   // The addresses are in ha.cf, not in a parameter.
   permissions: { net: ["*:*/udp"], read: ["{haCf}", "{authkeys}"] },
-  // With all that stands around it, and two long names, it still fits an MTU of 1,280.
+  // With all headers and two long names, it still fits an MTU of 1,280.
   provides: { maxBytes: 900, ordered: false, views: false },
   async open(sink, { self, peers, params, fs, udp, log, state, sleep, signal }) {
     refuseTwins([self.id, ...peers.map(({ id }) => id)]);

@@ -1,44 +1,41 @@
-// Counts the messages of one other node: which have come, which are missing and are to be asked for again, and up to where all have come.
+// Tracks the sequence numbers of one peer: gaps, retransmission requests and acknowledgements.
 
-/** A number that is missing. */
 interface Missing {
   readonly askAtMs: number;
   readonly tries: number;
 }
 
-/** After a gap of more, nobody has the messages any more. */
+/** After a larger gap, the sender no longer has the messages. */
 const LARGEST_GAP = 250;
 const MOST_MISSING = 500;
 const ASK_AGAIN_MS = 250;
-/** Then it will not come: the others would wait for this node's acknowledgement for ever. */
+/** A message is then given up, or peers would wait forever for this node's acknowledgement. */
 const MOST_TRIES = 40;
-/** Heartbeat answers a request with no more messages. */
+/** Heartbeat retransmits at most this many per request. */
 export const MOST_ASKED = 50;
-/** Each node acknowledges every tenth message, and not all of them the same. */
+/** Each node acknowledges every tenth message, at its own offset. */
 const ACKNOWLEDGED = 10;
 
-/** Numbers that follow each other, asked for at once. */
 interface Range {
   readonly first: number;
   readonly last: number;
 }
 
-/** What became of a message. */
 export type Arrival = "new" | "late" | "known";
 
-/** Pure: time comes in as an argument. */
+/** Pure: time is an argument. */
 export class Sequence {
   readonly #share: number;
   #last: number | undefined;
   #acknowledged = 0;
   readonly #missing = new Map<number, Missing>();
 
-  /** `share`: 0 to 9, which of ten messages this node acknowledges. */
+  /** `share`: this node's acknowledgement offset, 0 to 9. */
   constructor(share: number) {
     this.#share = share;
   }
 
-  /** The other node has started again, or was lost: whatever comes next is the first. */
+  /** Called when the peer restarted or was lost: its next message starts a new sequence. */
   reset(): void {
     this.#last = undefined;
     this.#acknowledged = 0;
@@ -61,12 +58,12 @@ export class Sequence {
     return "new";
   }
 
-  /** It will never come. True if it was missing. */
+  /** Gives a message up. Returns whether it was missing. */
   forget(seq: number): boolean {
     return this.#missing.delete(seq);
   }
 
-  /** What to ask for now, and how many messages are given up. */
+  /** The ranges to request now, and the number of messages given up. */
   due(nowMs: number): { readonly ask: readonly Range[]; readonly lost: number } {
     const ask: Range[] = [];
     let lost = 0;
@@ -91,7 +88,7 @@ export class Sequence {
     return earliest;
   }
 
-  /** The number to acknowledge, if there is a new one: all up to it have come. */
+  /** The next cumulative acknowledgement, if there is one. */
   acknowledge(): number | undefined {
     if (this.#last === undefined) return undefined;
     const whole = this.#missing.size === 0 ? this.#last : Math.min(...this.#missing.keys()) - 1;
@@ -102,7 +99,7 @@ export class Sequence {
   }
 }
 
-/** 50 to 250 ms, for each node and gap another time, so that not all nodes ask at once. */
+/** Jitter of 50 to 250 ms, so that not all nodes request at once. */
 function firstDelayMs(seq: number, share: number): number {
   return 50 + ((seq * 37 + share * 20) % 200);
 }

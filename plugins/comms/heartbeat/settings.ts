@@ -1,4 +1,4 @@
-// What this node has to know before it can take part: Heartbeat's two files, and who it is.
+// Startup of the Heartbeat transport: reads `ha.cf` and `authkeys`, and establishes this node's identity.
 
 import { createHash } from "node:crypto";
 import { AgentError, type ReadFiles, type State } from "systole/sdk";
@@ -8,7 +8,7 @@ import type { Origin } from "./message.ts";
 const GENERATION = "generation";
 const UUID_BYTES = 16;
 
-/** Reads a file that has to be there and right. Rejects with AgentError. */
+/** Rejects with AgentError if the file is missing or invalid. */
 export async function readSettings<Content>(
   fs: ReadFiles,
   path: string,
@@ -22,19 +22,19 @@ export async function readSettings<Content>(
   return content;
 }
 
-/** This node in its new life. The others refuse a generation that is not higher than the one before, so it is on the disk first. */
+/** Peers refuse a generation that has not increased, so it is stored before it is used. */
 export async function beginLife(node: string, state: State, nowMs: number): Promise<Origin> {
   const name = node.toLowerCase();
-  // A broken file is as good as none.
+  // A corrupt value counts as missing.
   const before = Number(await state.get(GENERATION)) || 0;
-  // Heartbeat begins with the time as well: that is higher than before, even if the state was lost.
+  // Heartbeat also starts from the current time, which is higher even if the state was lost.
   const generation = Math.max(before + 1, Math.floor(Date.now() / 1_000));
   await state.set(GENERATION, `${generation}`);
   const uuid = createHash("sha1").update(`systole ${name}`).digest().subarray(0, UUID_BYTES);
   return { name, uuid, generation, epochMs: Date.now() - nowMs };
 }
 
-/** Heartbeat has all names in lower case. Throws AgentError when two nodes become one by that. */
+/** Heartbeat lower-cases all names. Throws AgentError if two then collide. */
 export function refuseTwins(names: readonly string[]): void {
   const lower = names.map((name) => name.toLowerCase());
   const at = lower.findIndex((name, index) => lower.indexOf(name) < index);
@@ -46,7 +46,7 @@ export function refuseTwins(names: readonly string[]): void {
   );
 }
 
-/** All other nodes of Heartbeat's cluster: those of ha.cf, and those of Systole, which should be there as well. */
+/** The nodes of ha.cf and those of Systole, which should be listed there too. */
 export function otherNodes(
   { nodes, mayJoin }: HaCf,
   self: string,

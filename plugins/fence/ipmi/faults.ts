@@ -1,4 +1,4 @@
-// What can be wrong with a BMC or an account, in sentences: what happened, to whom, what to do.
+// Error messages for IPMI failures.
 
 import { AgentError } from "systole/sdk";
 import type { Account } from "./account.ts";
@@ -6,7 +6,6 @@ import type { Command } from "./packet.ts";
 
 const at = ({ address, port }: Account): string => `The BMC at ${address} port ${port}`;
 
-/** Nothing came, or nothing that could be used. */
 export function silence(account: Account, what?: string): AgentError {
   const next = "Check its address, the network, and that IPMI over LAN is enabled there.";
   return new AgentError(
@@ -15,7 +14,6 @@ export function silence(account: Account, what?: string): AgentError {
   );
 }
 
-/** It is busy, and stayed so. */
 export function busyFault(account: Account, completion: number): AgentError {
   return new AgentError(
     "generic",
@@ -27,10 +25,10 @@ function hex(code: number): string {
   return `0x${code.toString(16).padStart(2, "0")}`;
 }
 
-/** The algorithms are refused. */
+/** Status codes that refuse the algorithms. */
 const NO_SUCH_SUITE: ReadonlySet<number> = new Set([0x04, 0x05, 0x06, 0x07, 0x10, 0x11]);
 
-/** No cipher suite opened a session. `refusals`: the status for each suite that was answered, in order. */
+/** No cipher suite opened a session. `refusals`: the status of each suite that got a response, in order. */
 export function openFault(account: Account, refusals: readonly number[]): AgentError {
   const { cipherSuite } = account;
   const other = refusals.findLast((status) => !NO_SUCH_SUITE.has(status));

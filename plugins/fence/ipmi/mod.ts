@@ -1,5 +1,5 @@
-// The power of servers through their management controllers (BMC, iDRAC, iLO, XCC and others), over IPMI 2.0 on the network.
-// One device for all nodes: a node's target is the address of its BMC, by pcmk_host_map.
+// Fence device for management controllers (BMC, iDRAC, iLO, XCC and others), over IPMI 2.0 on the LAN.
+// One device serves all nodes: pcmk_host_map maps each node to the address of its BMC.
 
 import { AgentError, Duration, defineFenceDevice, type Power, Secret, type Static, Type, Words } from "systole/sdk";
 import type { Account } from "./account.ts";
@@ -13,7 +13,7 @@ const STATUS = 0x01;
 const CONTROL = 0x02;
 const CONTROLS = { off: 0, on: 1 } as const;
 const POWER_IS_ON = 0x01;
-/** Bytes behind the power state that no answer leaves out. */
+/** Mandatory bytes after the power state. */
 const REST_OF_STATUS = 2;
 const DEFAULT_PORT = 623;
 
@@ -50,7 +50,7 @@ function accountFor(target: string, params: Static<typeof parameters>): Account 
 const readStatus = (session: Session): Promise<Uint8Array> =>
   session.command({ function: CHASSIS, command: STATUS, data: [] });
 
-/** "Off" is believed when two answers are the same in every byte: the checksum has only eight bits, and some BMCs get it wrong. */
+/** "Off" needs two identical responses: the checksum has only eight bits, and some BMCs compute it wrongly. */
 async function readPower(session: Session): Promise<Power> {
   const status = await readStatus(session);
   const [state, ...rest] = status;
@@ -75,7 +75,7 @@ export default defineFenceDevice({
       try {
         await session.command({ function: CHASSIS, command: CONTROL, data: [CONTROLS[want]] });
       } catch (error) {
-        // Some refuse to switch off what is off.
+        // Some BMCs refuse to power off a machine that is off.
         if ((await readPower(session)) !== want) throw error;
       }
     });
@@ -83,7 +83,7 @@ export default defineFenceDevice({
   identity: (target, ctx) =>
     withSession(ctx, accountFor(target, ctx.params), async (session) => {
       const id = await session.command({ function: APPLICATION, command: SYSTEM_GUID, data: [] });
-      // Bytes in the order of SMBIOS or of the network, as the maker liked it.
+      // The byte order is that of SMBIOS or of the network, depending on the vendor.
       return id.length === UUID_BYTES
         ? { uuid: [...id].map((byte) => byte.toString(16).padStart(2, "0")).join("") }
         : {};

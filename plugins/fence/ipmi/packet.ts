@@ -1,4 +1,4 @@
-// Datagrams of RMCP+ and messages of IPMI, to bytes and back. Reading never throws: what does not fit is undefined.
+// Codec for RMCP+ packets and IPMI messages. Decoding never throws: malformed input gives undefined.
 // Source: IPMI 2.0 specification, 13.6 (RMCP+ packet), 13.8 (message), 13.28 and 13.29 (integrity, AES-CBC).
 
 import { createCipheriv, createDecipheriv } from "node:crypto";
@@ -7,7 +7,7 @@ import { codeOf, type Suite, sameCode } from "./suites.ts";
 /** Version, reserved, no acknowledgement, class IPMI; then the format of version 2.0. */
 const HEADER = [0x06, 0x00, 0xff, 0x07, 0x06] as const;
 const HEADER_BYTES = 16;
-/** What the length, the session and so on are counted from: the code covers everything behind the first four bytes. */
+/** The integrity code covers everything after the first four bytes. */
 const COVERED_FROM = 4;
 const NEXT_HEADER = 0x07;
 const ENCRYPTED = 0x80;
@@ -17,7 +17,6 @@ const BLOCK_BYTES = 16;
 const BMC_ADDRESS = 0x20;
 const OWN_ADDRESS = 0x81;
 
-/** Payload types. */
 export const Payload = {
   Message: 0x00,
   OpenRequest: 0x10,
@@ -28,14 +27,12 @@ export const Payload = {
   Rakp4: 0x15,
 } as const;
 
-/** What seals the datagrams of a session. */
 export interface Seal {
   readonly suite: Suite;
   readonly integrityKey: Uint8Array;
   readonly cipherKey: Uint8Array;
 }
 
-/** A datagram without its wrapping. */
 export interface Datagram {
   readonly sequence: number;
   readonly payload: Uint8Array;
@@ -51,7 +48,7 @@ function joined(...parts: readonly (Uint8Array | readonly number[])[]): Uint8Arr
   return whole;
 }
 
-/** Little-endian, as everything here. */
+/** IPMI is little-endian. */
 export function number32(value: number): Uint8Array {
   const bytes = new Uint8Array(4);
   new DataView(bytes.buffer).setUint32(0, value, true);
@@ -62,12 +59,12 @@ function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** A datagram outside of a session: its number and its sequence are 0. */
+/** A datagram outside a session: session id and sequence number are 0. */
 export function plainDatagram(type: number, payload: Uint8Array): Uint8Array {
   return joined(HEADER, [type], number32(0), number32(0), [payload.length & 0xff, payload.length >> 8], payload);
 }
 
-/** The payload of a datagram of exactly this type outside of a session. */
+/** Returns the payload of a datagram of this type outside a session. */
 export function readPlain(bytes: Uint8Array, type: number): Uint8Array | undefined {
   const view = viewOf(bytes);
   if (bytes.length < HEADER_BYTES || HEADER.some((byte, at) => bytes[at] !== byte) || bytes[5] !== type)
@@ -81,7 +78,7 @@ function typeWithin({ suite }: Seal): number {
   return (suite.confidentiality === 0 ? 0 : ENCRYPTED) | (suite.integrity === 0 ? 0 : AUTHENTICATED);
 }
 
-/** A message within a session. `iv`: 16 random bytes, never the same twice. */
+/** Encodes a message within a session. `iv`: 16 random bytes, never reused. */
 export function sealedDatagram(
   seal: Seal,
   session: number,
@@ -94,7 +91,7 @@ export function sealedDatagram(
   const length = [payload.length & 0xff, payload.length >> 8];
   const head = joined(HEADER, [typeWithin(seal)], number32(session), number32(sequence), length, payload);
   if (suite.integrity === 0) return head;
-  // With the pad, its length and the next header, what is covered is a multiple of four.
+  // With the padding, its length and the next header, the covered length is a multiple of four.
   const padBytes = (4 - ((head.length - COVERED_FROM + 2) % 4)) % 4;
   const whole = joined(head, Array(padBytes).fill(0xff), [padBytes, NEXT_HEADER]);
   return joined(whole, codeOf(suite, integrityKey, whole.subarray(COVERED_FROM)).subarray(0, suite.codeBytes));
@@ -107,7 +104,7 @@ function encrypted({ cipherKey }: Seal, message: Uint8Array, iv: Uint8Array): Ui
   return joined(cipher.update(joined(message, pad, [padBytes])), cipher.final());
 }
 
-/** What came in a session, when it is for this session and its code is right. */
+/** Decodes a datagram if it belongs to this session and is authentic. */
 export function readSealed(seal: Seal, session: number, bytes: Uint8Array): Datagram | undefined {
   const view = viewOf(bytes);
   const isOurs = bytes.length >= HEADER_BYTES && !HEADER.some((byte, at) => bytes[at] !== byte);
@@ -119,7 +116,7 @@ export function readSealed(seal: Seal, session: number, bytes: Uint8Array): Data
   return message && { sequence: view.getUint32(10, true), payload: message };
 }
 
-/** Behind the payload stand the pad, its length, the next header, and the code over all of it; and nothing else. */
+/** The payload must be followed by exactly the padding, its length, the next header and the integrity code. */
 function isSealed({ suite, integrityKey }: Seal, bytes: Uint8Array, end: number): boolean {
   const covered = bytes.length - suite.codeBytes;
   const padBytes = bytes[covered - 2] ?? 0;
@@ -145,26 +142,24 @@ function checksum(...bytes: readonly number[]): number {
   return -bytes.reduce((sum, byte) => sum + byte, 0) & 0xff;
 }
 
-/** A command of IPMI. `number`: 0 to 63, by which its answer is known. */
 export interface Command {
   readonly function: number;
   readonly command: number;
   readonly data: readonly number[];
 }
 
-/** A request to the BMC. */
+/** `number`: the request's sequence number, 0 to 63. */
 export function requestMessage({ function: netFunction, command, data }: Command, number: number): Uint8Array {
   const to = [BMC_ADDRESS, netFunction << 2];
   const rest = [OWN_ADDRESS, number << 2, command, ...data];
   return Uint8Array.from([...to, checksum(...to), ...rest, checksum(...rest)]);
 }
 
-/** Whether both checksums within a message are right. */
 export function hasRightChecksums(message: Uint8Array): boolean {
   return checksum(...message.subarray(0, 2)) === message[2] && checksum(...message.subarray(3, -1)) === message.at(-1);
 }
 
-/** The completion code and the data of an answer to exactly that request. */
+/** Decodes the response to exactly this request. */
 export function readResponse(
   message: Uint8Array,
   { function: netFunction, command }: Command,

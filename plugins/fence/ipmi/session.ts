@@ -1,4 +1,4 @@
-// A session with a BMC: who we are is proven to it, and who it is to us; then commands and answers, sealed; then a goodbye.
+// IPMI session: mutual authentication (RAKP), encrypted commands and logout.
 // Source: IPMI 2.0 specification, 13.17 to 13.24 (open session, RAKP 1 to 4), 22 (commands of a session).
 
 import { randomBytes } from "node:crypto";
@@ -20,32 +20,31 @@ import {
 } from "./packet.ts";
 import { codeOf, SUITES, type Suite, sameCode } from "./suites.ts";
 
-/** An open session. */
 export interface Session {
-  /** A session begins as that of a user who may only look. This takes the privilege of the account. */
+  /** Raises the session from its initial read-only level to the account's privilege. */
   raise(): Promise<void>;
-  /** The data of the answer. Rejects with what the BMC has against it. */
+  /** Resolves with the response data. Rejects with the BMC's error. */
   command(command: Command): Promise<Uint8Array>;
 }
 
 const KEY_BYTES = 20;
 const LONGEST_NAME = 16;
-/** The whole byte counts in the codes: look the user up by the name alone. */
+/** Name-only lookup. The HMACs cover this whole byte. */
 const BY_NAME = 0x10;
-/** Completion codes after which the same may work a moment later: busy, timeout, starting. */
+/** Transient completion codes: busy, timeout, starting. */
 const PASSING: ReadonlySet<number> = new Set([0xc0, 0xc3, 0xd0, 0xd1, 0xd2]);
 const PASSING_TRIES = 5;
 const PASSING_PAUSE_MS = 200;
-/** So often, when its last answer is lost and the session does not answer either. */
+/** Login attempts when RAKP 4 is lost and the session does not respond either. */
 const LOGINS = 3;
-/** Where something else can be tried afterwards. */
+/** For requests that have a fallback. */
 const FEW_TRIES = 3;
 
 function keyOf(what: string, text: string): Uint8Array {
   return filled(what, new TextEncoder().encode(text));
 }
 
-/** The key of a BMC need not be text. */
+/** A BMC key may be binary. */
 function bmcKeyOf(text: string): Uint8Array {
   const hexadecimal = /^0x((?:[0-9a-f]{2})+)$/i.exec(text)?.[1];
   const bytes = hexadecimal?.match(/../g)?.map((pair) => Number.parseInt(pair, 16));
@@ -60,7 +59,7 @@ function filled(what: string, bytes: Uint8Array): Uint8Array {
   return key;
 }
 
-/** Logs in, does the work, and logs out, whatever happens. The socket ends with the call. */
+/** Logs in, runs `work` and always logs out. The socket is closed with the call. */
 export async function withSession<Result>(
   ctx: DatagramContext,
   account: Account,
@@ -74,13 +73,12 @@ export async function withSession<Result>(
   }
 }
 
-/** What both sides know after the login. */
 interface Login {
   readonly seal: Seal;
-  /** Numbers of the session: ours, in what comes in; theirs, in what goes out. */
+  /** Session ids: ours is in incoming datagrams, theirs in outgoing ones. */
   readonly own: number;
   readonly theirs: number;
-  /** Whether the last answer came. Without it the session may be open all the same. */
+  /** Whether RAKP 4 arrived. The session may be open even without it. */
   readonly isConfirmed: boolean;
 }
 
@@ -122,7 +120,7 @@ async function logIn(peer: UdpClient, account: Account): Promise<Login> {
   const [theirNonce, theirGuid] = [answer.subarray(8, 24), answer.subarray(24, 40)];
   const code = codeOf(suite, userKey, ownId, theirId, ownNonce, theirNonce, theirGuid, who);
   if (theirGuid.length < 16 || !sameCode(code, answer.subarray(40, 40 + code.length))) {
-    // So that it does not keep the place.
+    // Frees the BMC's session slot.
     peer.send(plainDatagram(Payload.Rakp3, Uint8Array.from([0, WRONG_CODE, 0, 0, ...theirId])));
     throw loginFault(account, WRONG_CODE);
   }
@@ -138,7 +136,7 @@ async function logIn(peer: UdpClient, account: Account): Promise<Login> {
     tries: FEW_TRIES,
     timeoutMs,
   });
-  // If only the answer was lost, the second copy came into an open session, and is refused or not answered.
+  // If only the response was lost, the retransmission hit an open session, and is refused or ignored.
   const isConfirmed = last !== undefined && (tries === 1 || last[1] === 0);
   if (isConfirmed) {
     if (last[1] !== 0) throw loginFault(account, last[1] ?? 0xff);
@@ -153,7 +151,7 @@ async function logIn(peer: UdpClient, account: Account): Promise<Login> {
 /** RAKP: invalid integrity check value. */
 const WRONG_CODE = 0x0f;
 
-/** Only what is for this session. A refusal may end before the session's number. */
+/** Accepts only responses for this session. A refusal may be truncated before the session id. */
 function answerFor(own: number, payload: Uint8Array | undefined): Uint8Array | undefined {
   if (payload === undefined || payload.length < 2) return undefined;
   if (payload.length < 8) return payload[1] === 0 ? undefined : payload;
@@ -161,8 +159,8 @@ function answerFor(own: number, payload: Uint8Array | undefined): Uint8Array | u
 }
 
 /**
- * The suites in question take turns, so that a BMC that is silent about one of them is found by the other. Any refusal leads to the next suite:
- * makers refuse a disabled one with all sorts of codes.
+ * Alternates between the candidate suites, because a BMC may ignore one of them. Any refusal moves on to the next suite: vendors refuse a disabled one with
+ * all sorts of codes.
  */
 async function open(
   peer: UdpClient,
@@ -201,8 +199,8 @@ async function open(
 }
 
 /**
- * The privilege is written as ipmitool does it, because some BMCs make their keys from this byte and are tested with that tool: 0, the highest that
- * the suite allows, only for an administrator. Then three records: authentication, integrity, confidentiality.
+ * The privilege is encoded as by ipmitool, because some BMCs derive keys from this byte and are tested with that tool: 0 (the highest that the suite
+ * allows) only for an administrator. Three records follow: authentication, integrity, confidentiality.
  */
 function openRequest(tag: number, own: number, privilege: Account["privilege"], suite: Suite): Uint8Array {
   const { authentication, integrity, confidentiality } = suite;
@@ -220,7 +218,7 @@ class OpenSession implements Session {
   readonly #login: Login;
   #sequence = 0;
   #number = 0;
-  /** Of datagrams that were read: a second copy says nothing new. */
+  /** Received sequence numbers, for replay protection. */
   readonly #heard = new Set<number>();
 
   constructor(ctx: DatagramContext, peer: UdpClient, account: Account, login: Login) {
@@ -235,7 +233,7 @@ class OpenSession implements Session {
     await this.command(command, this.#login.isConfirmed ? undefined : FEW_TRIES);
   }
 
-  /** Not waited for: a session that is forgotten ends by itself after a minute. */
+  /** Does not wait: an abandoned session expires after a minute. */
   leave(): void {
     const close = { function: 0x06, command: 0x3c, data: [...number32(this.#login.theirs)] };
     this.#peer.send(this.#sealed(requestMessage(close, this.#nextNumber())));
@@ -251,7 +249,7 @@ class OpenSession implements Session {
     }
   }
 
-  /** Each try is a datagram of its own: a BMC drops one that it has seen, and answers the same request again. */
+  /** Each attempt is a new datagram: a BMC drops duplicates, but responds again to a repeated request. */
   async #ask(command: Command, tries?: number): Promise<{ readonly completion: number; readonly data: Uint8Array }> {
     const number = this.#nextNumber();
     const { seal, own } = this.#login;
@@ -260,7 +258,7 @@ class OpenSession implements Session {
       decode: (bytes) => {
         const datagram = readSealed(seal, own, bytes);
         if (datagram === undefined || this.#heard.has(datagram.sequence)) return undefined;
-        // Some BMCs send wrong checksums. Where the HMAC is right, they add nothing.
+        // Some BMCs send wrong checksums. With a valid HMAC they are redundant.
         if (seal.suite.integrity !== 0) this.#heard.add(datagram.sequence);
         else if (!hasRightChecksums(datagram.payload)) return undefined;
         return readResponse(datagram.payload, command, number);

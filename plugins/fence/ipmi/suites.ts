@@ -1,20 +1,20 @@
-// The cipher suites of IPMI 2.0 that are spoken here, and the codes that they make.
+// The supported IPMI 2.0 cipher suites and their HMACs.
 // Source: IPMI 2.0 specification, tables 22-20 (suites), 13-17 to 13-19 (algorithms), section 13.31 and following (codes, keys).
 
 import { createHmac, timingSafeEqual } from "node:crypto";
 
-/** Algorithms of one suite, with the numbers that the protocol has for them. */
+/** The algorithms of a suite, by their protocol numbers. */
 export interface Suite {
   readonly id: number;
   readonly hash: "sha1" | "sha256" | undefined;
   readonly authentication: number;
   readonly integrity: number;
   readonly confidentiality: number;
-  /** Bytes of the code that ends a datagram, and of the one that ends the login. */
+  /** Length of the integrity code in a datagram and in RAKP 4. */
   readonly codeBytes: number;
 }
 
-/** By number. 0 proves nothing, 1 seals nothing, 2 hides nothing: they are used only where somebody asks for them. */
+/** 0 has no authentication, 1 no integrity, 2 no encryption. These are used only if configured explicitly. */
 export const SUITES = {
   "0": { id: 0, hash: undefined, authentication: 0, integrity: 0, confidentiality: 0, codeBytes: 0 },
   "1": { id: 1, hash: "sha1", authentication: 1, integrity: 0, confidentiality: 0, codeBytes: 12 },
@@ -23,7 +23,7 @@ export const SUITES = {
   "17": { id: 17, hash: "sha256", authentication: 3, integrity: 4, confidentiality: 1, codeBytes: 16 },
 } as const satisfies Record<string, Suite>;
 
-/** HMAC over the parts in a row; nothing where the suite has no hash. */
+/** HMAC of the concatenated parts; empty if the suite has no hash. */
 export function codeOf(suite: Suite, key: Uint8Array, ...parts: readonly Uint8Array[]): Uint8Array {
   if (suite.hash === undefined) return new Uint8Array();
   const hmac = createHmac(suite.hash, key);
@@ -31,7 +31,7 @@ export function codeOf(suite: Suite, key: Uint8Array, ...parts: readonly Uint8Ar
   return new Uint8Array(hmac.digest());
 }
 
-/** In a time that says nothing about where they differ. */
+/** Compares in constant time. */
 export function sameCode(one: Uint8Array, other: Uint8Array): boolean {
   return one.length === other.length && timingSafeEqual(one, other);
 }

@@ -1,20 +1,18 @@
-// How to reach a power switch, as whom, and what can be wrong with that, in sentences: what happened, to whom, what to do.
+// Connection settings of a PDU, and error messages for SNMP failures.
 
 import { AgentError } from "systole/sdk";
 import type { User } from "./security.ts";
 
-/** Where it is, and who asks. */
 export interface Access {
   readonly address: string;
   readonly port: number;
-  /** For the first answer; each further try waits longer. */
+  /** For the first attempt; each retry waits longer. */
   readonly timeoutMs: number;
   readonly as: User | { readonly version: "1" | "2c"; readonly community: string };
 }
 
 const at = ({ address, port }: Access): string => `The power switch at ${address} port ${port}`;
 
-/** Nothing came, or nothing that could be used. */
 export function silence(access: Access): AgentError {
   const login = "name" in access.as ? "its user and passwords" : "the community, to which a wrong one gets no answer";
   return new AgentError(
@@ -23,7 +21,7 @@ export function silence(access: Access): AgentError {
   );
 }
 
-/** What the device has against the message itself: usmStats counters, RFC 3414, 5. */
+/** Errors by usmStats counter: RFC 3414, 5. */
 export function loginFault(access: Access, counter: number): AgentError {
   const name = "name" in access.as ? access.as.name : "";
   switch (counter) {
@@ -52,10 +50,9 @@ export function loginFault(access: Access, counter: number): AgentError {
   }
 }
 
-/** Codes with which a device says that this may not be written: RFC 3416, 3. */
+/** Error codes for missing write access: RFC 3416, 3. */
 const MAY_NOT_WRITE: ReadonlySet<number> = new Set([2, 4, 6, 16, 17]);
 
-/** It was understood and not done. */
 export function refusal(access: Access, error: number, outlet: string): AgentError {
   if (!MAY_NOT_WRITE.has(error))
     return new AgentError("generic", `${at(access)} did not switch outlet ${outlet} (SNMP error ${error}).`);

@@ -1,7 +1,7 @@
-// The encoding of SNMP: a tag, a length, a content. Reading never throws: what does not fit is undefined.
+// BER codec for SNMP: tag, length, content. Decoding never throws: malformed input gives undefined.
 // Source: ITU-T X.690 (BER) as far as RFC 3417, 8 uses it.
 
-/** Tags; those of requests are in request.ts. */
+/** The tags of requests are in request.ts. */
 export const Tag = {
   Integer: 0x02,
   Text: 0x04,
@@ -10,17 +10,15 @@ export const Tag = {
   Sequence: 0x30,
 } as const;
 
-/** One value. Its content is a part of the bytes that were read. */
+/** `content` is a view into the decoded bytes. */
 export interface Item {
   readonly tag: number;
   readonly content: Uint8Array;
 }
 
-/** No number here needs more. */
 const NUMBER_BYTES = 5;
 const LENGTH_BYTES = 4;
 
-/** Encodes one value. */
 export function item(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
   const head = length < 0x80 ? [tag, length] : [tag, 0x82, length >> 8, length & 0xff];
@@ -34,12 +32,12 @@ export function item(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
   return bytes;
 }
 
-/** A whole number that 32 bits with a sign can hold. */
+/** Encodes a signed 32-bit integer. */
 export function numberItem(value: number): Uint8Array {
   const bytes = new Uint8Array(4);
   new DataView(bytes.buffer).setInt32(0, value);
   let from = 0;
-  // The first nine bits may not all be the same.
+  // The first nine bits must not all be equal.
   while (
     from < 3 &&
     bytes[from] === (value < 0 ? 0xff : 0) &&
@@ -53,13 +51,12 @@ export function textItem(text: string | Uint8Array): Uint8Array {
   return item(Tag.Text, typeof text === "string" ? new TextEncoder().encode(text) : text);
 }
 
-/** `oid`: numbers with dots between them. */
 export function oidItem(oid: string): Uint8Array {
   const [first = 0, second = 0, ...rest] = oid.split(".").map(Number);
   return item(Tag.Oid, Uint8Array.from([first * 40 + second, ...rest].flatMap(sevenBits)));
 }
 
-/** Seven bits in each byte; all but the last have the eighth. */
+/** Base-128 encoding: the high bit is set in all bytes but the last. */
 function sevenBits(value: number): number[] {
   const bytes = [value % 0x80];
   for (let left = Math.floor(value / 0x80); left > 0; left = Math.floor(left / 0x80))
@@ -67,7 +64,7 @@ function sevenBits(value: number): number[] {
   return bytes;
 }
 
-/** The values that fill these bytes, and nothing else. */
+/** Decodes a sequence of values that fills the bytes exactly. */
 export function readItems(bytes: Uint8Array): Item[] | undefined {
   const items: Item[] = [];
   for (let at = 0; at < bytes.length; ) {
@@ -79,7 +76,7 @@ export function readItems(bytes: Uint8Array): Item[] | undefined {
   return items;
 }
 
-/** The first value, whatever follows: encrypted data is padded. */
+/** Ignores trailing bytes, because encrypted data is padded. */
 export function readFirst(bytes: Uint8Array): Item | undefined {
   return readItem(bytes, 0)?.item;
 }

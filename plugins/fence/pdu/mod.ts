@@ -1,5 +1,4 @@
-// The power of outlets in the rack: power switches (PDU) that speak SNMP. A node's target is its outlet, by pcmk_host_map; with commas
-// between them where a node has several supplies.
+// Fence device for rack PDUs over SNMP. pcmk_host_map maps each node to its outlet, or to a comma-separated list for several power supplies.
 
 import {
   AgentError,
@@ -71,7 +70,7 @@ export default defineFenceDevice({
   timeouts: { power: "20s", setPower: "20s", check: "20s" },
   settleTime: "2s",
   minOffTime: "5s",
-  /** Twice from the search for the outlet on: that can go wrong as well. */
+  /** The outlet lookup is repeated too, because it can also be corrupted. */
   power: async (target, ctx) => await readOffTwice(async () => await readPower(target, ctx)),
   async setPower(target, want, ctx) {
     await withOutlets(ctx, accessOf(ctx.params), async (outlets) => {

@@ -1,12 +1,11 @@
-// Which variables of a power switch are its outlets, for each family of devices: how they are read, switched and called.
-// The values are those of the makers' own MIBs, which `mib` names. A wrong one could read "off" from what is on.
+// OIDs for reading, switching and naming the outlets of each PDU family.
+// The values come from the vendor MIB that `mib` names. A wrong one could read "off" for an outlet that is on.
 
-/** One family. Columns are OIDs; behind them stands the index of an outlet. */
+/** Columns are OIDs, to which the outlet's index is appended. */
 export interface Model {
   readonly mib: string;
-  /** What the state column says; everything else, such as a change that is pending, is neither. */
+  /** Any other value, such as a pending change, is neither on nor off. */
   readonly state: { readonly column: string; readonly on: number; readonly off: number };
-  /** What is written where. */
   readonly on: { readonly column: string; readonly value: number };
   readonly off: { readonly column: string; readonly value: number };
   readonly names: string;
@@ -20,7 +19,7 @@ const SERVER_TECHNOLOGY = "1.3.6.1.4.1.1718";
 
 const both = (column: string, on: number, off: number) => ({ on: { column, value: on }, off: { column, value: off } });
 
-/** A device is of the first family whose state column it has. */
+/** A device belongs to the first family whose state column it has. */
 export const MODELS: readonly Model[] = [
   {
     mib: "PowerNet-MIB, rPDU (APC)",
@@ -49,7 +48,7 @@ export const MODELS: readonly Model[] = [
   {
     mib: "EATON-EPDU-MIB (Eaton)",
     state: { column: `${EATON}.7.6.6.1.2`, on: 1, off: 0 },
-    // Seconds until it is done.
+    // Delay in seconds.
     on: { column: `${EATON}.7.6.6.1.4`, value: 0 },
     off: { column: `${EATON}.7.6.6.1.3`, value: 0 },
     names: `${EATON}.7.6.1.1.3`,

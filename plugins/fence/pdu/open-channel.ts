@@ -1,4 +1,4 @@
-// Versions 1 and 2c of SNMP: who knows the community may ask. Everybody on the way can read it, and nothing proves an answer.
+// SNMP versions 1 and 2c. The community is sent in plaintext, and responses are not authenticated.
 // Source: RFC 1157, 4; RFC 1901, 3.
 
 import type { UdpClient } from "systole/sdk";
@@ -6,9 +6,8 @@ import { type Access, silence } from "./access.ts";
 import { item, numberItem, readFirst, readItems, readNumber, Tag, textItem } from "./ber.ts";
 import { type Answer, Kind, newNumber, type Question, readAnswer, requestBytes } from "./request.ts";
 
-/** Brings a question to the device, and its answer back. */
 export interface Channel {
-  /** Rejects when no answer comes. */
+  /** Rejects if there is no response. */
   ask(question: Question): Promise<Answer>;
 }
 

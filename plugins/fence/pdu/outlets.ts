@@ -1,4 +1,4 @@
-// The outlets of one power switch, whatever it calls them and wherever it keeps them.
+// Detects the model of a PDU, and reads, switches and lists its outlets.
 
 import { AgentError, connectUdp, type DatagramContext, type HostCrypto, type Power } from "systole/sdk";
 import { type Access, refusal } from "./access.ts";
@@ -8,25 +8,21 @@ import { type Channel, openChannel } from "./open-channel.ts";
 import { Kind, type Variable } from "./request.ts";
 import { sealedChannel } from "./sealed-channel.ts";
 
-/** More than any switch has. */
 const MOST_OUTLETS = 500;
 const READABLE = /^[\P{C}]*$/u;
 
-/** What it takes of `ctx`. */
 export type Surroundings = DatagramContext & { readonly crypto: HostCrypto };
 
-/** An outlet, as people know it. */
 export interface Outlet {
   readonly number: string;
   readonly name: string;
 }
 
-/** What an outlet is called, and where it stands in the tables. */
 interface Row extends Outlet {
   readonly index: string;
 }
 
-/** Finds out what the switch is, and does the work. The socket ends with the call. */
+/** The socket is closed with the call. */
 export async function withOutlets<Result>(
   ctx: Surroundings,
   access: Access,
@@ -39,14 +35,13 @@ export async function withOutlets<Result>(
   return await work(await Outlets.of(channel, access));
 }
 
-/** The outlets of a switch whose model is known. */
 export class Outlets {
   readonly #channel: Channel;
   readonly #access: Access;
   readonly #model: Model;
-  /** What stands before the place of an outlet in its index: nothing, or the number of a unit with a dot. */
+  /** Prefix of an outlet's index: empty, or a unit number with a dot. */
   readonly #unit: string;
-  /** Most tables count from 1, some from 0; people count from 1. */
+  /** Most tables count from 1, some from 0. Users count from 1. */
   readonly #first: 0 | 1;
 
   private constructor(channel: Channel, access: Access, model: Model, firstIndex: string) {
@@ -69,7 +64,6 @@ export class Outlets {
     );
   }
 
-  /** All that can be read, in their order. */
   async list(): Promise<Outlet[]> {
     return (await this.#rows()).map(({ number, name }) => ({ number, name }));
   }
@@ -82,7 +76,7 @@ export class Outlets {
     const index = await this.#indexOf(outlet);
     const { column, value } = this.#model[want];
     const { error } = await this.#channel.ask({ kind: Kind.Set, oid: `${column}.${index}`, value });
-    // Reading it says whether there is such an outlet at all.
+    // The read also reports an outlet that does not exist.
     if (error !== 0 && (await this.#read(outlet, index)) !== want) throw refusal(this.#access, error, outlet);
   }
 
@@ -95,7 +89,7 @@ export class Outlets {
     return value === on ? "on" : value === off ? "off" : "unknown";
   }
 
-  /** By number, by the index in the tables (with dots), or by name. */
+  /** Accepts a number, a dotted table index or a name. */
   async #indexOf(outlet: string): Promise<string> {
     if (/^\d+(?:\.\d+)+$/.test(outlet)) return outlet;
     if (/^\d{1,4}$/.test(outlet)) return `${this.#unit}${Number(outlet) - 1 + this.#first}`;
@@ -123,7 +117,6 @@ export class Outlets {
     return rows;
   }
 
-  /** The shortest way to write it. */
   #numberOf(index: string): string {
     const isHere = index.startsWith(this.#unit) && /^\d+$/.test(index.slice(this.#unit.length));
     return isHere ? `${placeOf(index) + 1 - this.#first}` : index;
@@ -142,7 +135,7 @@ function placeOf(index: string): number {
   return Number(/\d+$/.exec(index)?.[0] ?? 0);
 }
 
-/** The index that follows in a column; undefined at its end. */
+/** The next index in a column; undefined at its end. */
 async function nextIn(channel: Channel, column: string, index: string): Promise<string | undefined> {
   const oid = index === "" ? column : `${column}.${index}`;
   const { error, variable } = await channel.ask({ kind: Kind.Next, oid });
@@ -150,7 +143,7 @@ async function nextIn(channel: Channel, column: string, index: string): Promise<
   return variable.oid.slice(column.length + 1);
 }
 
-/** A name that can be printed; empty where there is none. */
+/** Empty unless the value is printable text. */
 function textOf(variable: Variable | undefined): string {
   const text = variable?.item.tag === Tag.Text ? new TextDecoder().decode(variable.item.content) : "";
   return READABLE.test(text) ? text : "";

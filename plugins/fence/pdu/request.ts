@@ -1,35 +1,31 @@
-// What is asked of a power switch and what it answers, without the wrapping in which it travels.
+// Encodes SNMP requests and decodes responses, without their message envelope.
 // Source: RFC 3416, 3 (PDUs); RFC 1157, 4.1 for version 1, which says "noSuchName" where later versions say which value is missing.
 
 import { randomBytes } from "node:crypto";
 import { type Item, item, numberItem, oidItem, readItems, readNumber, readOid, Tag } from "./ber.ts";
 
-/** Kinds of request, and their answer. */
 export const Kind = { Get: 0xa0, Next: 0xa1, Answer: 0xa2, Set: 0xa3, Report: 0xa8 } as const;
 
-/** A variable of the device. */
 export interface Variable {
   readonly oid: string;
   readonly item: Item;
 }
 
-/** One question about one variable. With a value, it is to be set. */
 export interface Question {
   readonly kind: typeof Kind.Get | typeof Kind.Next | typeof Kind.Set;
   readonly oid: string;
   readonly value?: number;
 }
 
-/** What came back. */
 export interface Answer {
   readonly kind: number;
   readonly number: number;
-  /** 0: none. */
+  /** 0 for success. */
   readonly error: number;
   readonly variable: Variable | undefined;
 }
 
-/** By which the answer to a request is known: an old one, or one of somebody who only guesses, has another. */
+/** A random request id, so that stale or guessed responses do not match. */
 export function newNumber(): number {
   return randomBytes(4).readInt32BE() & 0x7fff_ffff;
 }
@@ -40,7 +36,7 @@ export function requestBytes({ kind, oid, value }: Question, number: number): Ui
   return item(kind, numberItem(number), numberItem(0), numberItem(0), variables);
 }
 
-/** A request that asks for nothing, so that the device says who it is. */
+/** For engine discovery. */
 export function emptyRequest(number: number): Uint8Array {
   return item(Kind.Get, numberItem(number), numberItem(0), numberItem(0), item(Tag.Sequence));
 }
@@ -53,7 +49,7 @@ export function readAnswer({ tag, content }: Item): Answer | undefined {
   return { kind: tag, number, error, variable: pair && readVariable(pair) };
 }
 
-/** Undefined as well where it says only that there is none. */
+/** Also undefined if the device reports that the variable does not exist. */
 function readVariable({ tag, content }: Item): Variable | undefined {
   const [name, value] = readItems(content) ?? [];
   const oid = name && readOid(name);

@@ -1,4 +1,4 @@
-// Version 3 of SNMP: the device says who it is and what time it has; then each question is sealed for it, and each answer for us.
+// SNMP version 3: engine discovery, time synchronization, and authenticated and encrypted messages.
 // Source: RFC 3412, 6 (message), RFC 3414, 2 to 4 (security parameters, time, discovery).
 
 import type { HostCrypto, UdpClient } from "systole/sdk";
@@ -22,13 +22,13 @@ const VERSION = 3;
 const USER_BASED = 3;
 const LARGEST_BYTES = 65_507;
 const Flag = { Sealed: 1, Encrypted: 2, MayReport: 4 } as const;
-/** What a device has against a message: counters below this, as NUMBER.0. */
+/** Prefix of the error counters, followed by NUMBER.0. */
 const USM_STATS = "1.3.6.1.6.3.15.1.1.";
 const NOT_IN_TIME = 2;
-/** The time in a device may jump once, when it starts; not always. */
+/** A device's time may jump once, at its start. */
 const TRIES = 3;
 
-/** A message without its wrapping: what is in it may still be encrypted. */
+/** `data` may still be encrypted. */
 interface Message {
   readonly engine: Engine;
   readonly isSealed: boolean;
@@ -36,7 +36,6 @@ interface Message {
   readonly data: Item;
 }
 
-/** What travels around the data. */
 interface Envelope {
   readonly number: number;
   readonly user: string;
@@ -63,7 +62,7 @@ function messageBytes(
   return keys === undefined ? plain : withCode(codeOf(keys, plain));
 }
 
-/** A message that answers this one. One that claims to be sealed and is not is none. */
+/** Decodes the response to this message. Undefined if it claims authentication and fails it. */
 function readMessage(bytes: Uint8Array, { number, keys }: Envelope): Message | undefined {
   const [version, head, security, data] = readItems(readFirst(bytes)?.content ?? bytes) ?? [];
   const [answered, , flags, model] = readItems(head?.content ?? bytes) ?? [];
@@ -77,7 +76,7 @@ function readMessage(bytes: Uint8Array, { number, keys }: Envelope): Message | u
   return { engine, isSealed: claims, salt: salt?.content ?? new Uint8Array(), data };
 }
 
-/** The data of a message: whom it concerns, and the request or answer. */
+/** Builds the scoped PDU. */
 function scoped({ id }: Engine, request: Uint8Array): Uint8Array {
   return item(Tag.Sequence, textItem(id), textItem(""), request);
 }
@@ -87,14 +86,14 @@ function readScoped({ tag, content }: Item): Answer | undefined {
   return request && readAnswer(request);
 }
 
-/** Which counter of usmStats a report names; 0 for another. */
+/** The usmStats counter in a report; 0 for any other variable. */
 function counterOf({ variable }: Answer): number {
   const oid = variable?.oid ?? "";
   return oid.startsWith(USM_STATS) ? Number(oid.slice(USM_STATS.length).split(".")[0]) : 0;
 }
 
 export function sealedChannel(peer: UdpClient, crypto: HostCrypto, access: Access, user: User): Channel {
-  /** Only a report may come without a seal where there are keys: it says what is wrong, never how a power is. */
+  /** With keys, only a report may be unauthenticated: it carries an error, never a power state. */
   const exchange = async (envelope: Envelope, data: Uint8Array, salt?: Uint8Array): Promise<Message> => {
     const bytes = messageBytes(envelope, data, salt);
     const message = await peer.request({

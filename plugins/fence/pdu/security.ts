@@ -1,10 +1,10 @@
-// Who asks, and that nobody else can read or change it: the user-based security of SNMP version 3.
+// User-based security model of SNMP version 3: key derivation, authentication and encryption.
 // Source: RFC 3414 (keys, MD5, SHA-1, DES), RFC 7860 (SHA-2), RFC 3826 (AES).
 
 import { createHash, createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { AgentError, type HostCrypto } from "systole/sdk";
 
-/** How many bytes of the code travel with a message. */
+/** Length of the truncated HMAC. */
 const CODE_BYTES = { md5: 12, sha1: 12, sha224: 16, sha256: 24, sha384: 32, sha512: 48 } as const;
 export const HASHES = [
   "md5",
@@ -16,13 +16,13 @@ export const HASHES = [
 ] as const satisfies readonly (keyof typeof CODE_BYTES)[];
 export const CIPHERS = ["des", "aes"] as const;
 
-/** A password is repeated to this length, which makes guessing slow. */
+/** A password is repeated to this length, which slows down guessing. */
 const STRETCHED_BYTES = 1_048_576;
 const LEAST_CHARACTERS = 8;
 const DES_BLOCK_BYTES = 8;
 const KEY_BYTES = 16;
 
-/** A user of version 3. Without a password nothing is proven; without a privacy password everybody can read. */
+/** Without `password` there is no authentication; without `privacyPassword` no encryption. */
 export interface User {
   readonly name: string;
   readonly password: string | undefined;
@@ -31,14 +31,13 @@ export interface User {
   readonly cipher: (typeof CIPHERS)[number];
 }
 
-/** The device as it names itself, and its time, with which old messages are told from new ones. */
+/** The device's id and time, for replay protection. */
 export interface Engine {
   readonly id: Uint8Array;
   readonly boots: number;
   readonly time: number;
 }
 
-/** What seals the messages between a user and a device. */
 export interface Keys {
   readonly hash: User["hash"];
   readonly code: Uint8Array;
@@ -46,7 +45,7 @@ export interface Keys {
   readonly privacy: Uint8Array | undefined;
 }
 
-/** The keys of this user for this device; undefined for a user without a password. */
+/** Localizes the user's keys to the engine; undefined for a user without a password. */
 export function keysOf({ password, hash, privacyPassword, cipher }: User, { id }: Engine): Keys | undefined {
   if (password === undefined) return undefined;
   const key = (text: string): Uint8Array => {
@@ -63,17 +62,15 @@ export function keysOf({ password, hash, privacyPassword, cipher }: User, { id }
   return { hash, code, cipher, privacy: privacyPassword === undefined ? undefined : key(privacyPassword) };
 }
 
-/** As many zeros as the code will have. */
 export function emptyCode(keys: Keys | undefined): Uint8Array {
   return new Uint8Array(keys === undefined ? 0 : CODE_BYTES[keys.hash]);
 }
 
-/** The code of a message in which its place holds zeros. */
+/** The HMAC of a message whose HMAC field is zeroed. */
 export function codeOf({ hash, code }: Keys, message: Uint8Array): Uint8Array {
   return createHmac(hash, code).update(message).digest().subarray(0, CODE_BYTES[hash]);
 }
 
-/** Whether the code that stands in the message is the right one. */
 export function isSealed(keys: Keys, message: Uint8Array, found: Uint8Array): boolean {
   const cleared = message.slice();
   const at = found.byteOffset - message.byteOffset;
@@ -82,7 +79,6 @@ export function isSealed(keys: Keys, message: Uint8Array, found: Uint8Array): bo
   return found.length === right.length && timingSafeEqual(found, right);
 }
 
-/** What is encrypted, and the number that the reader needs besides the key. */
 export interface Encrypted {
   readonly salt: Uint8Array;
   readonly bytes: Uint8Array;
@@ -99,7 +95,7 @@ export async function encrypt(crypto: HostCrypto, keys: Keys, engine: Engine, cl
   return { salt, bytes: await crypto.encrypt(cipher, key, iv, padded) };
 }
 
-/** Undefined for what nobody can have encrypted so. */
+/** Undefined for an invalid salt or length. */
 export async function decrypt(
   crypto: HostCrypto,
   keys: Keys,

@@ -1,4 +1,4 @@
-// A started command in the shape of Node's ChildProcess, for node:child_process and for zx.
+// Node's ChildProcess over a started command, for node:child_process and zx.
 
 import { Buffer } from "node:buffer";
 import { EventEmitter } from "node:events";
@@ -7,14 +7,13 @@ import type { ByteReader, Log } from "../../mod.ts";
 import { unsupported } from "../errors.ts";
 import { type Ending, isClosedInput, type Job } from "./launch.ts";
 
-/** What a child needs from the API that makes it. */
 export interface ChildOptions {
   /** Node's option of that name. `inherit` writes output to the log. */
   readonly stdio?: unknown;
   readonly signal?: AbortSignal | undefined;
   readonly killSignal?: string | number | undefined;
   readonly log: Log;
-  /** Runs what emits an event, and handles the exception of a listener. */
+  /** Runs an emit, and handles an exception of a listener. */
   guard(work: () => void): void;
   /** Turns a failed capability into the error to emit, or into an exit code. */
   translate(error: unknown): Error | number;
@@ -30,7 +29,7 @@ const SIGNALS: Readonly<Record<number, string>> = {
   15: "SIGTERM",
 };
 
-/** How many bytes at the end are the beginning of a UTF-8 character. */
+/** The length of an incomplete UTF-8 character at the end. */
 function incompleteBytes(bytes: Uint8Array): number {
   for (let count = 1; count <= Math.min(3, bytes.length); count++) {
     const byte = bytes[bytes.length - count] ?? 0;
@@ -52,7 +51,7 @@ async function* wholeCharacters(reader: ByteReader): AsyncGenerator<Buffer> {
   if (held.length > 0) yield held;
 }
 
-/** An output stream that makes its source wait while it is full. */
+/** An output stream with backpressure. */
 class Output extends Readable {
   #waiting: (() => void)[] = [];
   #draining = false;
@@ -66,7 +65,7 @@ class Output extends Readable {
     done(error);
   }
 
-  /** The program has exited, so what is left is little: an unread stream must not hold back `close`. */
+  /** The program has exited, so little output is left. An unread stream must not delay `close`. */
   drain(): void {
     this.#draining = true;
     if (this.listenerCount("readable") === 0 && this.readableFlowing === null) this.resume();
@@ -82,7 +81,7 @@ class Output extends Readable {
     }
   }
 
-  /** Resolves when its reader has got everything. */
+  /** Resolves when the reader has consumed everything. */
   finish(): Promise<void> {
     if (this.destroyed) return Promise.resolve();
     this.push(null);

@@ -5,23 +5,21 @@ import { AgentError, isAgentError } from "../../mod.ts";
 import { type ArgumentList, type Fragment, parseCommand } from "./parse.ts";
 import { toScript } from "./script.ts";
 
-/** The capabilities that start programs. */
 export interface Launcher {
   readonly spawn: Spawn;
   readonly shell: Shell;
 }
 
-/** What to start. `needsShell`: the construct because of which it is a script. */
+/** `needsShell`: the construct that makes it a script. */
 export type Plan =
   | { readonly pipeline: readonly ArgumentList[] }
   | { readonly script: string; readonly needsShell: string };
 
-/** How a command ended, and which of its programs decided that. */
+/** `program`: the pipeline member that determined the status. */
 export interface Ending extends ExitStatus {
   readonly program: string;
 }
 
-/** A started command. */
 export interface Job {
   readonly pid: number;
   readonly stdin: ByteWriter;
@@ -49,7 +47,6 @@ export function planCommand(fragments: readonly Fragment[], prefix = ""): Plan {
   return "pipeline" in parsed ? parsed : { script: prefix + toScript(fragments), needsShell: parsed.needsShell };
 }
 
-/** Environment variables as `ctx` takes them: those that are undefined are left out. */
 export function definedVariables(env: Readonly<Record<string, unknown>>): Record<string, string> {
   return Object.fromEntries(
     Object.entries(env).flatMap(([name, value]) => (value === undefined ? [] : [[name, String(value)]])),
@@ -82,7 +79,6 @@ async function writeInput(to: Subprocess, bytes: Uint8Array): Promise<boolean> {
   }
 }
 
-/** Whether writing failed because the program does not read its input any more. */
 export function isClosedInput(error: unknown): boolean {
   return isAgentError(error) && error.systemCode === "EPIPE";
 }
@@ -123,7 +119,6 @@ async function startScript(launcher: Launcher, script: string, needsShell: strin
   }
 }
 
-/** How to start a plan. */
 export interface LaunchOptions extends SpawnOptions {
   /** Any failed program fails a pipeline, not only the last one. */
   readonly pipefail?: boolean;

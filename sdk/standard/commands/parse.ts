@@ -1,14 +1,13 @@
-// Reads a command line as bash would, as far as it consists of words, quotes and `|`. Anything else is reported as needing a shell.
+// Parses a command line as bash would, if it consists only of words, quotes and `|`. Anything else is reported as needing a shell.
 
 import { AgentError } from "../../mod.ts";
 
-/** Source text that the author wrote, or an interpolated value, which is never read as syntax. */
+/** Literal source text, or an interpolated value, which is never parsed as syntax. */
 export type Fragment = string | { readonly value: string };
 
-/** A program and its arguments. */
 export type ArgumentList = readonly [program: string, ...args: string[]];
 
-/** `needsShell`: the first construct that only a shell can carry out. */
+/** `needsShell`: the first construct that requires a shell. */
 export type ParsedCommand = { readonly pipeline: readonly ArgumentList[] } | { readonly needsShell: string };
 
 /** Keywords, and the builtins of bash that have no equivalent program. */
@@ -19,7 +18,7 @@ const SHELL_WORDS = new Set(
   type typeset ulimit umask unalias unset wait`.split(/\s+/),
 );
 
-/** Stands for a value in the source text. No command can contain it. */
+/** Placeholder for a value in the source text. No command can contain it. */
 export const VALUE = "\0";
 
 /** One token at a time: blanks, a pipe, a quoted string, an escaped character, or any other character. */
@@ -31,7 +30,7 @@ const EXPANSION = /\$(?:\w+|[^ \t\n])|`/;
 /** Unquoted syntax within a word: glob, brace expansion, tilde expansion, comment. */
 const WORD_SYNTAX = /[*?]|\[.*\]|\{.*(?:,|\.\.).*\}|^[~#]|^[A-Za-z_]\w*\+?=(?:.*[:=])?~/s;
 
-/** A word in the making. `bare` is `text` with each quoted part as one `"`, to find what the shell would interpret. */
+/** `bare` is `text` with each quoted part as one `"`, to find what the shell would interpret. */
 interface Word {
   text: string;
   bare: string;

@@ -1,4 +1,4 @@
-// Writes a command that needs a shell as a script. Values become shell variables, so the shell never reads one as syntax.
+// Compiles a command that needs a shell into a script. Values become shell variables, so the shell never parses one as syntax.
 
 import { type Fragment, frame, invalidCommand, refuseBeforeValue, VALUE } from "./parse.ts";
 
@@ -13,7 +13,7 @@ function expand(variable: string): string {
   return `\${${variable}+"$${variable}"}`;
 }
 
-/** Rewrites source text from left to right. It follows the quoting only to choose how each variable is referred to. */
+/** Rewrites source text from left to right. It tracks quoting only to choose the form of each variable reference. */
 class Rewriter {
   #rest: string;
   #written = "";

@@ -1,4 +1,4 @@
-// The metadata of files in the shapes of `node:fs`.
+// `Stats`, `Dirent` and the constants of `node:fs`.
 
 import type { DirectoryEntry, FileStatus, FileType } from "../../mod.ts";
 
@@ -78,7 +78,7 @@ class Typed {
   }
 }
 
-/** It has only what the host reports: a made-up `dev` or `ino` would pass for a fact. */
+/** Has only what the host reports: an invented `dev` or `ino` would be taken for real. */
 export class Stats extends Typed {
   readonly size: number;
   readonly mode: number;

@@ -9,7 +9,7 @@ import { type Options, type PathLike, readFile, toOptions, writeFile } from "../
 type StreamOptions = Options & { readonly flags?: string; readonly start?: number; readonly end?: number };
 type Done = (error?: Error | null) => void;
 
-/** The most that `ctx.fs` takes in one write. */
+/** The write limit of `ctx.fs`. */
 const PIECE_BYTES = 1024 * 1024;
 
 /** Reads the whole file at once. */
@@ -57,7 +57,7 @@ class FileWriteStream extends Writable {
     if (this.writable) this.end();
   }
 
-  /** An error that nobody listens for fails the call, not the plugin's process. */
+  /** An unhandled error event fails the call, not the plugin's process. */
   override emit(event: string | symbol, ...args: unknown[]): boolean {
     const emit = (): boolean => super.emit(event, ...args);
     return findCall()?.emit(emit) ?? emit();

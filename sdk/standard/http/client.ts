@@ -1,4 +1,4 @@
-// What `node:http` and `node:https` have in common.
+// Shared implementation of `node:http` and `node:https`.
 
 import { unavailable } from "../errors.ts";
 import { requestTarget } from "./options.ts";

@@ -1,4 +1,4 @@
-// HTTP header fields, between Node's forms and the host's.
+// Converts HTTP headers between Node's formats and the host's.
 
 import type { HeaderPairs } from "../../mod.ts";
 import { systemError } from "../errors.ts";

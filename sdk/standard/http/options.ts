@@ -1,4 +1,4 @@
-// The arguments of `http.request`, in any of their forms.
+// Normalizes the overloaded arguments of `http.request`.
 
 import { Buffer } from "node:buffer";
 import type { TlsOptions } from "../../mod.ts";
@@ -35,7 +35,7 @@ export interface RequestTarget {
   readonly socketPath: string | undefined;
   readonly timeoutMs: number | undefined;
   readonly signal: AbortSignal | undefined;
-  /** The caller's own way to a raw connection, for an upgrade. */
+  /** The caller's `createConnection`, for an upgrade. */
   readonly connect: () => unknown;
 }
 

@@ -18,7 +18,7 @@ const SWITCHING_PROTOCOLS = 101;
 
 type Done = (error?: Error | null) => void;
 
-/** Stands for the host's connection: libraries set timeouts on `request.socket`, and destroy it to abort. */
+/** A stub for the host's connection: libraries set timeouts on `request.socket`, and destroy it to abort. */
 class RequestSocket extends Socket {
   readonly #request: ClientRequest;
 

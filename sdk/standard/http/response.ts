@@ -6,7 +6,6 @@ import type { HttpResponse } from "../../mod.ts";
 import type { Call } from "../call.ts";
 import { headerObject } from "./headers.ts";
 
-/** What a response needs of its request. */
 export interface Exchange {
   readonly socket: unknown;
   setTimeout(timeoutMs: number, listener?: () => void): unknown;

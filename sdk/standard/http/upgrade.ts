@@ -8,11 +8,11 @@ import type { Socket } from "../net/socket.ts";
 const MAX_HEAD_BYTES = 64 * 1024;
 
 export interface UpgradeResponse extends HttpResponse {
-  /** What arrived behind the head. */
+  /** Bytes received after the head. */
   readonly rest: Buffer;
 }
 
-/** The head of a response; undefined while it is incomplete. Throws if it is none. The body is not read. */
+/** Undefined while the head is incomplete. Throws for an invalid one. The body is not read. */
 export function parseResponseHead(received: Buffer): UpgradeResponse | undefined {
   const end = received.indexOf("\r\n\r\n");
   if (end < 0 && received.length <= MAX_HEAD_BYTES) return undefined;
@@ -28,7 +28,7 @@ export function parseResponseHead(received: Buffer): UpgradeResponse | undefined
   return { status: Number(status), statusText, headers, rest: received.subarray(end + 4), read: noBody, close: noBody };
 }
 
-/** Sends the request, and resolves with the head of the response. The socket is paused behind it. */
+/** Sends the request, and resolves with the head of the response. The socket is paused after it. */
 export function requestUpgrade(socket: Socket, requestLine: string, headers: HeaderPairs): Promise<UpgradeResponse> {
   return new Promise((resolve, reject) => {
     let received = Buffer.alloc(0);

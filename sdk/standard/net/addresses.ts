@@ -1,4 +1,4 @@
-// IP addresses as `node:net` recognises them.
+// IP address tests of `node:net`.
 
 const OCTET = "(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)";
 const IPV4 = new RegExp(`^(${OCTET}\\.){3}${OCTET}$`);

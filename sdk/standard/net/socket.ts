@@ -56,7 +56,7 @@ export class Socket extends Duplex {
   timeout: number | undefined;
   #call: Call | undefined;
   #channel: Channel | undefined;
-  /** What waits for the connection. */
+  /** Callbacks that wait for the connection. */
   #waiting: ((channel: Channel) => void)[] = [];
   readonly #idle = new IdleTimer(() => this.emit("timeout"));
 
@@ -81,7 +81,7 @@ export class Socket extends Duplex {
     return this.open(call, opening, path ? { address: path } : { address: host, port });
   }
 
-  /** Takes the connection when it stands. `details` describe the peer in an error. */
+  /** Adopts the connection once it is established. `details` describe the peer in an error. */
   open(call: Call, opening: Promise<Connection | Channel>, details: object = {}): this {
     this.#call = call;
     this.connecting = true;
@@ -94,7 +94,7 @@ export class Socket extends Duplex {
     return this;
   }
 
-  /** Becomes the reader of a connection that stands. */
+  /** Becomes the reader of an established connection. */
   adopt(call: Call, opened: Connection | Channel): void {
     const channel = "connection" in opened ? opened : { call, connection: opened, reader: this, reading: false };
     channel.reader = this;
@@ -185,7 +185,7 @@ export class Socket extends Duplex {
 
   override _final(done: Done): void {
     if (this.#call === undefined) done();
-    // A peer that has closed already has nothing more to learn.
+    // Fails harmlessly if the peer has already closed.
     else this.#send((connection) => connection.end().catch(() => undefined), done);
   }
 

@@ -1,4 +1,4 @@
-// Node's TLS options in the form that the host takes.
+// Converts Node's TLS options for the host.
 
 import type { TlsOptions } from "../../mod.ts";
 import { unsupported } from "../errors.ts";
@@ -15,7 +15,7 @@ export interface NodeTlsOptions {
   readonly servername?: string | null;
   readonly rejectUnauthorized?: boolean;
   readonly ALPNProtocols?: unknown;
-  /** Of `createSecureContext`. */
+  /** From `createSecureContext`. */
   readonly secureContext?: { readonly context: NodeTlsOptions };
 }
 

@@ -30,7 +30,7 @@ type Rest = readonly (readonly string[] | Options | Callback | null | undefined)
 /** Node's default. */
 const MAX_BUFFER_BYTES = 1024 * 1024;
 
-/** Each of arguments, options and callback may be left out. */
+/** Arguments, options and callback are all optional. */
 function sort(rest: Rest) {
   const args = rest.find((one): one is readonly string[] => Array.isArray(one)) ?? [];
   const options = rest.find((one): one is Options => typeof one === "object" && one !== null && !Array.isArray(one));
@@ -97,7 +97,7 @@ function collect(child: Child, options: Options, callback: Callback | undefined)
   });
 }
 
-/** Adds what `util.promisify` makes of the function. */
+/** Adds the custom `util.promisify` form. */
 function promisifiable(start: (program: string, ...rest: Rest) => Child) {
   const promisified = (program: string, ...rest: Rest) => {
     let callback: Callback | undefined;

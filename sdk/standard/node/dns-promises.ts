@@ -9,7 +9,7 @@ export async function resolve(name: string): Promise<never> {
   throw systemError("ENOTIMP", `DNS queries are not available to plugins (${name}). ${INSTEAD}`, { hostname: name });
 }
 
-/** Answers for an address only. */
+/** Succeeds only for an IP address. */
 export async function lookup(name: string, options?: unknown): Promise<unknown> {
   const family = isIP(name);
   if (family === 0) return await resolve(name);

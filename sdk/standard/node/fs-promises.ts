@@ -15,7 +15,6 @@ type Mode = number | string;
 type Chunk = string | ArrayBufferView;
 type Data = Chunk | Iterable<Chunk> | AsyncIterable<Chunk>;
 
-/** The options of all functions together. */
 export interface Options {
   readonly encoding?: BufferEncoding | null | undefined;
   readonly flag?: string | undefined;
@@ -149,7 +148,7 @@ export async function mkdtemp(prefix: string): Promise<string> {
   return path;
 }
 
-/** A missing file is no error: to notice it would need the permission to read. */
+/** A missing file is no error: detecting it would need read permission. */
 export function unlink(path: PathLike): Promise<void> {
   return change("unlink", path, (files, absolute) => files.remove(absolute));
 }

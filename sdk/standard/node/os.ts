@@ -26,7 +26,7 @@ export const userInfo = () => ({ username: "nobody", uid: 65_534, gid: 65_534, h
 export const availableParallelism = (): number => 1;
 export const cpus = (): never[] => [];
 
-// A made-up measurement would lead a monitor to a wrong result.
+// An invented measurement would mislead a monitor.
 export const networkInterfaces = unavailable("os.networkInterfaces", "Run `ip -json address`.");
 export const loadavg = unavailable("os.loadavg", "Read /proc/loadavg.");
 export const uptime = unavailable("os.uptime", "Read /proc/uptime.");

@@ -13,7 +13,7 @@ export function inCall(callback: Callback, args: readonly unknown[] = []): () =>
   return call === undefined ? run : () => call.guard(run);
 }
 
-/** Timers whose number somebody asked for, by which they can be cleared. */
+/** Timers that were converted to a number, by which they can be cleared. */
 const numbered = new Map<number, Timeout>();
 let lastNumber = 0;
 
@@ -35,7 +35,7 @@ class Timeout {
     this.refresh();
   }
 
-  /** Starts the delay again, as part of the call that asks: libraries keep one timer for all their work. */
+  /** Restarts the delay within the current call: libraries keep one timer for all their work. */
   refresh(): this {
     this.#disarm?.();
     const call = findCall();
@@ -117,7 +117,6 @@ export function queueMicrotask(callback: Callback): void {
   realGlobal.queueMicrotask(inCall(callback));
 }
 
-/** What `util.promisify` makes of the timers. */
 const PROMISIFIED = Symbol.for("nodejs.util.promisify.custom");
 Object.assign(setTimeout, {
   [PROMISIFIED]: (delayMs?: number, value?: unknown) => new Promise((resolve) => setTimeout(resolve, delayMs, value)),

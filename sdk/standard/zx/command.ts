@@ -1,4 +1,4 @@
-// One command of `$`: zx's own ProcessPromise, with every way to a process or a file led over `ctx`.
+// One command of `$`: zx's own ProcessPromise, with all access to processes and files routed through `ctx`.
 
 import { Buffer } from "node:buffer";
 import { Writable } from "node:stream";
@@ -12,7 +12,7 @@ import { type Fragment, invalidCommand } from "../commands/parse.ts";
 import { type Failure, failureOfError, failureOfExit, markFailure } from "./failure.ts";
 import type { Settings } from "./settings.ts";
 
-/** What zx begins a script with. */
+/** zx's default script prefix. */
 const STRICT_MODE = "set -euo pipefail; ";
 
 /** zx keeps all output in memory, and a plugin that exceeds its memory limit loses all its calls. */
@@ -21,19 +21,18 @@ const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
 /** What a shell reports for a program that it cannot find. */
 const NOT_FOUND_EXIT_CODE = 127;
 
-/** What `$` uses of a context. */
 export interface DollarContext extends Launcher {
   readonly log: Log;
   readonly fs: Pick<FileWriter, "writeBytes">;
 }
 
-/** Where commands run. `fail` fails the call, whatever the plugin catches. */
+/** `fail` fails the call, whatever the plugin catches. */
 export interface Scope {
   readonly context: DollarContext;
   fail(error: unknown): void;
 }
 
-/** A tagged template, and where the author wrote it. */
+/** A tagged template and its call site. */
 export interface Template {
   readonly pieces: readonly (string | undefined)[];
   readonly values: readonly unknown[];
@@ -268,7 +267,7 @@ class Execution {
   }
 }
 
-/** The stack of whoever called `callee`. */
+/** The stack trace of the caller of `callee`. */
 export function originOf(callee: (...args: never[]) => unknown): { readonly stack?: string } {
   const origin = {};
   Error.captureStackTrace(origin, callee);

@@ -1,4 +1,4 @@
-// What a plugin gets for `import ... from "zx/core"`: zx's exports, with those that act bound to the running call.
+// `zx/core` for plugins: zx's exports, with the effectful ones bound to the running call.
 
 import { resolve } from "node:path";
 import { currentCall } from "../call.ts";

@@ -5,7 +5,7 @@ import { invalidCommand } from "../commands/parse.ts";
 import { type DollarContext, originOf, type Scope, startCommand } from "./command.ts";
 import { currentSettings, isEffective, type Settings, synchronousCommands } from "./settings.ts";
 
-/** `findScope` is asked for each command. `owner`: see currentSettings. `preset`: the options of `$({ ... })`. */
+/** `findScope` is called for each command. `owner`: see currentSettings. `preset`: the options of `$({ ... })`. */
 export function bindDollar(findScope: () => Scope, owner?: object, preset: Settings = {}): Dollar {
   function dollar(pieces: TemplateStringsArray, ...values: readonly CommandValue[]): Command;
   function dollar(options: CommandOptions): Dollar;

@@ -4,10 +4,8 @@ import type { ProcessOutput } from "zx/core";
 import type { AgentErrorCode } from "../../mod.ts";
 import { isAgentError } from "../../mod.ts";
 
-/** Of the end of a failed command's stderr, so many characters are quoted. */
 const QUOTED_CHARACTERS = 400;
 
-/** Why a command failed. */
 export interface Failure {
   readonly code: AgentErrorCode;
   readonly message: string;
@@ -32,7 +30,7 @@ export function failureOfExit(output: ProcessOutput, program: string): Failure {
   return { code: "generic", message: `${program} ${how}${quoted === "" ? "." : `: ${quoted}`}` };
 }
 
-/** `origin`: an error made where the author wrote the command. */
+/** `origin`: the stack trace of the command's call site. */
 export function markFailure(output: Error, failure: Failure, origin: { readonly stack?: string }): void {
   const frames = (origin.stack ?? "").split("\n").filter((line) => /^\s+at /.test(line));
   const stack = [`AgentError: ${failure.message}`, ...frames].join("\n");

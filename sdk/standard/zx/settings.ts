@@ -5,7 +5,7 @@ import type { CommandOptions } from "../../dollar.ts";
 import { findCall } from "../call.ts";
 import { unsupported } from "../errors.ts";
 
-/** Besides the documented options, zx's others that apply to plugins. */
+/** The documented options, and zx's others that apply to plugins. */
 export interface Settings extends CommandOptions {
   stdio?: unknown;
   killSignal?: string | undefined;
@@ -23,7 +23,7 @@ function copy(settings: Settings): Settings {
   return { ...settings, env: { ...settings.env } };
 }
 
-/** The settings in force. `context`: whose they are where no call is bound, as in a plain test. */
+/** The current settings. `context`: their owner if no call is bound, as in a plain test. */
 export function currentSettings(context?: object): Settings {
   const call = findCall();
   const block = ofBlock.getStore();

@@ -1,4 +1,5 @@
-// What an instance does while its server does not run: it waits, rewinds or copies. Each is the instance's daemon, so no operation waits for it.
+// Background jobs of a PostgreSQL instance whose server is down: waiting, rewinding and copying. Each runs as the instance's daemon, so no operation blocks on
+// it.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { isAccepted, SCORES } from "../replication/election.ts";
@@ -26,11 +27,11 @@ import { ensureCheckpoint, slotsSql } from "./upstream.ts";
 const JOBS = ["waiting", "rewinding", "copying"] as const;
 type Job = (typeof JOBS)[number];
 
-/** State keys. `job` has the boot id too, since no job survives a reboot. `replace`: the data is to be replaced by a copy. */
+/** State keys. `job` includes the boot id, since no job survives a reboot. `replace`: the data is to be replaced by a copy. */
 const KEYS = { job: "job", replace: "replace", plan: "copy-plan", retry: "retry-at", problem: "problem" } as const;
-/** The state key that marks a copy which has not streamed yet. If it cannot start, another copy would not help. */
+/** State key for a copy that has not streamed yet. If it cannot start, another copy would not help. */
 export const UNPROVEN = "unproven-copy";
-/** The state key that marks a server which was started again after a failed replay, with the options of that start. */
+/** State key for a server that was restarted after a failed replay. Its value is the options of that start. */
 const RESTARTED = "restarted";
 export const RECOVERING: ResourceReport = {
   state: "running",
@@ -55,7 +56,7 @@ export async function clearJob({ state }: Ctx): Promise<void> {
   for (const key of [KEYS.job, KEYS.retry]) if ((await state.get(key)) !== undefined) await state.remove(key);
 }
 
-/** Ends what runs, and begins a job. The job is noted first, so that the instance never seems to have stopped. */
+/** Stops whatever runs and starts a job. The job is recorded first, so that the instance never appears stopped. */
 async function begin(ctx: Ctx, job: Job, program: string, words: readonly string[]): Promise<void> {
   await ctx.promotionScore(SCORES.never);
   await ctx.state.set(KEYS.job, `${job} ${await bootId(ctx)}`);
@@ -91,7 +92,7 @@ export async function waitAsForeign(ctx: Ctx): Promise<ResourceReport> {
   );
 }
 
-/** Has the data replaced by a copy of the primary's. */
+/** Schedules a full copy from the primary. */
 export async function replaceData(ctx: Ctx, why: string): Promise<ResourceReport> {
   ctx.log.warn(`Copying all data again: ${why}`);
   await ctx.state.set(KEYS.replace, "yes");
@@ -99,19 +100,19 @@ export async function replaceData(ctx: Ctx, why: string): Promise<ResourceReport
   return await wait(ctx, `The data is about to be copied again: ${why}`);
 }
 
-/** The operator's action. A standby that runs is not given up for a copy that cannot be made. */
+/** The operator action. A running standby is not given up unless the copy is possible. */
 export async function reinit(ctx: Ctx, primary: string): Promise<void> {
   if ((await currentJob(ctx)) === undefined) await planCopy(ctx, primary);
   await replaceData(ctx, "an operator asked for it.");
 }
 
-/** Repairs a standby that has ended because it cannot replay its WAL: by another start, or else by a copy. Undefined for any other end. */
+/** Repairs a standby that exited because it cannot replay its WAL: by a restart, or else by a copy. Undefined for any other exit. */
 export async function repairIfBroken(ctx: Ctx, ended = ""): Promise<ResourceReport | undefined> {
   if (!/due to startup process failure/.test(ended) || !(await isStandby(ctx))) return undefined;
   for (const path of [ctx.params.dataDirectory, ...(await linkedPaths(ctx)).values()])
     if ((await freeBytes(ctx, [path])) < MIB) return undefined;
   const raised = await raisedLimits(ctx);
-  // PostgreSQL can panic when it drops half a record at a change of timeline, and then starts well.
+  // PostgreSQL can panic when it drops a partial record at a timeline switch, and then restarts cleanly.
   if (JSON.stringify(raised) !== (await ctx.state.get(RESTARTED))) {
     const how = raised.length === 0 ? "" : ` with ${raised.join(" ")}, since it cannot have less than its primary had`;
     ctx.log.warn(`Starting the standby again${how}. ${ended}`);
@@ -124,7 +125,7 @@ export async function repairIfBroken(ctx: Ctx, ended = ""): Promise<ResourceRepo
   return await replaceData(ctx, `the standby cannot replay its WAL. ${ended}`);
 }
 
-/** Takes back what only this copy has. pg_rewind writes standby.signal when it has finished. */
+/** Discards the WAL that only this copy has. pg_rewind writes standby.signal when it has finished. */
 export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceReport> {
   const { binaries, dataDirectory, user } = ctx.params;
   await ensureCheckpoint(ctx, primary);
@@ -155,7 +156,7 @@ async function currentPlan({ state }: Ctx): Promise<CopyPlan | undefined> {
   return matches(CopyPlan, plan) ? plan : undefined;
 }
 
-/** pg_basebackup names the manifest last, after its fsync. */
+/** pg_basebackup renames the manifest last, after its fsync. */
 async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<void> {
   const plan = await currentPlan(ctx);
   const isComplete = async ({ data }: CopyPlan) =>
@@ -171,7 +172,6 @@ async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<void> {
   for (const key of [HALF_COPIED, KEYS.replace, KEYS.plan]) await ctx.state.remove(key);
 }
 
-/** Reports on a job, and changes nothing. */
 export async function progress(ctx: Ctx, job: Job): Promise<ResourceReport> {
   await ctx.schedule.recheck(RECHECK_MS);
   if (job === "waiting")
@@ -189,7 +189,7 @@ export async function progress(ctx: Ctx, job: Job): Promise<ResourceReport> {
   return { state: "running", detail: `copying, ${percent}%`, degraded, figures: { copiedBytes } };
 }
 
-/** Starts the server if the data allows it; resolves with undefined then. Otherwise it copies, or waits and says for what. */
+/** Starts the server if the data allows it, and then resolves with undefined. Otherwise it starts a copy, or waits and reports why. */
 export async function bringUp(ctx: Ctx, restartWith?: readonly string[]): Promise<ResourceReport | undefined> {
   const primary = primaryOf(await readPeers(ctx));
   const record = await readRecord(ctx.record);
@@ -234,7 +234,7 @@ async function copyFailed(ctx: Ctx, error: unknown): Promise<ResourceReport> {
   return await retryLater(ctx, `The copy of the primary failed, and is retried: ${error.message}`);
 }
 
-/** Takes the next step of a job. Resolves with undefined when the server has been started. */
+/** Advances a job. Resolves with undefined once the server has been started. */
 export async function advance(ctx: Ctx, job: Job): Promise<ResourceReport | undefined> {
   const { identity, ended } = await ctx.daemon.adopt();
   if (job !== "waiting" && identity !== undefined) return await progress(ctx, job);

@@ -1,23 +1,23 @@
-// The data directory as it lies on the disk: its control file and its free space.
+// Reads the control file and the free space of a PostgreSQL data directory.
 
 import type { Ctx } from "./parameters.ts";
 import { ENGLISH } from "./server.ts";
 
-/** The state key that marks data in the middle of a rewind: it is no database. */
+/** State key for data in the middle of a rewind, which is not a valid database. */
 export const HALF_COPIED = "half-copied";
 
 export interface Control {
   readonly database: string;
-  /** It was a primary, and has stopped cleanly. */
+  /** It was a primary and shut down cleanly. */
   readonly isShutDown: boolean;
   readonly checkpoint: { readonly history: string; readonly offset: number };
   /** How far a standby has to replay before it is consistent. */
   readonly needed: { readonly history: string; readonly offset: number };
-  /** The primary's values of the settings that may not be lower on a standby, by name. */
+  /** The primary's values of the settings that must not be lower on a standby. */
   readonly limits: ReadonlyMap<string, number>;
 }
 
-/** The names of those settings, and their labels in the control file. */
+/** Those settings, with their labels in the control file. */
 const LIMITS = {
   max_connections: "max_connections",
   max_worker_processes: "max_worker_processes",
@@ -59,7 +59,7 @@ export async function readControl({ params, run }: Ctx): Promise<Control> {
   };
 }
 
-/** Of the fullest of these directories' disks; by default those of the data and the WAL. */
+/** The minimum over these directories' disks. Default: those of the data and the WAL. */
 export async function freeBytes({ params, run }: Ctx, directories?: readonly string[]): Promise<number> {
   const { dataDirectory, user } = params;
   const words = ["--output=avail", "-B1", ...(directories ?? [dataDirectory, `${dataDirectory}/pg_wal`])];

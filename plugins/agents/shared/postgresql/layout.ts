@@ -1,4 +1,5 @@
-// The directories of one database: its data, its WAL and its tablespaces. A copy is made beside each of them, and takes their places when it is complete.
+// Plans and installs a copy of a database's directories: data, WAL and tablespaces. Each is staged next to its target, and renamed into place when the copy is
+// complete.
 
 import { AgentError, type Static, Type } from "systole/sdk";
 import { matches, parseJson } from "../replication/json.ts";
@@ -12,9 +13,8 @@ const MIB = 1024 * 1024;
 const ROOM_FACTOR = 1.1;
 
 const Directory = Type.Object({
-  /** The symbolic link to it, relative to the data directory; empty for that itself. */
+  /** Its symbolic link, relative to the data directory; empty for the data directory itself. */
   link: Type.String(),
-  /** As it was configured. */
   location: Type.String(),
   bytes: Type.Number(),
   /** `location` without symbolic links. */
@@ -57,7 +57,7 @@ async function realPath(ctx: Ctx, path: string): Promise<string> {
   return (await lines(ctx, "realpath", "-m", path))[0] ?? path;
 }
 
-/** Where the WAL and the tablespaces of the data on this node are, by their links. */
+/** Maps the links for the WAL and the tablespaces on this node to their targets. */
 export async function linkedPaths(ctx: Ctx): Promise<ReadonlyMap<string, string>> {
   const data = await realPath(ctx, ctx.params.dataDirectory);
   const links = [WAL, ...(await entriesOf(ctx, `${data}/pg_tblspc`)).map((oid) => `pg_tblspc/${oid}`)];
@@ -69,7 +69,7 @@ export async function linkedPaths(ctx: Ctx): Promise<ReadonlyMap<string, string>
   return paths;
 }
 
-/** The location of a tablespace that is absent or empty, as on a disk that is not mounted. PostgreSQL would start without its tables. */
+/** Finds a tablespace that is missing or empty, as on an unmounted disk. PostgreSQL would start without its tables. */
 export async function missingTablespace({ params, run }: Ctx): Promise<string | undefined> {
   const tests = ["-mindepth", "1", "-maxdepth", "1", "(", "-type", "l", "-o", "-empty", ")"];
   const words = ["-L", `${params.dataDirectory}/pg_tblspc`, ...tests];
@@ -78,7 +78,6 @@ export async function missingTablespace({ params, run }: Ctx): Promise<string | 
   return link === "" ? undefined : (await run("realpath", ["-m", link], { user: params.user })).stdout.trim();
 }
 
-/** Why a directory cannot be replaced by renaming. */
 async function renameProblem(ctx: Ctx, path: string): Promise<string | undefined> {
   if (await succeeds(ctx, "mountpoint", "-q", path)) return `${path} is a mount point. Use a directory below it.`;
   if (await succeeds(ctx, "test", "-w", parentOf(path))) return undefined;
@@ -121,7 +120,7 @@ async function checkRoom(ctx: Ctx, directories: readonly Directory[]): Promise<v
   }
 }
 
-/** Finds the place for each directory of the primary, or rejects with what is in the way. It removes nothing but an unfinished copy. */
+/** Chooses a place for each directory of the primary, or rejects with the obstacle. It removes only an unfinished copy. */
 export async function planCopy(ctx: Ctx, primary: string): Promise<CopyPlan> {
   const { dataDirectory, walDirectory } = ctx.params;
   const tablespaces = parseJson(await sql(ctx, TABLESPACES, primary));
@@ -146,7 +145,7 @@ export async function planCopy(ctx: Ctx, primary: string): Promise<CopyPlan> {
   return { data, linked };
 }
 
-/** The options that make pg_basebackup follow the plan. */
+/** The options of pg_basebackup for the plan. */
 export function copyOptions({ data, linked }: CopyPlan): readonly string[] {
   const escaped = (path: string): string => path.replaceAll("=", "\\=");
   const mappings = linked.map(({ link, location, target }) =>
@@ -162,7 +161,7 @@ async function setAside(ctx: Ctx, path: string, suffix: string): Promise<void> {
   ctx.log.warn(`The replaced data is kept in ${path}${suffix}. Delete it when you do not need it.`);
 }
 
-/** Puts a complete copy in place. The data directory leaves first and arrives last, so a crash leaves no mixture that could start. */
+/** Moves a complete copy into place. The data directory leaves first and arrives last, so a crash leaves no mixture that could start. */
 export async function installCopy(ctx: Ctx, { data, linked }: CopyPlan): Promise<void> {
   const suffix = `.kept-${new Date().toISOString().replace(/[-:]|\.\d+/g, "")}`;
   const oldLinks = await linkedPaths(ctx);

@@ -1,4 +1,4 @@
-// The parameters and permissions of the PostgreSQL agent.
+// Parameters and permissions of the PostgreSQL agent.
 
 import { type Context, Duration, Type } from "systole/sdk";
 import { addressParameter, lossParameter } from "../replication/parameters.ts";

@@ -1,4 +1,4 @@
-// The primary: its promotion, its monitor and its end.
+// Promotes, monitors and shuts down a PostgreSQL primary.
 
 import { AgentError, type ResourceReport, type ResourceState } from "systole/sdk";
 import { claimPrimary, SCORES } from "../replication/election.ts";
@@ -14,7 +14,7 @@ import { acksOf, CHECKPOINT, endServer, isStandby, positionOf, type Reading, rea
 import { reconfigure, synchronousSettings } from "./settings.ts";
 import { dropSlotsBeyond, slotsSql } from "./upstream.ts";
 
-/** The WAL that slots may hold back for absent standbys, unless `max_slot_wal_keep_size` is set. */
+/** WAL that slots may retain for absent standbys, unless `max_slot_wal_keep_size` is set. */
 const SLOT_WAL_BOUND = "4GB";
 const FULL_BELOW_BYTES = 1024 * 1024;
 const POLL_MS = 10;
@@ -36,7 +36,7 @@ export async function measurePrimary(ctx: Ctx, reading: Reading): Promise<Measur
   return await measure(ctx, sampleOf(reading), async () => sampleOf(await read(ctx)));
 }
 
-/** An absent standby must not fill the primary's disk. It is copied again instead. */
+/** An absent standby must not fill the primary's disk. It gets a full copy instead. */
 async function releaseWal(ctx: Ctx, { heldBytes }: Reading): Promise<void> {
   if (heldBytes === 0) return;
   const roomBytes = await freeBytes(ctx, [`${ctx.params.dataDirectory}/pg_wal`]);
@@ -57,13 +57,13 @@ export async function watchPrimary(ctx: Ctx, reading: Reading): Promise<Resource
     const problem = `The disk of ${ctx.params.dataDirectory} is full`;
     return record.inSync.length > 0 ? { failed: problem } : { ...report, degraded: `${problem}. Make room.` };
   }
-  // Only now, when the record says so, may commits stop waiting.
+  // Commits may stop waiting only after the record says so.
   await applySettings(ctx, reading, record.inSync);
   await noteHighWater(ctx, { ...positionOf(reading), offset: reading.applied });
   return report;
 }
 
-/** Resolves with the new timeline and where it begins. */
+/** Resolves with the new timeline and its start offset. */
 async function untilPromoted(ctx: Ctx): Promise<{ readonly fork: number; readonly timeline: string }> {
   for (let waitedMs = 0; ; waitedMs += POLL_MS) {
     // A standby whose connection has just failed sleeps out wal_retrieve_retry_interval, even after it has seen the request.
@@ -86,7 +86,7 @@ export async function promote(ctx: Ctx, reading: Reading): Promise<void> {
   const acks = synchronous === undefined ? acksOf(reading.standbyNames) : Number(waitsFor(ctx, []));
   const last = await readRecord(ctx.record);
   const { history, followers, inSync, term } = await claimPrimary(ctx, positionOf(reading), { nextHistory, acks });
-  // PostgreSQL takes the first timeline without a history file. A lost primary may have used one that never arrived here.
+  // PostgreSQL takes the first timeline without a history file. A failed primary may have used one that never arrived here.
   for (let used = known + 1; historyOf(used) < history; used += 1)
     await ctx.run("touch", [`${dataDirectory}/pg_wal/${historyOf(used)}.history`], { user });
   // Without its slot, the old primary would need a full copy after a few checkpoints.
@@ -94,7 +94,7 @@ export async function promote(ctx: Ctx, reading: Reading): Promise<void> {
   const slots = slotsSql(expected.filter((node) => node !== ctx.node));
   await sql(ctx, slots).catch((error: unknown) => ctx.log.warn(`Slots are missing: ${String(error)}`));
   await sql(ctx, "SELECT pg_promote(false)");
-  // The standby may have received half a record, so the fork can lie before the position that was claimed.
+  // The standby may have received a partial record, so the fork can lie before the claimed position.
   const { fork, timeline } = await untilPromoted(ctx);
   await updateRecord(ctx.record, (record) => {
     if (record?.term !== term) throw new AgentError("generic", "Another node was promoted meanwhile.");
@@ -108,7 +108,7 @@ export async function promote(ctx: Ctx, reading: Reading): Promise<void> {
   await publish(ctx, { role: "primary" });
 }
 
-/** What this writes while clients are still served, the shutdown need not write. It only saves time, so it may fail. */
+/** Flushes data while clients are still served, to shorten the shutdown. It only saves time, so it may fail. */
 export async function checkpoint(ctx: Ctx): Promise<void> {
   // On a full disk it would crash the server.
   if ((await freeBytes(ctx)) < FULL_BELOW_BYTES) return;
@@ -117,7 +117,7 @@ export async function checkpoint(ctx: Ctx): Promise<void> {
   );
 }
 
-/** A shutdown waits for each connected standby, also for one that is cut off. That one can get the rest from the successor. */
+/** A shutdown waits for every connected standby, even an unreachable one. That one can get the rest from the new primary. */
 export async function disconnectSilentStandbys(ctx: Ctx, { last, caughtUp }: Measurement): Promise<void> {
   const nodes = (await ctx.cluster.nodes()).map(({ name }) => name);
   const silent = nodes.filter((node) => !caughtUp.includes(node) && last.links.some((link) => link.node === node));
@@ -126,9 +126,9 @@ export async function disconnectSilentStandbys(ctx: Ctx, { last, caughtUp }: Mea
   await sql(ctx, `SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE application_name IN (${names})`);
 }
 
-/** Ends the server. If it was the primary and stopped cleanly, its successor must have its last checkpoint. */
+/** Stops the server. After a clean shutdown of the primary, its successor must have its last checkpoint. */
 export async function shutDown(ctx: Ctx): Promise<void> {
-  // Data that lay here while no server ran may be from a backup, and says nothing of the primary's end.
+  // Without a running server the data may be from a backup, and says nothing about the end of the primary's WAL.
   const wasRunning = (await ctx.daemon.adopt()).identity !== undefined;
   await endServer(ctx);
   try {
@@ -136,7 +136,7 @@ export async function shutDown(ctx: Ctx): Promise<void> {
     const { isShutDown, checkpoint: last } = await readControl(ctx);
     if (isShutDown && !(await isStandby(ctx))) await closeRecord(ctx, last.history, last.offset + 1);
   } catch (error) {
-    // The server has ended, and a failed stop would fence the node.
+    // The server has stopped, and a failed stop would fence the node.
     ctx.log.warn(`The end of the WAL is not known: ${String(error)}`);
   }
 }

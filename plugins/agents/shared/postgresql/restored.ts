@@ -1,12 +1,12 @@
-// Notices a data directory that somebody has put back from a backup. However recent, it may lack commits that this node has acknowledged.
+// Detects a data directory that was restored from a backup. However recent, it may lack commits that this node has acknowledged.
 
 import type { Ctx } from "./parameters.ts";
 
-/** State keys: the inode and birth time of the control file, and the mark of a restore. */
+/** State keys: inode and birth time of the control file, and the restore marker. */
 const FILE = "control-file";
 const RESTORED = "restored";
 
-/** Before each start. */
+/** Called before each start. */
 export async function checkForRestore({ params, run, state }: Ctx): Promise<void> {
   const { stdout } = await run("stat", ["-c", "%i:%W", `${params.dataDirectory}/global/pg_control`], {
     user: params.user,
@@ -21,7 +21,7 @@ export async function isRestored({ state }: Ctx): Promise<boolean> {
   return (await state.get(RESTORED)) !== undefined;
 }
 
-/** The data is a new copy, has a target to catch up with, or was promoted. */
+/** Called when the data is a new copy, has a catch-up target, or was promoted. */
 export async function trustData(ctx: Ctx): Promise<void> {
   await checkForRestore(ctx);
   await ctx.state.remove(RESTORED);

@@ -1,4 +1,4 @@
-// One PostgreSQL server: its process, and what it reports over its local socket.
+// Starts, stops and queries the local PostgreSQL server.
 
 import { AgentError, type Static, Type } from "systole/sdk";
 import { noteRestart } from "../replication/contact.ts";
@@ -9,17 +9,17 @@ import type { Position } from "../replication/record.ts";
 import type { Ctx } from "./parameters.ts";
 import { endStrayServer } from "./stray.ts";
 
-/** A postmaster that accepts no connection for so long counts as hung. */
+/** A postmaster that accepts no connection for this long counts as hung. */
 const LOCAL_TIMEOUT_S = 10;
 /** For another node, and for a postmaster that has hung before. */
 const SHORT_TIMEOUT_S = 2;
-/** The state key that marks a hung postmaster: it would ignore a request to stop. */
+/** State key for a hung postmaster, which would ignore a stop request. */
 const HUNG = "hung";
-/** One that recovers from the crash of a child, as with a full disk, ignores that request too. */
+/** One that is recovering from a child's crash, as with a full disk, ignores it too. */
 const HUNG_SIGNS = /timeout expired|crash of another server process|is in recovery mode/;
-/** Instead of `killAfter`: a server that is known to hang would only delay the failover. */
+/** Replaces `killAfter`: waiting for a hung server would only delay the failover. */
 const HUNG_GRACE_MS = 3_000;
-/** So much of an operation's time may pass before the server is killed. */
+/** Share of the remaining time after which the server is killed. */
 const GRACE_SHARE = 0.8;
 
 const Reading = Type.Object({
@@ -28,18 +28,18 @@ const Reading = Type.Object({
   /** The timeline, as in the names of WAL files. */
   history: Type.String(),
   offset: Type.Number(),
-  /** What a crash cannot take back: whole records that were replayed, here or on a standby, or checkpointed. */
+  /** The crash-safe offset: whole records that were replayed, here or on a standby, or checkpointed. */
   applied: Type.Number(),
   /** A standby has read all of its own WAL, so `offset` is the end of it. */
   isSettled: Type.Boolean(),
   isStreaming: Type.Boolean(),
-  /** Since the primary's last message, while it streams. */
+  /** Time since the primary's last message, while streaming. */
   silenceMs: Type.Number(),
   /** `synchronous_standby_names`; empty if `synchronous_commit` does not wait for standbys. */
   standbyNames: Type.String(),
   isSlotWalUnbounded: Type.Boolean(),
   hasSlots: Type.Boolean(),
-  /** The most WAL that a primary's slot holds back for a standby that is not connected. */
+  /** The most WAL that a primary's slot retains for a disconnected standby. */
   heldBytes: Type.Number(),
   /** A standby receives WAL, but does not replay it. */
   isPaused: Type.Boolean(),
@@ -48,7 +48,7 @@ const Reading = Type.Object({
 export type Reading = Static<typeof Reading>;
 
 /**
- * A receiver says that it streams before the primary has agreed, so it has to have received something too.
+ * A receiver reports streaming before the primary has agreed, so it must also have received something.
  * A diverged standby confirms the end of its own WAL, so only what was sent to it counts.
  */
 const READING = `SELECT json_build_object('isPrimary', NOT r, 'database', (pg_control_system()).system_identifier::text,
@@ -73,15 +73,15 @@ const READING = `SELECT json_build_object('isPrimary', NOT r, 'database', (pg_co
 /** It must not outlast a monitor. */
 export const CHECKPOINT = "SET statement_timeout = '15s'; CHECKPOINT";
 
-/** Programs speak English, because their messages and labels are matched. */
+/** Messages and labels of the programs are parsed. */
 export const ENGLISH = { LC_ALL: "C" } as const;
 
-/** How to reach the server on another node, as libpq reads it. */
+/** The libpq connection string for the server on another node. */
 export function connectionTo({ params }: Ctx, node: string): string {
   return `host=${addressOf(params.addresses, node)} port=${params.port} user=${params.user} connect_timeout=${SHORT_TIMEOUT_S}`;
 }
 
-/** For a program that mostly reads. By the system's defaults, it would wait two hours for a primary that has lost power. */
+/** For a program that mostly reads. With the system's keepalive defaults, it would wait two hours for a dead primary. */
 export function lastingConnectionTo(ctx: Ctx, node: string): string {
   return `${connectionTo(ctx, node)} keepalives_idle=10 keepalives_interval=5 keepalives_count=4 tcp_user_timeout=30000`;
 }
@@ -134,7 +134,7 @@ export function positionOf({ database, history, offset }: Reading): Position {
   return { database, history, offset };
 }
 
-/** For how many standbys a value of `synchronous_standby_names` makes commits wait. */
+/** The number of standbys that commits wait for, by `synchronous_standby_names`. */
 export function acksOf(standbyNames: string): number {
   const [, count] = /^\s*(?:ANY|FIRST)?\s*(\d+)\s*\(/i.exec(standbyNames) ?? [];
   return count === undefined ? Number(standbyNames.trim() !== "") : Number(count);
@@ -148,7 +148,7 @@ export function configurationFile({ params }: Ctx, prefix: readonly string[], op
   return params.configuration === undefined ? [] : [...prefix, `${option}=${params.configuration}`];
 }
 
-/** Starts the server as a standby. It is not ready yet. `options`: further words of its command line. */
+/** Starts the server as a standby, without waiting for readiness. `options`: additional arguments. */
 export async function startStandby(ctx: Ctx, options: readonly string[]): Promise<void> {
   const { binaries, dataDirectory, port, user } = ctx.params;
   await ctx.run("touch", [`${dataDirectory}/standby.signal`], { user });

@@ -1,10 +1,10 @@
-// The settings that the agent manages, in postgresql.auto.conf. It edits the file, because a server that is stopped or recovering takes no ALTER SYSTEM.
+// Manages the agent's settings in postgresql.auto.conf. It edits the file, because a stopped or recovering server accepts no ALTER SYSTEM.
 
 import { readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { configurationFile, connectionTo } from "./server.ts";
 
-/** Both ends notice a dead connection after this time; a primary that stops waits as long for a standby that is cut off. */
+/** Both ends detect a dead connection after this time. A stopping primary waits as long for an unreachable standby. */
 const LINK_TIMEOUT = "15s";
 /** A name in `synchronous_standby_names` that no standby has. It marks the value as the agent's. */
 const MARK = "systole_managed";
@@ -42,12 +42,12 @@ export async function configure(ctx: Ctx, settings: Settings): Promise<boolean> 
   return true;
 }
 
-/** The same for a server that runs. */
+/** Also reloads the running server. */
 export async function reconfigure(ctx: Ctx, settings: Settings): Promise<void> {
   if (await configure(ctx, settings)) await ctx.daemon.signal("SIGHUP");
 }
 
-/** Options that raise the settings which are lower than the primary's: no standby starts with those, and every start is a standby's. */
+/** Options that raise settings to the primary's values. A standby refuses to start with lower ones, and every instance starts as a standby. */
 export async function raisedLimits(ctx: Ctx): Promise<readonly string[]> {
   const { binaries, dataDirectory, user } = ctx.params;
   const options: string[] = [];
@@ -67,7 +67,7 @@ export function slotOf(node: string): string {
   );
 }
 
-/** To follow the server on that node, or nobody. */
+/** Settings for following the server on that node, or none. */
 export function upstreamSettings(ctx: Ctx, node: string | undefined, hasSlot: boolean): Settings {
   const options = `application_name=${ctx.node} options=-cwal_sender_timeout=${LINK_TIMEOUT}`;
   return {
@@ -78,7 +78,7 @@ export function upstreamSettings(ctx: Ctx, node: string | undefined, hasSlot: bo
   };
 }
 
-/** With `waits`, commits wait for any one node. The list never follows their health, so no commit can slip through a change of it. */
+/** With `waits`, commits wait for any one node. The list does not track node health, so no commit can slip through while it changes. */
 export async function synchronousSettings(ctx: Ctx, waits: boolean): Promise<Settings> {
   if (ctx.params.synchronous === undefined)
     return (await linesOf(ctx)).some((line) => line.includes(MARK)) ? { synchronous_standby_names: undefined } : {};

@@ -1,4 +1,4 @@
-// A standby whose server runs: it follows the primary and repairs its replication, or stands for election.
+// Monitors a running PostgreSQL standby: follows the primary and repairs replication, or stands for election.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { refusalAdvice } from "../replication/advice.ts";
@@ -34,9 +34,9 @@ const RECONNECT_MS = 2_000;
 const PAUSED =
   "Its replay of WAL is paused, by pg_wal_replay_pause() or by a setting that is lower than the primary's. To go on: SELECT pg_wal_replay_resume()";
 
-/** Resolves with whether it has only now begun to follow. */
+/** Resolves with whether the upstream has changed. */
 export async function follow(ctx: Ctx, { node, notice, legacy }: Peer): Promise<boolean> {
-  // A node that is away with its services running shows no attributes. Its slots are still there.
+  // A node that left with its services running has no attributes, but still has its slots.
   if (legacy === undefined && (await isConfigured(ctx, upstreamSettings(ctx, node, true)))) return false;
   const settings = upstreamSettings(ctx, node, notice !== undefined);
   if (await isConfigured(ctx, settings)) return false;
@@ -45,7 +45,7 @@ export async function follow(ctx: Ctx, { node, notice, legacy }: Peer): Promise<
   return true;
 }
 
-/** Begins the repair that a standby needs, or says why it does not stream. `received`: undefined until it takes connections. */
+/** Starts the repair that a standby needs, or returns why it does not stream. `received`: undefined until it accepts connections. */
 async function repair(ctx: Ctx, primary: Peer, own: Position, received?: number): Promise<ResourceReport | string> {
   const isReady = received !== undefined;
   try {
@@ -70,7 +70,7 @@ async function repair(ctx: Ctx, primary: Peer, own: Position, received?: number)
   }
 }
 
-/** A copy or a rewind that cannot become consistent, because its source was replaced by a primary with less WAL. */
+/** Repairs a copy or rewind that cannot become consistent, because its source was replaced by a primary with less WAL. */
 async function repairUnready(ctx: Ctx, primary: Peer): Promise<ResourceReport | undefined> {
   const { database, needed } = await readControl(ctx);
   if (needed.offset === 0 || needed.history === (await readRecord(ctx.record))?.history) return undefined;
@@ -78,7 +78,7 @@ async function repairUnready(ctx: Ctx, primary: Peer): Promise<ResourceReport | 
   return typeof outcome === "string" ? undefined : outcome;
 }
 
-/** Restored data counts again when it has what the primary has now. */
+/** Restored data is trusted again once it has the primary's current offset. */
 async function setTarget(ctx: Ctx, primary: Peer, own: Position): Promise<void> {
   const offset = await sql(ctx, "SELECT pg_current_wal_flush_lsn() - '0/0'", primary.node).catch(() => undefined);
   if (offset === undefined) return;
@@ -86,7 +86,7 @@ async function setTarget(ctx: Ctx, primary: Peer, own: Position): Promise<void> 
   await trustData(ctx);
 }
 
-/** Whether the record speaks of this data, or it makes no difference. */
+/** Whether the record describes this data, or that does not matter. */
 async function isVouchedFor(ctx: Ctx, own: Position): Promise<boolean> {
   const record = await readRecord(ctx.record);
   if (record === undefined || (await isAccepted(ctx, record))) return true;
@@ -94,7 +94,7 @@ async function isVouchedFor(ctx: Ctx, own: Position): Promise<boolean> {
   return !(await isRestored(ctx)) && !(await hasRegressed(ctx, own));
 }
 
-/** `reading`: undefined until the server takes connections. Only with `mayRepair` is data touched. */
+/** `reading`: undefined until the server accepts connections. Data is changed only with `mayRepair`. */
 export async function watchFollower(
   ctx: Ctx,
   reading: Reading | undefined,
@@ -104,7 +104,7 @@ export async function watchFollower(
   if (mayRepair && (await hasRivalData(ctx)) && isAdmitted(await readRecord(ctx.record), primary))
     return await replaceData(ctx, `this server was promoted by hand, and may have commits that ${primary.node} lacks.`);
   const isNew = await follow(ctx, primary);
-  // In maintenance no monitor follows the probe, as during an upgrade that changes the settings. So it reports what holds after the reconnect.
+  // In maintenance, as during an upgrade that changes the settings, no monitor follows the probe. So it reports the state after the reconnect.
   if (isNew && !mayRepair && reading?.isStreaming === true) {
     await ctx.sleep(RECONNECT_MS);
     return await watchFollower(ctx, await readIfReady(ctx), primary, mayRepair);
@@ -127,7 +127,7 @@ export async function watchFollower(
     const report = await reportFollower(ctx, primary);
     return reading.isPaused ? { ...report, degraded: PAUSED } : report;
   }
-  // A standby that is still in sync has probably lost the primary just now. Asking that would hold up the failover.
+  // A standby that is still in sync has probably just lost the primary. Querying that would delay the failover.
   const isInSync = (await readRecord(ctx.record))?.inSync.includes(ctx.node) === true;
   const outcome =
     mayRepair && !isInSync
@@ -136,7 +136,7 @@ export async function watchFollower(
   return typeof outcome === "string" ? await reportFollower(ctx, primary, outcome) : outcome;
 }
 
-/** While there is no primary. With `isImminent`, a promotion is about to begin. */
+/** Monitors a standby while there is no primary. `isImminent`: a promotion is about to begin. */
 export async function watchCandidate(
   ctx: Ctx,
   reading: Reading | undefined,

@@ -1,16 +1,16 @@
-// A server on this data that the cluster has not started, such as that of the distribution's unit. It may take writes beside the primary.
+// Detects and stops a server on this data that the cluster did not start, such as the distribution's unit. It could accept writes beside the primary.
 
 import type { Ctx } from "./parameters.ts";
 
-/** What postmaster.pid names while the instance has no server of its own. `reused`: another process has the pid of a server that crashed. */
+/** The process in postmaster.pid, while the instance has no server. `reused`: another process has the pid of a crashed server. */
 async function lockHolder({ fs, params, run }: Ctx): Promise<"server" | "reused" | "nobody"> {
   const { dataDirectory, user } = params;
-  // A stop has to succeed on a disk that cannot be read.
+  // A stop must succeed on an unreadable disk.
   const text = await fs.readText(`${dataDirectory}/postmaster.pid`).catch(() => undefined);
   // A negative pid is a single-user server: it has no clients, and pg_ctl cannot stop it.
   const [pid] = /^\d+/.exec(text ?? "") ?? [];
   if (pid === undefined) return "nobody";
-  // A server works in its data directory.
+  // A server's working directory is its data directory.
   const words = ["-L", "-c", "%d:%i", `/proc/${pid}/cwd`, dataDirectory];
   const { code, stdout } = await run("stat", words, { user, allowFailure: true });
   const [directory, data] = stdout.split("\n");
@@ -21,7 +21,7 @@ export async function hasStrayServer(ctx: Ctx): Promise<boolean> {
   return (await lockHolder(ctx)) === "server";
 }
 
-/** Leaves the data directory to the next server. Rejects if a stray one does not end. */
+/** Frees the data directory for the next server. Rejects if a stray one does not exit. */
 export async function endStrayServer(ctx: Ctx, graceMs: number): Promise<void> {
   const { binaries, dataDirectory, user } = ctx.params;
   const holder = await lockHolder(ctx);

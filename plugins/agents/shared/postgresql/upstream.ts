@@ -1,4 +1,4 @@
-// Why a standby does not stream, found by comparing its position with the primary's history and WAL.
+// Diagnoses why a standby does not stream, by comparing its position with the primary's history and WAL. Also manages replication slots.
 
 import { AgentError, Type } from "systole/sdk";
 import { matches, parseJson } from "../replication/json.ts";
@@ -28,19 +28,19 @@ const IS_CHECKPOINTED = `SELECT left(redo_wal_file, 8) = left(pg_walfile_name(pg
 /** `diverged-long-ago`: the primary has removed the WAL after the fork. pg_rewind would succeed, but its result could never become consistent. */
 export type Diagnosis = "foreign" | "diverged" | "diverged-long-ago" | "wal-removed" | "compatible";
 
-/** Where a timeline's way left each of its ancestors, the oldest first. */
+/** The fork points of a timeline's ancestors, oldest first. */
 function forksOf(forks: string): readonly Omit<Position, "database">[] {
   const lines = [...forks.matchAll(/^(\d+)\s+([0-9A-F]+\/[0-9A-F]+)/gm)];
   return lines.map(([, parent, lsn = ""]) => ({ history: historyOf(Number(parent)), offset: offsetOf(lsn) }));
 }
 
-/** Whether a position lies on the way to a timeline, by that timeline's history file. */
+/** Whether a position is in the ancestry of a timeline, according to its history file. */
 export function isAncestor({ history, offset }: Position, timeline: string, forks: string): boolean {
   if (history === timeline) return true;
   return forksOf(forks).some((fork) => fork.history === history && offset <= fork.offset);
 }
 
-/** `own`: as far as the standby has replayed. Rejects if the primary cannot be asked. */
+/** `own`: the standby's replay position. Rejects if the primary is unreachable. */
 export async function diagnose(ctx: Ctx, primary: string, own: Position): Promise<Diagnosis> {
   const upstream = parseJson(await sql(ctx, UPSTREAM, primary));
   if (!matches(Upstream, upstream)) throw new AgentError("generic", "it gave an unexpected answer");
@@ -52,14 +52,14 @@ export async function diagnose(ctx: Ctx, primary: string, own: Position): Promis
   return (fork?.offset ?? 0) < firstOffset ? "diverged-long-ago" : "diverged";
 }
 
-/** Until its first checkpoint, a new primary looks to pg_rewind as if nobody had been promoted. Rejects if that takes long; it goes on then. */
+/** pg_rewind does not see a promotion until the new primary's first checkpoint. Rejects if that takes long; the checkpoint then continues. */
 export async function ensureCheckpoint(ctx: Ctx, primary: string): Promise<void> {
   if ((await sql(ctx, IS_CHECKPOINTED, primary)) !== "t") await sql(ctx, CHECKPOINT, primary);
 }
 
 /**
- * Moves the primary on by one WAL segment, if it is before `offset`. A standby with half a record of the old timeline asks for the segment with the
- * rest, and notices the fork only when it gets that. A primary that is idle, or whose commits wait for this standby, would never get there.
+ * Advances the primary by one WAL segment, if it is before `offset`. A standby with a partial record of the old timeline requests the segment with the
+ * rest, and detects the fork only when it gets that. An idle primary, or one whose commits wait for this standby, would never get there.
  */
 export async function advanceWal(ctx: Ctx, primary: string, offset: number): Promise<void> {
   const isBehind = `pg_current_wal_flush_lsn() - '0/0' < ${offset}`;
@@ -75,10 +75,10 @@ export function slotsSql(nodes: readonly string[]): string {
 SELECT pg_create_physical_replication_slot(name, true) FROM unnest(${names}) name WHERE name NOT IN (SELECT slot_name FROM pg_replication_slots)`;
 }
 
-/** A standby's slots from its time as the primary would only hold its WAL back. */
+/** A standby's slots from its time as the primary would only retain WAL. */
 export const DROP_SLOTS = `SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE starts_with(slot_name, 'systole_') AND NOT active`;
 
-/** SQL that drops the unused slots which hold back more WAL than this. */
+/** SQL that drops the unused slots that retain more WAL than this. */
 export function dropSlotsBeyond(bytes: number): string {
   return `${DROP_SLOTS} AND pg_current_wal_flush_lsn() - restart_lsn > ${bytes}`;
 }

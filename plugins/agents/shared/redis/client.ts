@@ -1,4 +1,4 @@
-// One connection to a Redis server, in the protocol RESP 2.
+// Minimal Redis client (RESP 2).
 
 import { AgentError, type Tcp, type TcpPeer, type TcpSocket } from "systole/sdk";
 
@@ -24,7 +24,7 @@ function encode(command: Command): string {
   return `*${command.length}\r\n${words.join("")}`;
 }
 
-/** `count` replies from `start` on, once they are complete. Each character of `input` is one byte. */
+/** Decodes `count` replies from `start`; undefined while they are incomplete. Each character of `input` is one byte. */
 function decode(input: string, start: number, count: number): { replies: Reply[]; end: number } | undefined {
   const replies: Reply[] = [];
   let end = start;

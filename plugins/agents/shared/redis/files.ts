@@ -1,4 +1,4 @@
-// The files of a server that does not answer: its configuration, its log, and an append-only file that it cannot load.
+// Reads the configuration and the log of a Redis server that is down, and sets a damaged append-only file aside.
 
 import { AgentError } from "systole/sdk";
 import { isAdmitted, noteHighWater } from "../replication/follower.ts";
@@ -14,12 +14,11 @@ export async function configured({ fs, params }: Ctx, name: string): Promise<str
   return [...file.matchAll(new RegExp(`^\\s*${name}\\s+["']?(.*?)["']?\\s*$`, "gim"))].at(-1)?.[1];
 }
 
-/** The name under which replaced data is kept. */
 export function keptName(path: string, time: Date): string {
   return `${path}.kept-${time.toISOString().replace(/[-:]|\.\d+/g, "")}`;
 }
 
-/** The warnings with which the log file ends. A server that has one prints nothing. */
+/** The last warnings in the log file. A server with a log file prints nothing. */
 export async function lastWarnings(ctx: Ctx): Promise<string> {
   const file = await configured(ctx, "logfile");
   if (!file?.startsWith("/")) return "";
@@ -29,8 +28,8 @@ export async function lastWarnings(ctx: Ctx): Promise<string> {
 }
 
 /**
- * Sets a damaged append-only file aside if there is a primary to copy, and resolves with whether it did. `warnings`: how the last server ended.
- * A power cut can damage the file, and so does Redis 7.0 itself when its disk is full.
+ * Sets a damaged append-only file aside if there is a primary to copy, and resolves with whether it did. `warnings`: the last server's final log lines.
+ * A power loss can damage the file, and so does Redis 7.0 itself when its disk is full.
  */
 export async function setDamagedDataAside(ctx: Ctx, warnings: string): Promise<boolean> {
   const primary = DAMAGED.test(warnings) ? primaryOf(await readPeers(ctx)) : undefined;

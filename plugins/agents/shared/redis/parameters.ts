@@ -1,4 +1,4 @@
-// The parameters and permissions of the Redis agent.
+// Parameters and permissions of the Redis agent.
 
 import { type Context, Duration, Secret, Type } from "systole/sdk";
 import { addressParameter, lossParameter } from "../replication/parameters.ts";

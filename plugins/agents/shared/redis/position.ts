@@ -1,10 +1,9 @@
-// How far a copy of the data goes. Redis' replication id and offset say it while the server runs, but a restart from an append-only file loses them.
-// So the primary also keeps a marker in the data: a function library, which is replicated and persisted, and which is not a key.
+// Determines the replication position of a Redis server. Its replication id and offset are lost in a restart from an append-only file, so the primary also
+// keeps a marker in the data: a function library, which is replicated and persisted but is not a key.
 
 import type { Position, ReplicationRecord } from "../replication/record.ts";
 import type { Command } from "./client.ts";
 
-/** What a server says about its data. */
 export interface Data {
   readonly replicationId: string;
   /** 0 if the server has no replication state. */
@@ -13,7 +12,7 @@ export interface Data {
   readonly marker: Position | undefined;
 }
 
-/** The database of copies that release 5ee2072 has made, until the first promotion names it. */
+/** The database id of copies made by release 5ee2072, until the first promotion assigns one. */
 export const UNNAMED = "unnamed";
 
 export const READ_MARKER: Command = ["FUNCTION", "LIST", "LIBRARYNAME", "systole", "WITHCODE"];
@@ -38,7 +37,7 @@ export function historyAfter(earlier: readonly (string | undefined)[], replicati
   return historyName(Math.max(...earlier.map((name) => Number.parseInt(name || "0", 10))) + 1, replicationId);
 }
 
-/** Whether a history began beside the other or after it, so that the other cannot contain it. */
+/** Whether a history began in parallel with the other or after it, so that the other cannot contain it. */
 export function isOutside(history: string, other: string): boolean {
   return history !== other && Number.parseInt(history, 10) >= Number.parseInt(other, 10);
 }
@@ -57,7 +56,7 @@ function livePosition(data: Data, record: ReplicationRecord | undefined): Positi
   return { database: known.database, history: known.history, offset };
 }
 
-/** Of a primary, or of a replica that streams: an unknown replication id begins a history. */
+/** For a primary or a streaming replica. An unknown replication id begins a new history. */
 export function currentPosition(data: Data, record: ReplicationRecord | undefined): Position {
   const { marker, replicationId, offset } = data;
   const database = marker?.database ?? record?.database ?? replicationId;
@@ -66,7 +65,7 @@ export function currentPosition(data: Data, record: ReplicationRecord | undefine
 }
 
 /**
- * Of a server that is connected to no primary; undefined if it is empty. It may have more, never less.
+ * For a detached server; undefined if it is empty. The result is a lower bound.
  * `generation`: defined if this node is known to hold a copy without a marker.
  */
 export function restingPosition(
@@ -82,7 +81,7 @@ export function restingPosition(
   return { database: UNNAMED, history: historyName(generation, ""), offset: data.offset };
 }
 
-/** Of data that the cluster has never served. */
+/** For data that the cluster has never served. */
 export function unknownPosition({ replicationId, offset }: Data): Position {
   return { database: replicationId, history: historyName(0, replicationId), offset };
 }

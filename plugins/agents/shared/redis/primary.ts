@@ -1,4 +1,4 @@
-// The primary: its promotion, its monitor and its handover.
+// Promotes, monitors and demotes a Redis primary.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { claimPrimary, isPromotedByHand, noteRival, SCORES } from "../replication/election.ts";
@@ -22,11 +22,11 @@ import { noteMembership, type Reading, read, replicaOf } from "./server.ts";
 /** Short, since WAIT only prompts the replicas: the measurement afterwards waits for them. */
 const ACKNOWLEDGE_TIMEOUT_MS = 100;
 
-/** The nodes of the other instances, by the address under which the primary lists them. */
+/** Maps the addresses under which the primary lists its replicas to their nodes. */
 async function nodesByAddress(ctx: Ctx, { replicas }: Reading): Promise<ReadonlyMap<string, string>> {
   const nodes = new Map((await readPeers(ctx)).map(({ node }) => [addressOf(ctx.params.addresses, node), node]));
   if (replicas.every(({ address }) => nodes.has(address))) return nodes;
-  // A server that release 5ee2072 has started does not announce its host name.
+  // A server started by release 5ee2072 does not announce its host name.
   for (const [name, node] of [...nodes]) {
     if (/^[\d.]+$|:/.test(name) || replicas.some(({ address }) => address === name)) continue;
     const { stdout } = await ctx.run("getent", ["ahosts", name], { allowFailure: true });
@@ -51,7 +51,7 @@ export async function measurePrimary(ctx: Ctx, redis: Connection, reading: Readi
   return await measure(ctx, sampleOf(reading), async () => sampleOf(await read(redis)));
 }
 
-/** Each marker has a higher offset than the last, also while the server's own stands still. */
+/** Marker offsets increase strictly, even while the server's own offset does not change. */
 function nextMarker({ marker }: Reading, position: Position): Position {
   return {
     ...position,
@@ -59,15 +59,15 @@ function nextMarker({ marker }: Reading, position: Position): Position {
   };
 }
 
-/** The limits for which a server refuses writes, by the code of the error. */
+/** The limits that make a server refuse writes, by error code. */
 const WRITE_LIMITS = new Map([
   ["OOM", "maxmemory"],
   ["NOREPLICAS", "min-replicas-to-write"],
 ]);
 
 /**
- * Resolves with whether it was written: Redis 6 has no functions, and a full disk refuses every write. A limit is lifted for the marker, within the
- * one packet, so for no client. `before` and `after` go into that packet too.
+ * Resolves with whether the marker was written: Redis 6 has no functions, and a full disk refuses every write. A limit is lifted only within the marker's
+ * pipeline, so no client can exploit that. `before` and `after` join that pipeline.
  */
 async function storeMarker(
   redis: Connection,
@@ -114,7 +114,7 @@ export async function promote(ctx: Ctx, redis: Connection, before: Reading, own:
     database: own.database === UNNAMED ? now.replicationId : own.database,
     history: historyAfter([last, own.history], now.replicationId),
   };
-  // After a restart the offsets begin again, so those of the other copies say nothing about the new history.
+  // Offsets restart after a server restart, so those of the other copies say nothing about the new history.
   const isContinuous = before.hasBacklog && isHistoryOf(before, own.history) && before.offset === own.offset;
   const offset = isContinuous ? own.offset : now.offset;
   await updateRecord(ctx.record, (record) => {
@@ -134,19 +134,19 @@ export async function demote(ctx: Ctx, redis: Connection, reading: Reading): Pro
   const record = await readRecord(ctx.record);
   const isRecorded = record !== undefined && isHistoryOf(reading, record.history);
   if (!isRecorded && !(await isPromotedByHand(ctx, record)))
-    // Without quorum this fails, and the demotion must go on.
+    // This fails without quorum, and the demotion must continue.
     await watchPrimary(ctx, redis, reading).catch((error: unknown) => ctx.log.warn(String(error)));
   await stepDown(ctx, redis);
 }
 
-/** Before a promotion: a server that was made a primary by hand becomes a replica again, and is judged as one. */
+/** Before a promotion: a manually promoted server becomes a replica again, and is judged as one. */
 export async function undoManualPromotion(ctx: Ctx, redis: Connection, reading: Reading): Promise<Reading> {
   if (!reading.isPrimary || !(await isPromotedByHand(ctx, await readRecord(ctx.record)))) return reading;
   await stepDown(ctx, redis);
   return await read(redis);
 }
 
-/** Stops the writes, lets the replicas have the last ones, and records where they end. */
+/** Pauses writes, lets the replicas catch up, and records the final offset. */
 async function stepDown(ctx: Ctx, redis: Connection): Promise<void> {
   const pause: Command = ["CLIENT", "PAUSE", `${Math.ceil(Math.min(ctx.remainingMs(), 60_000))}`, "WRITE"];
   await redis.call(...pause);
@@ -155,7 +155,7 @@ async function stepDown(ctx: Ctx, redis: Connection): Promise<void> {
   const position = currentPosition(paused, record);
   const marker = nextMarker(paused, position);
   const isByHand = await isPromotedByHand(ctx, record);
-  // The marker of its own history would set a mere copy apart.
+  // A marker of its own history would make an unchanged copy look diverged.
   const isCopy = isByHand && paused.isUnwritten;
   if (isByHand && !isCopy) await noteRival(ctx);
   const end = !isCopy && (await storeMarker(redis, marker, [["CLIENT", "UNPAUSE"]], [pause])) ? marker : position;

@@ -1,4 +1,4 @@
-// The operator action that replaces a replica's data by a full copy, after keeping a snapshot of it.
+// The operator action `reinit`: keeps a snapshot of a replica's data, then replaces it with a full copy.
 
 import { AgentError } from "systole/sdk";
 import { SCORES } from "../replication/election.ts";

@@ -1,4 +1,4 @@
-// A replica: it follows the primary, or stands for election. Following can replace all its data, so a foreign database follows nobody.
+// Monitors a Redis replica: follows the primary, or stands for election. Following can replace all data, so a foreign database never follows.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { refusalAdvice } from "../replication/advice.ts";
@@ -32,7 +32,7 @@ import { isFollowing, isMarkedMember, noteMembership, ownPosition, type Reading,
 
 const RECHECK_MS = 500;
 
-/** `first`: commands that go in one packet with the connection. */
+/** `first`: commands to pipeline before REPLICAOF. */
 export async function follow(ctx: Ctx, redis: Connection, node: string, ...first: readonly Command[]): Promise<void> {
   const { password, addresses } = ctx.params;
   await registerFollower(ctx);
@@ -94,7 +94,7 @@ export async function watchFollower(
   if (own !== undefined) {
     await noteMembership(ctx, marker !== undefined);
     const durable = marker?.history === own.history ? marker : own;
-    // A history that nobody has named, as that of a primary restarted by hand, is not recognized later.
+    // A history that is not recorded anywhere, as that of a manually restarted primary, is not recognized later.
     const isNamed = durable === marker || hasLegacyPrimary || own.history === record?.history;
     if (isNamed && !(await hasRegressed(ctx, durable))) await noteHighWater(ctx, durable);
     return await reportFollower(ctx, primary);
@@ -120,7 +120,7 @@ async function refusalOfEmpty(ctx: Ctx): Promise<Refusal | undefined> {
   return { code: "undecided", reason: `it is empty, and data may be on ${[...nodes].join(", ")}` };
 }
 
-/** `own`: undefined for an empty server. `refusal`: what the record cannot know, since it speaks of the data before a restart. */
+/** `own`: undefined for an empty server. `refusal`: a reason that the record cannot know, since it describes the data before a restart. */
 async function candidacy(ctx: Ctx, reading: Reading): Promise<{ own?: Position; refusal?: Refusal | undefined }> {
   const own = await ownPosition(ctx, reading);
   if (await isAccepted(ctx, await readRecord(ctx.record))) return { own: own ?? unknownPosition(reading) };
@@ -143,7 +143,7 @@ export async function detach(ctx: Ctx, redis: Connection, reading: Reading): Pro
   return await read(redis);
 }
 
-/** The position with which a detached server claims the role. Rejects if it is unfit. */
+/** The position with which a detached server claims the primary role. Rejects if it is not eligible. */
 export async function positionToPromote(ctx: Ctx, reading: Reading): Promise<Position> {
   if (reading.loadedPercent !== undefined) throw new AgentError("generic", "Not promoted: Redis is loading its data.");
   const { own, refusal } = await candidacy(ctx, reading);
@@ -151,7 +151,7 @@ export async function positionToPromote(ctx: Ctx, reading: Reading): Promise<Pos
   return own ?? unknownPosition(reading);
 }
 
-/** A detached server while there is no primary. With `isImminent`, a promotion is about to begin. */
+/** Monitors a detached server while there is no primary. `isImminent`: a promotion is about to begin. */
 export async function watchCandidate(ctx: Ctx, reading: Reading, isImminent: boolean): Promise<ResourceReport> {
   if (reading.loadedPercent !== undefined) return await reportLoading(ctx, reading.loadedPercent);
   await ctx.schedule.recheck(RECHECK_MS);

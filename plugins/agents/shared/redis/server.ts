@@ -1,4 +1,4 @@
-// The local Redis server: its process, what it says about itself, and whom it follows.
+// Starts and queries the local Redis server, and sets its upstream.
 
 import { AgentError } from "systole/sdk";
 import { noteRestart } from "../replication/contact.ts";
@@ -8,25 +8,25 @@ import { type Command, type Connection, withConnection } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
 import { type Data, parseMarker, READ_MARKER, restingPosition } from "./position.ts";
 
-/** What a server follows while there is no primary. Nobody listens there, so it takes no writes and serves no replica. */
+/** The upstream while there is no primary. Nothing listens there, so the server accepts no writes and serves no replica. */
 const NOBODY = ["127.0.0.1", "1"] as const;
-/** The state key for whether the copy on this node had a marker when it last replicated. */
+/** State key: whether the local copy had a marker when it last replicated. */
 const MARKED = "marked";
 
 export interface Reading extends Data {
   readonly isPrimary: boolean;
-  /** Defined while it reads its data from the disk; it answers almost nothing then. */
+  /** Defined while it loads its data from disk, when it refuses most commands. */
   readonly loadedPercent: number | undefined;
-  /** Of a replica: host and port, with a blank between them. */
+  /** For a replica: `HOST PORT`. */
   readonly upstream: string;
   readonly isStreaming: boolean;
-  /** Since the primary's last message. Redis calls a silent link up for a minute. */
+  /** Time since the primary's last message. Redis reports a silent link as up for a minute. */
   readonly silenceMs: number;
   /** Defined while it receives a full copy. */
   readonly copiedBytes: number | undefined;
-  /** Without one, the offset stands still, and the first replica that connects changes the replication id. */
+  /** Without a backlog the offset does not advance, and the first replica to connect changes the replication id. */
   readonly hasBacklog: boolean;
-  /** Of a primary: it has written nothing since it was a replica. */
+  /** For a primary: it has written nothing since it was a replica. */
   readonly isUnwritten: boolean;
   readonly hasAppendOnlyFile: boolean;
   readonly canPersist: boolean;
@@ -59,7 +59,7 @@ async function readMarker(redis: Connection): Promise<Position | undefined> {
   return parseMarker(library?.text ?? "");
 }
 
-/** A field of the answer to INFO; empty if it is missing. */
+/** A field of the INFO reply; empty if it is missing. */
 export function infoValue(info: string, name: string): string {
   return new RegExp(`^${name}:(.*?)\\r?$`, "m").exec(info)?.[1] ?? "";
 }
@@ -99,7 +99,7 @@ function upstreamOf({ params }: Ctx, node: string | undefined): Command {
   return node === undefined ? NOBODY : [addressOf(params.addresses, node), `${params.port}`];
 }
 
-/** `node`: undefined for nobody. */
+/** `node`: undefined to detach. */
 export function replicaOf(ctx: Ctx, node: string | undefined): Command {
   return ["REPLICAOF", ...upstreamOf(ctx, node)];
 }
@@ -123,10 +123,10 @@ export async function isMarkedMember({ state }: Ctx, { marker }: Reading): Promi
   return marker !== undefined && (await state.get(MARKED)) === "true";
 }
 
-/** The position of a server that is connected to no primary; undefined if it is empty. */
+/** The position of a detached server; undefined if it is empty. */
 export async function ownPosition(ctx: Ctx, reading: Reading): Promise<Position | undefined> {
   const marked = await ctx.state.get(MARKED);
-  // Release 5ee2072 noted a generation on each node that had replicated.
+  // Release 5ee2072 recorded a generation on each node that had replicated.
   const generation = await ctx.state.get("generation");
   const isUnmarkedCopy = marked === undefined ? generation !== undefined : marked === "false";
   return restingPosition(reading, await readRecord(ctx.record), isUnmarkedCopy ? Number(generation ?? 0) : undefined);

@@ -1,27 +1,27 @@
-// A server that the cluster has not started, such as that of the distribution's unit. It may take writes beside the primary.
+// Detects and stops a Redis server that the cluster did not start, such as the distribution's unit. It could accept writes beside the primary.
 
 import { AgentError, pollUntil } from "systole/sdk";
 import { READ_BACKOFF } from "../replication/peers.ts";
 import type { Ctx } from "./parameters.ts";
 import { hasBeenMember, infoValue, withServer } from "./server.ts";
 
-/** A process that outlives SIGKILL for so long is stuck in the kernel. */
+/** A process that survives SIGKILL for this long is stuck in the kernel. */
 const KILL_TIMEOUT_MS = 5_000;
 
-/** Only while the instance has no server of its own. */
+/** Valid only while the instance has no server of its own. */
 async function answeringServer(ctx: Ctx): Promise<{ pid: string; configuration: string } | undefined> {
   const info = await withServer(ctx, (redis) => redis.call("INFO")).catch(() => undefined);
   if (info === undefined) return undefined;
   return { pid: infoValue(info, "process_id"), configuration: infoValue(info, "config_file") };
 }
 
-/** The pid of a stray server. One with another configuration file, or on a node that has never replicated, is not the resource's to stop. */
+/** The pid of a stray server. One with another configuration file, or on a node that never replicated, does not belong to this resource. */
 export async function strayServer(ctx: Ctx): Promise<string | undefined> {
   const server = (await hasBeenMember(ctx)) ? await answeringServer(ctx) : undefined;
   return server?.configuration === ctx.params.configuration ? server.pid : undefined;
 }
 
-/** The agent would take the answers of that server for those of its own. */
+/** The agent would mistake that server's replies for those of its own. */
 export async function refuseHeldPort(ctx: Ctx): Promise<void> {
   const server = await answeringServer(ctx);
   if (server === undefined) return;
@@ -29,14 +29,14 @@ export async function refuseHeldPort(ctx: Ctx): Promise<void> {
   throw new AgentError("generic", `Redis was not started: ${what}. Stop it, and disable its unit.`);
 }
 
-/** Rejects if a stray server does not end. */
+/** Rejects if a stray server does not exit. */
 export async function endStrayServer(ctx: Ctx): Promise<void> {
   const pid = await strayServer(ctx);
   if (pid === undefined) return;
   const { user, killAfter } = ctx.params;
   ctx.log.warn(`Stopping a Redis server (pid ${pid}) that the cluster has not started.`);
   const isGone = async (): Promise<boolean> => (await strayServer(ctx)) === undefined;
-  // The pid is only what the server says, so signals are sent without root's rights. SHUTDOWN also ends a server of another user, unless it is renamed.
+  // The pid is only the server's claim, so signals are sent without root privileges. SHUTDOWN also stops another user's server, unless it is renamed.
   const { code } = await ctx.run("kill", ["-TERM", pid], { user, allowFailure: true });
   if (code !== 0) await withServer(ctx, (redis) => redis.attempt("SHUTDOWN")).catch(() => undefined);
   if (await pollUntil(ctx, { interval: READ_BACKOFF, timeoutMs: killAfter }, isGone)) return;

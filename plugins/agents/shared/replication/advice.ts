@@ -1,13 +1,13 @@
-// What `status` says of a copy that is not promoted. Accepting a loss is advised only when the cluster cannot go on by itself.
+// Builds the `status` advice for a copy that is not promoted. It suggests accepting data loss only when the cluster cannot recover by itself.
 
 import { prospects, refusalText, termOf } from "./election.ts";
 import { type Instance, readPeers, resourceId } from "./peers.ts";
 import { readRecord } from "./record.ts";
 import type { Refusal } from "./rules.ts";
 
-/** An instance that is about to start, as after a failed monitor, shows itself within this time. */
+/** An instance that is about to start, as after a failed monitor, appears within this time. */
 const SETTLE_MS = 5_000;
-/** The state key for the situation in which no copy qualifies, and since when: `MILLISECONDS SITUATION`. */
+/** State key: since when no copy has qualified, as `MILLISECONDS SITUATION`. */
 const STUCK = "stuck";
 
 /** Whether the term, the nodes and the instances have stayed the same for a while. */

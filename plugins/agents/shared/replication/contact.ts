@@ -1,5 +1,5 @@
-// The record is only as true as the primary's last monitor, and in maintenance none runs. So each replica notes when it last heard from the primary,
-// and takes itself out of sync if the primary may have written, unmonitored, for longer than `maxLag` since.
+// Tracks a replica's last contact with the primary. The record is only as fresh as the primary's last monitor, and none runs in maintenance.
+// So a replica marks itself out of sync if the primary may have written unmonitored for longer than `maxLag` since that contact.
 
 import { type Static, Type } from "systole/sdk";
 import { matches, parseJson } from "./json.ts";
@@ -18,7 +18,7 @@ type Contact = Static<typeof Contact>;
 
 const CONTACT = "contact";
 const RECHECK_MS = 1_000;
-/** How long ago a node is assumed to have been lost if the cluster does not say, as under Pacemaker. */
+/** Assumed time since a node was lost, if the cluster does not report it, as under Pacemaker. */
 const FENCE_ALLOWANCE_MS = 120_000;
 
 async function readContact({ state }: Instance): Promise<Contact | undefined> {
@@ -42,7 +42,7 @@ async function leaveSyncIfUnheard(ctx: Instance, { term, heardMs, isInMaintenanc
   });
 }
 
-/** At each monitor of a follower. `silenceMs`: since the primary's last message; undefined unless it streams. */
+/** Called by each monitor of a follower. `silenceMs`: time since the primary's last message; undefined unless it streams. */
 export async function noteContact(ctx: Instance, primary: Peer, silenceMs: number | undefined): Promise<void> {
   const term = (await readRecord(ctx.record))?.term;
   if (term === undefined) return;
@@ -57,13 +57,13 @@ export async function noteContact(ctx: Instance, primary: Peer, silenceMs: numbe
   if (isInMaintenance) await ctx.schedule.recheck(RECHECK_MS);
 }
 
-/** When the server starts: while it was down, no monitor was due. */
+/** Called when the server starts: no monitor was due while it was down. */
 export async function noteRestart(ctx: Instance): Promise<void> {
   const { dueMs, ...contact } = (await readContact(ctx)) ?? {};
   if (dueMs !== undefined) await ctx.state.set(CONTACT, JSON.stringify(contact));
 }
 
-/** When the primary has ended. It writes no more, so this is judged only once. */
+/** Called when the primary is gone. It writes no more, so this is evaluated only once. */
 export async function endContact(ctx: Instance): Promise<void> {
   const contact = await readContact(ctx);
   if (contact === undefined) return;

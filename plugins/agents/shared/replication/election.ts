@@ -1,4 +1,4 @@
-// A replica while there is no primary: it publishes its position, finds out whether it may be promoted, and claims the role in the record.
+// Primary election: a replica publishes its position, checks whether it may be promoted, and claims the role in the record.
 
 import { AgentError, pollUntil } from "systole/sdk";
 import { endContact } from "./contact.ts";
@@ -20,11 +20,11 @@ import { firstRefusalOf, newerThan, type Positions, type Refusal, reachOf, refus
 /** `never` is -INFINITY, which also outweighs a constraint of INFINITY such as that of `resource move`. */
 export const SCORES = { primary: 1_000, lastPrimary: 101, replica: 100, older: 10, never: -1_000_000 } as const;
 
-/** Short, since it delays every failover. Later monitors judge again with the positions that came late. */
+/** Short, since it delays every failover. Later monitors take late positions into account. */
 const PEERS_TIMEOUT_MS = 1_000;
-/** The state key in which release 5ee2072 counted promotions. It is only read. */
+/** State key in which release 5ee2072 counted promotions. Read-only. */
 const LEGACY_GENERATION = "generation";
-/** The state key for an operator's choice before the first promotion, when there is no record to hold it. */
+/** State key for an operator's choice before the first promotion, when there is no record yet. */
 const ACCEPTED = "accepted";
 
 export interface Verdict {
@@ -37,13 +37,13 @@ export async function termOf(ctx: Instance, record: ReplicationRecord | undefine
   return record?.term ?? Number((await ctx.state.get(LEGACY_GENERATION)) ?? 0);
 }
 
-/** Of a server that is a primary: whether neither this release nor 5ee2072, which counts a generation, has promoted it. */
+/** For a running primary: whether neither this release nor 5ee2072, which counts generations, has promoted it. */
 export async function isPromotedByHand(ctx: Instance, record: ReplicationRecord | undefined): Promise<boolean> {
   if (record === undefined || record.primary === ctx.node) return false;
   return Math.max(await publishedGeneration(ctx), await termOf(ctx, undefined)) <= record.term;
 }
 
-/** When such a server is demoted, or another is about to be promoted. A demotion must go on without quorum. */
+/** Called when such a server is demoted, or another is about to be promoted. A demotion must continue without quorum. */
 export async function noteRival(ctx: Instance): Promise<void> {
   await updateRecord(ctx.record, (record) => record && { ...record, rival: ctx.node }).catch((error: unknown) =>
     ctx.log.warn(`The promotion by hand was not recorded: ${String(error)}`),
@@ -102,9 +102,9 @@ async function verdictOf(ctx: Instance, record: ReplicationRecord | undefined, o
   return { refusal: firstRefusalOf(own, all, nodeSet([...offline, ...silent.map(({ node }) => node)])), newer };
 }
 
-/** Waits a moment for the positions of the others, which get the same notification. */
+/** Waits briefly for the positions of the peers, which get the same notification. */
 async function untilPeersPublished(ctx: Instance, term: number): Promise<void> {
-  // Nothing shows whether the position of an instance of 5ee2072 is fresh, so it gets the whole time.
+  // An instance of 5ee2072 does not show whether its position is fresh, so it gets the full timeout.
   await pollUntil(ctx, { interval: READ_BACKOFF, timeoutMs: PEERS_TIMEOUT_MS }, async () =>
     (await readPeers(ctx)).every(({ notice }) => notice?.role === "empty" || notice?.term === term),
   );
@@ -119,12 +119,12 @@ export async function publishPosition(ctx: Instance, own: Position | undefined):
   await publishGeneration(ctx, record === undefined || own.history === record.history ? term : term - 1, own.offset);
 }
 
-/** Publishes that this copy has no position that counts, so that nobody waits for one. */
+/** Publishes that this copy has no valid position, so that no peer waits for one. */
 export async function publishUnfit(ctx: Instance): Promise<void> {
   await publish(ctx, { role: "replica", term: await termOf(ctx, await readRecord(ctx.record)), isUnfit: true });
 }
 
-/** Publishes the position, judges it and sets the score. `isImminent`: a promotion is about to begin. `isAble`: the server could be promoted. */
+/** Publishes and evaluates the position, and sets the score. `isImminent`: a promotion is about to begin. `isAble`: the server could be promoted. */
 export async function standForElection(
   ctx: Instance,
   own: Position,
@@ -147,7 +147,7 @@ export async function standForElection(
 export interface Prospects {
   /** The other copies that may be promoted. */
   readonly qualified: readonly string[];
-  /** Those whose position is still to come. */
+  /** Those that have not published a position yet. */
   readonly undecided: readonly string[];
   /** A node with newer data than this one. */
   readonly newer: string | undefined;
@@ -180,14 +180,13 @@ export function refusalText({ reason }: Refusal): string {
   return `There is no primary, and this copy is not promoted: ${reason}.`;
 }
 
-/** What a promotion begins. */
 export interface Office {
   /** The name of the new history, given the last one. */
   readonly nextHistory: (last: string | undefined) => string;
   readonly acks: number;
 }
 
-/** Records this node as the primary, before it takes a write. Rejects if it may not be promoted. */
+/** Records this node as the primary, before it accepts a write. Rejects if it may not be promoted. */
 export async function claimPrimary(ctx: Instance, own: Position, office: Office): Promise<ReplicationRecord> {
   await endContact(ctx);
   const claimed = await updateRecord(ctx.record, async (record) => {
@@ -196,7 +195,7 @@ export async function claimPrimary(ctx: Instance, own: Position, office: Office)
     const peers = await readPeers(ctx);
     const followers = nodeSet(peers.filter(mayFollow).map(({ node }) => node));
     const manualHistory = (await isAccepted(ctx, record)) ? undefined : record?.manualHistory;
-    // A promotion by hand has used a history that the record does not know.
+    // A manual promotion has used a history that the record does not know.
     const used = [record, ...peers.map(({ notice }) => notice?.position)].flatMap((one) =>
       one?.database === own.database ? [one.history] : [],
     );
@@ -221,7 +220,7 @@ export async function claimPrimary(ctx: Instance, own: Position, office: Office)
   return claimed;
 }
 
-/** The operator action by which this copy may be promoted, whatever it lacks. */
+/** The operator action that allows promoting this copy despite data loss. */
 export async function acceptLoss(ctx: Instance): Promise<string> {
   const primary = (await ctx.cluster.instances()).find(({ role }) => role === "promoted");
   if (primary !== undefined)

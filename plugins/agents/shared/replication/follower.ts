@@ -1,11 +1,11 @@
-// A replica while there is a primary: its place in the record, its promotion score and its report.
+// Follower side of replication: registration in the record, promotion score and status report.
 
 import type { ResourceReport } from "systole/sdk";
 import { SCORES, termOf } from "./election.ts";
 import { type Instance, type Peer, publish, readPeers } from "./peers.ts";
 import { NotCommitted, nodeSet, type Position, type ReplicationRecord, readRecord, updateRecord } from "./record.ts";
 
-/** The state key for a position that the data has had. */
+/** State key for a position that the data has reached. */
 const HIGH_WATER = "high-water";
 const LINK_DOWN_SINCE = "link-down-since";
 
@@ -19,31 +19,31 @@ export async function registerFollower(ctx: Instance): Promise<void> {
   );
 }
 
-/** Whether data may be rewound or replaced by that of this primary. One of release 5ee2072 has passed the rules of that release. */
+/** Whether data may be rewound to this primary or replaced from it. A primary of release 5ee2072 has passed that release's rules. */
 export function isAdmitted(record: ReplicationRecord | undefined, primary: Peer): boolean {
   if (record === undefined || record.primary === primary.node) return true;
   return (primary.legacy?.generation ?? 0) > record.term;
 }
 
-/** Whether this copy is from before a promotion by hand. Nobody has accepted the loss of what only it has, so it must be kept. */
+/** Whether this copy predates a manual promotion. No operator has accepted the loss of its own writes, so it must be kept. */
 export function predatesManualPromotion(record: ReplicationRecord | undefined, own: Position): boolean {
   return own.history < (record?.manualHistory ?? "");
 }
 
-/** Notes a position that the data can never lose by a crash; undefined before the data is replaced. */
+/** Records a position that no crash can lose; undefined before the data is replaced. */
 export async function noteHighWater({ state }: Instance, position: Position | undefined): Promise<void> {
   const text = position === undefined ? undefined : `${position.history} ${position.offset}`;
   if (text === (await state.get(HIGH_WATER))) return;
   await (text === undefined ? state.remove(HIGH_WATER) : state.set(HIGH_WATER, text));
 }
 
-/** Whether the data is older than it has been, as after a restore from a backup: the record does not speak of it then. */
+/** Whether the data is behind its high-water mark, as after a restore. The record does not describe it then. */
 export async function hasRegressed({ state }: Instance, own: Position): Promise<boolean> {
   const [history, offset] = (await state.get(HIGH_WATER))?.split(" ") ?? [];
   return history !== undefined && (history === own.history ? own.offset < Number(offset) : own.history < history);
 }
 
-/** Whether the link has been down for longer than the limit while the primary's node is a member. A link that has just broken may be the primary's crash. */
+/** Whether the link has been down for longer than `maxLag` while the primary's node is online. A fresh break may be the primary's crash. */
 async function isCutOff(ctx: Instance, primary: Peer, isStreaming: boolean): Promise<boolean> {
   const since = await ctx.state.get(LINK_DOWN_SINCE);
   const isDown =
@@ -53,7 +53,7 @@ async function isCutOff(ctx: Instance, primary: Peer, isStreaming: boolean): Pro
   return isDown && since !== undefined && Math.abs(Date.now() - Number(since)) > ctx.params.maxLag;
 }
 
-/** Whether the primary is of release 5ee2072. The lack of a notice proves nothing while its node is away. */
+/** Whether the primary runs release 5ee2072. A missing notice proves nothing while its node is offline. */
 export async function isLegacy({ cluster }: Instance, { node, notice, legacy }: Peer): Promise<boolean> {
   if (notice !== undefined || legacy !== undefined) return notice === undefined;
   return (await cluster.nodes()).some(({ name, online, maintenance }) => name === node && online && !maintenance);
@@ -69,7 +69,7 @@ export async function recordForLegacy(ctx: Instance, primary: Peer, own: Positio
     if (own === undefined) return record && { ...record, inSync: record.inSync.filter((node) => node !== ctx.node) };
     const { database, history } = own;
     const term = Math.max(primary.legacy?.generation ?? 0, await termOf(ctx, record));
-    // Generation and history of a new primary arrive one after the other, in either order.
+    // Generation and history of a new primary arrive separately, in either order.
     if (record?.primary === primary.node && history <= record.history)
       return history < record.history ? undefined : { ...record, term, inSync: nodeSet([...record.inSync, ctx.node]) };
     const office = { term, primary: primary.node, database, history, floor: 0, isClosed: false };
@@ -77,7 +77,7 @@ export async function recordForLegacy(ctx: Instance, primary: Peer, own: Positio
   });
 }
 
-/** Sets the score, and reports. `problem`: why it does not stream. */
+/** Sets the score and builds the report. `problem`: why it does not stream. */
 export async function reportFollower(ctx: Instance, primary: Peer, problem?: string): Promise<ResourceReport> {
   const isInSync = (await readRecord(ctx.record))?.inSync.includes(ctx.node) === true;
   await publish(ctx, { role: "replica" });

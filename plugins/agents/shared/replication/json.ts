@@ -1,4 +1,4 @@
-// Reads JSON from outside against a schema. TypeBox's own checker would make each agent six times as large.
+// Minimal JSON schema validator. TypeBox's own would make each agent six times as large.
 
 import type { Static, Type } from "systole/sdk";
 
@@ -8,7 +8,7 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Knows objects, arrays, unions, literals and scalars; any other schema matches nothing. Unknown members are allowed, for later releases. */
+/** Supports objects, arrays, unions, literals and scalars; other schemas match nothing. Unknown members are allowed, for later releases. */
 function conforms(schema: unknown, value: unknown): boolean {
   if (!isObject(schema)) return false;
   const { type, anyOf, items, properties, required } = schema;
@@ -27,7 +27,6 @@ export function matches<T extends Schema>(schema: T, value: unknown): value is S
   return conforms(schema, value);
 }
 
-/** Undefined for a text that is not JSON. */
 export function parseJson(text: string | undefined): unknown {
   try {
     return text === undefined ? undefined : JSON.parse(text);

@@ -1,8 +1,7 @@
-// The parameters that all services with one primary and replicas share.
+// Parameters shared by all replicated services.
 
 import { Type, Words } from "systole/sdk";
 
-/** The parameter that says where the nodes reach each other. */
 export function addressParameter() {
   return Words(
     "Where replicas reach each node, as `NODE=ADDRESS` (`n1=10.0.0.1 n2=10.0.0.2`); without it, by the name of the node",
@@ -10,7 +9,6 @@ export function addressParameter() {
   );
 }
 
-/** The parameter by which a person accepts a loss of data. */
 export function lossParameter() {
   return Type.Optional(
     Type.String({
@@ -21,7 +19,6 @@ export function lossParameter() {
   );
 }
 
-/** The address of a node by that parameter. */
 export function addressOf(addresses: readonly string[], node: string): string {
   return addresses.find((one) => one.startsWith(`${node}=`))?.slice(node.length + 1) ?? node;
 }

@@ -1,4 +1,4 @@
-// What the instances of a replicated service publish about themselves, in a transient attribute each.
+// Publishes and reads the replication state of each instance, in a transient node attribute.
 
 import { type Backoff, type Context, pollUntil, type Static, Type } from "systole/sdk";
 import { matches, parseJson } from "./json.ts";
@@ -21,21 +21,21 @@ export interface ReplicationParameters {
 export type Instance = Context<ReplicationParameters, typeof REPLICATION_PERMISSIONS>;
 
 const Notice = Type.Object({
-  /** `empty`: it has no usable data and is connected to nobody. `replica` without a position: it follows, or is still reading its log. */
+  /** `empty`: no usable data and no upstream. `replica` without a position: it follows a primary, or is still reading its log. */
   role: Type.Union([Type.Literal("primary"), Type.Literal("replica"), Type.Literal("empty")]),
-  /** Read after the primary of `term` had ended, so it is final. */
+  /** Read after the primary of `term` was gone, so it is final. */
   position: Type.Optional(Position),
   term: Type.Optional(Type.Integer()),
-  /** Instead of a position: its data is older than it has been. */
+  /** Replaces the position if the data is behind its high-water mark. */
   isUnfit: Type.Optional(Type.Boolean()),
-  /** Of a primary: bytes and milliseconds by which replicas lag, if they do. */
+  /** For a primary: the lag of each replica that is behind. */
   lags: Type.Optional(Type.Array(Type.Object({ node: Type.String(), bytes: Type.Number(), ms: Type.Number() }))),
   /** Attributes are committed in order, so this shows when the cluster has the promotion score. */
   score: Type.Optional(Type.Integer()),
 });
 export type Notice = Static<typeof Notice>;
 
-/** Another instance. One of release 5ee2072 has no notice, only a generation and an offset. */
+/** Another instance. One that runs release 5ee2072 has no notice, only a generation and an offset. */
 export interface Peer {
   readonly node: string;
   readonly isPromoted: boolean;
@@ -45,10 +45,10 @@ export interface Peer {
 
 /** Slow backoff between attribute reads: under Pacemaker, each read starts a program. */
 export const READ_BACKOFF: Backoff = (waitedMs) => Math.max(5, Math.floor(waitedMs / 2));
-/** A commit takes milliseconds, unless the cluster has no quorum or is forming a view. The caller is told. */
+/** A commit takes milliseconds, unless the cluster has no quorum or is forming a view. */
 const COMMIT_TIMEOUT_MS = 2_000;
 
-/** The resource's id without the number of an instance. */
+/** The resource id without the instance number. */
 export function resourceId({ resource }: Instance): string {
   return resource.replace(/:\d+$/, "");
 }
@@ -71,7 +71,7 @@ export async function publishedGeneration(ctx: Instance): Promise<number> {
   return Number.parseInt((await ctx.attributes.get(`data-of-${resourceId(ctx)}`)) ?? "", 10) || 0;
 }
 
-/** After the server has ended. Does not wait for the cluster, because a stop must work without quorum. */
+/** Called after the server has stopped. Does not wait for a commit, because a stop must work without quorum. */
 export async function withdraw(ctx: Instance): Promise<void> {
   await ctx.attributes.remove(`replication-${resourceId(ctx)}`);
   await ctx.attributes.remove(`data-of-${resourceId(ctx)}`);
@@ -82,7 +82,7 @@ export async function readNotice(ctx: Instance, node: string): Promise<Notice | 
   return matches(Notice, value) ? value : undefined;
 }
 
-/** The instances on other nodes, those that are being started included. */
+/** The instances on other nodes, including those that are starting. */
 export async function readPeers(ctx: Instance): Promise<readonly Peer[]> {
   const roles = new Map((await ctx.cluster.instances()).map(({ node, role }) => [node, role]));
   const others = (await ctx.cluster.nodes()).filter(({ name }) => name !== ctx.node);
@@ -97,7 +97,7 @@ export async function readPeers(ctx: Instance): Promise<readonly Peer[]> {
   return (await Promise.all(peers)).flat();
 }
 
-/** The notice covers the moments in which the cluster has no history of the primary, as after a cleanup. */
+/** The notice covers the moments in which the cluster has no operation history of the primary, as after a cleanup. */
 export function primaryOf(peers: readonly Peer[]): Peer | undefined {
   return peers.find(({ isPromoted }) => isPromoted) ?? peers.find(({ notice }) => notice?.role === "primary");
 }

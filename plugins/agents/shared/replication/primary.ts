@@ -1,4 +1,4 @@
-// The primary keeps the record true: it measures its replicas, admits those that have caught up, and removes those that may exceed the lag limits.
+// Primary side of replication: measures the replicas, and keeps the in-sync set of the record within the lag limits.
 
 import { backoff, pollUntil, type ResourceReport } from "systole/sdk";
 import { isPromotedByHand, SCORES, termOf } from "./election.ts";
@@ -13,20 +13,18 @@ import {
 } from "./peers.ts";
 import { nodeSet, type Position, type ReplicationRecord, readRecord, updateRecord } from "./record.ts";
 
-/** A connected replica, as the primary sees it. */
 export interface Link {
   readonly node: string;
-  /** What it has on its disk. */
+  /** The offset that it has flushed to disk. */
   readonly offset: number;
   /** Commits may wait for it. */
   readonly isAcknowledging: boolean;
 }
 
-/** One reading of the primary. */
 export interface Sample {
   readonly position: Position;
   readonly links: readonly Link[];
-  /** For how many replicas a commit waits. */
+  /** Number of replicas that a commit waits for. */
   readonly acks: number;
 }
 
@@ -42,14 +40,14 @@ const MEASURE_TIMEOUT_MS = 2_000;
 /** The last delay begins before the timeout and runs in full: 10 + 20 + ... + 1,280 ms. */
 const MEASURE_POLLING = { interval: backoff(10), timeoutMs: 2_550 };
 const RECHECK_MS = 1_000;
-/** So many lags fit into an attribute. */
+/** Limited by the size of an attribute. */
 const MAX_LAGS = 32;
-/** The state key for when each replica had last caught up: `NODE=MILLISECONDS`. */
+/** State key: when each replica last caught up, as `NODE=MILLISECONDS`. */
 const CAUGHT_UP = "caught-up";
-/** The state key for the history of a primary that was promoted by hand, and that a probe has found. */
+/** State key: the history of a manually promoted primary that a probe has found. */
 const PROBED = "probed-primary";
 
-/** Lets the connected replicas confirm what the primary has now. A connection alone proves nothing: it outlives a cut cable. */
+/** Waits for the connected replicas to confirm the primary's current offset. A connection alone proves nothing: it outlives a cut cable. */
 export async function measure(ctx: Instance, first: Sample, sample: () => Promise<Sample>): Promise<Measurement> {
   const hasAll = ({ offset }: Link): boolean => offset >= first.position.offset;
   let last = first;
@@ -60,7 +58,7 @@ export async function measure(ctx: Instance, first: Sample, sample: () => Promis
   return { first, last, caughtUp: last.links.filter(hasAll).map(({ node }) => node) };
 }
 
-/** The time since each replica had last caught up, after noting these. */
+/** Records these replicas as caught up, and returns the time since each replica last was. */
 export async function noteCaughtUp(ctx: Instance, nodes: readonly string[]): Promise<ReadonlyMap<string, number>> {
   const nowMs = Date.now();
   const words = (await ctx.state.get(CAUGHT_UP))?.split(" ") ?? [];
@@ -71,7 +69,7 @@ export async function noteCaughtUp(ctx: Instance, nodes: readonly string[]): Pro
   return new Map([...times].filter(([, timeMs]) => timeMs <= nowMs).map(([node, timeMs]) => [node, nowMs - timeMs]));
 }
 
-/** The followers and the floor after a measurement, with `acks` as the server has it. */
+/** Updates the followers and the floor after a measurement, with the server's current `acks`. */
 export function withFollowers(
   record: ReplicationRecord,
   { first, last, caughtUp }: Measurement,
@@ -85,26 +83,26 @@ export function withFollowers(
   const all = nodeSet([...record.followers, ...followers]);
   if (acks === 0) return { ...record, acks, followers };
   const isNarrower = acks > record.acks || followers.length < all.length;
-  // Whatever was acknowledged under the old terms lies before the new floor. Unless it is on enough followers, the old terms say more.
+  // Everything acknowledged under the old conditions lies before the new floor. Until enough followers have it, the old conditions stay.
   if (isNarrower && caughtUp.filter((node) => acknowledging.includes(node)).length >= acks)
     return { ...record, acks, followers, floor: first.position.offset };
   return { ...record, acks: Math.min(acks, record.acks), followers: all };
 }
 
-/** A probe does not know yet whether the cluster takes this server for the primary. */
+/** During a probe it is unknown whether the cluster regards this server as the primary. */
 export async function noteProbedPrimary(ctx: Instance, history: string): Promise<void> {
   await ctx.promotionScore(SCORES.primary);
   if (await isPromotedByHand(ctx, await readRecord(ctx.record))) await ctx.state.set(PROBED, history);
 }
 
-/** A primary that the record does not name: it was promoted by release 5ee2072, or by hand during maintenance. */
+/** Builds the record for a primary that it does not name: one promoted by release 5ee2072, or manually during maintenance. */
 async function adopted(ctx: Instance, record: ReplicationRecord | undefined, { database, history, offset }: Position) {
   const promoted = (await ctx.cluster.instances()).filter(({ role }) => role === "promoted");
   if (promoted.length !== 1 || promoted[0]?.node !== ctx.node) return undefined;
   const isByHand = await isPromotedByHand(ctx, record);
   // Otherwise it counts as promoted only because its monitor has failed, and is about to be demoted.
   if (isByHand && (await ctx.state.get(PROBED)) !== history) return undefined;
-  // A coordinator of 5ee2072 can drop the record or roll it back, and the term must never fall.
+  // A coordinator of 5ee2072 can drop the record or roll it back, and the term must never decrease.
   const term = Math.max(await publishedGeneration(ctx), (await termOf(ctx, record)) + (record === undefined ? 0 : 1));
   const manualHistory = isByHand ? history : record?.manualHistory;
   await publishGeneration(ctx, term, offset);
@@ -119,7 +117,7 @@ async function adopted(ctx: Instance, record: ReplicationRecord | undefined, { d
   };
 }
 
-/** Brings the record up to date, and reports. `mayWait`: false if commits are about to stop waiting once no replica is in sync. */
+/** Updates the record and builds the report. `mayWait`: false if commits are about to stop waiting once no replica is in sync. */
 export async function supervise(
   ctx: Instance,
   measurement: Measurement,
@@ -134,7 +132,7 @@ export async function supervise(
   const isRecent = (node: string) => (agesMs.get(node) ?? Number.POSITIVE_INFINITY) + horizonMs <= ctx.params.maxLag;
   let peers: readonly Peer[] = [];
   const record = await updateRecord(ctx.record, async (stored) => {
-    // Read after the record: a follower publishes first, and registers then.
+    // Read after the record: a follower publishes first and registers second.
     peers = await readPeers(ctx);
     const isOwn = stored?.primary === ctx.node && stored.history === first.position.history;
     const current: ReplicationRecord | undefined = isOwn ? stored : await adopted(ctx, stored, first.position);
@@ -172,7 +170,7 @@ export async function supervise(
   return { record, report: { state: "promoted", detail, figures, ...(degraded === undefined ? {} : { degraded }) } };
 }
 
-/** After a clean stop of the primary: only a copy that reaches `offset` may succeed it. Without quorum, the rules for a crash hold. */
+/** After a clean stop of the primary, only a copy that reaches `offset` may succeed it. Without quorum, the rules for a crash apply. */
 export async function closeRecord(ctx: Instance, history: string, offset: number): Promise<void> {
   await updateRecord(ctx.record, (record) =>
     record?.primary === ctx.node && record.history === history

@@ -1,15 +1,15 @@
-// What the cluster durably knows of a replicated service: its last primary, and which replicas have its data. docs/internals/replication.md has the proof.
+// The durable record of a replicated service: its last primary, and which replicas have its data. The proof is in docs/internals/replication.md.
 
 import { AgentError, type SharedRecord, type Static, Type } from "systole/sdk";
 import { matches, parseJson } from "./json.ts";
 
-/** How far a copy of the data goes, as the data itself says. */
+/** The replication position of a copy, read from its data. */
 export const Position = Type.Object({
   /** The same in all copies of one database. */
   database: Type.String(),
   /** Each promotion begins a new history, whose name sorts after the earlier ones. */
   history: Type.String(),
-  /** Bytes of the log of changes. */
+  /** Byte offset in the replication log. */
   offset: Type.Number(),
 });
 export type Position = Static<typeof Position>;
@@ -22,7 +22,7 @@ const ReplicationRecord = Type.Object({
   primary: Type.String(),
   database: Type.String(),
   history: Type.String(),
-  /** Where this history forked from the one before. */
+  /** Where this history forked from the previous one. */
   parent: Type.Optional(Type.Object({ history: Type.String(), offset: Type.Number() })),
   /** No copy that ends before this offset is promoted. */
   floor: Type.Number(),
@@ -30,28 +30,28 @@ const ReplicationRecord = Type.Object({
   isClosed: Type.Boolean(),
   /** The replicas that are within the lag limits. */
   inSync: Nodes,
-  /** Those that have left `inSync` in this term: when each last had everything, and an offset that the primary had reached when it left. */
+  /** Replicas that left `inSync` in this term: when each was last caught up, and the primary's offset when it left. */
   outOfSync: Type.Optional(
     Type.Array(Type.Object({ node: Type.String(), sinceMs: Type.Number(), offset: Type.Number() })),
   ),
   /** Each acknowledged commit after `floor` is on this many `followers`; 0 for asynchronous replication. */
   acks: Type.Integer(),
-  /** Whoever may have acknowledged a commit after `floor`. */
+  /** Every node that may have acknowledged a commit after `floor`. */
   followers: Nodes,
   /** Counts registrations of followers, so that a registration defeats a concurrent removal. */
   joins: Type.Integer(),
-  /** A node whose server was promoted by hand and has been demoted since. It may have taken the clients' writes, unless the primary still runs. */
+  /** A node whose server was promoted manually and has since been demoted. It may have accepted writes, unless the primary still runs. */
   rival: Type.Optional(Type.String()),
-  /** The last history that a promotion by hand began. No rule has judged it, so copies from before it may hold writes that it lacks. */
+  /** The last history that began with a manual promotion. No rule has checked it, so older copies may hold writes that it lacks. */
   manualHistory: Type.Optional(Type.String()),
-  /** The node whose data an operator has accepted, whatever is lost. */
+  /** The node whose data an operator has accepted despite a loss. */
   accepted: Type.Optional(Type.String()),
-  /** The value of `takeDataOf` that has been used: it counts once. */
+  /** The value of `takeDataOf` that was used. It counts only once. */
   taken: Type.Optional(Type.String()),
 });
 export type ReplicationRecord = Static<typeof ReplicationRecord>;
 
-/** The cluster cannot commit a change now, as during a change of its members. That is no fault of the service. */
+/** The cluster cannot commit now, as during a membership change. That is no failure of the service. */
 export class NotCommitted extends AgentError {
   constructor(reason: string) {
     super("generic", `The state of replication was not recorded: ${reason}`);
@@ -73,7 +73,7 @@ export async function readRecord(store: SharedRecord): Promise<ReplicationRecord
 
 type Change = ReplicationRecord | undefined;
 
-/** Commits what `change` makes of the current record; undefined leaves it. After a conflict, `change` is called again. */
+/** Compare-and-swap loop. `change` returns the new record, or undefined to keep it, and is called again after a conflict. */
 export async function updateRecord(
   store: SharedRecord,
   change: (record: ReplicationRecord | undefined) => Change | Promise<Change>,

@@ -1,4 +1,4 @@
-// Which copy of the data may be promoted. Pure functions of the record and of the positions that the instances publish.
+// Promotion eligibility rules: pure functions of the record and of the positions that the instances publish.
 
 import type { Position, ReplicationRecord } from "./record.ts";
 
@@ -7,7 +7,7 @@ export type Positions = ReadonlyMap<string, Position>;
 
 export interface Refusal {
   readonly code: "foreign" | "old-history" | "behind" | "followers-absent" | "out-of-sync" | "undecided" | "rival";
-  /** Why, with what a promotion would lose. */
+  /** Includes what a promotion would lose. */
   readonly reason: string;
 }
 
@@ -30,7 +30,7 @@ export function newerThan(record: ReplicationRecord | undefined, own: Position, 
   return newest !== undefined && compare(record, newest[1], own) > 0 ? newest[0] : undefined;
 }
 
-/** The bytes are a lower bound: nobody knows where the primary's log ends. */
+/** The bytes are a lower bound: the end of the primary's log is unknown. */
 function outOfSyncReason(record: ReplicationRecord, node: string, all: Positions): string {
   const left = record.outOfSync?.find((one) => one.node === node);
   const known = Math.max(left?.offset ?? 0, ...[...all.values()].map((position) => reachOf(record, position)));
@@ -49,7 +49,7 @@ function rivalRefusal(primary: string, rival: string, node: string): Refusal {
   return { code: "rival", reason };
 }
 
-/** Why the copy on `node` may not follow the last primary in office; undefined if it may. `all` includes its own position. */
+/** Why the copy on `node` may not succeed the last primary; undefined if it may. `all` includes its own position. */
 export function refusalOf(record: ReplicationRecord, node: string, all: Positions): Refusal | undefined {
   const { primary, floor, acks, followers } = record;
   const reachOn = (name: string): number => reachOf(record, all.get(name));
