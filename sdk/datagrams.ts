@@ -57,35 +57,35 @@ export async function connectUdp(
   { udp, sleep, signal }: DatagramContext,
   { address: host, port }: { readonly address: string; readonly port: number },
 ): Promise<UdpClient> {
-  let hear: (bytes: Uint8Array, address: string) => void = () => {};
-  const all = await openRoutes(udp, host, port, (bytes, address) => hear(bytes, address));
+  let onDatagram: (bytes: Uint8Array, address: string) => void = () => {};
+  const all = await openRoutes(udp, host, port, (bytes, address) => onDatagram(bytes, address));
   let routes = all;
   const send = (bytes: Uint8Array): void => {
     for (const { socket, address } of routes) socket.send(bytes, address, port);
   };
   const client: UdpClient = {
     async request<Answer>({ encode, decode, tries = 3, timeoutMs = 1_000 }: UdpRequest<Answer>) {
-      let answer: Answer | undefined;
-      const answered = new Promise<void>((resolve) => {
-        hear = (bytes, address) => {
+      let response: Answer | undefined;
+      const responded = new Promise<void>((resolve) => {
+        onDatagram = (bytes, address) => {
           const route = routes.find((one) => one.address === address);
-          if (route === undefined || answer !== undefined) return;
-          answer = decode(bytes);
-          if (answer === undefined) return;
+          if (route === undefined || response !== undefined) return;
+          response = decode(bytes);
+          if (response === undefined) return;
           routes = [route];
           resolve();
         };
       });
       try {
-        for (let attempt = 1; attempt <= tries && answer === undefined; attempt += 1) {
+        for (let attempt = 1; attempt <= tries && response === undefined; attempt += 1) {
           signal.throwIfAborted();
           send(encode(attempt));
-          if (answer === undefined) await Promise.race([answered, sleep(timeoutMs * attempt)]);
+          if (response === undefined) await Promise.race([responded, sleep(timeoutMs * attempt)]);
         }
       } finally {
-        hear = () => {};
+        onDatagram = () => {};
       }
-      return answer;
+      return response;
     },
     send,
     ask: ({ ask, read, ...options }) => client.request({ ...options, encode: ask, decode: read }),

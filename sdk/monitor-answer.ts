@@ -8,7 +8,7 @@ const FIGURE_NAME = /^[a-z][A-Za-z0-9]{0,63}$/;
 export type ReportContent = Omit<ResourceReport, "state">;
 
 /** `problems`: clauses about invalid parts of the report, which were dropped. They never change the state. */
-export type MonitorAnswer =
+export type MonitorResult =
   | { readonly state: "stopped" }
   | { readonly state: "failed"; readonly reason: string; readonly final?: true }
   | { readonly state: "running" | "promoted"; readonly report?: ReportContent; readonly problems: readonly string[] };
@@ -30,8 +30,8 @@ function readFigures(figures: unknown, problems: string[]): Pick<ReportContent, 
   return Object.keys(kept).length === 0 ? {} : { figures: kept };
 }
 
-function readReport(answer: object, problems: string[]): ReportContent {
-  const { degraded, detail, figures, state: _, ...unknown }: Record<string, unknown> = { ...answer };
+function readReport(result: object, problems: string[]): ReportContent {
+  const { degraded, detail, figures, state: _, ...unknown }: Record<string, unknown> = { ...result };
   if (Object.keys(unknown).length > 0) problems.push("it has members besides state, degraded, detail and figures");
   const report: { degraded?: string; detail?: string } = {};
   if (typeof degraded === "string" && degraded.trim() !== "") report.degraded = degraded;
@@ -46,15 +46,15 @@ function readReport(answer: object, problems: string[]): ReportContent {
 }
 
 /** Returns undefined for an invalid result. */
-export function readMonitorAnswer(answer: unknown): MonitorAnswer | undefined {
-  if (answer === "stopped") return { state: answer };
-  if (answer === "running" || answer === "promoted") return { state: answer, problems: [] };
-  if (typeof answer !== "object" || answer === null) return undefined;
-  if ("failed" in answer && typeof answer.failed === "string") {
-    const failure = { state: "failed", reason: answer.failed } as const;
-    return "final" in answer && answer.final === true ? { ...failure, final: true } : failure;
+export function readMonitorAnswer(result: unknown): MonitorResult | undefined {
+  if (result === "stopped") return { state: result };
+  if (result === "running" || result === "promoted") return { state: result, problems: [] };
+  if (typeof result !== "object" || result === null) return undefined;
+  if ("failed" in result && typeof result.failed === "string") {
+    const failure = { state: "failed", reason: result.failed } as const;
+    return "final" in result && result.final === true ? { ...failure, final: true } : failure;
   }
-  if (!("state" in answer) || (answer.state !== "running" && answer.state !== "promoted")) return undefined;
+  if (!("state" in result) || (result.state !== "running" && result.state !== "promoted")) return undefined;
   const problems: string[] = [];
-  return { state: answer.state, report: readReport(answer, problems), problems };
+  return { state: result.state, report: readReport(result, problems), problems };
 }

@@ -11,14 +11,14 @@ import {
   serverParameters,
   startServer,
   stopServer,
-  untilServes,
+  untilServing,
 } from "./shared/web-server.ts";
 import { WORKER_PERMISSIONS } from "./shared/workers.ts";
 
 /** Master-worker mode (-W), in the foreground whatever the configuration says (-db). */
 const AS_MASTER = ["-W", "-db"];
 
-async function test(
+async function checkConfiguration(
   run: Run,
   { program, configuration }: { program: string; configuration: string },
   action: "start" | "reload",
@@ -46,15 +46,15 @@ export default defineResourceAgent({
   async start(ctx) {
     const { daemon, params, run } = ctx;
     if ((await daemon.adopt()).identity === undefined) {
-      await test(run, params, "start");
+      await checkConfiguration(run, params, "start");
       await startServer(ctx, [...AS_MASTER, "-f", params.configuration]);
     }
-    await untilServes(ctx, params.url);
+    await untilServing(ctx, params.url);
   },
   stop: (ctx) => stopServer(ctx, "SIGUSR1"),
   async reload(ctx) {
     const { fs, params, run } = ctx;
-    await test(run, params, "reload");
+    await checkConfiguration(run, params, "reload");
     // It may be a directory, or too long.
     const text = await fs.readText(params.configuration).catch(() => undefined);
     await reloadServer(ctx, {

@@ -6,9 +6,9 @@ import { AgentError, Duration, defineResourceAgent, Type } from "systole/sdk";
 import { urlProblem } from "./shared/http.ts";
 import { Url } from "./shared/web-server.ts";
 
-const PAUSE_MS = 200;
+const RETRY_MS = 200;
 /** Time reserved for reporting the last problem before a start times out. */
-const LAST_WORD_MS = 1_000;
+const REPORT_RESERVE_MS = 1_000;
 
 export default defineResourceAgent({
   name: "http-check",
@@ -45,20 +45,20 @@ export default defineResourceAgent({
     if (identity === undefined)
       return leftBehind.length === 0 ? "stopped" : { failed: `pids ${leftBehind.join(", ")} are left behind` };
     let problem: string | undefined;
-    for (let question = 1; question <= params.tries; question += 1) {
-      if (question > 1) await sleep(PAUSE_MS);
-      problem = await urlProblem(fetch, params.url, wanted(params));
+    for (let attempt = 1; attempt <= params.tries; attempt += 1) {
+      if (attempt > 1) await sleep(RETRY_MS);
+      problem = await urlProblem(fetch, params.url, expectedResponse(params));
       if (problem === undefined) return "running";
     }
     return { failed: problem ?? "" };
   },
   async start({ daemon, fetch, params, remainingMs, sleep }) {
     for (;;) {
-      const problem = await urlProblem(fetch, params.url, wanted(params));
+      const problem = await urlProblem(fetch, params.url, expectedResponse(params));
       if (problem === undefined) break;
-      if (remainingMs() < PAUSE_MS + LAST_WORD_MS)
+      if (remainingMs() < RETRY_MS + REPORT_RESERVE_MS)
         throw new AgentError("generic", `${params.url} did not answer as wanted in time. Last problem: ${problem}`);
-      await sleep(PAUSE_MS);
+      await sleep(RETRY_MS);
     }
     await daemon.start("sleep", ["infinity"]);
   },
@@ -67,7 +67,7 @@ export default defineResourceAgent({
   },
 });
 
-function wanted(params: { status: string; text?: string; timeout: number; certificate?: string }) {
+function expectedResponse(params: { status: string; text?: string; timeout: number; certificate?: string }) {
   return {
     status: params.status,
     timeoutMs: params.timeout,

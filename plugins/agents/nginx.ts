@@ -11,7 +11,7 @@ import {
   serverParameters,
   startServer,
   stopServer,
-  untilServes,
+  untilServing,
 } from "./shared/web-server.ts";
 import { WORKER_PERMISSIONS } from "./shared/workers.ts";
 
@@ -24,17 +24,19 @@ interface Parameters {
 }
 
 /** Validates the configuration, and returns the arguments that run nginx in the foreground with it. */
-async function test(
+async function checkConfiguration(
   run: Run,
   { program, configuration }: Parameters,
   action: "start" | "reload",
 ): Promise<readonly string[]> {
-  const words = ["-c", configuration];
-  const first = await run(program, ["-t", "-q", ...words, ...IN_FOREGROUND], { allowFailure: true });
-  if (first.code === 0) return [...words, ...IN_FOREGROUND];
-  const isSaidAlready = /"daemon" directive is duplicate/.test(first.stderr);
-  const { code, stderr } = isSaidAlready ? await run(program, ["-t", "-q", ...words], { allowFailure: true }) : first;
-  if (code === 0) return words;
+  const args = ["-c", configuration];
+  const first = await run(program, ["-t", "-q", ...args, ...IN_FOREGROUND], { allowFailure: true });
+  if (first.code === 0) return [...args, ...IN_FOREGROUND];
+  const hasDaemonDirective = /"daemon" directive is duplicate/.test(first.stderr);
+  const { code, stderr } = hasDaemonDirective
+    ? await run(program, ["-t", "-q", ...args], { allowFailure: true })
+    : first;
+  if (code === 0) return args;
   throw refusal("nginx", stderr, action);
 }
 
@@ -59,17 +61,18 @@ export default defineResourceAgent({
   monitor: (ctx) => monitorServer(ctx),
   async start(ctx) {
     const { daemon, params, run } = ctx;
-    if ((await daemon.adopt()).identity === undefined) await startServer(ctx, await test(run, params, "start"));
-    await untilServes(ctx, params.url);
+    if ((await daemon.adopt()).identity === undefined)
+      await startServer(ctx, await checkConfiguration(run, params, "start"));
+    await untilServing(ctx, params.url);
   },
   stop: (ctx) => stopServer(ctx, "SIGQUIT"),
   async reload(ctx) {
     const { params, run } = ctx;
-    const words = await test(run, params, "reload");
+    const args = await checkConfiguration(run, params, "reload");
     // The dump has all included files, and may exceed the output limit.
     const dump = await run(params.program, ["-T", "-q", "-c", params.configuration]).catch(() => undefined);
     await reloadServer(ctx, {
-      words,
+      words: args,
       binds: dump && nginxBinds(dump.stdout),
       signals: { reload: "SIGHUP", stop: "SIGQUIT" },
     });

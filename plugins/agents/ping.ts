@@ -47,10 +47,10 @@ const permissions = {
 } as const;
 
 /** A failure of `ping` itself is an error, not an unreachable host. */
-async function answers(run: Run, host: string, { attempts, timeout }: Parameters): Promise<boolean> {
+async function isReachable(run: Run, host: string, { attempts, timeout }: Parameters): Promise<boolean> {
   for (let attempt = 0; attempt < attempts; attempt += 1) {
-    const words = ["-n", "-q", "-c", "1", "-W", `${timeout / 1_000}`, "--", host];
-    const { code, stderr } = await run("ping", words, { allowFailure: true });
+    const args = ["-n", "-q", "-c", "1", "-W", `${timeout / 1_000}`, "--", host];
+    const { code, stderr } = await run("ping", args, { allowFailure: true });
     if (code === 0) return true;
     if (/operation not permitted|lacking privilege/i.test(stderr))
       throw new AgentError("privileges", `ping may not send packets on this node: ${stderr.trim()}`);
@@ -58,8 +58,13 @@ async function answers(run: Run, host: string, { attempts, timeout }: Parameters
   return false;
 }
 
-async function count({ attributes, log, params, run }: Context<Parameters, typeof permissions>): Promise<void> {
-  const reached = await Promise.all(params.hosts.map((host) => answers(run, host, params)));
+async function publishReachable({
+  attributes,
+  log,
+  params,
+  run,
+}: Context<Parameters, typeof permissions>): Promise<void> {
+  const reached = await Promise.all(params.hosts.map((host) => isReachable(run, host, params)));
   const lost = params.hosts.filter((_, at) => reached[at] !== true);
   if (lost.length > 0) log.warn(`No answer to ping from ${lost.join(", ")}`);
   const value = (params.hosts.length - lost.length) * params.multiplier;
@@ -76,12 +81,12 @@ export default defineResourceAgent({
     const { identity, leftBehind } = await ctx.daemon.adopt();
     if (identity === undefined)
       return leftBehind.length === 0 ? "stopped" : { failed: `pids ${leftBehind.join(", ")} are left behind` };
-    await count(ctx);
+    await publishReachable(ctx);
     return "running";
   },
   async start(ctx) {
     if (ctx.params.hosts.length === 0) throw new AgentError("not-configured", "The parameter hosts names no host.");
-    await count(ctx);
+    await publishReachable(ctx);
     await ctx.daemon.start("sleep", ["infinity"]);
   },
   async stop({ attributes, daemon, params }) {

@@ -10,17 +10,17 @@ import {
   checkpoint,
   disconnectSilentStandbys,
   measurePrimary,
+  monitorPrimary,
   promote,
   shutDown,
-  watchPrimary,
 } from "./shared/postgresql/primary.ts";
-import { checkForRival } from "./shared/postgresql/rival.ts";
+import { checkManualPromotion } from "./shared/postgresql/rival.ts";
 import { isStandby, type Reading, read, readIfReady } from "./shared/postgresql/server.ts";
-import { follow, watchCandidate, watchFollower } from "./shared/postgresql/standby.ts";
-import { endStrayServer, hasStrayServer } from "./shared/postgresql/stray.ts";
+import { follow, monitorCandidate, monitorFollower } from "./shared/postgresql/standby.ts";
+import { hasStrayServer, stopStrayServer } from "./shared/postgresql/stray.ts";
 import { acceptLoss } from "./shared/replication/election.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
-import { noteProbedPrimary, switchoverProblem } from "./shared/replication/primary.ts";
+import { recordProbedPrimary, switchoverProblem } from "./shared/replication/primary.ts";
 import { NotCommitted } from "./shared/replication/record.ts";
 
 const POLL_MS = 50;
@@ -29,7 +29,7 @@ const SHORT_RECOVERY_MS = 5_000;
 /** A standby normally connects within this time. Otherwise the monitor takes over, and nothing fails. */
 const CONNECT_MS = 500;
 /** Time from a failed query to the exit of a dying server. */
-const ENDING_MS = 3_000;
+const EXIT_WAIT_MS = 3_000;
 
 async function isServing(ctx: Ctx): Promise<boolean> {
   const isAlive = (await ctx.daemon.adopt()).identity !== undefined;
@@ -37,10 +37,10 @@ async function isServing(ctx: Ctx): Promise<boolean> {
 }
 
 /** A dying server fails queries in many ways. Its exit is then the real cause, which may be repairable. */
-async function unlessEnding(ctx: Ctx, error: unknown): Promise<undefined> {
+async function rethrowUnlessExiting(ctx: Ctx, error: unknown): Promise<undefined> {
   if (!(error instanceof AgentError)) throw error;
   const hasExited = async () => (await ctx.daemon.adopt()).identity === undefined;
-  if (await pollUntil(ctx, { interval: POLL_MS, timeoutMs: ENDING_MS }, hasExited)) return undefined;
+  if (await pollUntil(ctx, { interval: POLL_MS, timeoutMs: EXIT_WAIT_MS }, hasExited)) return undefined;
   throw error;
 }
 
@@ -53,25 +53,25 @@ async function untilSettled(ctx: Ctx): Promise<void> {
     if (identity === undefined && (await repairIfBroken(ctx, ended)) === undefined)
       throw new AgentError("generic", `${ended ?? "PostgreSQL ended"}.`);
     if (identity === undefined && (await currentJob(ctx)) !== undefined) return;
-    const reading = await readIfReady(ctx).catch((error: unknown) => unlessEnding(ctx, error));
+    const reading = await readIfReady(ctx).catch((error: unknown) => rethrowUnlessExiting(ctx, error));
     // The first WAL from the primary can still crash it.
     if (reading?.isSettled === true && (!hasPrimary || reading.isStreaming || waitedMs >= CONNECT_MS)) return;
   }
 }
 
-async function watch(
+async function monitorRole(
   ctx: Ctx,
   reading: Reading | undefined,
   isRecurring: boolean,
 ): Promise<ResourceState | ResourceReport> {
   if (reading?.isPrimary === true) {
-    if (isRecurring) return await watchPrimary(ctx, reading);
-    await noteProbedPrimary(ctx, reading.history);
+    if (isRecurring) return await monitorPrimary(ctx, reading);
+    await recordProbedPrimary(ctx, reading.history);
     return "promoted";
   }
   const primary = primaryOf(await readPeers(ctx));
-  if (primary === undefined) return await watchCandidate(ctx, reading, false);
-  return await watchFollower(ctx, reading, primary, isRecurring);
+  if (primary === undefined) return await monitorCandidate(ctx, reading, false);
+  return await monitorFollower(ctx, reading, primary, isRecurring);
 }
 
 async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
@@ -95,7 +95,7 @@ async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
   }
   const reading = await readIfReady(ctx);
   try {
-    return await watch(ctx, reading, isRecurring);
+    return await monitorRole(ctx, reading, isRecurring);
   } catch (error) {
     if (!(error instanceof NotCommitted)) throw error;
     await ctx.schedule.recheck(CONNECT_MS);
@@ -125,16 +125,16 @@ export default defineResourceAgent({
     async promote(ctx) {
       if (!(await isServing(ctx))) throw new AgentError("generic", "Not promoted: PostgreSQL does not run here.");
       const reading = await read(ctx);
-      if (reading.isPrimary && (await checkForRival(ctx)))
+      if (reading.isPrimary && (await checkManualPromotion(ctx)))
         throw new AgentError("generic", "Not promoted: PostgreSQL was promoted by hand, and may lack commits.");
       if (reading.isPrimary) return;
       if (!reading.isSettled) throw new AgentError("generic", "Not promoted: PostgreSQL is still replaying its WAL.");
       await promote(ctx, reading);
     },
     async demote(ctx) {
-      if (!(await isServing(ctx))) return await endStrayServer(ctx, ctx.params.killAfter);
+      if (!(await isServing(ctx))) return await stopStrayServer(ctx, ctx.params.killAfter);
       if (await isStandby(ctx)) return;
-      await checkForRival(ctx);
+      await checkManualPromotion(ctx);
       // A primary becomes a standby only by a restart.
       await shutDown(ctx);
       await bringUp(ctx);
@@ -156,13 +156,13 @@ export default defineResourceAgent({
     if (type === "post") await ctx.schedule.recheck(operation === "demote" ? CONNECT_MS : 100);
     if (!(await isServing(ctx))) return;
     if (!(await isStandby(ctx))) {
-      if (type === "pre" && operation === "promote") await checkForRival(ctx);
+      if (type === "pre" && operation === "promote") await checkManualPromotion(ctx);
       if (type === "pre" && operation === "demote" && demoting.some(({ node }) => node === ctx.node))
         await disconnectSilentStandbys(ctx, await measurePrimary(ctx, await read(ctx)));
       return;
     }
     if (operation !== "promote") return;
-    if (type === "pre") return void (await watchCandidate(ctx, await readIfReady(ctx), true));
+    if (type === "pre") return void (await monitorCandidate(ctx, await readIfReady(ctx), true));
     const peers = await readPeers(ctx);
     const chosen = peers.find(({ node }) => promoting.some((one) => one.node === node));
     if (chosen?.isPromoted === true || chosen?.notice?.role === "primary") await follow(ctx, chosen);

@@ -9,9 +9,9 @@ import { serverState } from "./shared/web-server.ts";
 /** A misconfigured program usually exits at once. This is within the second for which a waiting command observes a start. */
 const EARLY_MONITOR_MS = 750;
 
-function readEnvironment(words: readonly string[]): Record<string, string> {
+function readEnvironment(args: readonly string[]): Record<string, string> {
   const environment: Record<string, string> = {};
-  for (const word of words) {
+  for (const word of args) {
     const split = word.indexOf("=");
     if (split < 1)
       throw new AgentError("not-configured", `The parameter environment has "${word}", which is not NAME=value.`);

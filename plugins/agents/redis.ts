@@ -7,14 +7,14 @@ import type { Connection } from "./shared/redis/client.ts";
 import { lastWarnings, setDamagedDataAside } from "./shared/redis/files.ts";
 import { type Ctx, parameters, permissions } from "./shared/redis/parameters.ts";
 import { currentPosition } from "./shared/redis/position.ts";
-import { demote, measurePrimary, promote, undoManualPromotion, watchPrimary } from "./shared/redis/primary.ts";
+import { demote, measurePrimary, monitorPrimary, promote, undoManualPromotion } from "./shared/redis/primary.ts";
 import { reinit } from "./shared/redis/reinit.ts";
-import { detach, positionToPromote, reportLoading, watchCandidate, watchFollower } from "./shared/redis/replica.ts";
+import { detach, monitorCandidate, monitorFollower, positionToPromote, reportLoading } from "./shared/redis/replica.ts";
 import { launch, type Reading, read, withServer } from "./shared/redis/server.ts";
-import { endStrayServer, refuseHeldPort, strayServer } from "./shared/redis/stray.ts";
+import { refuseHeldPort, stopStrayServer, strayServer } from "./shared/redis/stray.ts";
 import { acceptLoss } from "./shared/replication/election.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
-import { noteProbedPrimary, switchoverProblem } from "./shared/replication/primary.ts";
+import { recordProbedPrimary, switchoverProblem } from "./shared/replication/primary.ts";
 import { NotCommitted, readRecord } from "./shared/replication/record.ts";
 
 const POLL_MS = 20;
@@ -27,7 +27,7 @@ async function isAlive({ daemon }: Ctx): Promise<boolean> {
 }
 
 /** Rejects if the server exits, as it does with an invalid configuration, or if it refuses the agent. */
-async function untilAnswering(ctx: Ctx): Promise<void> {
+async function untilResponding(ctx: Ctx): Promise<void> {
   await pollUntil(ctx, { interval: POLL_MS }, async (waitedMs) => {
     try {
       const { loadedPercent } = await withServer(ctx, read);
@@ -42,16 +42,16 @@ async function untilAnswering(ctx: Ctx): Promise<void> {
   });
 }
 
-async function watch(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceState | ResourceReport> {
+async function monitorRole(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceState | ResourceReport> {
   if (reading.isPrimary) {
-    if ((await ctx.schedule.intervalMs()) > 0) return await watchPrimary(ctx, redis, reading);
-    await noteProbedPrimary(ctx, currentPosition(reading, await readRecord(ctx.record)).history);
+    if ((await ctx.schedule.intervalMs()) > 0) return await monitorPrimary(ctx, redis, reading);
+    await recordProbedPrimary(ctx, currentPosition(reading, await readRecord(ctx.record)).history);
     return "promoted";
   }
   if (reading.loadedPercent !== undefined) return await reportLoading(ctx, reading.loadedPercent);
   const primary = primaryOf(await readPeers(ctx));
-  if (primary !== undefined) return await watchFollower(ctx, redis, reading, primary);
-  return await watchCandidate(ctx, await detach(ctx, redis, reading), false);
+  if (primary !== undefined) return await monitorFollower(ctx, redis, reading, primary);
+  return await monitorCandidate(ctx, await detach(ctx, redis, reading), false);
 }
 
 async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
@@ -64,7 +64,7 @@ async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
   return await withServer(ctx, async (redis) => {
     const reading = await read(redis);
     try {
-      return await watch(ctx, redis, reading);
+      return await monitorRole(ctx, redis, reading);
     } catch (error) {
       if (!(error instanceof NotCommitted)) throw error;
       await ctx.schedule.recheck(RETRY_MS);
@@ -88,16 +88,16 @@ export default defineResourceAgent({
       await setDamagedDataAside(ctx, await lastWarnings(ctx));
       await launch(ctx);
     }
-    await untilAnswering(ctx).catch(async (error: unknown) => {
+    await untilResponding(ctx).catch(async (error: unknown) => {
       if ((await isAlive(ctx)) || !(await setDamagedDataAside(ctx, String(error)))) throw error;
       await launch(ctx);
-      await untilAnswering(ctx);
+      await untilResponding(ctx);
     });
     await monitor(ctx);
   },
   async stop(ctx) {
     await ctx.daemon.stop({ to: "leader", graceMs: ctx.params.killAfter });
-    await endStrayServer(ctx);
+    await stopStrayServer(ctx);
     await withdraw(ctx);
   },
   promotion: {
@@ -112,14 +112,14 @@ export default defineResourceAgent({
     },
     async demote(ctx) {
       if (!(await isAlive(ctx))) {
-        await endStrayServer(ctx);
+        await stopStrayServer(ctx);
         return await withdraw(ctx);
       }
       await withServer(ctx, async (redis) => {
         const reading = await read(redis);
         if (!reading.isPrimary) return;
         await demote(ctx, redis, reading);
-        await watchCandidate(ctx, await read(redis), false);
+        await monitorCandidate(ctx, await read(redis), false);
       });
     },
     async veto(ctx, { target }) {
@@ -137,10 +137,10 @@ export default defineResourceAgent({
       const found = await read(redis);
       const reading = type === "pre" ? await undoManualPromotion(ctx, redis, found) : found;
       if (reading.isPrimary || reading.loadedPercent !== undefined) return;
-      if (type === "pre") return void (await watchCandidate(ctx, await detach(ctx, redis, reading), true));
+      if (type === "pre") return void (await monitorCandidate(ctx, await detach(ctx, redis, reading), true));
       const chosen = (await readPeers(ctx)).find(({ node }) => promoting.some((one) => one.node === node));
       if (chosen?.isPromoted === true || chosen?.notice?.role === "primary")
-        await watchFollower(ctx, redis, reading, chosen);
+        await monitorFollower(ctx, redis, reading, chosen);
     });
   },
   actions: {

@@ -10,7 +10,7 @@ const QUOTED_CHARACTERS = 200;
 const GONE = 410;
 
 /** Retry-After: seconds, or a date (RFC 9110, 10.2.3). */
-function pauseOf(header: string | undefined): number | undefined {
+function parseRetryAfter(header: string | undefined): number | undefined {
   if (header === undefined) return undefined;
   if (/^\s*\d{1,9}\s*$/.test(header)) return Number(header) * 1_000;
   const untilEpochMs = Date.parse(header);
@@ -65,15 +65,15 @@ export default defineAlertSink({
       );
     const body = JSON.stringify(alert);
     const { ca, pinSha256, key, token } = params;
-    const proof = { ...(ca === undefined ? {} : { ca }), ...(pinSha256 === undefined ? {} : { pinSha256 }) };
-    const tls = Object.keys(proof).length === 0 ? {} : { tls: proof };
+    const trust = { ...(ca === undefined ? {} : { ca }), ...(pinSha256 === undefined ? {} : { pinSha256 }) };
+    const tls = Object.keys(trust).length === 0 ? {} : { tls: trust };
     const headers = headersFor(alert, body, key, token);
-    const { status, text, headers: answered } = await fetch(url, { method: "POST", headers, body, ...tls });
+    const { status, text, headers: responseHeaders } = await fetch(url, { method: "POST", headers, body, ...tls });
     if (status >= 200 && status < 300) return;
-    const said = text.trim().slice(0, QUOTED_CHARACTERS);
-    const reason = `The server answered ${status}${said === "" ? "" : `: ${said}`}`;
+    const excerpt = text.trim().slice(0, QUOTED_CHARACTERS);
+    const reason = `The server answered ${status}${excerpt === "" ? "" : `: ${excerpt}`}`;
     if (status === GONE) return { gone: true, reason };
-    const retryAfterMs = pauseOf(answered["retry-after"]);
+    const retryAfterMs = parseRetryAfter(responseHeaders["retry-after"]);
     if (retryAfterMs !== undefined) return { retryAfterMs, reason };
     throw new AgentError("generic", reason);
   },

@@ -12,15 +12,18 @@ interface Parameters {
 }
 
 function common({ token, ca, pinSha256 }: Parameters) {
-  const proof = { ...(ca === undefined ? {} : { ca }), ...(pinSha256 === undefined ? {} : { pinSha256 }) };
+  const trust = { ...(ca === undefined ? {} : { ca }), ...(pinSha256 === undefined ? {} : { pinSha256 }) };
   const authorization: Record<string, string> = token === undefined ? {} : { authorization: `Bearer ${token}` };
-  return { authorization, tls: Object.keys(proof).length === 0 ? {} : { tls: proof } };
+  return { authorization, tls: Object.keys(trust).length === 0 ? {} : { tls: trust } };
 }
 
 function unexpected(what: string, { status, text }: { readonly status: number; readonly text: string }): AgentError {
-  const said = text.trim().slice(0, QUOTED_CHARACTERS);
+  const excerpt = text.trim().slice(0, QUOTED_CHARACTERS);
   const hint = status === 401 || status === 403 ? " Check the token on both sides." : "";
-  return new AgentError("generic", `The server answered ${status} to ${what}${said === "" ? "." : `: ${said}`}${hint}`);
+  return new AgentError(
+    "generic",
+    `The server answered ${status} to ${what}${excerpt === "" ? "." : `: ${excerpt}`}${hint}`,
+  );
 }
 
 function contentOf(text: string, etag: string | undefined): RegisterContent {
@@ -54,19 +57,19 @@ export default defineArbiter({
   timeouts: { read: "5s", replace: "5s" },
   async read({ fetch, params }) {
     const { authorization, tls } = common(params);
-    const answer = await fetch(params.url, { headers: { ...authorization, "cache-control": "no-cache" }, ...tls });
-    if (answer.status === 404) return undefined;
-    if (answer.status !== 200) throw unexpected("GET", answer);
-    return contentOf(answer.text, answer.headers["etag"]);
+    const response = await fetch(params.url, { headers: { ...authorization, "cache-control": "no-cache" }, ...tls });
+    if (response.status === 404) return undefined;
+    if (response.status !== 200) throw unexpected("GET", response);
+    return contentOf(response.text, response.headers["etag"]);
   },
   async replace({ text, expectedTag }, { fetch, params }) {
     const { authorization, tls } = common(params);
     const condition: Record<string, string> =
       expectedTag === undefined ? { "if-none-match": "*" } : { "if-match": expectedTag };
     const headers = { ...authorization, ...condition, "content-type": "application/json" };
-    const answer = await fetch(params.url, { method: "PUT", headers, body: text, ...tls });
-    if (answer.status === 200 || answer.status === 201 || answer.status === 204) return "replaced";
-    if (answer.status === 412) return "conflict";
-    throw unexpected("PUT", answer);
+    const response = await fetch(params.url, { method: "PUT", headers, body: text, ...tls });
+    if (response.status === 200 || response.status === 201 || response.status === 204) return "replaced";
+    if (response.status === 412) return "conflict";
+    throw unexpected("PUT", response);
   },
 });

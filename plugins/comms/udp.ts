@@ -45,7 +45,7 @@ export default defineTransport({
         const target = targets.get(to)?.[link];
         if (!links.isOpen) return;
         if (target !== undefined && link < self.addresses.length) links.send(link, bytes, target);
-        else if (isTimeToTell(++unknown))
+        else if (shouldLog(++unknown))
           log.warn(`Nothing can be sent to "${to}" on link ${link}: it is not configured.`);
       },
       downLinks: () => links.down(),
@@ -154,19 +154,19 @@ function receiver(sink: TransportSink, peers: readonly TransportPeer[], link: nu
     const { address, port } = endpoint(from);
     senders.set(`${address} ${port}`, peer.id);
   }
-  let strangers = 0;
+  let unknownSenders = 0;
   return (bytes: Uint8Array, address: string, port: number): void => {
     const from = senders.get(`${address} ${port}`);
     if (from !== undefined) sink.datagram(from, link, bytes);
-    else if (isTimeToTell(++strangers)) {
+    else if (shouldLog(++unknownSenders)) {
       warn(
-        `Datagrams come from ${address} port ${port}, which is no configured node's address on link ${link} (${strangers} such so far); they are dropped. Stop what sends them, or correct the addresses in the configuration.`,
+        `Datagrams come from ${address} port ${port}, which is no configured node's address on link ${link} (${unknownSenders} such so far); they are dropped. Stop what sends them, or correct the addresses in the configuration.`,
       );
     }
   };
 }
 
 /** Throttles logging to the 1st, 10th, 100th, ... occurrence. */
-function isTimeToTell(count: number): boolean {
+function shouldLog(count: number): boolean {
   return Number.isInteger(Math.log10(count));
 }

@@ -36,7 +36,7 @@ const parameters = Type.Object({
 
 type Settings = Static<typeof parameters>;
 
-interface Surroundings {
+interface Deps {
   readonly fetch: Fetch;
   readonly params: Settings;
 }
@@ -49,15 +49,18 @@ function login({ username, password = "", authorization }: Settings): Record<str
 }
 
 /** Returns the body of a successful response. */
-async function ask({ fetch, params }: Surroundings, path: string, change: { method?: string; body?: string } = {}) {
+async function request({ fetch, params }: Deps, path: string, change: { method?: string; body?: string } = {}) {
   const { server, fingerprint, contentType } = params;
   const headers = { ...login(params), ...(change.body === undefined ? {} : { "content-type": contentType }) };
   const tls = fingerprint === undefined ? {} : { tls: { pinSha256: fingerprint } };
   const { status, text } = await fetch(`${server}${path}`, { ...change, headers, ...tls });
   if (status >= 200 && status <= 299) return text;
-  const said = text.trim().slice(0, QUOTED_CHARACTERS);
+  const excerpt = text.trim().slice(0, QUOTED_CHARACTERS);
   const code = status === 401 || status === 403 ? "not-configured" : "generic";
-  throw new AgentError(code, `The switch at ${server} answered ${status} for ${path}${said === "" ? "" : `: ${said}`}`);
+  throw new AgentError(
+    code,
+    `The switch at ${server} answered ${status} for ${path}${excerpt === "" ? "" : `: ${excerpt}`}`,
+  );
 }
 
 function pathFor(path: string, target: string): string {
@@ -65,23 +68,23 @@ function pathFor(path: string, target: string): string {
 }
 
 /** Matches whole plug names: plug 1 is not found in "11 is off". */
-function says(answer: string, text: string, target: string): boolean {
+function containsText(response: string, text: string, target: string): boolean {
   const wanted = text.replaceAll(TARGET, () => target).replace(/[^\w\s]/g, "\\$&");
   const before = text.startsWith(TARGET) ? "(?<![\\w.-])" : "";
   const after = text.endsWith(TARGET) ? "(?![\\w.-])" : "";
-  return new RegExp(before + wanted + after).test(answer);
+  return new RegExp(before + wanted + after).test(response);
 }
 
 /** Either all requests name the plug, or none does (a switch with one plug). Otherwise one plug would be read after another was switched: a false "off". */
 function checkPlug({ powerPath, onText, offText, onPath, onBody = "", offPath, offBody = "" }: Settings): void {
-  const asked = {
+  const requests = {
     "powerPath, or both onText and offText,": [powerPath, onText.includes(TARGET) ? offText : ""],
     "onPath or onBody": [onPath, onBody],
     "offPath or offBody": [offPath, offBody],
   };
-  const without = Object.entries(asked).filter(([, texts]) => !texts.some((text) => text.includes(TARGET)));
+  const without = Object.entries(requests).filter(([, texts]) => !texts.some((text) => text.includes(TARGET)));
   const [first] = without;
-  if (first === undefined || without.length === Object.keys(asked).length) return;
+  if (first === undefined || without.length === Object.keys(requests).length) return;
   const text = `Only some of the parameters say which plug is meant. Write ${TARGET} into ${first[0]} as well.`;
   throw new AgentError("not-configured", text);
 }
@@ -97,14 +100,14 @@ export default defineFenceDevice({
   async power(target, ctx): Promise<Power> {
     checkPlug(ctx.params);
     const { powerPath, onText, offText } = ctx.params;
-    const text = await ask(ctx, pathFor(powerPath, target));
-    const [isOn, isOff] = [onText, offText].map((one) => says(text, one, target));
+    const text = await request(ctx, pathFor(powerPath, target));
+    const [isOn, isOff] = [onText, offText].map((one) => containsText(text, one, target));
     if (isOn !== isOff) return isOn ? "on" : "off";
     const which = isOn ? "both onText and offText" : "neither onText nor offText";
-    const said = text.trim().slice(0, QUOTED_CHARACTERS);
+    const excerpt = text.trim().slice(0, QUOTED_CHARACTERS);
     throw new AgentError(
       "generic",
-      `The answer of the switch for "${target}" has ${which} in it: "${said}". Correct these parameters.`,
+      `The answer of the switch for "${target}" has ${which} in it: "${excerpt}". Correct these parameters.`,
     );
   },
   async setPower(target, want, ctx) {
@@ -114,6 +117,6 @@ export default defineFenceDevice({
     // JSON needs quotes escaped, and in other formats no plug name has one.
     const text = body?.replaceAll(TARGET, () => JSON.stringify(target).slice(1, -1));
     const path = pathFor(want === "on" ? onPath : offPath, target);
-    await ask(ctx, path, { method, ...(text === undefined ? {} : { body: text }) });
+    await request(ctx, path, { method, ...(text === undefined ? {} : { body: text }) });
   },
 });

@@ -5,8 +5,8 @@ import { AgentError, defineFenceDevice, type Run, type RunResult, Type } from "s
 const ON: ReadonlySet<string> = new Set(["running", "idle", "paused", "in shutdown", "pmsuspended"]);
 /** Shutoff reasons that count as off. A migrated machine runs on another host, and after a restart of libvirt the reason is unknown. */
 const OFF_REASONS: ReadonlySet<string> = new Set(["destroyed", "shutdown", "crashed", "failed", "saved"]);
-const IS_SO_ALREADY = /domain is (not|already) (running|active)/i;
-const IS_GONE = /failed to get domain|domain not found/i;
+const ALREADY_IN_STATE = /domain is (not|already) (running|active)/i;
+const NOT_FOUND = /failed to get domain|domain not found/i;
 const QUOTED_CHARACTERS = 300;
 
 interface VirshContext {
@@ -14,24 +14,24 @@ interface VirshContext {
   readonly params: { readonly uri: string };
 }
 
-async function virsh({ run, params }: VirshContext, ...words: readonly string[]): Promise<RunResult> {
+async function virsh({ run, params }: VirshContext, ...args: readonly string[]): Promise<RunResult> {
   const env = { LC_ALL: "C" };
-  return await run("virsh", ["--quiet", "--connect", params.uri, ...words], { env, allowFailure: true });
+  return await run("virsh", ["--quiet", "--connect", params.uri, ...args], { env, allowFailure: true });
 }
 
 function fault({ uri }: VirshContext["params"], what: string, { stderr, code }: RunResult): AgentError {
-  const said = stderr.trim().slice(0, QUOTED_CHARACTERS) || `exit code ${code}`;
-  const gone = IS_GONE.test(stderr)
+  const excerpt = stderr.trim().slice(0, QUOTED_CHARACTERS) || `exit code ${code}`;
+  const gone = NOT_FOUND.test(stderr)
     ? ". A machine that is not there never counts as off: it may run on another host. Check its name, and make a transient machine persistent (virsh define)."
     : "";
-  return new AgentError("generic", `virsh cannot ${what} at ${uri}: ${said}${gone}`);
+  return new AgentError("generic", `virsh cannot ${what} at ${uri}: ${excerpt}${gone}`);
 }
 
 /** Whether libvirt has a managed save image, which the next start would resume. Undefined if the driver does not report it. */
 async function hasSavedState(ctx: VirshContext, target: string): Promise<boolean | undefined> {
   const { stdout } = await virsh(ctx, "dominfo", "--domain", target);
-  const said = /^Managed save:\s*(yes|no)\s*$/m.exec(stdout)?.[1];
-  return said === undefined ? undefined : said === "yes";
+  const excerpt = /^Managed save:\s*(yes|no)\s*$/m.exec(stdout)?.[1];
+  return excerpt === undefined ? undefined : excerpt === "yes";
 }
 
 /** Why a machine that is shut off does not count as off; undefined if it does. */
@@ -53,9 +53,9 @@ export default defineFenceDevice({
   permissions: { run: ["virsh"] },
   timeouts: { power: "20s", setPower: "20s", check: "20s" },
   async power(target, ctx) {
-    const answer = await virsh(ctx, "domstate", "--reason", "--domain", target);
-    if (answer.code !== 0) throw fault(ctx.params, `read the state of "${target}"`, answer);
-    const [, state = "", reason = ""] = /^(.*?) \((.*)\)$/.exec(answer.stdout.trim()) ?? [];
+    const response = await virsh(ctx, "domstate", "--reason", "--domain", target);
+    if (response.code !== 0) throw fault(ctx.params, `read the state of "${target}"`, response);
+    const [, state = "", reason = ""] = /^(.*?) \((.*)\)$/.exec(response.stdout.trim()) ?? [];
     if (ON.has(state)) return "on";
     if (state !== "shut off") return "unknown";
     const doubt = await doubtAbout(ctx, target, reason);
@@ -66,21 +66,21 @@ export default defineFenceDevice({
   async setPower(target, want, ctx) {
     // A plain start would resume a saved machine, with the mounts and services that have moved meanwhile.
     const command = want === "off" ? ["destroy"] : ["start", "--force-boot"];
-    const answer = await virsh(ctx, ...command, "--domain", target);
-    if (answer.code !== 0 && !IS_SO_ALREADY.test(answer.stderr))
-      throw fault(ctx.params, `switch "${target}" ${want}`, answer);
+    const response = await virsh(ctx, ...command, "--domain", target);
+    if (response.code !== 0 && !ALREADY_IN_STATE.test(response.stderr))
+      throw fault(ctx.params, `switch "${target}" ${want}`, response);
     if (want === "on" || (await hasSavedState(ctx, target)) !== true) return;
     const removal = await virsh(ctx, "managedsave-remove", "--domain", target);
     if (removal.code !== 0) throw fault(ctx.params, `remove the saved memory of "${target}"`, removal);
   },
   async list(ctx) {
-    const answer = await virsh(ctx, "list", "--all", "--name");
-    if (answer.code !== 0) throw fault(ctx.params, "list the machines", answer);
-    const names = answer.stdout.split("\n").map((line) => line.trim());
+    const response = await virsh(ctx, "list", "--all", "--name");
+    if (response.code !== 0) throw fault(ctx.params, "list the machines", response);
+    const names = response.stdout.split("\n").map((line) => line.trim());
     return names.filter((name) => name !== "").map((target) => ({ target }));
   },
   async check(ctx) {
-    const answer = await virsh(ctx, "list", "--name");
-    if (answer.code !== 0) throw fault(ctx.params, "list the machines", answer);
+    const response = await virsh(ctx, "list", "--name");
+    if (response.code !== 0) throw fault(ctx.params, "list the machines", response);
   },
 });

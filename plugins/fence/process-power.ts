@@ -7,7 +7,7 @@
 import { AgentError, backoff, defineFenceDevice, type Processes, pollUntil, Type, Words } from "systole/sdk";
 
 /** "off" needs this many empty scans. */
-const LOOKS = 2;
+const EMPTY_SCANS = 2;
 /** A target that still has new processes after this many rounds cannot be fenced by this device. */
 const MAXIMUM_ROUNDS = 20;
 
@@ -30,7 +30,7 @@ function markOf(params: { readonly marker: string; readonly value: string }, tar
 }
 
 /** Why this machine's processes say nothing about the target; undefined if they do. */
-async function elsewhere(processes: Processes, wanted: string | undefined): Promise<string | undefined> {
+async function machineMismatch(processes: Processes, wanted: string | undefined): Promise<string | undefined> {
   // A failover waits for fencing, so needless host calls are avoided.
   if (wanted === undefined) return undefined;
   const here = await processes.bootId();
@@ -40,7 +40,7 @@ async function elsewhere(processes: Processes, wanted: string | undefined): Prom
 
 /** A single scan can miss the child of a process that forked and exited meanwhile. */
 async function anyLeft(mark: string, processes: Processes): Promise<boolean> {
-  for (let look = 0; look < LOOKS; look += 1) {
+  for (let scan = 0; scan < EMPTY_SCANS; scan += 1) {
     if ((await processes.find({ marker: mark })).length > 0) return true;
   }
   return false;
@@ -87,7 +87,7 @@ export default defineFenceDevice({
   permissions: { processes: ["{marker}=*"], run: ["{onProgram}"] },
   timeouts: { power: "5s", setPower: "10s" },
   async power(target, { log, params, processes }) {
-    const problem = await elsewhere(processes, params.bootId);
+    const problem = await machineMismatch(processes, params.bootId);
     if (problem !== undefined) {
       log.warn(`Power of ${target} is unknown: ${problem}.`);
       return "unknown";
@@ -97,7 +97,7 @@ export default defineFenceDevice({
     return (await anyLeft(mark, processes)) ? "on" : "off";
   },
   async setPower(target, want, { params, processes, run, sleep }) {
-    const problem = await elsewhere(processes, params.bootId);
+    const problem = await machineMismatch(processes, params.bootId);
     if (problem !== undefined) throw new AgentError("arguments", `${target} cannot be switched ${want}: ${problem}.`);
     const mark = markOf(params, target);
     seenOffMs.delete(mark);
@@ -114,7 +114,7 @@ export default defineFenceDevice({
     }
   },
   async check({ params, processes }) {
-    const problem = await elsewhere(processes, params.bootId ?? (await processes.bootId()));
+    const problem = await machineMismatch(processes, params.bootId ?? (await processes.bootId()));
     if (problem !== undefined) throw new AgentError("arguments", `The device is of no use on this node: ${problem}.`);
   },
 });

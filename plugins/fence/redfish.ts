@@ -31,7 +31,7 @@ const UNAUTHORIZED = 401;
 const REFUSALS: ReadonlySet<number> = new Set([400, UNAUTHORIZED, 403]);
 const BUSY = 503;
 const BUSY_TRIES = 3;
-const BUSY_PAUSE_MS = 1_000;
+const BUSY_RETRY_MS = 1_000;
 /** Redirects that repeat the request. Not 303, which means that a POST was carried out. */
 const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 307, 308]);
 const MAX_REDIRECTS = 3;
@@ -53,7 +53,7 @@ const parameters = Type.Object({
 
 type Settings = Static<typeof parameters>;
 
-interface Surroundings {
+interface Deps {
   readonly state: State;
   readonly fetch: Fetch;
   readonly sleep: (ms: number) => Promise<void>;
@@ -63,7 +63,7 @@ interface Surroundings {
 /** Redfish client for one BMC. */
 class Bmc {
   readonly address: string;
-  readonly #around: Surroundings;
+  readonly #deps: Deps;
   readonly #tls: { readonly tls?: { readonly ca?: string; readonly pinSha256?: string } };
   #login: Readonly<Record<string, string>>;
   #session: string | undefined;
@@ -71,16 +71,16 @@ class Bmc {
   /** Whether a session login may still be tried when basic authentication fails. */
   #maySwitch = true;
 
-  constructor(address: string, around: Surroundings) {
-    const { addresses, username, password, fingerprints, ca } = around.params;
+  constructor(address: string, deps: Deps) {
+    const { addresses, username, password, fingerprints, ca } = deps.params;
     this.address = address;
-    this.#around = around;
+    this.#deps = deps;
     this.#login = {
       authorization: `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${username}:${password}`)))}`,
     };
     const pinSha256 = fingerprints?.[addresses.indexOf(address)];
-    const proof = { ...(ca === undefined ? {} : { ca }), ...(pinSha256 === undefined ? {} : { pinSha256 }) };
-    this.#tls = Object.keys(proof).length === 0 ? {} : { tls: proof };
+    const trust = { ...(ca === undefined ? {} : { ca }), ...(pinSha256 === undefined ? {} : { pinSha256 }) };
+    this.#tls = Object.keys(trust).length === 0 ? {} : { tls: trust };
   }
 
   get name(): string {
@@ -88,12 +88,12 @@ class Bmc {
   }
 
   /** GETs a document, or POSTs `body`. `mayMiss`: returns undefined for 404. */
-  async ask(path: string, body?: object, mayMiss = false): Promise<unknown> {
+  async call(path: string, body?: object, mayMiss = false): Promise<unknown> {
     if (!this.#begun) await this.#begin();
-    let answer = await this.#request(body === undefined ? "GET" : "POST", path, body);
-    if (answer.status === UNAUTHORIZED && this.#maySwitch && (await this.#switchToSession()))
-      answer = await this.#request(body === undefined ? "GET" : "POST", path, body);
-    const { status, text } = answer;
+    let response = await this.#request(body === undefined ? "GET" : "POST", path, body);
+    if (response.status === UNAUTHORIZED && this.#maySwitch && (await this.#switchToSession()))
+      response = await this.#request(body === undefined ? "GET" : "POST", path, body);
+    const { status, text } = response;
     if (status === MISSING && mayMiss) return undefined;
     if (status < 200 || status > 299) throw this.#refusal(status, text);
     if (body !== undefined) return undefined;
@@ -105,7 +105,7 @@ class Bmc {
   }
 
   /** BMCs allow only a few sessions. */
-  async leave(): Promise<void> {
+  async logOut(): Promise<void> {
     if (this.#session !== undefined) await this.#request("DELETE", this.#session).catch(() => undefined);
   }
 
@@ -114,7 +114,7 @@ class Bmc {
    * accept, and a wrong password is sent only once.
    */
   async #begin(): Promise<void> {
-    const { state } = this.#around;
+    const { state } = this.#deps;
     this.#begun = true;
     const before = await state.get(this.#loginKey);
     if (before === undefined) return;
@@ -129,7 +129,7 @@ class Bmc {
     this.#maySwitch = false;
     const isOpen = (await this.#openSession()) === CREATED;
     // A full disk must not prevent fencing.
-    await this.#around.state.set(this.#loginKey, isOpen ? "session" : "refused").catch(() => undefined);
+    await this.#deps.state.set(this.#loginKey, isOpen ? "session" : "refused").catch(() => undefined);
     return isOpen;
   }
 
@@ -139,7 +139,7 @@ class Bmc {
 
   /** Returns the response status. On failure, the credentials stay unchanged. */
   async #openSession(): Promise<number> {
-    const { username, password } = this.#around.params;
+    const { username, password } = this.#deps.params;
     const plain = this.#login;
     this.#login = {};
     const { status, headers } = await this.#request("POST", SESSIONS, { UserName: username, Password: password });
@@ -153,12 +153,12 @@ class Bmc {
   /** Follows redirects within the Redfish service of this BMC: some add a slash to each path. */
   async #request(method: string, path: string, body?: object): Promise<FetchResult> {
     const host = this.address.includes(":") ? `[${this.address}]` : this.address;
-    const origin = `https://${host}:${this.#around.params.port}`;
+    const origin = `https://${host}:${this.#deps.params.port}`;
     let url = `${origin}${path}`;
     for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects += 1) {
-      const answer = await this.#send(method, url, body);
-      const location = answer.headers["location"];
-      if (!REDIRECTS.has(answer.status) || location === undefined) return answer;
+      const response = await this.#send(method, url, body);
+      const location = response.headers["location"];
+      if (!REDIRECTS.has(response.status) || location === undefined) return response;
       const next = URL.canParse(location, url) ? new URL(location, url) : undefined;
       if (next?.hostname !== new URL(origin).hostname || !next.pathname.startsWith("/redfish/")) {
         const where = location.slice(0, QUOTED_CHARACTERS);
@@ -175,25 +175,25 @@ class Bmc {
   }
 
   async #send(method: string, url: string, body?: object): Promise<FetchResult> {
-    const { fetch, sleep, params } = this.#around;
+    const { fetch, sleep, params } = this.#deps;
     const headers = { accept: "application/json", "content-type": "application/json", ...this.#login };
     const options = { method, headers, timeoutMs: params.answerTimeout, ...this.#tls };
     for (let attempt = 1; ; attempt += 1) {
       const request = { ...options, ...(body === undefined ? {} : { body: JSON.stringify(body) }) };
-      const answer = await fetch(url, request).catch((error: unknown) => {
+      const response = await fetch(url, request).catch((error: unknown) => {
         throw this.#unreachable(error);
       });
-      if (answer.status !== BUSY || attempt === BUSY_TRIES) return answer;
-      await sleep(BUSY_PAUSE_MS);
+      if (response.status !== BUSY || attempt === BUSY_TRIES) return response;
+      await sleep(BUSY_RETRY_MS);
     }
   }
 
   #unreachable(error: unknown): unknown {
-    const said = error instanceof Error ? error.message : "";
-    if (said.includes("TLS 1.2"))
-      return new AgentError("not-configured", `${said} Update the firmware of the BMC, or use the device ipmi.`);
+    const excerpt = error instanceof Error ? error.message : "";
+    if (excerpt.includes("TLS 1.2"))
+      return new AgentError("not-configured", `${excerpt} Update the firmware of the BMC, or use the device ipmi.`);
     // Nearly every BMC has a self-signed certificate.
-    const code = /\((\w*(?:SELF_SIGNED|UNABLE_TO|CERT_)\w*)\)/.exec(said)?.[1];
+    const code = /\((\w*(?:SELF_SIGNED|UNABLE_TO|CERT_)\w*)\)/.exec(excerpt)?.[1];
     if (code === undefined) return error;
     const next = "Give the SHA-256 of its certificate in the parameter fingerprints.";
     return new AgentError(
@@ -203,7 +203,7 @@ class Bmc {
   }
 
   #refusal(status: number, text: string): AgentError {
-    const { username } = this.#around.params;
+    const { username } = this.#deps.params;
     switch (status) {
       case UNAUTHORIZED:
         return new AgentError(
@@ -245,7 +245,7 @@ const idOf = (path: string): string => path.split("/").findLast((part) => part !
 
 /** The path of the system with that id, or of the only system. */
 async function findSystem(bmc: Bmc, id: string | undefined): Promise<string> {
-  const members = member(await bmc.ask(`${ROOT}/Systems`), "Members");
+  const members = member(await bmc.call(`${ROOT}/Systems`), "Members");
   const systems = (Array.isArray(members) ? members : []).flatMap((one) => pathOf(member(one, "@odata.id")) ?? []);
   const [first, ...others] = id === undefined ? systems : systems.filter((path) => idOf(path) === id);
   if (first !== undefined && others.length === 0) return first;
@@ -263,31 +263,31 @@ async function findSystem(bmc: Bmc, id: string | undefined): Promise<string> {
 async function systemOf(bmc: Bmc, id: string | undefined, state: State): Promise<unknown> {
   const key = id === undefined ? bmc.address : `${bmc.address}/${id}`;
   const known = await state.get(key);
-  const there = known === undefined ? undefined : await bmc.ask(known, undefined, true);
+  const there = known === undefined ? undefined : await bmc.call(known, undefined, true);
   if (there !== undefined) return there;
   const path = await findSystem(bmc, id);
   // A full disk must not prevent fencing.
   if (path !== known) await state.set(key, path).catch(() => undefined);
-  return await bmc.ask(path);
+  return await bmc.call(path);
 }
 
 async function withSystem<Result>(
   target: string,
-  around: Surroundings,
+  deps: Deps,
   work: (bmc: Bmc, system: unknown) => Promise<Result>,
 ): Promise<Result> {
   const [address = "", id] = target.split("/");
-  const { addresses } = around.params;
+  const { addresses } = deps.params;
   if (!addresses.includes(address))
     throw new AgentError(
       "not-configured",
       `"${address}" is not one of the BMC addresses (${addresses.join(", ")}). Write into pcmk_host_map which node has which BMC, as NODE:ADDRESS.`,
     );
-  const bmc = new Bmc(address, around);
+  const bmc = new Bmc(address, deps);
   try {
-    return await work(bmc, await systemOf(bmc, id, around.state));
+    return await work(bmc, await systemOf(bmc, id, deps.state));
   } finally {
-    await bmc.leave();
+    await bmc.logOut();
   }
 }
 
@@ -302,7 +302,7 @@ async function reset(bmc: Bmc, system: unknown, want: "on" | "off"): Promise<voi
   const path = pathOf(member(action, "target"));
   if (type === undefined || path === undefined)
     throw new AgentError("unimplemented", `${bmc.name} cannot switch its system ${want}.`);
-  await bmc.ask(path, { ResetType: type });
+  await bmc.call(path, { ResetType: type });
 }
 
 export default defineFenceDevice({
@@ -336,14 +336,14 @@ export default defineFenceDevice({
   async check(ctx) {
     const readings = ctx.params.addresses.map(async (address) => {
       const bmc = new Bmc(address, ctx);
-      await bmc.ask(`${ROOT}/Systems`).finally(() => bmc.leave());
+      await bmc.call(`${ROOT}/Systems`).finally(() => bmc.logOut());
     });
-    const wrong = (await Promise.allSettled(readings)).filter((reading) => reading.status === "rejected");
+    const failures = (await Promise.allSettled(readings)).filter((reading) => reading.status === "rejected");
     ctx.signal.throwIfAborted();
-    if (wrong.length > 0)
+    if (failures.length > 0)
       throw new AgentError(
         "generic",
-        wrong.map(({ reason }) => (reason instanceof Error ? reason.message : String(reason))).join(" "),
+        failures.map(({ reason }) => (reason instanceof Error ? reason.message : String(reason))).join(" "),
       );
   },
 });

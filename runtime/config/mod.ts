@@ -81,14 +81,14 @@ export interface Configuration {
 }
 
 /** The caller's source position, for error messages. */
-function place(): { readonly at?: string } {
+function sourcePosition(): { readonly at?: string } {
   const caller = new Error().stack?.split("\n")[3] ?? "";
   const at = /:(\d+:\d+)\)?$/.exec(caller)?.[1];
   return at === undefined ? {} : { at };
 }
 
 /** Rejects undefined values: a misspelled constant would otherwise be dropped silently. */
-function given(id: string, values: object = {}): object {
+function requireDefined(id: string, values: object = {}): object {
   const missing = Object.entries(values).find(([, value]) => value === undefined)?.[0];
   if (missing !== undefined) throw new Error(`${missing} of "${id}" is undefined: give it a value, or leave it out`);
   return values;
@@ -100,8 +100,15 @@ export function resource<const Id extends string, Name extends AgentName>(
   agent: Name,
   ...[parameters, options]: Rest<ParametersOf<Name, Agents>, ResourceOptions>
 ): Part<Id> {
-  const said = { ...options, kind: "resource", id, agent, parameters: given(id, parameters), ...place() };
-  return said;
+  const part = {
+    ...options,
+    kind: "resource",
+    id,
+    agent,
+    parameters: requireDefined(id, parameters),
+    ...sourcePosition(),
+  };
+  return part;
 }
 
 /** A fence device: `fenceDevice("pdu", "pdu", { address: "192.0.2.20", community: "secret:file:/etc/systole/pdu" })`. */
@@ -110,8 +117,15 @@ export function fenceDevice<const Id extends string, Name extends DeviceName>(
   type: Name,
   ...[parameters, options]: Rest<ParametersOf<Name, Devices>, ResourceOptions>
 ): Part<Id> {
-  const said = { ...options, kind: "fence-device", id, agent: type, parameters: given(id, parameters), ...place() };
-  return said;
+  const part = {
+    ...options,
+    kind: "fence-device",
+    id,
+    agent: type,
+    parameters: requireDefined(id, parameters),
+    ...sourcePosition(),
+  };
+  return part;
 }
 
 /** Resources that run on one node, and start in this order. */
@@ -120,8 +134,8 @@ export function group<const Id extends string, Inner extends string>(
   members: readonly Part<Inner>[],
   options?: CommonOptions,
 ): Part<Id | Inner> {
-  const said = { ...options, kind: "group", id, members, ...place() };
-  return said;
+  const part = { ...options, kind: "group", id, members, ...sourcePosition() };
+  return part;
 }
 
 /** A resource or a group that runs on every node. */
@@ -130,8 +144,8 @@ export function clone<const Id extends string, Inner extends string>(
   member: Part<Inner>,
   options?: CommonOptions,
 ): Part<Id | Inner> {
-  const said = { ...options, kind: "clone", id, members: [member], ...place() };
-  return said;
+  const part = { ...options, kind: "clone", id, members: [member], ...sourcePosition() };
+  return part;
 }
 
 /** A clone with one promoted instance. */
@@ -140,14 +154,21 @@ export function promotable<const Id extends string, Inner extends string>(
   member: Part<Inner>,
   options?: CommonOptions,
 ): Part<Id | Inner> {
-  const said = { ...options, kind: "promotable", id, members: [member], ...place() };
-  return said;
+  const part = { ...options, kind: "promotable", id, members: [member], ...sourcePosition() };
+  return part;
 }
 
 /** An alert: `alert("ops", "webhook", { to: ["https://hooks.example.net/systole"] })`. `path` names a plugin or a program. */
 export function alert(id: string, path: string, options: AlertOptions = {}): Part {
-  const said = { ...options, kind: "alert", id, path, parameters: given(id, options.parameters), ...place() };
-  return said;
+  const part = {
+    ...options,
+    kind: "alert",
+    id,
+    path,
+    parameters: requireDefined(id, options.parameters),
+    ...sourcePosition(),
+  };
+  return part;
 }
 
 /** A raw CIB element, for anything without a function of its own. */
@@ -156,12 +177,12 @@ export function element<const Id extends string = never, Inner extends string = 
   attributes: Values & { readonly id?: Id } = {},
   children: readonly Part<Inner>[] = [],
 ): Part<Id | Inner> {
-  const said = { kind: "element", name, attributes: given(name, attributes), children, ...place() };
-  return said;
+  const part = { kind: "element", name, attributes: requireDefined(name, attributes), children, ...sourcePosition() };
+  return part;
 }
 
-type Between = "with" | "apart-from" | "before" | "after";
-type Placing = "prefers" | "avoids" | "never-on" | "only-on" | "with-ticket" | "rule";
+type RelationVerb = "with" | "apart-from" | "before" | "after";
+type LocationVerb = "prefers" | "avoids" | "never-on" | "only-on" | "with-ticket" | "rule";
 type Action = "start" | "stop" | "promote" | "demote";
 /** The first seven words. Resources occur only there, and a long rule would exceed the compiler's recursion limit. */
 type Head<Text extends string, Words extends string[] = []> = Words["length"] extends 7
@@ -171,7 +192,7 @@ type Head<Text extends string, Words extends string[] = []> = Words["length"] ex
     : [...Words, Text];
 
 /** The type error that an editor shows for an invalid constraint. */
-interface Wrong<Why extends string> {
+interface ConstraintError<Why extends string> {
   readonly problem: Why;
 }
 type Bare<Words> = Words extends ["promoted", ...infer Rest]
@@ -184,20 +205,20 @@ type Known<Words, Id extends string> = Words extends [infer Who extends string, 
     ? unknown
     : Who extends Id
       ? unknown
-      : Wrong<`there is no resource ${Who}`>
-  : Wrong<"a constraint is a sentence such as: web with db">;
-type Judged<Words, Id extends string> = Words extends [string, infer Verb, ...infer Others]
-  ? Verb extends Between
+      : ConstraintError<`there is no resource ${Who}`>
+  : ConstraintError<"a constraint is a sentence such as: web with db">;
+type CheckVerb<Words, Id extends string> = Words extends [string, infer Verb, ...infer Others]
+  ? Verb extends RelationVerb
     ? Known<Words, Id> & Known<Bare<Others>, Id>
-    : Verb extends Placing
+    : Verb extends LocationVerb
       ? Known<Words, Id>
-      : Wrong<"its verb is none of with, apart-from, before, after, prefers, avoids, never-on, only-on, with-ticket, rule">
-  : Wrong<"a constraint is a sentence such as: web with db">;
+      : ConstraintError<"its verb is none of with, apart-from, before, after, prefers, avoids, never-on, only-on, with-ticket, rule">
+  : ConstraintError<"a constraint is a sentence such as: web with db">;
 /** A string that is not a literal is checked when the file is loaded. */
 type Checked<Said, Id extends string> = Said extends string
   ? string extends Said | Id
     ? unknown
-    : Judged<Bare<Head<Said>>, Id>
+    : CheckVerb<Bare<Head<Said>>, Id>
   : unknown;
 
 /** The sections of a cluster configuration. */

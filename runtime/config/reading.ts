@@ -1,6 +1,6 @@
 // Evaluates a configuration file in the sandbox. The result must be deterministic, so clocks, timers and randomness are removed.
 
-const CHANGING = [
+const NONDETERMINISTIC_GLOBALS = [
   ...[
     "Date",
     "performance",
@@ -19,25 +19,25 @@ function refuse(name: string): never {
   throw new Error(`${name} is not there in a configuration: the same file must always say the same`);
 }
 
-function removeWhatChanges(): void {
-  for (const name of CHANGING) {
+function removeNondeterminism(): void {
+  for (const name of NONDETERMINISTIC_GLOBALS) {
     Reflect.defineProperty(globalThis, name, { get: () => refuse(name), configurable: true });
   }
   Math.random = () => refuse("Math.random");
 }
 
 /** The file's default export as JSON (deflated and in base64 when long), or its error with a stack trace. */
-export type Said =
+export type ConfigurationResult =
   | { readonly text: string }
   | { readonly packed: string }
   | { readonly problem: string; readonly stack: string };
 
 /** Messages from the sandbox are limited in size. */
-const LONGEST_CHARACTERS = 100_000;
+const MAX_PLAIN_CHARACTERS = 100_000;
 /** Safely below the engine's limit for the arguments of one call. */
 const MAXIMUM_ARGUMENTS = 8_192;
 
-async function pack(text: string): Promise<Said> {
+async function pack(text: string): Promise<ConfigurationResult> {
   const reader = new Blob([text]).stream().pipeThrough(new CompressionStream("deflate")).getReader();
   let binary = "";
   for (let part = await reader.read(); !part.done; part = await reader.read()) {
@@ -47,11 +47,13 @@ async function pack(text: string): Promise<Said> {
   return { packed: btoa(binary) };
 }
 
-export default async function readConfiguration(load: () => Promise<{ readonly default?: unknown }>): Promise<Said> {
-  removeWhatChanges();
+export default async function readConfiguration(
+  load: () => Promise<{ readonly default?: unknown }>,
+): Promise<ConfigurationResult> {
+  removeNondeterminism();
   try {
     const text = JSON.stringify((await load()).default) ?? "null";
-    return text.length > LONGEST_CHARACTERS ? await pack(text) : { text };
+    return text.length > MAX_PLAIN_CHARACTERS ? await pack(text) : { text };
   } catch (error) {
     if (!(error instanceof Error)) return { problem: String(error), stack: "" };
     return { problem: error.message === "" ? error.name : error.message, stack: error.stack ?? "" };

@@ -6,24 +6,27 @@ import { createJudge, quorumUnder, type VoteSettings, wantedVoters } from "../se
 import { createNode, type NodeMachine } from "../services/node.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
 import { md5Hex, quickHex } from "../sim/hashes.ts";
-import type { Machine } from "./machine.ts";
+import type { SimulatedHost } from "./machine.ts";
 
 /** One vote per node. Two nodes without an arbiter use two-node mode and wait for each other at startup. */
-function votesOf(names: readonly { readonly id: number; readonly name: string }[], hasArbiter: boolean): VoteSettings {
-  const areAlone = names.length === 2 && !hasArbiter;
+function voteSettings(
+  names: readonly { readonly id: number; readonly name: string }[],
+  hasArbiter: boolean,
+): VoteSettings {
+  const isTwoNode = names.length === 2 && !hasArbiter;
   return {
     nodes: names.map(({ id, name }) => ({ id, name, votes: 1, place: `the file of ${name}` })),
-    twoNode: areAlone,
-    waitForAll: areAlone,
+    twoNode: isTwoNode,
+    waitForAll: isTwoNode,
     autoTieBreaker: false,
     acceptLoss: false,
   };
 }
 
-export function createBrain(
-  machine: Machine,
+export function createNodeMachine(
+  machine: SimulatedHost,
   names: readonly { readonly id: number; readonly name: string }[],
-  life: {
+  options: {
     readonly incarnation: Incarnation;
     readonly nowMs: number;
     readonly detectionTimeoutMs: number;
@@ -31,26 +34,26 @@ export function createBrain(
   },
   initial: KernelInitial,
 ): NodeMachine {
-  const settings = votesOf(names, life.hasArbiter);
-  const random = machine.random.fork(`brain-${life.incarnation}`);
-  const run = `${machine.id}${`${life.incarnation}`.padStart(6, "0")}`.padStart(12, "0");
+  const settings = voteSettings(names, options.hasArbiter);
+  const random = machine.random.fork(`brain-${options.incarnation}`);
+  const run = `${machine.id}${`${options.incarnation}`.padStart(6, "0")}`.padStart(12, "0");
   const config = {
     self: machine.id,
-    incarnation: life.incarnation,
+    incarnation: options.incarnation,
     nodes: names,
     kernel: {
       quorum: (cib: KernelInitial["cib"]) => quorumUnder(cib, settings),
       hash: quickHex,
       validateConfiguration: createJudge(settings),
     },
-    voters: wantedVoters(settings, life.hasArbiter ? { cluster: "story" } : undefined),
+    voters: wantedVoters(settings, options.hasArbiter ? { cluster: "story" } : undefined),
     schedule,
     md5Hex,
     random: () => random.fraction(),
-    detectionTimeoutMs: life.detectionTimeoutMs,
+    detectionTimeoutMs: options.detectionTimeoutMs,
     boot: `${machine.name}.${machine.boots}`,
     runId: `00000000-0000-4000-8000-${run}`,
-    epochMs: machine.clock.epochMs(life.nowMs),
+    epochMs: machine.clock.epochMs(options.nowMs),
   };
   return createNode(config, initial);
 }

@@ -9,24 +9,24 @@ import type { NodeInput, RequestOutcome } from "../services/messages.ts";
 import type { NodeMachine } from "../services/node.ts";
 import { RECORD_DIFFERS } from "../services/shared-records.ts";
 
-export interface OwnNode {
+export interface LocalNode {
   readonly name: string;
   /** Valid only while Systole runs on the node. */
-  brain(): NodeMachine;
+  machine(): NodeMachine;
   input(input: NodeInput): void;
-  ask(input: (id: string) => NodeInput): Promise<RequestOutcome>;
+  request(input: (id: string) => NodeInput): Promise<RequestOutcome>;
 }
 
 /** Attributes and instances that the test has scripted in the fake world take priority. */
-export function inCluster<Given>(fake: FakeContext<Given>, node: OwnNode, resource: string): FakeContext<Given> {
+export function inCluster<Given>(fake: FakeContext<Given>, node: LocalNode, resource: string): FakeContext<Given> {
   return {
     ...fake,
     node: node.name,
     resource,
     cluster: {
-      nodes: async () => clusterNodes(node.brain().cib, node.brain().standing),
+      nodes: async () => clusterNodes(node.machine().cib, node.machine().standing),
       async instances() {
-        const { cib, standing } = node.brain();
+        const { cib, standing } = node.machine();
         const scripted = await fake.cluster.instances();
         return scripted.length > 0 ? scripted : runningInstances(cib, resource, standing);
       },
@@ -34,18 +34,18 @@ export function inCluster<Given>(fake: FakeContext<Given>, node: OwnNode, resour
     attributes: {
       ...fake.attributes,
       async get(name, on) {
-        const { cib } = node.brain();
+        const { cib } = node.machine();
         return (await fake.attributes.get(name, on)) ?? nodeAttribute(cib, on ?? node.name, name);
       },
     },
     record: {
-      get: async () => sharedRecord(node.brain().cib, resource),
+      get: async () => sharedRecord(node.machine().cib, resource),
       async replace(expected, value) {
         checkRecordValue(value);
-        const answer = await node.ask((id) => ({ type: "record-replace", id, resource, expected, value }));
-        if (answer.outcome === "refused" && answer.code !== RECORD_DIFFERS)
-          throw new AgentError("generic", answer.reason);
-        return answer.outcome === "done";
+        const response = await node.request((id) => ({ type: "record-replace", id, resource, expected, value }));
+        if (response.outcome === "refused" && response.code !== RECORD_DIFFERS)
+          throw new AgentError("generic", response.reason);
+        return response.outcome === "done";
       },
     },
     schedule: {

@@ -15,49 +15,49 @@ import type { Activity, ResourceStatus } from "../model/status/schema.ts";
 import { clusterStatus } from "../model/status.ts";
 import type { NodeMachine } from "../services/node.ts";
 import type { Promoted } from "../services/switchovers.ts";
-import type { Machine } from "./machine.ts";
+import type { SimulatedHost } from "./machine.ts";
 import { refuseIfVetoed, runAction } from "./operator.ts";
-import { type Play, playOf } from "./play.ts";
-import { Stage } from "./stage.ts";
+import { buildScenario, type Scenario } from "./play.ts";
+import { ClusterHarness } from "./stage.ts";
 import type { ClusterSetup, ConfiguredCluster, Role, Service, SwitchoverOptions, TestCluster, Verb } from "./story.ts";
 
 /** The cluster has settled after this long without an event. */
 const QUIET_MS = 3_000;
-const LOOK_MS = 250;
+const POLL_MS = 250;
 /** A cluster that has not settled by then never will. */
-const PATIENCE_MS = 600_000;
+const SETTLE_TIMEOUT_MS = 600_000;
 /** Log lines included in a failure message. */
 const SHOWN_LINES = 40;
 
-class StagedCluster implements TestCluster {
-  readonly #stage: Stage;
-  readonly #play: Play;
-  readonly #mend = new Map<string, () => void>();
-  readonly #thaw = new Map<string, () => void>();
+class SimulatedCluster implements TestCluster {
+  readonly #harness: ClusterHarness;
+  readonly #scenario: Scenario;
+  readonly #partitions = new Map<string, () => void>();
+  readonly #frozen = new Map<string, () => void>();
   #changes = 0;
 
-  constructor(play: Play) {
-    this.#play = play;
-    const { resources, fencing, alerts = {}, arbiter } = play;
-    this.#stage = new Stage(play, {
-      resources: eachOf(resources, ({ agent, parameters }) =>
+  constructor(scenario: Scenario) {
+    this.#scenario = scenario;
+    const { resources, fencing, alerts = {}, arbiter } = scenario;
+    this.#harness = new ClusterHarness(scenario, {
+      resources: mapValues(resources, ({ agent, parameters }) =>
         filledParameters(agent.spec.parameters, parameters ?? {}),
       ),
       device:
         fencing === undefined || fencing === "watchdog"
           ? {}
           : filledParameters(fencing.device.spec.parameters, fencing.parameters ?? {}),
-      alerts: eachOf(alerts, ({ sink, parameters }) => filledParameters(sink.spec.parameters, parameters ?? {})),
+      alerts: mapValues(alerts, ({ sink, parameters }) => filledParameters(sink.spec.parameters, parameters ?? {})),
       arbiter: arbiter === undefined ? {} : filledParameters(arbiter.arbiter.spec.parameters, arbiter.parameters ?? {}),
     });
   }
 
   get nodes(): readonly string[] {
-    return this.#stage.names.map(({ name }) => name);
+    return this.#harness.names.map(({ name }) => name);
   }
 
   get log(): readonly string[] {
-    return this.#stage.story;
+    return this.#harness.log;
   }
 
   kill(node: string): void {
@@ -70,69 +70,69 @@ class StagedCluster implements TestCluster {
 
   isolate(node: string): void {
     const { id } = this.#node(node);
-    const others = this.#stage.names.map((each) => each.id).filter((each) => each !== id);
-    this.#stage.tell(`${node} is cut off from the others`);
-    this.#mend.get(node)?.();
-    this.#mend.set(node, this.#stage.network.partition([[id], others]));
+    const others = this.#harness.names.map((each) => each.id).filter((each) => each !== id);
+    this.#harness.record(`${node} is cut off from the others`);
+    this.#partitions.get(node)?.();
+    this.#partitions.set(node, this.#harness.network.partition([[id], others]));
   }
 
   heal(): void {
-    for (const mend of this.#mend.values()) mend();
-    this.#mend.clear();
-    this.#stage.tell("The network is whole again");
+    for (const heal of this.#partitions.values()) heal();
+    this.#partitions.clear();
+    this.#harness.record("The network is whole again");
   }
 
   freeze(node: string): void {
     const thaw = this.#node(node).life?.stop("all");
-    this.#stage.tell(`Systole stands still on ${node}`);
-    if (thaw !== undefined) this.#thaw.set(node, thaw);
+    this.#harness.record(`Systole stands still on ${node}`);
+    if (thaw !== undefined) this.#frozen.set(node, thaw);
   }
 
   thaw(node: string): void {
-    this.#thaw.get(node)?.();
-    this.#thaw.delete(node);
-    this.#stage.tell(`Systole moves again on ${node}`);
+    this.#frozen.get(node)?.();
+    this.#frozen.delete(node);
+    this.#harness.record(`Systole moves again on ${node}`);
   }
 
   crash(resource: string, node = this.where(resource)): void {
     const machine = this.#node(node ?? "");
     this.#service(resource);
-    this.#stage.tell(`${resource} dies on ${machine.name}`);
+    this.#harness.record(`${resource} dies on ${machine.name}`);
     machine.agents.crash(resource);
   }
 
   hang(resource: string, verb: Verb): void {
     this.#service(resource);
-    this.#stage.mishaps.set(`${resource} ${verb}`, "hang");
+    this.#harness.faults.set(`${resource} ${verb}`, "hang");
   }
 
   fail(resource: string, verb: Verb): void {
     this.#service(resource);
-    this.#stage.mishaps.set(`${resource} ${verb}`, "fail");
+    this.#harness.faults.set(`${resource} ${verb}`, "fail");
   }
 
   async move(resource: string, node: string, options: SwitchoverOptions = {}): Promise<void> {
-    const whole = this.#whole(resource);
-    await this.#change(`move ${resource} to ${node}`, (cib) => moveEdits(cib, whole, { to: node }), {
+    const topLevelId = this.#topLevelId(resource);
+    await this.#change(`move ${resource} to ${node}`, (cib) => moveEdits(cib, topLevelId, { to: node }), {
       ...options,
       named: { resource, node },
     });
   }
 
   async promote(resource: string, node: string, options: SwitchoverOptions = {}): Promise<void> {
-    const whole = this.#whole(resource);
-    const edits = (cib: Element): EditResult => moveEdits(cib, whole, { to: node, promoted: true });
+    const topLevelId = this.#topLevelId(resource);
+    const edits = (cib: Element): EditResult => moveEdits(cib, topLevelId, { to: node, promoted: true });
     await this.#change(`promote ${resource} on ${node}`, edits, { ...options, named: { resource, node } });
   }
 
   async stop(resource: string, options: SwitchoverOptions = {}): Promise<void> {
-    const whole = this.#whole(resource);
-    await this.#change(`stop ${resource}`, (cib) => stopEdits(cib, whole), options);
+    const topLevelId = this.#topLevelId(resource);
+    await this.#change(`stop ${resource}`, (cib) => stopEdits(cib, topLevelId), options);
   }
 
   async start(resource: string, options: SwitchoverOptions = {}): Promise<void> {
-    const whole = this.#whole(resource);
-    await this.#change(`start ${resource}`, (cib) => startEdits(cib, whole), options);
+    const topLevelId = this.#topLevelId(resource);
+    await this.#change(`start ${resource}`, (cib) => startEdits(cib, topLevelId), options);
   }
 
   async reload(resource: string, options: SwitchoverOptions = {}): Promise<void> {
@@ -151,22 +151,22 @@ class StagedCluster implements TestCluster {
 
   async action(resource: string, name: string, node: string): Promise<string> {
     this.#service(resource);
-    return await runAction(this.#stage, resource, name, this.#node(node).name);
+    return await runAction(this.#harness, resource, name, this.#node(node).name);
   }
 
   async advance(ms: number): Promise<void> {
-    await this.#stage.pass(ms);
+    await this.#harness.advance(ms);
     this.#check();
   }
 
   async settle(): Promise<void> {
-    const endMs = this.#stage.queue.nowMs + PATIENCE_MS;
+    const endMs = this.#harness.queue.nowMs + SETTLE_TIMEOUT_MS;
     do {
-      await this.#stage.pass(LOOK_MS);
+      await this.#harness.advance(POLL_MS);
       this.#check();
-      if (this.#stage.queue.nowMs > endMs)
-        throw this.#badEnd(this.#unnoticed() ?? "The cluster does not come to rest.");
-    } while (!this.#isCalm() || this.#unnoticed() !== undefined);
+      if (this.#harness.queue.nowMs > endMs)
+        throw this.#failure(this.#undetectedFailure() ?? "The cluster does not come to rest.");
+    } while (!this.#isSettled() || this.#undetectedFailure() !== undefined);
   }
 
   where(resource: string): string | undefined {
@@ -190,8 +190,8 @@ class StagedCluster implements TestCluster {
 
   record(resource: string): string | undefined {
     this.#service(resource);
-    const brain = this.#brain();
-    return brain && sharedRecord(brain.cib, resource);
+    const nodeMachine = this.#nodeMachine();
+    return nodeMachine && sharedRecord(nodeMachine.cib, resource);
   }
 
   isOn(node: string): boolean {
@@ -211,42 +211,46 @@ class StagedCluster implements TestCluster {
   calm = this.settle;
   pass = this.advance;
 
-  #node(name: string): Machine {
-    const found = this.#stage.nodes.find((node) => node.name === name);
+  #node(name: string): SimulatedHost {
+    const found = this.#harness.nodes.find((node) => node.name === name);
     if (found === undefined) throw new Error(`There is no node ${name}: there are ${this.nodes.join(", ")}.`);
     return found;
   }
 
-  #whole(resource: string): string {
+  #topLevelId(resource: string): string {
     this.#service(resource);
-    return this.#play.wholes[resource] ?? resource;
+    return this.#scenario.topLevelIds[resource] ?? resource;
   }
 
   #service(resource: string): Service {
-    const found = this.#play.resources[resource];
+    const found = this.#scenario.resources[resource];
     if (found !== undefined) return found;
-    throw new Error(`There is no resource ${resource}: there are ${Object.keys(this.#play.resources).join(", ")}.`);
+    throw new Error(`There is no resource ${resource}: there are ${Object.keys(this.#scenario.resources).join(", ")}.`);
   }
 
   /** A node of the quorate partition. Other nodes may have stale state. */
-  #speaker(): Machine | undefined {
-    const able = this.#stage.nodes.filter((node) => node.life?.standing?.established && node.life.standing.primary);
-    return able.find((node) => node.life?.runningSinceMs !== undefined) ?? able[0];
+  #quorateNode(): SimulatedHost | undefined {
+    const quorate = this.#harness.nodes.filter(
+      (node) => node.life?.standing?.established && node.life.standing.primary,
+    );
+    return quorate.find((node) => node.life?.runningSinceMs !== undefined) ?? quorate[0];
   }
 
-  #brain(): NodeMachine | undefined {
-    const speaker = this.#speaker();
-    return speaker && this.#stage.brainOf(speaker);
+  #nodeMachine(): NodeMachine | undefined {
+    const quorateNode = this.#quorateNode();
+    return quorateNode && this.#harness.nodeMachineOf(quorateNode);
   }
 
   #activities(resource: string): readonly Activity[] {
     this.#service(resource);
-    const brain = this.#brain();
-    return brain === undefined ? [] : activitiesOf(clusterStatus(brain.cib, brain.standing).resources, resource);
+    const nodeMachine = this.#nodeMachine();
+    return nodeMachine === undefined
+      ? []
+      : activitiesOf(clusterStatus(nodeMachine.cib, nodeMachine.standing).resources, resource);
   }
 
   #promotedWithVeto(): Promoted[] {
-    return Object.entries(this.#play.resources)
+    return Object.entries(this.#scenario.resources)
       .filter(([, { agent }]) => agent.spec.promotion?.veto !== undefined)
       .flatMap(([resource]) => {
         const node = this.where(resource);
@@ -254,25 +258,29 @@ class StagedCluster implements TestCluster {
       });
   }
 
-  #isCalm(): boolean {
-    const { queue, lastNewsMs, nodes } = this.#stage;
+  #isSettled(): boolean {
+    const { queue, lastEventMs: lastNewsMs, nodes } = this.#harness;
     if (queue.nowMs - lastNewsMs < QUIET_MS) return false;
     if (nodes.some(({ power, life }) => power === "on" && life === undefined)) return false;
     // A frozen or isolated node has pending work for as long as that lasts.
-    const awake = nodes.filter(({ name, life }) => life?.runningSinceMs !== undefined && !this.#mend.has(name));
+    const awake = nodes.filter(({ name, life }) => life?.runningSinceMs !== undefined && !this.#partitions.has(name));
     return awake.every((node) => {
-      const brain = this.#stage.brainOf(node);
+      const nodeMachine = this.#harness.nodeMachineOf(node);
       if (node.sinks?.isBusy === true) return false;
-      return brain?.standing?.established === true && brain.transition === undefined && brain.inFlight.length === 0;
+      return (
+        nodeMachine?.standing?.established === true &&
+        nodeMachine.transition === undefined &&
+        nodeMachine.inFlight.length === 0
+      );
     });
   }
 
   /** Describes a service that has died without its monitor reporting it yet. */
-  #unnoticed(): string | undefined {
-    for (const resource of Object.keys(this.#play.resources)) {
+  #undetectedFailure(): string | undefined {
+    for (const resource of Object.keys(this.#scenario.resources)) {
       for (const [name, role] of Object.entries(this.roles(resource))) {
         const node = this.#node(name);
-        const isSeen = node.power === "on" && node.life?.runningSinceMs !== undefined && !this.#mend.has(name);
+        const isSeen = node.power === "on" && node.life?.runningSinceMs !== undefined && !this.#partitions.has(name);
         if (role !== "failed" && isSeen && node.state(resource) === "stopped")
           return `${resource} does not run on ${name}, and its \`monitor\` does not see that.`;
       }
@@ -287,34 +295,35 @@ class StagedCluster implements TestCluster {
   ): Promise<void> {
     this.#changes += 1;
     const id = `change-${this.#changes}`;
-    const speaker = this.#speaker();
-    const brain = speaker && this.#stage.brainOf(speaker);
-    if (speaker === undefined || brain === undefined) throw this.#badEnd(`Nobody can ${why}: no node may act.`);
-    const result = edits(brain.cib);
+    const quorateNode = this.#quorateNode();
+    const nodeMachine = quorateNode && this.#harness.nodeMachineOf(quorateNode);
+    if (quorateNode === undefined || nodeMachine === undefined)
+      throw this.#failure(`Nobody can ${why}: no node may act.`);
+    const result = edits(nodeMachine.cib);
     if ("refused" in result) throw new Error(result.refused);
-    this.#stage.tell(`Somebody asks: ${why}`);
-    const edited = applyEdits(brain.cib, result.edits);
+    this.#harness.record(`Somebody asks: ${why}`);
+    const edited = applyEdits(nodeMachine.cib, result.edits);
     if (edited.ok && options.force !== true) {
-      const change = { at: speaker, cib: brain.cib, next: edited.cib, named: options.named };
-      await refuseIfVetoed(this.#stage, this.#promotedWithVeto(), change);
+      const change = { at: quorateNode, cib: nodeMachine.cib, next: edited.cib, named: options.named };
+      await refuseIfVetoed(this.#harness, this.#promotedWithVeto(), change);
     }
-    speaker.life?.input({ type: "change", request: { id, edits: result.edits, who: "story", why } });
-    while (!this.#stage.answers.has(id)) await this.advance(LOOK_MS);
-    const answer = this.#stage.answers.get(id);
-    if (answer?.outcome !== "done") throw this.#badEnd(`To ${why} was not possible: ${answer?.reason}`);
+    quorateNode.life?.input({ type: "change", request: { id, edits: result.edits, who: "story", why } });
+    while (!this.#harness.changeOutcomes.has(id)) await this.advance(POLL_MS);
+    const answer = this.#harness.changeOutcomes.get(id);
+    if (answer?.outcome !== "done") throw this.#failure(`To ${why} was not possible: ${answer?.reason}`);
   }
 
   #check(): void {
-    const [wrong] = this.#stage.wrong;
-    if (wrong !== undefined) throw this.#badEnd(`${wrong}.`);
+    const [violation] = this.#harness.violations;
+    if (violation !== undefined) throw this.#failure(`${violation}.`);
   }
 
-  #badEnd(text: string): Error {
+  #failure(text: string): Error {
     return new Error(`${text}\n${this.log.slice(-SHOWN_LINES).join("\n")}`);
   }
 }
 
-function eachOf<From, To>(members: Readonly<Record<string, From>>, make: (from: From) => To): Record<string, To> {
+function mapValues<From, To>(members: Readonly<Record<string, From>>, make: (from: From) => To): Record<string, To> {
   return Object.fromEntries(Object.entries(members).map(([name, from]) => [name, make(from)]));
 }
 
@@ -325,7 +334,7 @@ function activitiesOf(resources: readonly ResourceStatus[], id: string): readonl
 
 /** Starts a cluster in virtual time, with the real kernel, services and scheduler and your plugins. Resolves when it has settled. */
 export async function testCluster(setup: ClusterSetup | ConfiguredCluster): Promise<TestCluster> {
-  const cluster = new StagedCluster(playOf(setup));
+  const cluster = new SimulatedCluster(buildScenario(setup));
   for (const node of cluster.nodes) cluster.boot(node);
   await cluster.settle();
   return cluster;

@@ -10,7 +10,7 @@ const POWER = "power";
 const TIMEOUTS = { monitor: "20s", start: "20s", stop: "20s", promote: "20s", demote: "20s" } as const;
 
 /** The top-level resource of a service: a promotable one is inside a clone. */
-export function wholeOf(id: string, { promotable }: Service): string {
+export function topLevelId(id: string, { promotable }: Service): string {
   return promotable === true ? `${id}-clone` : id;
 }
 
@@ -42,7 +42,7 @@ function resource(id: string, service: Service): Element {
     operations(id, service),
   ]);
   if (promotable !== true) return primitive;
-  const clone = wholeOf(id, service);
+  const clone = topLevelId(id, service);
   return element("clone", { id: clone }, [
     pairs("meta_attributes", `${clone}-meta`, { promotable: "true", interleave: "true", ...agent.spec.cloneMeta }),
     primitive,
@@ -50,30 +50,30 @@ function resource(id: string, service: Service): Element {
 }
 
 function constraintsOf(id: string, service: Service, resources: Readonly<Record<string, Service>>): Element[] {
-  const rsc = wholeOf(id, service);
+  const rsc = topLevelId(id, service);
   const list: Element[] = [];
   const { prefers, after } = service;
   if (prefers !== undefined) {
     const role = service.promotable === true ? { role: "Promoted" } : {};
     list.push(element("rsc_location", { id: `${id}-prefers`, rsc, node: prefers, score: "100", ...role }));
   }
-  for (const [other, together] of [
+  for (const [other, isColocated] of [
     [service.with, true],
     [after, false],
   ] as const) {
     const found = other === undefined ? undefined : resources[other];
     if (other === undefined) continue;
     if (found === undefined) throw new Error(`${id} names ${other}, which is none of the resources.`);
-    const whole = wholeOf(other, found);
+    const otherId = topLevelId(other, found);
     const isPromoted = found.promotable === true;
-    if (together) {
+    if (isColocated) {
       const role = isPromoted ? { "with-rsc-role": "Promoted" } : {};
-      const place = { id: `${id}-with-${other}`, rsc, "with-rsc": whole, score: "INFINITY", ...role };
+      const place = { id: `${id}-with-${other}`, rsc, "with-rsc": otherId, score: "INFINITY", ...role };
       list.push(element("rsc_colocation", place));
     }
     const action = isPromoted ? { "first-action": "promote", "then-action": "start" } : {};
     // biome-ignore lint/suspicious/noThenProperty: the attribute's name in Pacemaker
-    list.push(element("rsc_order", { id: `${id}-after-${other}`, first: whole, then: rsc, ...action }));
+    list.push(element("rsc_order", { id: `${id}-after-${other}`, first: otherId, then: rsc, ...action }));
   }
   return list;
 }
@@ -86,7 +86,7 @@ function alertsOf(alerts: NonNullable<ClusterSetup["alerts"]>): Element[] {
 }
 
 /** The initial CIB. */
-export function cibOf(
+export function initialCib(
   { resources, fencing, alerts = {} }: ClusterSetup,
   nodes: readonly { id: number; name: string }[],
 ): Element {

@@ -10,58 +10,58 @@ import { Process } from "../sim/process.ts";
 import type { Random } from "../sim/random.ts";
 import type { Home, Surroundings } from "../sim/surroundings.ts";
 import { Watchdog } from "../sim/watchdog.ts";
-import type { Recipients } from "./recipients.ts";
-import type { Services } from "./services.ts";
+import type { AlertRunner } from "./recipients.ts";
+import type { AgentRunner } from "./services.ts";
 
 /** Mean time from power-on to the start of Systole. */
 const BOOT_MS = 1_000;
 /** Mean time until the supervisor restarts Systole. */
 const RESTART_MS = 1_000;
 
-export interface Equipment {
-  readonly services: Services;
-  readonly sinks: Recipients | undefined;
+export interface HostComponents {
+  readonly services: AgentRunner;
+  readonly sinks: AlertRunner | undefined;
   readonly hasWatchdog: boolean;
 }
 
-export class Machine implements Home {
+export class SimulatedHost implements Home {
   readonly id: number;
   readonly name: string;
   readonly random: Random;
   readonly clock = new Clock(1, 0);
   readonly disk: RecordDisk;
-  readonly agents: Services;
-  readonly sinks: Recipients | undefined;
+  readonly agents: AgentRunner;
+  readonly sinks: AlertRunner | undefined;
   readonly watchdog?: Watchdog;
-  readonly #world: Surroundings;
-  readonly #founding: Element;
+  readonly #harness: Surroundings;
+  readonly #initialCib: Element;
   #power: "on" | "off" = "off";
   #process: Process | undefined;
   #incarnation: Incarnation = 0;
   /** Incremented at each power change, which cancels a scheduled start. */
-  #plan = 0;
+  #powerEpoch = 0;
   boots = 0;
 
   constructor(
-    world: Surroundings,
+    harness: Surroundings,
     node: { readonly id: number; readonly name: string },
     random: Random,
     disk: DiskDials,
-    founding: Element,
-    equip: (machine: Machine) => Equipment,
+    initialCib: Element,
+    createComponents: (machine: SimulatedHost) => HostComponents,
   ) {
-    this.#world = world;
-    this.#founding = founding;
+    this.#harness = harness;
+    this.#initialCib = initialCib;
     this.id = node.id;
     this.name = node.name;
     this.random = random;
-    this.disk = new RecordDisk(world.queue, random.fork("disk"), disk, (text) => world.violation("disk", text));
-    const { services, sinks, hasWatchdog } = equip(this);
+    this.disk = new RecordDisk(harness.queue, random.fork("disk"), disk, (text) => harness.violation("disk", text));
+    const { services, sinks, hasWatchdog } = createComponents(this);
     this.agents = services;
     this.sinks = sinks;
     // Like a fenced node, it stays off until the test boots it.
-    if (hasWatchdog) this.watchdog = new Watchdog(world.queue, 1, () => this.switchPower("off", "by its watchdog"));
-    world.network.attach(node.id, (from, link, datagram) => this.#process?.receive(from, link, datagram));
+    if (hasWatchdog) this.watchdog = new Watchdog(harness.queue, 1, () => this.switchPower("off", "by its watchdog"));
+    harness.network.attach(node.id, (from, link, datagram) => this.#process?.receive(from, link, datagram));
   }
 
   get power(): "on" | "off" {
@@ -83,42 +83,42 @@ export class Machine implements Home {
   switchPower(power: "on" | "off", why: string): void {
     if (power === this.#power) return;
     this.#power = power;
-    this.#plan += 1;
-    this.#world.observe({ seen: "power", node: this, power, why });
+    this.#powerEpoch += 1;
+    this.#harness.observe({ seen: "power", node: this, power, why });
     if (power === "on") {
       this.boots += 1;
-      this.clock.boot(this.#world.queue.nowMs, 0);
+      this.clock.boot(this.#harness.queue.nowMs, 0);
       this.#startAfter(this.random.exponential(BOOT_MS));
       return;
     }
     this.watchdog?.disarm();
-    this.#end(true);
+    this.#stopProcess(true);
     this.agents.killed();
   }
 
   processEnds(clean: boolean, why: string): void {
     const process = this.#process;
     if (process === undefined) return;
-    this.#end(false);
-    this.#world.observe({ seen: "ended", node: this, incarnation: process.incarnation, clean, why });
+    this.#stopProcess(false);
+    this.#harness.observe({ seen: "ended", node: this, incarnation: process.incarnation, clean, why });
     this.#startAfter(this.random.exponential(RESTART_MS));
   }
 
   #startAfter(delayMs: number): void {
-    const plan = this.#plan;
-    this.#world.queue.after(delayMs, () => {
+    const powerEpoch = this.#powerEpoch;
+    this.#harness.queue.after(delayMs, () => {
       // Systole does not start on a host that its watchdog is about to reset.
-      if (plan !== this.#plan || this.#process !== undefined || this.watchdog?.isArmed === true) return;
-      this.disk.open(this.#founding, (initial) => {
+      if (powerEpoch !== this.#powerEpoch || this.#process !== undefined || this.watchdog?.isArmed === true) return;
+      this.disk.open(this.#initialCib, (initial) => {
         this.#incarnation += 1;
-        this.#process = new Process(this.#world, this, this.#incarnation, initial);
-        this.#world.observe({ seen: "started", node: this, incarnation: this.#incarnation });
+        this.#process = new Process(this.#harness, this, this.#incarnation, initial);
+        this.#harness.observe({ seen: "started", node: this, incarnation: this.#incarnation });
         this.#process.start();
       });
     });
   }
 
-  #end(powerLost: boolean): void {
+  #stopProcess(powerLost: boolean): void {
     this.#process?.end();
     this.#process = undefined;
     this.agents.processEnded();

@@ -6,8 +6,8 @@ import type { AgentRequest, RequestOutcome } from "../services/messages.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
 import { type Promoted, switchoversOf } from "../services/switchovers.ts";
 import { md5Hex } from "../sim/hashes.ts";
-import type { Machine } from "./machine.ts";
-import type { Stage } from "./stage.ts";
+import type { SimulatedHost } from "./machine.ts";
+import type { ClusterHarness } from "./stage.ts";
 
 /** In virtual time. An action that hangs must fail its test. */
 const REQUEST_TIMEOUT_MS = 30_000;
@@ -26,48 +26,53 @@ class Refusal extends Error {
 
 export interface PlannedChange {
   /** The node that receives the command. */
-  readonly at: Machine;
+  readonly at: SimulatedHost;
   readonly cib: Element;
   readonly next: Element;
   /** The promotion target that the operator named. */
   readonly named?: Promoted | undefined;
 }
 
-async function askAgent(stage: Stage, node: string, asked: Omit<AgentRequest, "id" | "timeoutMs">) {
-  const machine = stage.nodes.find(({ name }) => name === node);
-  const silence: RequestOutcome = { outcome: "refused", code: "timeout", reason: `${node} does not answer.` };
-  if (machine?.life === undefined) return silence;
-  const endMs = stage.queue.nowMs + REQUEST_TIMEOUT_MS + POLL_MS;
-  const answers: RequestOutcome[] = [];
-  void stage.requests
-    .ask(machine, (id) => ({ type: "agent-request", request: { ...asked, id, timeoutMs: REQUEST_TIMEOUT_MS } }))
-    .then((answer) => answers.push(answer));
-  while (answers.length === 0 && stage.queue.nowMs < endMs) await stage.pass(POLL_MS);
-  return answers[0] ?? silence;
+async function requestAgent(harness: ClusterHarness, node: string, request: Omit<AgentRequest, "id" | "timeoutMs">) {
+  const machine = harness.nodes.find(({ name }) => name === node);
+  const timedOut: RequestOutcome = { outcome: "refused", code: "timeout", reason: `${node} does not answer.` };
+  if (machine?.life === undefined) return timedOut;
+  const endMs = harness.queue.nowMs + REQUEST_TIMEOUT_MS + POLL_MS;
+  const responses: RequestOutcome[] = [];
+  void harness.requests
+    .send(machine, (id) => ({ type: "agent-request", request: { ...request, id, timeoutMs: REQUEST_TIMEOUT_MS } }))
+    .then((response) => responses.push(response));
+  while (responses.length === 0 && harness.queue.nowMs < endMs) await harness.advance(POLL_MS);
+  return responses[0] ?? timedOut;
 }
 
 /** Resolves with the agent's message. */
-export async function runAction(stage: Stage, resource: string, action: string, node: string): Promise<string> {
-  stage.tell(`Somebody asks: ${action} of ${resource} on ${node}`);
-  const answer = await askAgent(stage, node, { resource, verb: "action", meta: { action } });
-  if (answer.outcome === "done") return answer.text;
-  throw new Refusal(answer.code, `${action} of ${resource} on ${node} failed: ${answer.reason}`);
+export async function runAction(
+  harness: ClusterHarness,
+  resource: string,
+  action: string,
+  node: string,
+): Promise<string> {
+  harness.record(`Somebody asks: ${action} of ${resource} on ${node}`);
+  const response = await requestAgent(harness, node, { resource, verb: "action", meta: { action } });
+  if (response.outcome === "done") return response.text;
+  throw new Refusal(response.code, `${action} of ${resource} on ${node} failed: ${response.reason}`);
 }
 
 /** Asks each instance that the change would demote, as the CLI does. */
 export async function refuseIfVetoed(
-  stage: Stage,
+  harness: ClusterHarness,
   promoted: readonly Promoted[],
   change: PlannedChange,
 ): Promise<void> {
   if (promoted.length === 0) return;
-  const nowEpochSeconds = Math.floor(change.at.clock.epochMs(stage.queue.nowMs) / 1_000);
+  const nowEpochSeconds = Math.floor(change.at.clock.epochMs(harness.queue.nowMs) / 1_000);
   const plan = (cib: Element) => schedule(cib, { nowEpochSeconds, md5Hex });
   for (const { resource, node, target } of switchoversOf(change.cib, change.next, promoted, plan, change.named)) {
-    const answer = await askAgent(stage, node, { resource, verb: "veto", meta: given({ target }) });
-    if (answer.outcome === "done") continue;
-    const text = `${resource} on ${node} refuses the switchover: ${answer.reason}`;
-    stage.tell(text);
-    throw new Refusal(answer.code === "agent-refused" ? "vetoed" : "veto-unknown", text);
+    const response = await requestAgent(harness, node, { resource, verb: "veto", meta: given({ target }) });
+    if (response.outcome === "done") continue;
+    const text = `${resource} on ${node} refuses the switchover: ${response.reason}`;
+    harness.record(text);
+    throw new Refusal(response.code === "agent-refused" ? "vetoed" : "veto-unknown", text);
   }
 }

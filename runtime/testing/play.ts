@@ -12,7 +12,7 @@ import { readResource } from "../model/cib/resources.ts";
 import { resourcePlaces } from "../model/edits/plan.ts";
 import { isPromotable as isPromotableClone } from "../model/status/resources.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
-import { cibOf, wholeOf } from "./configuration.ts";
+import { initialCib, topLevelId } from "./configuration.ts";
 import type { ClusterSetup, ConfiguredCluster, Service } from "./story.ts";
 
 export interface NamedNode {
@@ -20,31 +20,33 @@ export interface NamedNode {
   readonly name: string;
 }
 
-export interface Play extends Omit<ClusterSetup, "nodes"> {
+export interface Scenario extends Omit<ClusterSetup, "nodes"> {
   readonly names: readonly NamedNode[];
   /** The initial CIB. */
-  readonly founding: Element;
+  readonly initialCib: Element;
   /** The top-level resource of each service: its clone, its group or itself. */
-  readonly wholes: Readonly<Record<string, string>>;
+  readonly topLevelIds: Readonly<Record<string, string>>;
   /** Services that may run on several nodes at once. */
-  readonly everywhere: ReadonlySet<string>;
+  readonly cloned: ReadonlySet<string>;
 }
 
-const USUAL_NODES = 3;
+const DEFAULT_NODES = 3;
 
 function numbered(names: readonly string[]): NamedNode[] {
   return names.map((name, at) => ({ id: at + 1, name }));
 }
 
-export function playOf(setup: ClusterSetup | ConfiguredCluster): Play {
-  if ("configuration" in setup) return configuredPlay(setup);
-  const { nodes = USUAL_NODES, resources } = setup;
+export function buildScenario(setup: ClusterSetup | ConfiguredCluster): Scenario {
+  if ("configuration" in setup) return scenarioOfConfiguration(setup);
+  const { nodes = DEFAULT_NODES, resources } = setup;
   const names = numbered(Array.from({ length: nodes }, (_, at) => `n${at + 1}`));
-  const wholes = Object.fromEntries(Object.entries(resources).map(([id, service]) => [id, wholeOf(id, service)]));
-  return { ...setup, names, founding: cibOf(setup, names), wholes, everywhere: new Set() };
+  const topLevelIds = Object.fromEntries(
+    Object.entries(resources).map(([id, service]) => [id, topLevelId(id, service)]),
+  );
+  return { ...setup, names, initialCib: initialCib(setup, names), topLevelIds, cloned: new Set() };
 }
 
-function configuredPlay({ configuration, nodes = ["n1", "n2", "n3"], seed = 1 }: ConfiguredCluster): Play {
+function scenarioOfConfiguration({ configuration, nodes = ["n1", "n2", "n3"], seed = 1 }: ConfiguredCluster): Scenario {
   const names = numbered(nodes);
   const section = element(
     "nodes",
@@ -57,23 +59,31 @@ function configuredPlay({ configuration, nodes = ["n1", "n2", "n3"], seed = 1 }:
   const document = readDocument(JSON.parse(JSON.stringify(configuration)));
   // A fenced node stays off until the test boots it.
   const { "fencing-action": _, ...others } = document.properties ?? {};
-  const played = { ...document, properties: { ...others, "stonith-action": "off" } };
-  const made = configurationOf(played, cibWith(element("configuration", {}, [section])), () => ({ timeouts: {} }));
-  const founding = cibWith(made.configuration);
-  const reading = configurationAt(founding, lastWritten(founding));
+  const adjusted = { ...document, properties: { ...others, "stonith-action": "off" } };
+  const built = configurationOf(adjusted, cibWith(element("configuration", {}, [section])), () => ({ timeouts: {} }));
+  const initialCib = cibWith(built.configuration);
+  const reading = configurationAt(initialCib, lastWritten(initialCib));
   const resources: Record<string, Service> = {};
-  const wholes: Record<string, string> = {};
-  const everywhere = new Set<string>();
+  const topLevelIds: Record<string, string> = {};
+  const cloned = new Set<string>();
   let hasWatchdog = false;
-  for (const [id, { element: primitive, parents }] of resourcePlaces(founding)) {
+  for (const [id, { element: primitive, parents }] of resourcePlaces(initialCib)) {
     if (primitive.name !== "primitive") continue;
     hasWatchdog ||= primitive.attributes["type"] === WATCHDOG;
     if (primitive.attributes["class"] === "stonith") continue;
     const [outer = primitive] = parents;
     const isPromotable = isPromotableClone(readResource(reading, outer));
     resources[id] = isPromotable ? { agent: stateful, promotable: true } : { agent: dummy };
-    wholes[id] = outer.attributes["id"] ?? id;
-    if (outer.name !== "primitive" && outer.name !== "group" && !isPromotable) everywhere.add(id);
+    topLevelIds[id] = outer.attributes["id"] ?? id;
+    if (outer.name !== "primitive" && outer.name !== "group" && !isPromotable) cloned.add(id);
   }
-  return { seed, names, founding, resources, wholes, everywhere, ...(hasWatchdog && { fencing: "watchdog" }) };
+  return {
+    seed,
+    names,
+    initialCib,
+    resources,
+    topLevelIds,
+    cloned,
+    ...(hasWatchdog && { fencing: "watchdog" }),
+  };
 }

@@ -7,7 +7,7 @@ import { targetName } from "../services/fencer/devices.ts";
 import type { EventQueue } from "../sim/queue.ts";
 import type { Random } from "../sim/random.ts";
 import type { Fencing } from "./story.ts";
-import type { CallEnd, VirtualCalls } from "./virtual-call.ts";
+import type { CallResult, VirtualCalls } from "./virtual-call.ts";
 
 /** Mean latency of the built-in switch. */
 const SWITCH_MS = 500;
@@ -18,32 +18,32 @@ export interface Outlet {
   switchPower(power: "on" | "off", why: string): void;
 }
 
-export type PowerHost = (call: DeviceCall, answer: (outcome: DeviceOutcome) => void) => void;
+export type PowerHost = (call: DeviceCall, respond: (outcome: DeviceOutcome) => void) => void;
 
 /** Simulates all configured devices as working ones, with their host maps. */
-export function workingSwitch(
+export function builtInSwitch(
   queue: EventQueue,
   random: Random,
   outlets: readonly Outlet[],
   devices: readonly FenceDevice[],
 ): PowerHost {
-  return (call, answer) => {
+  return (call, respond) => {
     queue.after(random.exponential(SWITCH_MS), () => {
       const device = devices.find(({ id }) => id === call.device.id);
       const outlet = outlets.find(({ name }) => (device && targetName(device, name)) === call.target);
-      if (call.verb === "check") answer({ outcome: "done" });
-      else if (outlet === undefined) answer({ outcome: "error", reason: `There is no outlet ${call.target}.` });
-      else if (call.verb === "power") answer({ outcome: "power", power: outlet.power });
+      if (call.verb === "check") respond({ outcome: "done" });
+      else if (outlet === undefined) respond({ outcome: "error", reason: `There is no outlet ${call.target}.` });
+      else if (call.verb === "power") respond({ outcome: "power", power: outlet.power });
       else {
         if (call.verb === "setPower") outlet.switchPower(call.want ?? "off", "by the power switch");
-        answer(call.verb === "setPower" ? { outcome: "done" } : { outcome: "identity" });
+        respond(call.verb === "setPower" ? { outcome: "done" } : { outcome: "identity" });
       }
     });
   };
 }
 
 /** Runs the fence plugin under test. A node loses power when the fake device switches its outlet off. */
-export function authorsDevice(
+export function pluginDevice(
   calls: VirtualCalls,
   { device, world }: Fencing,
   params: Readonly<Record<string, unknown>>,
@@ -51,17 +51,17 @@ export function authorsDevice(
 ): PowerHost {
   const { spec } = device;
   const timing = { settleMs: parseIntervalMs(spec.settleTime), minOffMs: parseIntervalMs(spec.minOffTime) };
-  const made = world();
+  const fake = world();
   const state = new Map<string, string>();
-  const follow = (): void => {
+  const applyPower = (): void => {
     for (const outlet of outlets) {
-      if (made.power(outlet.name) === "off") outlet.switchPower("off", `by ${spec.name}`);
+      if (fake.power(outlet.name) === "off") outlet.switchPower("off", `by ${spec.name}`);
     }
   };
-  return (call, answer) => {
+  return (call, respond) => {
     const target = call.target ?? "";
     calls.begin({
-      context: { ...made.world.context(params), resource: call.device.id },
+      context: { ...fake.world.context(params), resource: call.device.id },
       invoke: async (ctx) => {
         if (call.verb === "power") return await spec.power(target, ctx);
         if (call.verb === "setPower") return await spec.setPower(target, call.want ?? "off", ctx);
@@ -69,21 +69,21 @@ export function authorsDevice(
       },
       timeoutMs: call.timeoutMs,
       state,
-      onDeed: follow,
-      ended: (how) => answer(outcomeOf(call, how, timing)),
+      onCapabilityCall: applyPower,
+      ended: (result) => respond(outcomeOf(call, result, timing)),
     });
   };
 }
 
-function outcomeOf({ verb, timeoutMs }: DeviceCall, how: CallEnd, timing: OffTiming): DeviceOutcome {
-  if ("error" in how) {
-    const reason = how.error instanceof Error ? how.error.message : String(how.error);
-    return how.late
+function outcomeOf({ verb, timeoutMs }: DeviceCall, result: CallResult, timing: OffTiming): DeviceOutcome {
+  if ("error" in result) {
+    const reason = result.error instanceof Error ? result.error.message : String(result.error);
+    return result.late
       ? { outcome: "timeout", reason: `${verb} had no end within ${timeoutMs} ms` }
       : { outcome: "error", reason };
   }
   if (verb === "identity") return { outcome: "identity" };
   if (verb !== "power") return { outcome: "done" };
-  if (how.answer === "off") return { outcome: "power", power: "off", timing };
-  return { outcome: "power", power: how.answer === "on" ? "on" : "unknown" };
+  if (result.answer === "off") return { outcome: "power", power: "off", timing };
+  return { outcome: "power", power: result.answer === "on" ? "on" : "unknown" };
 }

@@ -5,29 +5,29 @@ import type { FakeWorld } from "../../sdk/testing/mod.ts";
 import type { AlertCall, AlertOutcome } from "../services/calls.ts";
 import type { SinkHost } from "../sim/surroundings.ts";
 import type { Recipient } from "./story.ts";
-import type { CallEnd, VirtualCalls } from "./virtual-call.ts";
+import type { CallResult, VirtualCalls } from "./virtual-call.ts";
 
-export interface RecipientsSetup {
+export interface AlertRunnerDeps {
   readonly recipients: Readonly<Record<string, Recipient>>;
   /** Validated, with defaults. */
   readonly parameters: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
   readonly worlds: ReadonlyMap<string, FakeWorld>;
   readonly calls: VirtualCalls;
-  readonly told: (node: string, recipient: string, alert: Alert, outcome: AlertOutcome) => void;
+  readonly onDelivery: (node: string, recipient: string, alert: Alert, outcome: AlertOutcome) => void;
 }
 
-export class Recipients implements SinkHost {
+export class AlertRunner implements SinkHost {
   readonly #node: string;
-  readonly #setup: RecipientsSetup;
+  readonly #deps: AlertRunnerDeps;
   readonly #running = new Map<
     number,
     { readonly call: AlertCall; readonly abort: () => void; readonly drop: () => void }
   >();
   readonly #states = new Map<string, Map<string, string>>();
 
-  constructor(node: string, setup: RecipientsSetup) {
+  constructor(node: string, setup: AlertRunnerDeps) {
     this.#node = node;
-    this.#setup = setup;
+    this.#deps = setup;
   }
 
   get isBusy(): boolean {
@@ -40,7 +40,7 @@ export class Recipients implements SinkHost {
 
   perform(call: AlertCall, answer: (outcome: AlertOutcome) => void): void {
     const { id } = call.sink;
-    const { recipients, parameters, worlds, calls, told } = this.#setup;
+    const { recipients, parameters, worlds, calls, onDelivery } = this.#deps;
     const recipient = recipients[id];
     const world = worlds.get(id);
     if (recipient === undefined || world === undefined) throw new Error(`there is no recipient ${id}`);
@@ -56,11 +56,11 @@ export class Recipients implements SinkHost {
       invoke: async (ctx) => await recipient.sink.spec.deliver(alert, ctx),
       timeoutMs: call.timeoutMs,
       state,
-      onDeed: () => undefined,
-      ended: (how) => {
+      onCapabilityCall: () => undefined,
+      ended: (result) => {
         this.#running.delete(call.id);
-        const outcome = outcomeOf(how);
-        told(this.#node, id, alert, outcome);
+        const outcome = outcomeOf(result);
+        onDelivery(this.#node, id, alert, outcome);
         answer(outcome);
       },
     });
@@ -82,12 +82,12 @@ function isNotDelivered(answer: unknown): answer is NotDelivered {
   return typeof answer === "object" && answer !== null && "reason" in answer;
 }
 
-function outcomeOf(how: CallEnd): AlertOutcome {
-  if ("error" in how) {
-    const reason = how.error instanceof Error ? how.error.message : String(how.error);
-    return { outcome: how.late ? "timeout" : "error", reason };
+function outcomeOf(result: CallResult): AlertOutcome {
+  if ("error" in result) {
+    const reason = result.error instanceof Error ? result.error.message : String(result.error);
+    return { outcome: result.late ? "timeout" : "error", reason };
   }
-  const { answer } = how;
+  const { answer } = result;
   if (!isNotDelivered(answer)) return { outcome: "done" };
   const { reason } = answer;
   return "gone" in answer

@@ -6,18 +6,18 @@ import type { Surroundings } from "../sim/surroundings.ts";
 import type { ClusterArbiter } from "./story.ts";
 import type { VirtualCalls } from "./virtual-call.ts";
 
-export function authorsArbiter(
+export function pluginArbiter(
   calls: VirtualCalls,
   { arbiter, world }: ClusterArbiter,
   params: Readonly<Record<string, unknown>>,
 ): NonNullable<Surroundings["arbiter"]> {
   const { spec } = arbiter;
-  const made = world();
+  const fake = world();
   const state = new Map<string, string>();
   return {
     perform(_node, call, timeoutMs, answer) {
       calls.begin({
-        context: { ...made.context(params), resource: "arbiter" },
+        context: { ...fake.context(params), resource: "arbiter" },
         invoke: async (ctx) => {
           if (call.verb === "read") return await spec.read(ctx);
           const { text, expectedTag } = call;
@@ -25,8 +25,8 @@ export function authorsArbiter(
         },
         timeoutMs,
         state,
-        onDeed: () => undefined,
-        ended: (how) => answer("error" in how ? failure(how) : outcomeOf(call, how.answer)),
+        onCapabilityCall: () => undefined,
+        ended: (result) => answer("error" in result ? failure(result) : outcomeOf(call, result.answer)),
       });
     },
   };

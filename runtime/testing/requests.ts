@@ -2,9 +2,9 @@
 
 import type { NodeInput, RequestOutcome } from "../services/messages.ts";
 import type { EventQueue } from "../sim/queue.ts";
-import type { Machine } from "./machine.ts";
+import type { SimulatedHost } from "./machine.ts";
 
-export class Requests {
+export class PendingRequests {
   readonly #queue: EventQueue;
   readonly #waiting = new Map<string, (outcome: RequestOutcome) => void>();
   #count = 0;
@@ -14,7 +14,7 @@ export class Requests {
   }
 
   /** Never resolves if the node dies first. */
-  ask(node: Machine, input: (id: string) => NodeInput): Promise<RequestOutcome> {
+  send(node: SimulatedHost, input: (id: string) => NodeInput): Promise<RequestOutcome> {
     this.#count += 1;
     const id = `request-${this.#count}`;
     return new Promise((resolve) => {
@@ -23,7 +23,7 @@ export class Requests {
     });
   }
 
-  answered(id: string, outcome: RequestOutcome): void {
+  resolve(id: string, outcome: RequestOutcome): void {
     const resolve = this.#waiting.get(id);
     if (resolve === undefined) return;
     this.#waiting.delete(id);

@@ -9,26 +9,26 @@ import type { AgentCall, AgentOutcome, AgentVerb } from "../services/calls.ts";
 import { notificationOf } from "../services/notifications.ts";
 import type { ResourceState } from "../sim/observations.ts";
 import { type AgentHost, baseName } from "../sim/surroundings.ts";
-import { inCluster, type OwnNode } from "./cluster-context.ts";
+import { inCluster, type LocalNode } from "./cluster-context.ts";
 import type { Service } from "./story.ts";
-import type { CallEnd, VirtualCalls } from "./virtual-call.ts";
+import type { CallResult, VirtualCalls } from "./virtual-call.ts";
 
 /** A fault injected into the next call of a verb. */
-export type Mishap = "hang" | "fail";
+export type InjectedFault = "hang" | "fail";
 
-export interface ServicesSetup {
-  readonly node: OwnNode;
+export interface AgentRunnerDeps {
+  readonly node: LocalNode;
   readonly resources: Readonly<Record<string, Service>>;
   /** Validated, with defaults. */
   readonly parameters: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
   readonly calls: VirtualCalls;
   /** Returns and clears the fault injected for this call. */
-  readonly mishap: (resource: string, verb: AgentVerb) => Mishap | undefined;
+  readonly takeFault: (resource: string, verb: AgentVerb) => InjectedFault | undefined;
   readonly onAttribute: (name: string, value: string | null) => void;
   readonly changed: (resource: string, state: ResourceState) => void;
 }
 
-interface Installed {
+interface InstalledService {
   readonly world: FakeWorld;
   readonly truth: TruthfulService | undefined;
   /** As last reported by the agent. */
@@ -39,7 +39,7 @@ interface Installed {
   failedReload?: string | undefined;
 }
 
-interface Running {
+interface RunningCall {
   readonly abort: () => void;
   readonly drop: () => void;
 }
@@ -47,7 +47,7 @@ interface Running {
 /** Directories that are empty after a boot. */
 const VOLATILE = /^\/(run|tmp|dev|proc)\//;
 
-const LEADS_TO: Readonly<Partial<Record<AgentVerb, ResourceState>>> = {
+const STATE_AFTER: Readonly<Partial<Record<AgentVerb, ResourceState>>> = {
   start: "running",
   stop: "stopped",
   promote: "promoted",
@@ -55,16 +55,16 @@ const LEADS_TO: Readonly<Partial<Record<AgentVerb, ResourceState>>> = {
   migrateFrom: "running",
 };
 
-export class Services implements AgentHost {
-  readonly #setup: ServicesSetup;
-  readonly #installed = new Map<string, Installed>();
+export class AgentRunner implements AgentHost {
+  readonly #deps: AgentRunnerDeps;
+  readonly #installed = new Map<string, InstalledService>();
   /** `ctx.state` of each resource. It survives restarts and power loss. */
   readonly #states = new Map<string, Map<string, string>>();
-  readonly #calls = new Map<number, Running>();
+  readonly #calls = new Map<number, RunningCall>();
   readonly #reporting = new Set<string>();
 
-  constructor(setup: ServicesSetup) {
-    this.#setup = setup;
+  constructor(setup: AgentRunnerDeps) {
+    this.#deps = setup;
   }
 
   world(resource: string): FakeWorld {
@@ -75,9 +75,9 @@ export class Services implements AgentHost {
     const found = this.#installed.get(resource);
     if (found === undefined) return "stopped";
     if (found.truth !== undefined) return found.truth.state();
-    const lives = found.world.daemon() !== undefined;
-    if (found.isDaemon && !lives) return "stopped";
-    return found.state === "stopped" && lives ? "running" : found.state;
+    const isAlive = found.world.daemon() !== undefined;
+    if (found.isDaemon && !isAlive) return "stopped";
+    return found.state === "stopped" && isAlive ? "running" : found.state;
   }
 
   active(): string[] {
@@ -88,7 +88,7 @@ export class Services implements AgentHost {
     const { truth, world } = this.#install(resource);
     if (truth?.kill !== undefined) truth.kill();
     else if (world.daemon() !== undefined) world.endDaemon("It was killed");
-    else throw new Error(`Nothing of ${resource} can die on ${this.#setup.node.name}: give its world a \`kill\`.`);
+    else throw new Error(`Nothing of ${resource} can die on ${this.#deps.node.name}: give its world a \`kill\`.`);
   }
 
   /** Power loss: all services die, and only files on disk survive. */
@@ -99,7 +99,7 @@ export class Services implements AgentHost {
     for (const [resource, { world }] of before) {
       const files = [...world.files].filter(([path]) => !VOLATILE.test(path));
       for (const [path, text] of files) this.#install(resource).world.files.set(path, text);
-      this.#setup.changed(resource, "stopped");
+      this.#deps.changed(resource, "stopped");
     }
   }
 
@@ -115,27 +115,27 @@ export class Services implements AgentHost {
 
   perform(call: AgentCall, answer: (outcome: AgentOutcome) => void): void {
     const resource = baseName(call.resource.id);
-    const service = this.#setup.resources[resource];
-    const parameters = this.#setup.parameters[resource];
+    const service = this.#deps.resources[resource];
+    const parameters = this.#deps.parameters[resource];
     if (service === undefined || parameters === undefined) throw new Error(`there is no service ${resource}`);
-    const mishap = this.#setup.mishap(resource, call.verb);
+    const fault = this.#deps.takeFault(resource, call.verb);
     const installed = this.#install(resource);
     const context = installed.world.context(parameters, { intervalMs: call.intervalMs });
-    const running = this.#setup.calls.begin({
-      context: inCluster(context, this.#setup.node, call.resource.id),
+    const running = this.#deps.calls.begin({
+      context: inCluster(context, this.#deps.node, call.resource.id),
       invoke: async (ctx) => {
-        if (mishap === "hang") await new Promise(() => undefined);
-        if (mishap === "fail") throw new Error(`The ${call.verb} fails, as the story says.`);
+        if (fault === "hang") await new Promise(() => undefined);
+        if (fault === "fail") throw new Error(`The ${call.verb} fails, as the story says.`);
         return await invoke(service, call, ctx);
       },
       timeoutMs: call.timeoutMs,
       state: this.#stateOf(resource),
-      onDeed: (name, args) => this.#heed(resource, name, args),
-      ended: (how) => {
+      onCapabilityCall: (name, args) => this.#forwardAttributes(resource, name, args),
+      ended: (result) => {
         this.#calls.delete(call.id);
-        const outcome = outcomeOf(call, how);
-        this.#learn(resource, installed, call.verb, outcome);
-        if (call.verb === "monitor" || call.verb === "stop") this.#report(resource, call.verb, how);
+        const outcome = outcomeOf(call, result);
+        this.#updateState(resource, installed, call.verb, outcome);
+        if (call.verb === "monitor" || call.verb === "stop") this.#report(resource, call.verb, result);
         // As on a node: an agent that can reload needs no restart for any parameter.
         answer(service.agent.spec.reload === undefined ? outcome : { ...outcome, notes: { restart: [] } });
       },
@@ -144,25 +144,25 @@ export class Services implements AgentHost {
   }
 
   /** As on a node, a report lasts until the next monitor or stop. */
-  #report(resource: string, verb: "monitor" | "stop", how: CallEnd): void {
-    const read = verb === "monitor" && "answer" in how ? readMonitorAnswer(how.answer) : undefined;
+  #report(resource: string, verb: "monitor" | "stop", result: CallResult): void {
+    const read = verb === "monitor" && "answer" in result ? readMonitorAnswer(result.answer) : undefined;
     const own = read !== undefined && "report" in read ? read.report : undefined;
     const runs = read?.state === "running" || read?.state === "promoted";
     const failure = runs ? this.#install(resource).failedReload : undefined;
     const text = reportText(failure === undefined ? (own ?? {}) : withFailedReload(own, failure));
     if (text !== null) this.#reporting.add(resource);
     else if (!this.#reporting.delete(resource)) return;
-    this.#setup.onAttribute(reportAttribute(resource), text);
+    this.#deps.onAttribute(reportAttribute(resource), text);
   }
 
-  #install(resource: string): Installed {
+  #install(resource: string): InstalledService {
     const known = this.#installed.get(resource);
     if (known !== undefined) return known;
-    const made = this.#setup.resources[resource]?.world?.() ?? createFakeWorld();
-    const installed: Installed =
-      "world" in made
-        ? { world: made.world, truth: made, state: "stopped", isDaemon: false }
-        : { world: made, truth: undefined, state: "stopped", isDaemon: false };
+    const fake = this.#deps.resources[resource]?.world?.() ?? createFakeWorld();
+    const installed: InstalledService =
+      "world" in fake
+        ? { world: fake.world, truth: fake, state: "stopped", isDaemon: false }
+        : { world: fake, truth: undefined, state: "stopped", isDaemon: false };
     this.#installed.set(resource, installed);
     return installed;
   }
@@ -174,30 +174,30 @@ export class Services implements AgentHost {
   }
 
   /** Forwards attribute changes and promotion scores to the cluster. */
-  #heed(resource: string, name: string, [first, second]: readonly unknown[]): void {
-    const { onAttribute } = this.#setup;
+  #forwardAttributes(resource: string, name: string, [first, second]: readonly unknown[]): void {
+    const { onAttribute } = this.#deps;
     if (name === "promotionScore") onAttribute(`master-${resource}`, first === undefined ? null : String(first));
     if (name === "attributes.set") onAttribute(String(first), String(second));
     if (name === "attributes.remove") onAttribute(String(first), null);
   }
 
-  #learn(resource: string, installed: Installed, verb: AgentVerb, outcome: AgentOutcome): void {
+  #updateState(resource: string, installed: InstalledService, verb: AgentVerb, outcome: AgentOutcome): void {
     const before = installed.state;
     installed.isDaemon ||= installed.world.daemon() !== undefined;
     if (outcome.outcome === "state") installed.state = outcome.state;
-    else if (outcome.outcome === "done") installed.state = LEADS_TO[verb] ?? before;
+    else if (outcome.outcome === "done") installed.state = STATE_AFTER[verb] ?? before;
     if (verb === "start" || verb === "migrateFrom") installed.failedReload = undefined;
     if (verb === "reload") installed.failedReload = outcome.outcome === "done" ? undefined : outcome.reason;
     // As on a node: a stopped instance loses its promotion score.
-    if (verb === "stop" && outcome.outcome === "done") this.#setup.onAttribute(`master-${resource}`, null);
-    if (installed.state !== before) this.#setup.changed(resource, installed.state);
+    if (verb === "stop" && outcome.outcome === "done") this.#deps.onAttribute(`master-${resource}`, null);
+    if (installed.state !== before) this.#deps.changed(resource, installed.state);
   }
 }
 
-type Invoked = Parameters<Service["agent"]["spec"]["start"]>[0];
+type AgentContext = Parameters<Service["agent"]["spec"]["start"]>[0];
 
 /** Calls the agent function for a verb. A missing `notify` is no error. */
-async function invoke({ agent }: Service, call: AgentCall, ctx: Invoked): Promise<unknown> {
+async function invoke({ agent }: Service, call: AgentCall, ctx: AgentContext): Promise<unknown> {
   const { spec } = agent;
   switch (call.verb) {
     case "promote":
@@ -226,13 +226,13 @@ async function invoke({ agent }: Service, call: AgentCall, ctx: Invoked): Promis
   }
 }
 
-function outcomeOf({ verb, timeoutMs }: AgentCall, how: CallEnd): AgentOutcome {
-  if ("error" in how) {
-    const reason = how.error instanceof Error ? how.error.message : String(how.error);
-    if (how.late) return { outcome: "timeout", reason: `${verb} had no end within ${timeoutMs} ms` };
-    return { outcome: "error", code: isAgentError(how.error) ? how.error.code : "generic", reason };
+function outcomeOf({ verb, timeoutMs }: AgentCall, result: CallResult): AgentOutcome {
+  if ("error" in result) {
+    const reason = result.error instanceof Error ? result.error.message : String(result.error);
+    if (result.late) return { outcome: "timeout", reason: `${verb} had no end within ${timeoutMs} ms` };
+    return { outcome: "error", code: isAgentError(result.error) ? result.error.code : "generic", reason };
   }
-  const { answer } = how;
+  const { answer } = result;
   if (verb === "veto" && answer !== undefined) return { outcome: "error", code: "generic", reason: String(answer) };
   if (verb === "action") return { outcome: "done", reason: String(answer) };
   if (verb !== "monitor") return { outcome: "done" };

@@ -13,33 +13,33 @@ import type { Observation } from "../sim/observations.ts";
 import { EventQueue } from "../sim/queue.ts";
 import { Random } from "../sim/random.ts";
 import type { Home, Surroundings } from "../sim/surroundings.ts";
-import { createBrain } from "./brain.ts";
-import { type Equipment, Machine } from "./machine.ts";
-import type { NamedNode, Play } from "./play.ts";
-import { authorsDevice, type PowerHost, workingSwitch } from "./power.ts";
-import { Recipients, type RecipientsSetup } from "./recipients.ts";
-import { authorsArbiter } from "./register.ts";
-import { Requests } from "./requests.ts";
-import { type Mishap, Services } from "./services.ts";
+import { createNodeMachine } from "./brain.ts";
+import { type HostComponents, SimulatedHost } from "./machine.ts";
+import type { NamedNode, Scenario } from "./play.ts";
+import { builtInSwitch, type PowerHost, pluginDevice } from "./power.ts";
+import { AlertRunner, type AlertRunnerDeps } from "./recipients.ts";
+import { pluginArbiter } from "./register.ts";
+import { PendingRequests } from "./requests.ts";
+import { AgentRunner, type InjectedFault } from "./services.ts";
 import { VirtualCalls } from "./virtual-call.ts";
 
-type Given = Readonly<Record<string, unknown>>;
+type ParameterValues = Readonly<Record<string, unknown>>;
 
 /** Validated parameters, with defaults. */
-export interface GivenParameters {
-  readonly resources: Readonly<Record<string, Given>>;
-  readonly device: Given;
-  readonly alerts: Readonly<Record<string, Given>>;
-  readonly arbiter: Given;
+export interface PluginParameters {
+  readonly resources: Readonly<Record<string, ParameterValues>>;
+  readonly device: ParameterValues;
+  readonly alerts: Readonly<Record<string, ParameterValues>>;
+  readonly arbiter: ParameterValues;
 }
 
 /** Longest step of virtual time before pending promises get to run. */
-const LONGEST_STRIDE_MS = 1_000;
+const MAX_STEP_MS = 1_000;
 
 /** Kinds and codes of the cluster events that are copied to the log. */
-const TOLD = new Set(["operation", "fence", "node-unclean"]);
+const LOGGED_EVENTS = new Set(["operation", "fence", "node-unclean"]);
 
-export class Stage implements Surroundings {
+export class ClusterHarness implements Surroundings {
   readonly queue = new EventQueue();
   readonly random: Random;
   readonly dials;
@@ -48,29 +48,29 @@ export class Stage implements Surroundings {
   readonly wire = undefined;
   readonly arbiter: Surroundings["arbiter"];
   readonly names: readonly NamedNode[];
-  readonly nodes: readonly Machine[];
+  readonly nodes: readonly SimulatedHost[];
   readonly calls: VirtualCalls;
-  readonly requests = new Requests(this.queue);
+  readonly requests = new PendingRequests(this.queue);
   readonly operators: Surroundings["operators"] = {
-    answered: (id, outcome) => void this.answers.set(id, outcome),
-    requestAnswered: (id, outcome) => this.requests.answered(id, outcome),
+    answered: (id, outcome) => void this.changeOutcomes.set(id, outcome),
+    requestAnswered: (id, outcome) => this.requests.resolve(id, outcome),
   };
   /** Outcomes of requested changes, by id. */
-  readonly answers = new Map<string, ChangeOutcome>();
-  readonly story: string[] = [];
+  readonly changeOutcomes = new Map<string, ChangeOutcome>();
+  readonly log: string[] = [];
   /** Violated safety properties. */
-  readonly wrong: string[] = [];
+  readonly violations: string[] = [];
   /** Faults for the next call on any node, by `RESOURCE VERB`. */
-  readonly mishaps = new Map<string, Mishap>();
+  readonly faults = new Map<string, InjectedFault>();
   /** Time of the last log line or CIB change. */
-  lastNewsMs = 0;
-  readonly #play: Play;
-  readonly #brains = new Map<Home, NodeMachine>();
+  lastEventMs = 0;
+  readonly #scenario: Scenario;
+  readonly #nodeMachines = new Map<Home, NodeMachine>();
   readonly #power: PowerHost;
 
-  constructor(play: Play, given: GivenParameters) {
-    const { names, founding, seed = 1, fencing } = play;
-    this.#play = play;
+  constructor(scenario: Scenario, parameters: PluginParameters) {
+    const { names, initialCib: founding, seed = 1, fencing } = scenario;
+    this.#scenario = scenario;
     this.random = new Random(`story-${seed}`);
     const speed = this.random.fork("speed");
     const network = { links: 1, delayMs: speed.between(0.05, 1), jitterMs: speed.between(0.01, 1) };
@@ -87,55 +87,63 @@ export class Stage implements Surroundings {
     this.network = new Network(this.queue, this.random.fork("network"), this.dials.network, ids);
     this.mailbag = new Mailbag(this.random.fork("mailbag"));
     this.calls = new VirtualCalls(this.queue, this.random.fork("calls"));
-    this.arbiter = play.arbiter && authorsArbiter(this.calls, play.arbiter, given.arbiter);
-    const equip = this.#equipment(given);
+    this.arbiter = scenario.arbiter && pluginArbiter(this.calls, scenario.arbiter, parameters.arbiter);
+    const createComponents = this.#componentFactory(parameters);
     const disk = { syncMs: speed.between(0.1, 3), slowRate: 0, slowMs: 0, realStore: false, forgetful: false };
-    this.nodes = this.names.map((node) => new Machine(this, node, this.random.fork(node.name), disk, founding, equip));
+    this.nodes = this.names.map(
+      (node) => new SimulatedHost(this, node, this.random.fork(node.name), disk, founding, createComponents),
+    );
     this.#power =
       fencing === undefined || fencing === "watchdog"
-        ? workingSwitch(this.queue, this.random.fork("power"), this.nodes, readDevices(founding))
-        : authorsDevice(this.calls, fencing, given.device, this.nodes);
+        ? builtInSwitch(this.queue, this.random.fork("power"), this.nodes, readDevices(founding))
+        : pluginDevice(this.calls, fencing, parameters.device, this.nodes);
   }
 
-  #equipment(given: GivenParameters): (home: Machine) => Equipment {
-    const { alerts: recipients, fencing } = this.#play;
+  #componentFactory(parameters: PluginParameters): (home: SimulatedHost) => HostComponents {
+    const { alerts: recipients, fencing } = this.#scenario;
     const worlds = new Map(Object.entries(recipients ?? {}).map(([id, { world }]) => [id, world()]));
-    const told: RecipientsSetup["told"] = (node, id, { text }, outcome) =>
-      this.tell(`${node} tells ${id}: ${text}${"reason" in outcome ? ` (in vain: ${outcome.reason})` : ""}`);
-    const around = recipients && { recipients, parameters: given.alerts, worlds, calls: this.calls, told };
+    const onDelivery: AlertRunnerDeps["onDelivery"] = (node, id, { text }, outcome) =>
+      this.record(`${node} tells ${id}: ${text}${"reason" in outcome ? ` (in vain: ${outcome.reason})` : ""}`);
+    const deps = recipients && {
+      recipients,
+      parameters: parameters.alerts,
+      worlds,
+      calls: this.calls,
+      told: onDelivery,
+    };
     return (home) => ({
-      services: this.#services(home, given),
-      sinks: around && new Recipients(home.name, around),
+      services: this.#services(home, parameters),
+      sinks: deps && new AlertRunner(home.name, deps),
       hasWatchdog: fencing === "watchdog",
     });
   }
 
-  #services(home: Machine, given: GivenParameters): Services {
-    return new Services({
+  #services(home: SimulatedHost, parameters: PluginParameters): AgentRunner {
+    return new AgentRunner({
       node: {
         name: home.name,
-        brain: () => this.#brains.get(home) ?? assert.fail(`Systole has never run on ${home.name}`),
+        machine: () => this.#nodeMachines.get(home) ?? assert.fail(`Systole has never run on ${home.name}`),
         input: (input) => home.life?.input(input),
-        ask: (input) => this.requests.ask(home, input),
+        request: (input) => this.requests.send(home, input),
       },
-      resources: this.#play.resources,
-      parameters: given.resources,
+      resources: this.#scenario.resources,
+      parameters: parameters.resources,
       calls: this.calls,
-      mishap: (resource, verb) => this.#takeMishap(resource, verb),
+      takeFault: (resource, verb) => this.#takeFault(resource, verb),
       onAttribute: (name, value) => home.life?.input({ type: "attribute", name, value }),
       changed: (resource, state) => this.observe({ seen: "resource", node: home, resource, state }),
     });
   }
 
-  #takeMishap(resource: string, verb: AgentVerb): Mishap | undefined {
+  #takeFault(resource: string, verb: AgentVerb): InjectedFault | undefined {
     const key = `${resource} ${verb}`;
-    const mishap = this.mishaps.get(key);
-    this.mishaps.delete(key);
-    return mishap;
+    const fault = this.faults.get(key);
+    this.faults.delete(key);
+    return fault;
   }
 
-  brainOf(machine: Machine): NodeMachine | undefined {
-    return machine.life === undefined ? undefined : this.#brains.get(machine);
+  nodeMachineOf(machine: SimulatedHost): NodeMachine | undefined {
+    return machine.life === undefined ? undefined : this.#nodeMachines.get(machine);
   }
 
   makeBrain(home: Home, incarnation: Incarnation, initial: KernelInitial): NodeMachine {
@@ -143,28 +151,29 @@ export class Stage implements Surroundings {
     if (machine === undefined) throw new Error(`there is no computer ${home.name}`);
     const { detectionTimeoutMs } = this.dials;
     const hasArbiter = this.arbiter !== undefined;
-    const life = { incarnation, nowMs: this.queue.nowMs, detectionTimeoutMs, hasArbiter };
-    const brain = createBrain(machine, this.names, life, initial);
-    this.#brains.set(machine, brain);
-    return brain;
+    const options = { incarnation, nowMs: this.queue.nowMs, detectionTimeoutMs, hasArbiter };
+    const nodeMachine = createNodeMachine(machine, this.names, options, initial);
+    this.#nodeMachines.set(machine, nodeMachine);
+    return nodeMachine;
   }
 
   callDevice(_by: Home, call: DeviceCall, answer: (outcome: DeviceOutcome) => void): void {
     this.#power(call, answer);
   }
 
-  observe(seen: Observation): void {
-    if (seen.seen === "power") this.tell(`${seen.node.name} is switched ${seen.power}, ${seen.why}`);
-    else if (seen.seen === "started") this.tell(`Systole starts on ${seen.node.name}`);
-    else if (seen.seen === "ended") this.tell(`Systole ends on ${seen.node.name}: ${seen.why}`);
-    else if (seen.seen === "resource") this.#lookForDoubles(seen.resource);
-    else if (seen.seen === "cib") this.lastNewsMs = this.queue.nowMs;
+  observe(observation: Observation): void {
+    if (observation.seen === "power")
+      this.record(`${observation.node.name} is switched ${observation.power}, ${observation.why}`);
+    else if (observation.seen === "started") this.record(`Systole starts on ${observation.node.name}`);
+    else if (observation.seen === "ended") this.record(`Systole ends on ${observation.node.name}: ${observation.why}`);
+    else if (observation.seen === "resource") this.#checkSingleInstance(observation.resource);
+    else if (observation.seen === "cib") this.lastEventMs = this.queue.nowMs;
   }
 
   /** A service that is active or promoted on two nodes would corrupt its data. */
-  #lookForDoubles(resource: string): void {
-    if (this.#play.everywhere.has(resource)) return;
-    const promotable = this.#play.resources[resource]?.promotable === true;
+  #checkSingleInstance(resource: string): void {
+    if (this.#scenario.cloned.has(resource)) return;
+    const promotable = this.#scenario.resources[resource]?.promotable === true;
     const where = this.nodes.filter((node) => {
       const state = node.state(resource);
       return promotable ? state === "promoted" : state !== "stopped";
@@ -175,26 +184,26 @@ export class Stage implements Surroundings {
   }
 
   note(_who: string, text: string): void {
-    const [, kind = "", code = "", said = ""] = /^([\w-]+) ([\w-]+): (.*)$/s.exec(text) ?? [];
-    if (TOLD.has(kind) || TOLD.has(code)) this.tell(said);
+    const [, kind = "", code = "", message = ""] = /^([\w-]+) ([\w-]+): (.*)$/s.exec(text) ?? [];
+    if (LOGGED_EVENTS.has(kind) || LOGGED_EVENTS.has(code)) this.record(message);
   }
 
-  tell(text: string): void {
-    this.lastNewsMs = this.queue.nowMs;
-    this.story.push(`${(this.queue.nowMs / 1_000).toFixed(1).padStart(6)} s  ${text}`);
+  record(text: string): void {
+    this.lastEventMs = this.queue.nowMs;
+    this.log.push(`${(this.queue.nowMs / 1_000).toFixed(1).padStart(6)} s  ${text}`);
   }
 
   violation(_checker: string, text: string): void {
-    this.tell(`WRONG: ${text}`);
-    this.wrong.push(text);
+    this.record(`WRONG: ${text}`);
+    this.violations.push(text);
   }
 
   /** Advances virtual time and lets the plugins run. */
-  async pass(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     const endMs = this.queue.nowMs + ms;
     while (this.queue.nowMs < endMs) {
-      const strideMs = Math.min(endMs, this.queue.nowMs + LONGEST_STRIDE_MS);
-      while (!this.queue.runUntil(strideMs, () => false)) await this.calls.settled();
+      const stepEndMs = Math.min(endMs, this.queue.nowMs + MAX_STEP_MS);
+      while (!this.queue.runUntil(stepEndMs, () => false)) await this.calls.settled();
     }
   }
 }

@@ -5,23 +5,23 @@ import type { EventQueue } from "../sim/queue.ts";
 import type { Random } from "../sim/random.ts";
 
 /** Mean latency of a capability call. */
-const DEED_MS = 8;
+const CAPABILITY_LATENCY_MS = 8;
 /** A function with no pending capability call counts as hung after this many turns of the real event loop. */
-const PATIENT_TURNS = 50;
+const MAX_IDLE_TURNS = 50;
 
-export type OnDeed = (name: string, args: readonly unknown[]) => void;
+export type CapabilityListener = (name: string, args: readonly unknown[]) => void;
 
 /** The result of a call. `late`: it timed out. */
-export type CallEnd = { readonly answer: unknown } | { readonly error: unknown; readonly late: boolean };
+export type CallResult = { readonly answer: unknown } | { readonly error: unknown; readonly late: boolean };
 
 export interface CallPlan<Context extends object> {
   readonly context: Context;
   readonly invoke: (context: Context) => unknown;
   readonly timeoutMs: number;
   readonly state: Map<string, string>;
-  readonly onDeed: OnDeed;
+  readonly onCapabilityCall: CapabilityListener;
   /** Called once, unless the call is dropped first. */
-  readonly ended: (how: CallEnd) => void;
+  readonly ended: (result: CallResult) => void;
 }
 
 /** All running plugin calls of a cluster. */
@@ -48,7 +48,7 @@ export class VirtualCalls {
     do {
       await new Promise((resolve) => void setImmediate(resolve));
       turns += 1;
-    } while (turns < PATIENT_TURNS && [...this.#running].some((call) => !call.waits));
+    } while (turns < MAX_IDLE_TURNS && [...this.#running].some((call) => !call.waits));
     // A hung function is not waited for again.
     for (const call of this.#running) call.isStuck ||= !call.waits;
   }
@@ -58,40 +58,40 @@ class VirtualCall<Context extends object> {
   readonly #queue: EventQueue;
   readonly #random: Random;
   readonly #plan: CallPlan<Context>;
-  readonly #over: () => void;
-  readonly #end = new AbortController();
+  readonly #unregister: () => void;
+  readonly #controller = new AbortController();
   readonly #deadlineMs: number;
-  #underWay = 0;
+  #pending = 0;
   /** Waits for something outside the simulation, perhaps forever. */
   isStuck = false;
   #dropped = false;
 
-  constructor(queue: EventQueue, random: Random, plan: CallPlan<Context>, over: () => void) {
+  constructor(queue: EventQueue, random: Random, plan: CallPlan<Context>, unregister: () => void) {
     this.#queue = queue;
     this.#random = random;
     this.#plan = plan;
-    this.#over = over;
+    this.#unregister = unregister;
     this.#deadlineMs = queue.nowMs + plan.timeoutMs;
   }
 
   get waits(): boolean {
-    return this.#underWay > 0 || this.isStuck;
+    return this.#pending > 0 || this.isStuck;
   }
 
   begin(): void {
     const { invoke, context, ended, timeoutMs } = this.#plan;
-    const finish = (how: CallEnd): void => {
-      this.#over();
+    const finish = (result: CallResult): void => {
+      this.#unregister();
       if (this.#dropped) return;
       this.#dropped = true;
       // The cluster handles the result as an ordinary event.
-      this.#queue.after(0, () => ended(how));
+      this.#queue.after(0, () => ended(result));
     };
     const run = async (): Promise<unknown> => await invoke(this.#intercept(context));
     this.#queue.yield();
     run().then(
       (answer) => finish({ answer }),
-      (error: unknown) => finish({ error, late: this.#end.signal.aborted }),
+      (error: unknown) => finish({ error, late: this.#controller.signal.aborted }),
     );
     this.#queue.after(timeoutMs, () => this.abort("The deadline has passed."));
     // A function that ignores the signal times out too.
@@ -101,24 +101,24 @@ class VirtualCall<Context extends object> {
   abort(why: string): void {
     if (this.#dropped) return;
     this.#queue.yield();
-    this.#end.abort(new Error(why));
+    this.#controller.abort(new Error(why));
   }
 
   /** Discards the call without a result, after a process exit or a power loss. */
   drop(): void {
     this.#dropped = true;
-    this.#over();
+    this.#unregister();
   }
 
   #intercept(context: Context): Context {
-    const overrides = { signal: this.#end.signal, params: Reflect.get(context, "params") };
+    const overrides = { signal: this.#controller.signal, params: Reflect.get(context, "params") };
     return interceptContext(context, overrides, (name, args, send) => {
       if (name === "remainingMs") return Math.max(0, this.#deadlineMs - this.#queue.nowMs);
       if (SYNCHRONOUS.test(name)) return send(args);
       if (name === "sleep") return this.#later(Number(args[0]), () => undefined);
-      return this.#later(this.#random.exponential(DEED_MS), async () => {
+      return this.#later(this.#random.exponential(CAPABILITY_LATENCY_MS), async () => {
         const result = name.startsWith("state.") ? accessState(this.#plan.state, name, args) : await send(args);
-        this.#plan.onDeed(name, args);
+        this.#plan.onCapabilityCall(name, args);
         return result;
       });
     });
@@ -126,21 +126,21 @@ class VirtualCall<Context extends object> {
 
   /** Runs `work` after a delay, unless the signal fires first. */
   async #later(afterMs: number, work: () => unknown): Promise<unknown> {
-    this.#end.signal.throwIfAborted();
-    this.#underWay += 1;
+    this.#controller.signal.throwIfAborted();
+    this.#pending += 1;
     try {
       return await new Promise((resolve, reject) => {
-        const giveUp = (): void => reject(this.#end.signal.reason);
-        this.#end.signal.addEventListener("abort", giveUp, { once: true });
+        const onAbort = (): void => reject(this.#controller.signal.reason);
+        this.#controller.signal.addEventListener("abort", onAbort, { once: true });
         this.#queue.after(Math.max(0, afterMs), () => {
-          if (this.#dropped || this.#end.signal.aborted) return;
-          this.#end.signal.removeEventListener("abort", giveUp);
+          if (this.#dropped || this.#controller.signal.aborted) return;
+          this.#controller.signal.removeEventListener("abort", onAbort);
           this.#queue.yield();
           new Promise((done) => done(work())).then(resolve, reject);
         });
       });
     } finally {
-      this.#underWay -= 1;
+      this.#pending -= 1;
     }
   }
 }

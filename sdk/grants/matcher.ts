@@ -6,13 +6,13 @@
 import { posix } from "node:path";
 import type { Permissions } from "../permissions.ts";
 import type { GrantRequest, PathRequest } from "./requests.ts";
-import { ANY, asPiece, plainHost, plainPath, plainUrlPath, plainWord } from "./spellings.ts";
+import { ANY, normalizeArgument, normalizeUrlPath, plainHost, plainPath, toLiteral } from "./spellings.ts";
 
 /** The parameters and the built-in placeholders. */
 type Values = Readonly<Record<string, unknown>>;
 
 /** No valid argument, path or address is longer. */
-const LONGEST_SUBJECT = 131_072;
+const MAX_SUBJECT_LENGTH = 131_072;
 
 /** Limit for the expansion of list parameters. */
 const MAXIMUM_EXPANSIONS = 256;
@@ -27,7 +27,7 @@ export function placeholders(pattern: string): string[] {
 function valuesOf(value: unknown, isAddress: boolean): string[] {
   if (value === undefined || value === null || value === "") return [];
   if (Array.isArray(value)) return value.flatMap((one) => valuesOf(one, isAddress));
-  return [asPiece(value, isAddress)];
+  return [toLiteral(value, isAddress)];
 }
 
 /** Fills in placeholders and turns the manifest's wildcards into ANY. `isAddress`: the pattern is a network address. */
@@ -51,90 +51,95 @@ function expand(piece: string, values: Values, isAddress = false): string[] {
  * on a plugin's long input, so each literal is matched at its first occurrence. That is always as good as a later one: a forbidden character is either
  * inside a literal, or the next wildcard can cover the literal and everything before it.
  */
-function fits(expanded: string, subject: string, without: string): boolean {
+function globMatches(expanded: string, subject: string, without: string): boolean {
   const [first = "", ...rest] = expanded.split(ANY);
   const last = rest.pop();
   if (last === undefined) return subject === first;
-  if (subject.length > LONGEST_SUBJECT) return false;
+  if (subject.length > MAX_SUBJECT_LENGTH) return false;
   if (subject.length < first.length + last.length || !subject.startsWith(first) || !subject.endsWith(last))
     return false;
   const end = subject.length - last.length;
-  const mayStand = (from: number, to: number): boolean =>
+  const isWildcardText = (from: number, to: number): boolean =>
     without === "" || ![...without].some((one) => subject.slice(from, to).includes(one));
   let position = first.length;
   for (const piece of rest) {
     const found = subject.indexOf(piece, position);
-    if (found < 0 || found + piece.length > end || !mayStand(position, found)) return false;
+    if (found < 0 || found + piece.length > end || !isWildcardText(position, found)) return false;
     position = found + piece.length;
   }
-  return mayStand(position, end);
+  return isWildcardText(position, end);
 }
 
 /** Matches one argument. A wildcard matches neither an option nor a `..` segment. */
-function wordFits(expanded: string, word: string): boolean {
-  if (!expanded.includes(ANY)) return plainWord(expanded) === plainWord(word);
-  if (!fits(expanded, word, "")) return false;
+function argumentMatches(expanded: string, word: string): boolean {
+  if (!expanded.includes(ANY)) return normalizeArgument(expanded) === normalizeArgument(word);
+  if (!globMatches(expanded, word, "")) return false;
   return !(expanded.startsWith(ANY) && word.startsWith("-")) && !/(^|\/)\.\.(\/|$)/.test(word);
 }
 
-function commandFits(pattern: string, program: string, args: readonly string[], values: Values): boolean {
+function commandMatches(pattern: string, program: string, args: readonly string[], values: Values): boolean {
   const [first = "", ...rest] = pattern.trim().split(/\s+/);
-  if (!expand(first, values).some((expanded) => fits(plainWord(expanded), plainWord(program), "/"))) return false;
+  if (
+    !expand(first, values).some((expanded) => globMatches(normalizeArgument(expanded), normalizeArgument(program), "/"))
+  )
+    return false;
   if (rest.length === 0) return true;
   const open = rest.at(-1) === "...";
   const words = open ? rest.slice(0, -1) : rest;
   if (open ? args.length < words.length : args.length !== words.length) return false;
-  return words.every((word, index) => expand(word, values).some((expanded) => wordFits(expanded, args[index] ?? "")));
+  return words.every((word, index) =>
+    expand(word, values).some((expanded) => argumentMatches(expanded, args[index] ?? "")),
+  );
 }
 
 const DEFAULT_PORTS: Readonly<Record<string, string>> = { "http:": "80", "https:": "443" };
 
 /** Matches scheme, `host:port` and path of a URL pattern. */
-function urlFits(expanded: string, url: URL): boolean {
+function urlMatches(expanded: string, url: URL): boolean {
   const match = /^(\w+:)\/\/(?:[^@/]*@)?([^/?#]*)([^?#]*)/.exec(expanded.trim());
   if (match === null) return false;
   const [, scheme = "", authority = "", path = ""] = match;
   if (scheme.toLowerCase() !== url.protocol) return false;
   const port = /:(\d+|\uE000)$/.exec(authority);
   const host = port === null ? authority : authority.slice(0, port.index);
-  if (!fits(plainHost(host, true), plainHost(url.hostname, true), "/:")) return false;
+  if (!globMatches(plainHost(host, true), plainHost(url.hostname, true), "/:")) return false;
   const wanted = url.port === "" ? (DEFAULT_PORTS[url.protocol] ?? "") : url.port;
-  if (!fits(port?.[1] ?? DEFAULT_PORTS[url.protocol] ?? "", wanted, "")) return false;
-  const wantedPath = plainUrlPath(path);
-  return fits(wantedPath, url.pathname, "?#") && fits(asMeant(wantedPath), asMeant(url.pathname), "?#");
+  if (!globMatches(port?.[1] ?? DEFAULT_PORTS[url.protocol] ?? "", wanted, "")) return false;
+  const wantedPath = normalizeUrlPath(path);
+  return globMatches(wantedPath, url.pathname, "?#") && globMatches(laxPath(wantedPath), laxPath(url.pathname), "?#");
 }
 
 /** Servers percent-decode a path once or twice, some before they check for `..`. */
-const MAXIMUM_UNDOING = 4;
+const MAX_DECODINGS = 4;
 
 /** Overlong UTF-8 encodings of dots and slashes, which some servers accept. */
 const OVERLONG: Readonly<Record<string, string>> = { "%c0%ae": ".", "%e0%80%ae": ".", "%c0%af": "/", "%e0%80%af": "/" };
 
 /** The path as a lax server would interpret it. Some strip `;` parameters before they check for `..`. */
-function asMeant(path: string): string {
-  let meant = path;
-  for (let turn = 0; turn < MAXIMUM_UNDOING; turn += 1) {
-    meant = meant.replace(/%(25|2e|2f|3b|5c)/gi, (code) => String.fromCharCode(Number.parseInt(code.slice(1), 16)));
+function laxPath(path: string): string {
+  let decoded = path;
+  for (let turn = 0; turn < MAX_DECODINGS; turn += 1) {
+    decoded = decoded.replace(/%(25|2e|2f|3b|5c)/gi, (code) => String.fromCharCode(Number.parseInt(code.slice(1), 16)));
   }
-  const plain = meant.replace(/%(c0|e0%80)%a[ef]/gi, (code) => OVERLONG[code.toLowerCase()] ?? code);
+  const plain = decoded.replace(/%(c0|e0%80)%a[ef]/gi, (code) => OVERLONG[code.toLowerCase()] ?? code);
   return posix.normalize(plain.replaceAll("\\", "/").replace(/;[^/]*/g, ""));
 }
 
-function endpointFits(expanded: string, host: string, port: string, protocol: "tcp" | "udp"): boolean {
+function endpointMatches(expanded: string, host: string, port: string, protocol: "tcp" | "udp"): boolean {
   const match = /^(.*):([^:/]+)\/(tcp|udp)$/.exec(expanded);
   if (match === null || match[3] !== protocol) return false;
-  return fits(plainHost(match[1] ?? ""), plainHost(host), "") && fits(match[2] ?? "", port, "");
+  return globMatches(plainHost(match[1] ?? ""), plainHost(host), "") && globMatches(match[2] ?? "", port, "");
 }
 
-function netFits(pattern: string, request: GrantRequest & { kind: "net" }, values: Values): boolean {
+function netMatches(pattern: string, request: GrantRequest & { kind: "net" }, values: Values): boolean {
   const expanded = expand(pattern, values, true);
   if (!("url" in request)) {
-    return expanded.some((one) => endpointFits(one, request.address, `${request.port}`, request.protocol));
+    return expanded.some((one) => endpointMatches(one, request.address, `${request.port}`, request.protocol));
   }
   const url = new URL(request.url);
   const port = url.port === "" ? (DEFAULT_PORTS[url.protocol] ?? "") : url.port;
   return expanded.some((one) =>
-    one.includes("://") ? urlFits(one, url) : endpointFits(one, url.hostname, port, "tcp"),
+    one.includes("://") ? urlMatches(one, url) : endpointMatches(one, url.hostname, port, "tcp"),
   );
 }
 
@@ -144,24 +149,24 @@ function segmentsOf(path: string): string[] {
 }
 
 /** The expansions of a pattern that grant the request, cut to the depth of its path and without `/**`. */
-function pathsThatFit(pattern: string, { path, scope }: PathRequest, values: Values): string[] {
+function matchingPaths(pattern: string, { path, scope }: PathRequest, values: Values): string[] {
   const everything = pattern.endsWith("/**");
   const expansions = expand(everything ? pattern.slice(0, -3) : pattern, values).map((one) => one && plainPath(one));
-  const asked = segmentsOf(path);
+  const requested = segmentsOf(path);
   return expansions.flatMap((expanded) => {
     const granted = segmentsOf(expanded);
-    const itself = everything ? asked.length > granted.length : asked.length === granted.length;
-    const content = everything || asked.length < granted.length;
-    const tree = everything && asked.length >= granted.length;
+    const itself = everything ? requested.length > granted.length : requested.length === granted.length;
+    const content = everything || requested.length < granted.length;
+    const tree = everything && requested.length >= granted.length;
     if (!{ itself, content, tree, visible: itself || content }[scope ?? "itself"]) return [];
-    const depth = Math.min(asked.length, granted.length);
+    const depth = Math.min(requested.length, granted.length);
     const common = granted.slice(0, depth).join("/");
-    return fits(common, asked.slice(0, depth).join("/"), "/") ? [common] : [];
+    return globMatches(common, requested.slice(0, depth).join("/"), "/") ? [common] : [];
   });
 }
 
 /** The literal directory prefix of a pattern, before its first wildcard. */
-function writtenOut(expanded: string): string {
+function literalPrefix(expanded: string): string {
   const star = expanded.indexOf(ANY);
   return star < 0 ? expanded : expanded.slice(0, Math.max(0, expanded.lastIndexOf("/", star)));
 }
@@ -176,23 +181,25 @@ function allows(pattern: string, request: Exclude<GrantRequest, { kind: "shell" 
   switch (request.kind) {
     case "run":
     case "daemon":
-      return commandFits(pattern, request.program, request.args, values);
+      return commandMatches(pattern, request.program, request.args, values);
     case "env":
-      return expand(pattern, values).some((expanded) => fits(expanded, request.variable, ""));
+      return expand(pattern, values).some((expanded) => globMatches(expanded, request.variable, ""));
     case "user":
-      return expand(pattern, values).some((expanded) => fits(expanded, request.user, ""));
+      return expand(pattern, values).some((expanded) => globMatches(expanded, request.user, ""));
     case "net":
-      return netFits(pattern, request, values);
+      return netMatches(pattern, request, values);
     case "listen":
-      return expand(pattern, values, true).some((one) => endpointFits(one, request.address, `${request.port}`, "tcp"));
+      return expand(pattern, values, true).some((one) =>
+        endpointMatches(one, request.address, `${request.port}`, "tcp"),
+      );
     case "read":
     case "write":
     case "unix":
-      return pathsThatFit(pattern, request, values).length > 0;
+      return matchingPaths(pattern, request, values).length > 0;
     case "attributes":
-      return expand(pattern, forAttributes(values)).some((expanded) => fits(expanded, request.name, ""));
+      return expand(pattern, forAttributes(values)).some((expanded) => globMatches(expanded, request.name, ""));
     case "processes":
-      return expand(pattern, values).some((expanded) => fits(expanded, request.marker, ""));
+      return expand(pattern, values).some((expanded) => globMatches(expanded, request.marker, ""));
   }
 }
 
@@ -214,6 +221,6 @@ export function findGrant(
 
 /** The longest prefix of a granted path that the manifest or a parameter names literally. */
 export function writtenOutPart(permissions: Permissions, request: PathRequest, values: Values): string {
-  const found = (permissions[request.kind] ?? []).flatMap((pattern) => pathsThatFit(pattern, request, values));
-  return found.map(writtenOut).reduce((longest, one) => (one.length > longest.length ? one : longest), "");
+  const found = (permissions[request.kind] ?? []).flatMap((pattern) => matchingPaths(pattern, request, values));
+  return found.map(literalPrefix).reduce((longest, one) => (one.length > longest.length ? one : longest), "");
 }

@@ -3,7 +3,7 @@
 import { isIPv6 } from "node:net";
 import { AgentError } from "../errors.ts";
 import type { HeaderPairs, ProgramOptions, TlsOptions } from "../streams.ts";
-import { plainPath, plainWord } from "./spellings.ts";
+import { normalizeArgument, plainPath } from "./spellings.ts";
 import { steeringVariables } from "./steering.ts";
 
 export type PathKind = "read" | "write" | "unix";
@@ -43,7 +43,8 @@ export function pipelineRequests(pipeline: readonly (readonly string[])[] = []):
  * A working directory decides which files, settings and scripts a program uses. So it must be readable, unless the operator named it in a parameter.
  */
 export function isFreeDirectory(directory: string, params: Readonly<Record<string, unknown>>): boolean {
-  const isNamed = (value: unknown): boolean => typeof value === "string" && plainWord(value) === plainWord(directory);
+  const isNamed = (value: unknown): boolean =>
+    typeof value === "string" && normalizeArgument(value) === normalizeArgument(directory);
   return directory === "/" || Object.values(params).flat().some(isNamed);
 }
 
@@ -68,8 +69,8 @@ export function httpRequests(url: string, headers: HeaderPairs, tls: TlsOptions 
   const others = hosts
     .filter((other) => other !== host)
     .map((other) => {
-      const meant = `${protocol}//${other}${pathname}`;
-      if (URL.canParse(meant) && !/[/\\?#@]/.test(other)) return meant;
+      const virtualUrl = `${protocol}//${other}${pathname}`;
+      if (URL.canParse(virtualUrl) && !/[/\\?#@]/.test(other)) return virtualUrl;
       throw new AgentError("arguments", `${JSON.stringify(other)} is not a host of a request.`, {
         systemCode: "EINVAL",
       });
@@ -78,14 +79,14 @@ export function httpRequests(url: string, headers: HeaderPairs, tls: TlsOptions 
 }
 
 /** A pattern cannot contain whitespace, so such an argument becomes a wildcard. */
-function asWord(argument: string): string {
+function argumentPattern(argument: string): string {
   return argument === "" || /\s/.test(argument) ? "*" : argument;
 }
 
 /** The narrowest pattern that allows the request. */
 export function exactLine(request: GrantRequest): string {
   return request.kind === "run" || request.kind === "daemon"
-    ? [request.program, ...request.args.map(asWord)].join(" ")
+    ? [request.program, ...request.args.map(argumentPattern)].join(" ")
     : describeRequest(request).line;
 }
 

@@ -9,7 +9,7 @@ export const ANY = "\uE000";
 const ANY_IN_URL = "%EE%80%80";
 
 /** A parameter as a pattern literal. An IPv6 address gets brackets, so that its colons are not read as a port. */
-export function asPiece(value: unknown, isAddress: boolean): string {
+export function toLiteral(value: unknown, isAddress: boolean): string {
   const text = String(value).replaceAll(ANY, "").replaceAll(ANY_IN_URL, "");
   return isAddress && isIPv6(text) ? `[${text}]` : text;
 }
@@ -21,7 +21,7 @@ export function plainPath(path: string): string {
 }
 
 /** Only collapses repeated slashes and `.` in a path argument. A trailing slash or `..` may matter to the program. */
-export function plainWord(word: string): string {
+export function normalizeArgument(word: string): string {
   return word.startsWith("/") ? word.replace(/\/(\.?\/)+/g, "/") : word;
 }
 
@@ -35,7 +35,7 @@ export function plainHost(written: string, inUrl = false): string {
   if (isIPv6(address)) {
     const short = new URL(`http://[${address}]`).hostname.slice(1, -1);
     const [, high, low] = /^::ffff:([0-9a-f]+):([0-9a-f]+)$/.exec(short) ?? [];
-    if (high !== undefined && low !== undefined) return fromWords(Number.parseInt(high, 16), Number.parseInt(low, 16));
+    if (high !== undefined && low !== undefined) return toIPv4(Number.parseInt(high, 16), Number.parseInt(low, 16));
     return zone === undefined ? short : `${short}%${zone}`;
   }
   if (!PLAIN_HOST.test(bare) || bare.includes(ANY)) return bare;
@@ -44,12 +44,12 @@ export function plainHost(written: string, inUrl = false): string {
   return host.length > 1 && host.endsWith(".") ? host.slice(0, -1) : host;
 }
 
-function fromWords(high: number, low: number): string {
+function toIPv4(high: number, low: number): string {
   return [high >> 8, high & 255, low >> 8, low & 255].join(".");
 }
 
 /** The path of a URL as it is sent. Wildcards are preserved. */
-export function plainUrlPath(path: string): string {
+export function normalizeUrlPath(path: string): string {
   const whole = `http://h/${path.replace(/^\//, "")}`;
   return URL.canParse(whole) ? new URL(whole).pathname.replaceAll(ANY_IN_URL, ANY) : path;
 }

@@ -52,9 +52,9 @@ const NAMES: Readonly<Record<string, string>> = {
 };
 
 /** These default values are harmless. */
-const USUAL = new Set(["OCF_ROOT=/usr/lib/ocf", "OCF_FUNCTIONS_DIR=/usr/lib/ocf/lib/heartbeat"]);
+const HARMLESS = new Set(["OCF_ROOT=/usr/lib/ocf", "OCF_FUNCTIONS_DIR=/usr/lib/ocf/lib/heartbeat"]);
 
-const STEERING = new RegExp(
+const CODE_LOADING = new RegExp(
   `^(${Object.values(NAMES)
     .join(" ")
     .split(/\s+/)
@@ -67,7 +67,7 @@ const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 /** Returns the variables that need a permission, as `NAME=value`. */
 export function steeringVariables(env: Readonly<Record<string, string>> = {}): string[] {
   return Object.entries(env)
-    .filter(([name]) => STEERING.test(name) || !VARIABLE_NAME.test(name))
+    .filter(([name]) => CODE_LOADING.test(name) || !VARIABLE_NAME.test(name))
     .map(([name, value]) => `${name}=${value}`)
-    .filter((variable) => !USUAL.has(variable));
+    .filter((variable) => !HARMLESS.has(variable));
 }

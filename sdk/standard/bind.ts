@@ -70,7 +70,7 @@ function perform(invoke: (args: readonly unknown[]) => unknown, args: readonly u
     };
     signal.addEventListener("abort", onAbort, { once: true });
     call.onEnd(() => signal.removeEventListener("abort", onAbort));
-    const goesOn = binding.outlivesResult;
+    const outlivesResult = binding.outlivesResult;
     const given = args.map((one) => (one === context ? withDollar(call, binding.createDollar) : one));
     call
       .run(async () => {
@@ -79,7 +79,7 @@ function perform(invoke: (args: readonly unknown[]) => unknown, args: readonly u
         return result;
       })
       .then(
-        (result) => settle(() => resolve(goesOn ? boundTo(call, result) : result), goesOn),
+        (result) => settle(() => resolve(outlivesResult ? boundTo(call, result) : result), outlivesResult),
         (error: unknown) => settle(() => reject(explained(error, call))),
       );
   });

@@ -69,13 +69,13 @@ export class Call {
 
   /** Emits a stream event, unless the call has ended. Returns whether there was a listener. */
   emit(emit: () => boolean): boolean {
-    let heard = false;
+    let hasListener = false;
     if (!this.#ended) {
       this.guard(() => {
-        heard = emit();
+        hasListener = emit();
       });
     }
-    return heard;
+    return hasListener;
   }
 
   /** Fails the call now, whatever its function catches or returns later. */

@@ -38,7 +38,7 @@ export async function fetch(input: string | URL | Request, init?: FetchInit): Pr
     const response = await send(call, hop, signal, hop.url.origin === origin ? init?.tls : undefined);
     const location = response.headers.find(([name]) => name === "location")?.[1];
     if (!REDIRECTS.has(response.status) || location === undefined || request.redirect === "manual") {
-      return withOrigin(toResponse(call, response, hop, signal), hop.url, redirects > 0);
+      return withUrl(toResponse(call, response, hop, signal), hop.url, redirects > 0);
     }
     await response.close();
     if (request.redirect === "error") throw new TypeError(`fetch failed: ${hop.url.href} redirects to ${location}.`);
@@ -114,8 +114,8 @@ function toResponse(call: Call, response: HttpResponse, hop: Hop, signal: AbortS
 }
 
 /** A constructed Response has no URL, and its clones would lose it. */
-function withOrigin(response: Response, url: URL, redirected: boolean): Response {
-  const clone = (): Response => withOrigin(Response.prototype.clone.call(response), url, redirected);
+function withUrl(response: Response, url: URL, redirected: boolean): Response {
+  const clone = (): Response => withUrl(Response.prototype.clone.call(response), url, redirected);
   return Object.defineProperties(response, {
     url: { value: url.href },
     redirected: { value: redirected },

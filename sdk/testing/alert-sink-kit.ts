@@ -11,11 +11,11 @@ import type {
 } from "../alert.ts";
 import type { Plugin } from "../plugin.ts";
 import { checkDefinition } from "./conformance/definition.ts";
-import { Broken } from "./conformance/finding.ts";
-import { Bench, type CallOptions } from "./conformance/harness.ts";
+import { Violation } from "./conformance/finding.ts";
+import { type CallOptions, Harness } from "./conformance/harness.ts";
 import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
-import { type ConformanceReport, judge } from "./conformance/report.ts";
+import { type ConformanceReport, runChecks } from "./conformance/report.ts";
 import { SINK_RULES } from "./conformance/rules.ts";
 import { createFakeWorld, type FakeWorld } from "./fakes.ts";
 import { filledParameters } from "./parameters.ts";
@@ -116,29 +116,33 @@ export async function conformAlertSink(
   const { deliver } = spec;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const alerts = exampleAlerts(setup.recipient);
-  const enter = () => new Bench(spec, setup.world(), params, undefined, { recipient: setup.recipient });
-  const takes = async (rule: string, bench: Bench, alert: Alert, when = ""): Promise<void> => {
-    await bench.succeeds(rule, ` for a ${alert.kind} alert${when}`, "deliver", deliver, (ctx) =>
+  const enter = () => new Harness(spec, setup.world(), params, undefined, { recipient: setup.recipient });
+  const expectDelivery = async (rule: string, harness: Harness, alert: Alert, when = ""): Promise<void> => {
+    await harness.expectSuccess(rule, ` for a ${alert.kind} alert${when}`, "deliver", deliver, (ctx) =>
       spec.deliver(alert, ctx),
     );
   };
-  const refuses = async (rule: string, when: string, alert: Alert, options: CallOptions): Promise<void> => {
+  const expectFailure = async (rule: string, when: string, alert: Alert, options: CallOptions): Promise<void> => {
     const { outcome, call } = await enter().call("deliver", deliver, (ctx) => spec.deliver(alert, ctx), options);
     // A `NotDelivered` result also reports the failure.
     if ("error" in outcome || outcome.answer !== undefined) return;
-    const trace = call.deeds.at(-1)?.trace;
+    const trace = call.requests.at(-1)?.trace;
     const seen = `\`deliver\` reported success for a ${alert.kind} alert ${when}`;
-    throw new Broken(rule, seen, { work: deliver, ...(trace === undefined ? {} : { trace }) });
+    throw new Violation(rule, seen, { work: deliver, ...(trace === undefined ? {} : { trace }) });
   };
-  return await judge(`alert sink ${spec.name}`, SINK_RULES, [
+  return await runChecks(`alert sink ${spec.name}`, SINK_RULES, [
     ["is-well-defined", async () => checkDefinition(loaded.plugin, "alert", { deliver })],
     ...loaded.checks,
-    ["takes-every-kind", async () => inTurn(eachOf(alerts), (alert) => takes("takes-every-kind", enter(), alert))],
+    [
+      "takes-every-kind",
+      async () => inTurn(eachOf(alerts), (alert) => expectDelivery("takes-every-kind", enter(), alert)),
+    ],
     [
       "takes-it-again",
       async () => {
-        const bench = enter();
-        for (const when of ["", " that came a second time"]) await takes("takes-it-again", bench, alerts.node, when);
+        const harness = enter();
+        for (const when of ["", " that came a second time"])
+          await expectDelivery("takes-it-again", harness, alerts.node, when);
       },
     ],
     [
@@ -146,13 +150,13 @@ export async function conformAlertSink(
       async () =>
         await inTurn(eachOf(alerts), async (alert) => {
           const nowhere = { world: createFakeWorld({ dead: true }) };
-          await refuses("undelivered-is-no-success", "although nobody could be reached", alert, nowhere);
-          await refuses("undelivered-is-no-success", "that was refused", alert, { fate: () => "refuse" });
+          await expectFailure("undelivered-is-no-success", "although nobody could be reached", alert, nowhere);
+          await expectFailure("undelivered-is-no-success", "that was refused", alert, { fault: () => "refuse" });
         }),
     ],
     [
       "nothing-after-the-signal",
-      async () => await refuses("nothing-after-the-signal", "after its deadline", alerts.node, { aborted: true }),
+      async () => await expectFailure("nothing-after-the-signal", "after its deadline", alerts.node, { aborted: true }),
     ],
   ]);
 }

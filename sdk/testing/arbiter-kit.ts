@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import type { ArbiterSpec, RegisterContent, RegisterReplacement } from "../arbiter.ts";
 import type { Plugin } from "../plugin.ts";
 import { checkDefinition } from "./conformance/definition.ts";
-import { Bench as CallBench, type CallOptions, type KitContext } from "./conformance/harness.ts";
+import { Harness as CallBench, type CallOptions, type KitContext } from "./conformance/harness.ts";
 import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
-import { type ConformanceReport, judge } from "./conformance/report.ts";
+import { type ConformanceReport, runChecks } from "./conformance/report.ts";
 import { ARBITER_RULES } from "./conformance/rules.ts";
 import { createFakeWorld, type FakeWorld } from "./fakes.ts";
 import { filledParameters } from "./parameters.ts";
@@ -20,7 +20,7 @@ export interface ArbiterSetup {
   readonly world: () => FakeWorld;
 }
 
-interface Bench {
+interface Harness {
   readonly read: (how?: "dead" | "aborted") => Promise<RegisterContent | undefined>;
   readonly replace: (wanted: RegisterReplacement, how?: "dead" | "aborted") => Promise<"replaced" | "conflict">;
 }
@@ -28,7 +28,7 @@ interface Bench {
 /** Texts that must survive a round trip unchanged. */
 const TEXTS = ["first\n", '{"number":7,"members":[1,2]}\n', "äöü “quoted” \\ & <x> 100 % + =", " "];
 
-async function created({ read, replace }: Bench, text: string): Promise<RegisterContent> {
+async function created({ read, replace }: Harness, text: string): Promise<RegisterContent> {
   assert.equal(await replace({ text }), "replaced");
   const content = await read();
   assert.ok(content, "what was replaced stands there");
@@ -37,7 +37,7 @@ async function created({ read, replace }: Bench, text: string): Promise<Register
 
 /** `when` ends the failure message. */
 async function answers(
-  { replace }: Bench,
+  { replace }: Harness,
   wanted: "replaced" | "conflict",
   replacement: RegisterReplacement,
   when: string,
@@ -46,45 +46,45 @@ async function answers(
   assert.equal(answer, wanted, `\`replace\` answered "${answer}" ${when}`);
 }
 
-const LAWS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
-  "created-once": async (bench) => {
-    assert.equal((await bench.read()) ?? undefined, undefined);
-    const content = await created(bench, "first\n");
-    await answers(bench, "conflict", { text: "second\n" }, "when there was a text already, and none was expected");
-    assert.deepEqual(await bench.read(), content);
+const CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>> = {
+  "created-once": async (harness) => {
+    assert.equal((await harness.read()) ?? undefined, undefined);
+    const content = await created(harness, "first\n");
+    await answers(harness, "conflict", { text: "second\n" }, "when there was a text already, and none was expected");
+    assert.deepEqual(await harness.read(), content);
   },
-  "keeps-the-text": async (bench) => {
-    let { tag, text } = await created(bench, TEXTS[0] ?? "");
+  "keeps-the-text": async (harness) => {
+    let { tag, text } = await created(harness, TEXTS[0] ?? "");
     for (const next of TEXTS) {
-      assert.equal(await bench.replace({ text: next, expectedTag: tag }), "replaced");
-      ({ tag, text } = (await bench.read()) ?? assert.fail("nothing"));
+      assert.equal(await harness.replace({ text: next, expectedTag: tag }), "replaced");
+      ({ tag, text } = (await harness.read()) ?? assert.fail("nothing"));
       assert.equal(text, next);
     }
   },
-  "one-replaces-it": async (bench) => {
-    const { tag } = await created(bench, "first\n");
+  "one-replaces-it": async (harness) => {
+    const { tag } = await created(harness, "first\n");
     await answers(
-      bench,
+      harness,
       "replaced",
       { text: "second\n", expectedTag: tag },
       "to the first of two that had read the same",
     );
     await answers(
-      bench,
+      harness,
       "conflict",
       { text: "third\n", expectedTag: tag },
       "to the second of two that had read the same",
     );
-    assert.equal((await bench.read())?.text, "second\n");
+    assert.equal((await harness.read())?.text, "second\n");
   },
-  "never-the-same-tag": async (bench) => {
-    const first = await created(bench, "first\n");
-    assert.equal(await bench.replace({ text: "second\n", expectedTag: first.tag }), "replaced");
-    const second = await bench.read();
+  "never-the-same-tag": async (harness) => {
+    const first = await created(harness, "first\n");
+    assert.equal(await harness.replace({ text: "second\n", expectedTag: first.tag }), "replaced");
+    const second = await harness.read();
     assert.ok(second);
-    assert.equal(await bench.replace({ text: "first\n", expectedTag: second.tag }), "replaced");
+    assert.equal(await harness.replace({ text: "first\n", expectedTag: second.tag }), "replaced");
     await answers(
-      bench,
+      harness,
       "conflict",
       { text: "third\n", expectedTag: first.tag },
       "to one that had read an older content of the same text",
@@ -92,13 +92,13 @@ const LAWS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
   },
   "unreached-is-no-answer": async ({ read, replace }) => {
     await assert.rejects(async () => await read("dead"), "`read` answered although the server could not be reached.");
-    const said = "`replace` reported an outcome although the server could not be reached.";
-    await assert.rejects(async () => await replace({ text: "first\n" }, "dead"), said);
+    const message = "`replace` reported an outcome although the server could not be reached.";
+    await assert.rejects(async () => await replace({ text: "first\n" }, "dead"), message);
   },
-  "nothing-after-the-signal": async (bench) => {
-    const said = "`replace` reported an outcome after its deadline.";
-    await assert.rejects(async () => await bench.replace({ text: "first\n" }, "aborted"), said);
-    assert.equal((await bench.read()) ?? undefined, undefined);
+  "nothing-after-the-signal": async (harness) => {
+    const message = "`replace` reported an outcome after its deadline.";
+    await assert.rejects(async () => await harness.replace({ text: "first\n" }, "aborted"), message);
+    assert.equal((await harness.read()) ?? undefined, undefined);
   },
 };
 
@@ -111,7 +111,7 @@ export async function conformArbiter(
   const { spec } = loaded.plugin;
   const { read, replace } = spec;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
-  const benchOf = (bench: CallBench): Bench => {
+  const benchOf = (harness: CallBench): Harness => {
     const how = (what?: "dead" | "aborted"): CallOptions => ({
       aborted: what === "aborted",
       ...(what === "dead" ? { world: createFakeWorld({ dead: true }) } : {}),
@@ -122,7 +122,7 @@ export async function conformArbiter(
         const ask = async (ctx: KitContext): Promise<void> => {
           content = await spec.read(ctx);
         };
-        const { error } = (await bench.call("read", read, ask, how(what))).outcome;
+        const { error } = (await harness.call("read", read, ask, how(what))).outcome;
         if (error !== undefined) throw error;
         return content;
       },
@@ -131,16 +131,17 @@ export async function conformArbiter(
         const ask = async (ctx: KitContext): Promise<void> => {
           done = await spec.replace(wanted, ctx);
         };
-        const { error } = (await bench.call("replace", replace, ask, how(what))).outcome;
+        const { error } = (await harness.call("replace", replace, ask, how(what))).outcome;
         if (error !== undefined) throw error;
         return done;
       },
     };
   };
-  const checks = Object.entries(LAWS).map(
-    ([rule, prove]) => [rule, async () => await prove(benchOf(new CallBench(spec, setup.world(), params)))] as const,
+  const checks = Object.entries(CHECKS).map(
+    ([rule, runCheck]) =>
+      [rule, async () => await runCheck(benchOf(new CallBench(spec, setup.world(), params)))] as const,
   );
-  return await judge(
+  return await runChecks(
     `arbiter ${spec.name}`,
     ARBITER_RULES,
     [

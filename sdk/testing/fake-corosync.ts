@@ -30,7 +30,7 @@ class Daemons implements FakeCorosync {
   readonly #nodes: readonly string[];
   #members: readonly Member[] = [];
   readonly #ended = new Set<number>();
-  #apart: ReadonlySet<number> = new Set();
+  #partitioned: ReadonlySet<number> = new Set();
   #rings = 1;
   #pids = 100;
   #votes: CorosyncVotes | undefined;
@@ -45,7 +45,7 @@ class Daemons implements FakeCorosync {
   }
 
   /** Events are delivered in order, in the next turn of the event loop. */
-  #later(tell: () => void): void {
+  #later(emit: () => void): void {
     if (this.#waiting.length === 0) {
       setImmediate(() => {
         const waiting = this.#waiting;
@@ -53,28 +53,28 @@ class Daemons implements FakeCorosync {
         for (const one of waiting) one();
       });
     }
-    this.#waiting.push(tell);
+    this.#waiting.push(emit);
   }
 
-  #sees(a: number, b: number): boolean {
-    return this.#apart.has(a) === this.#apart.has(b) && !this.#ended.has(a) && !this.#ended.has(b);
+  #canReach(a: number, b: number): boolean {
+    return this.#partitioned.has(a) === this.#partitioned.has(b) && !this.#ended.has(a) && !this.#ended.has(b);
   }
 
-  #tell(member: Member, event: CorosyncEvent): void {
+  #emit(member: Member, event: CorosyncEvent): void {
     this.#later(() => {
       if (this.#members.includes(member) || event.type === "lost") member.receive(event);
     });
   }
 
-  #tellMembers(): void {
+  #emitMembership(): void {
     for (const member of this.#members) {
-      const ring = `${this.#apart.has(member.node) ? "b" : "a"}.${this.#rings}`;
-      const seen = this.#members.filter((one) => one.group === member.group && this.#sees(one.node, member.node));
+      const ring = `${this.#partitioned.has(member.node) ? "b" : "a"}.${this.#rings}`;
+      const seen = this.#members.filter((one) => one.group === member.group && this.#canReach(one.node, member.node));
       const members = seen.map(({ node, pid }) => ({ node, pid }));
-      const here = this.#nodes.filter((_, place) => this.#sees(place + 1, member.node)).length;
-      this.#tell(member, { type: "members", ring, members });
-      this.#tell(member, { type: "quorum", ring, quorate: here * 2 > this.#nodes.length });
-      if (this.#votes !== undefined) this.#tell(member, { type: "votes", votes: this.#votes });
+      const here = this.#nodes.filter((_, place) => this.#canReach(place + 1, member.node)).length;
+      this.#emit(member, { type: "members", ring, members });
+      this.#emit(member, { type: "quorum", ring, quorate: here * 2 > this.#nodes.length });
+      if (this.#votes !== undefined) this.#emit(member, { type: "votes", votes: this.#votes });
     }
   }
 
@@ -96,20 +96,20 @@ class Daemons implements FakeCorosync {
         this.#pids += 1;
         const member: Member = { node, pid: this.#pids, group, receive };
         this.#members = [...this.#members, member];
-        this.#tellMembers();
+        this.#emitMembership();
         return {
           self: { node, pid: member.pid },
           send: (bytes) => {
             const copy = Uint8Array.from(bytes);
             for (const one of this.#members) {
-              if (one.group !== group || !this.#sees(one.node, node) || !this.#members.includes(member)) continue;
-              this.#tell(one, { type: "message", from: { node, pid: member.pid }, bytes: copy });
+              if (one.group !== group || !this.#canReach(one.node, node) || !this.#members.includes(member)) continue;
+              this.#emit(one, { type: "message", from: { node, pid: member.pid }, bytes: copy });
             }
           },
           close: async () => {
             if (!this.#members.includes(member)) return;
             this.#members = this.#members.filter((one) => one !== member);
-            this.#tellMembers();
+            this.#emitMembership();
           },
         };
       },
@@ -117,16 +117,16 @@ class Daemons implements FakeCorosync {
   }
 
   forge(bytes: Uint8Array, from: CorosyncProcess): void {
-    for (const member of this.#members) this.#tell(member, { type: "message", from, bytes: Uint8Array.from(bytes) });
+    for (const member of this.#members) this.#emit(member, { type: "message", from, bytes: Uint8Array.from(bytes) });
   }
 
   #newRing(): void {
     this.#rings += 1;
-    this.#tellMembers();
+    this.#emitMembership();
   }
 
   cut(...nodes: readonly string[]): void {
-    this.#apart = new Set(nodes.map((node) => this.#id(node)));
+    this.#partitioned = new Set(nodes.map((node) => this.#id(node)));
     this.#newRing();
   }
 
@@ -138,7 +138,7 @@ class Daemons implements FakeCorosync {
     const node = this.#id(name);
     this.#ended.add(node);
     for (const member of this.#members.filter((one) => one.node === node))
-      this.#tell(member, { type: "lost", reason: "the corosync daemon of this machine has ended" });
+      this.#emit(member, { type: "lost", reason: "the corosync daemon of this machine has ended" });
     this.#members = this.#members.filter((one) => one.node !== node);
     this.#newRing();
   }
@@ -150,7 +150,7 @@ class Daemons implements FakeCorosync {
 
   setVotes(votes: CorosyncVotes): void {
     this.#votes = votes;
-    this.#tellMembers();
+    this.#emitMembership();
   }
 }
 

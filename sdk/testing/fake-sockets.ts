@@ -56,10 +56,10 @@ function streamOver(incoming: FakePipe, outgoing: FakePipe): Stream {
 
 /** Connects to an entry of `streams` or `endpoints`; undefined if there is neither. */
 function answeringStream(network: ScriptedNetwork, name: string): Stream | undefined {
-  const answers = network.streams?.[name];
-  const hear = network.endpoints?.[`${name}/tcp`];
-  if (hear === undefined && answers === undefined) return undefined;
-  answers?.(new Uint8Array());
+  const respond = network.streams?.[name];
+  const receive = network.endpoints?.[`${name}/tcp`];
+  if (receive === undefined && respond === undefined) return undefined;
+  respond?.(new Uint8Array());
   const waiting: Uint8Array[] = [];
   return {
     async read() {
@@ -68,8 +68,8 @@ function answeringStream(network: ScriptedNetwork, name: string): Stream | undef
       return waiting.shift();
     },
     async write(bytes) {
-      hear?.(bytes);
-      waiting.push(...(answers?.(bytes) ?? []));
+      receive?.(bytes);
+      waiting.push(...(respond?.(bytes) ?? []));
     },
     end: async () => undefined,
     close: async () => undefined,

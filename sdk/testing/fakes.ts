@@ -96,14 +96,14 @@ export interface FakeWorld {
 const BOOT_ID = "00000000-0000-4000-8000-000000000000";
 /** In virtual time. It applies when a test sets no `timeoutMs`. */
 const DEFAULT_TIMEOUT_MS = 60_000;
-const TICKS_OF_A_WORLD = 1_000;
+const TICKS_PER_WORLD = 1_000;
 let worlds = 0;
 
 function deadWorld(): never {
   throw new AgentError("generic", "Nothing can be reached (a dead world).");
 }
 
-interface Surroundings {
+interface FakeDeps {
   readonly options: FakeWorldOptions;
   readonly world: FakeWorld;
   readonly daemon: FakeDaemon;
@@ -117,42 +117,42 @@ interface Surroundings {
 }
 
 interface FakeDaemon {
-  living:
+  running:
     | { readonly program: string; readonly args: readonly string[]; readonly identity: ProcessIdentity }
     | undefined;
   ended: string | undefined;
   leftBehind: readonly number[];
   started: number;
   /** Differs between worlds, so that their processes never have the same identity. */
-  readonly bornTicks: number;
+  readonly baseTicks: number;
 }
 
-function fakeDaemon({ options, world, daemon, guard }: Surroundings) {
+function fakeDaemon({ options, world, daemon, guard }: FakeDeps) {
   return {
     async start(program: string, args: readonly string[] = []): Promise<ProcessIdentity> {
       await guard();
-      if (daemon.living !== undefined) return daemon.living.identity;
+      if (daemon.running !== undefined) return daemon.running.identity;
       if (daemon.leftBehind.length > 0)
         throw new AgentError("generic", `Pids ${daemon.leftBehind.join(", ")} are left behind.`);
       if (options.programs?.includes(program) === false)
         throw new AgentError("not-installed", `The program ${program} is not installed on this node.`);
       daemon.started += 1;
-      daemon.living = {
+      daemon.running = {
         program,
         args,
-        identity: { pid: 1_000 + daemon.started, startTicks: daemon.bornTicks + daemon.started, bootId: BOOT_ID },
+        identity: { pid: 1_000 + daemon.started, startTicks: daemon.baseTicks + daemon.started, bootId: BOOT_ID },
       };
       daemon.ended = undefined;
-      return daemon.living.identity;
+      return daemon.running.identity;
     },
     async adopt(): Promise<DaemonState> {
       await guard();
-      if (daemon.living !== undefined) return { identity: daemon.living.identity, leftBehind: [] };
+      if (daemon.running !== undefined) return { identity: daemon.running.identity, leftBehind: [] };
       return { leftBehind: daemon.leftBehind, ...(daemon.ended === undefined ? {} : { ended: daemon.ended }) };
     },
     async signal(signal: string): Promise<void> {
       await guard();
-      if (daemon.living === undefined) throw new AgentError("generic", "It does not run.");
+      if (daemon.running === undefined) throw new AgentError("generic", "It does not run.");
       world.signals.push(signal);
     },
     async stop(): Promise<void> {
@@ -162,7 +162,7 @@ function fakeDaemon({ options, world, daemon, guard }: Surroundings) {
   };
 }
 
-function fakeProcesses({ processes, guard }: Surroundings) {
+function fakeProcesses({ processes, guard }: FakeDeps) {
   const same = (a: ProcessIdentity, b: ProcessIdentity): boolean => a.pid === b.pid && a.startTicks === b.startTicks;
   return {
     async bootId(): Promise<string> {
@@ -186,14 +186,18 @@ function fakeProcesses({ processes, guard }: Surroundings) {
   };
 }
 
-const OWN_NODE = "node1";
+const DEFAULT_NODE = "node1";
 
-function fakeCluster({ options, world, guard }: Surroundings): Cluster {
+function fakeCluster({ options, world, guard }: FakeDeps): Cluster {
   return {
     async nodes() {
       await guard();
-      const names = new Set([options.node ?? OWN_NODE, ...Object.keys(options.others ?? {}), ...world.others.keys()]);
-      const isOnline = (name: string): boolean => name === (options.node ?? OWN_NODE) || world.others.has(name);
+      const names = new Set([
+        options.node ?? DEFAULT_NODE,
+        ...Object.keys(options.others ?? {}),
+        ...world.others.keys(),
+      ]);
+      const isOnline = (name: string): boolean => name === (options.node ?? DEFAULT_NODE) || world.others.has(name);
       return [...names].sort().map((name) => ({ name, online: isOnline(name) }));
     },
     async instances() {
@@ -203,11 +207,11 @@ function fakeCluster({ options, world, guard }: Surroundings): Cluster {
   };
 }
 
-function fakeAttributes({ options, world, guard }: Surroundings): Attributes {
+function fakeAttributes({ options, world, guard }: FakeDeps): Attributes {
   return {
     async get(name, node) {
       await guard();
-      const isOwn = node === undefined || node === (options.node ?? OWN_NODE);
+      const isOwn = node === undefined || node === (options.node ?? DEFAULT_NODE);
       return (isOwn ? world.attributes : world.others.get(node))?.get(name);
     },
     async set(name, value) {
@@ -221,7 +225,7 @@ function fakeAttributes({ options, world, guard }: Surroundings): Attributes {
   };
 }
 
-function fakeState({ record, guard }: Surroundings): State {
+function fakeState({ record, guard }: FakeDeps): State {
   return {
     async get(key) {
       await guard();
@@ -238,7 +242,7 @@ function fakeState({ record, guard }: Surroundings): State {
   };
 }
 
-function fakeSchedule({ world, guard }: Surroundings, intervalMs: number): Schedule {
+function fakeSchedule({ world, guard }: FakeDeps, intervalMs: number): Schedule {
   return {
     intervalMs: () => guard().then(() => intervalMs),
     recheck: (afterMs) => guard().then(() => void world.rechecks.push(afterMs)),
@@ -250,23 +254,23 @@ function fakeLog(lines: string[]): Log {
   return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
 }
 
-function fakeCapabilities(around: Surroundings, intervalMs: number): Capabilities<Required<Permissions>> {
-  const { options, world, guard, signal } = around;
+function fakeCapabilities(deps: FakeDeps, intervalMs: number): Capabilities<Required<Permissions>> {
+  const { options, world, guard, signal } = deps;
   const programs = fakePrograms(options, world.commands, guard);
-  const fs = around.fileSystem.capability(guard);
+  const fs = deps.fileSystem.capability(guard);
   return {
     ...programs,
     // The fake world denies nothing, so no denial can fail the call.
     $: createDollar({ ...programs, fs, log: fakeLog(world.logged) }, () => undefined),
     ...fakeHttp(options, guard),
-    ...fakeSockets(options, around.listeners, guard, signal),
-    daemon: fakeDaemon(around),
+    ...fakeSockets(options, deps.listeners, guard, signal),
+    daemon: fakeDaemon(deps),
     fs,
-    processes: fakeProcesses(around),
-    attributes: fakeAttributes(around),
-    cluster: fakeCluster(around),
+    processes: fakeProcesses(deps),
+    attributes: fakeAttributes(deps),
+    cluster: fakeCluster(deps),
     record: fakeRecord(world.record, guard),
-    schedule: fakeSchedule(around, intervalMs),
+    schedule: fakeSchedule(deps, intervalMs),
     promotionScore: (score: number | undefined) => guard().then(() => void world.promotionScores.push(score)),
   };
 }
@@ -275,11 +279,11 @@ function fakeCapabilities(around: Surroundings, intervalMs: number): Capabilitie
 export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
   worlds += 1;
   const daemon: FakeDaemon = {
-    living: undefined,
+    running: undefined,
     ended: undefined,
     leftBehind: [],
     started: 0,
-    bornTicks: worlds * TICKS_OF_A_WORLD,
+    baseTicks: worlds * TICKS_PER_WORLD,
   };
   const record = new Map<string, string>();
   const processes = [...(options.processes ?? [])];
@@ -300,14 +304,14 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
       if (options.dead === true) deadWorld();
     };
     const { signal } = controller;
-    const around: Surroundings = { options, world, daemon, processes, record, fileSystem, listeners, signal, guard };
+    const deps: FakeDeps = { options, world, daemon, processes, record, fileSystem, listeners, signal, guard };
     return {
       params,
-      node: options.node ?? OWN_NODE,
+      node: options.node ?? DEFAULT_NODE,
       resource: options.resource ?? "resource1",
       signal,
       log: fakeLog(world.logged),
-      state: fakeState(around),
+      state: fakeState(deps),
       crypto: { encrypt: async () => deadWorld(), decrypt: async () => deadWorld() },
       remainingMs: () => Math.max(0, deadlineMs - clockMs),
       async sleep(ms) {
@@ -317,7 +321,7 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
         if (clockMs >= deadlineMs) controller.abort(new Error("The deadline has passed."));
         controller.signal.throwIfAborted();
       },
-      ...fakeCapabilities(around, intervalMs),
+      ...fakeCapabilities(deps, intervalMs),
     };
   };
   const world: FakeWorld = {
@@ -333,7 +337,7 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
     signals: [],
     record: options.record ?? {},
     rechecks: [],
-    daemon: () => daemon.living,
+    daemon: () => daemon.running,
     endDaemon(how, leftBehind = []) {
       Object.assign(daemon, { living: undefined, ended: how, leftBehind });
     },

@@ -3,11 +3,11 @@
 import type { FenceDeviceSpec } from "../fence-device.ts";
 import type { Plugin } from "../plugin.ts";
 import { checkDefinition } from "./conformance/definition.ts";
-import { DeviceBench, type FenceDeviceSetup } from "./conformance/device/harness.ts";
+import { DeviceHarness, type FenceDeviceSetup } from "./conformance/device/harness.ts";
 import { DEVICE_SCENARIOS, type Enter } from "./conformance/device/scenarios.ts";
 import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
-import { type ConformanceReport, judge } from "./conformance/report.ts";
+import { type ConformanceReport, runChecks } from "./conformance/report.ts";
 import { DEVICE_RULES } from "./conformance/rules.ts";
 import { filledParameters } from "./parameters.ts";
 
@@ -20,11 +20,11 @@ export async function conformFenceDevice(
   const { spec } = loaded.plugin;
   const { power, setPower } = spec;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
-  const enter: Enter = (state) => new DeviceBench(spec, setup, params, state);
-  return await judge(`fence device ${spec.name}`, DEVICE_RULES, [
+  const enter: Enter = (state) => new DeviceHarness(spec, setup, params, state);
+  return await runChecks(`fence device ${spec.name}`, DEVICE_RULES, [
     ["is-well-defined", async () => checkDefinition(loaded.plugin, "fence-device", { power, setPower })],
     ...loaded.checks,
-    ...Object.entries(DEVICE_SCENARIOS).map(([rule, prove]) => [rule, async () => await prove(enter)] as const),
+    ...Object.entries(DEVICE_SCENARIOS).map(([rule, runCheck]) => [rule, async () => await runCheck(enter)] as const),
   ]);
 }
 

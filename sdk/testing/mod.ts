@@ -13,6 +13,7 @@ export type { FenceDeviceSetup, TruthfulWorld } from "./conformance/device/harne
 export type { Finding, Rule } from "./conformance/finding.ts";
 export { type ConformanceReport, findingsIn, type Verdict } from "./conformance/report.ts";
 export { createFakeCorosync, type FakeCorosync } from "./fake-corosync.ts";
+export { createFakeNetwork, type FakeNetwork } from "./fake-network.ts";
 export type { FakeRecord } from "./fake-record.ts";
 export type { ScriptedServer } from "./fake-sockets.ts";
 export {
@@ -28,8 +29,6 @@ export { conformFenceDevice, testFenceDevice } from "./fence-device-kit.ts";
 export { conformResourceAgent, exampleNotification, testResourceAgent } from "./resource-agent-kit.ts";
 export {
   conformTransport,
-  createFakeNetwork,
-  type FakeNetwork,
   type TransportDaemons,
   type TransportSetup,
   testTransport,

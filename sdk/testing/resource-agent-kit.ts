@@ -3,14 +3,14 @@
 import type { Plugin } from "../plugin.ts";
 import type { AnyResourceAgentSpec, Notification } from "../resource-agent.ts";
 import { MIGRATION_SCENARIOS, PARAMETER_SCENARIOS, RELOAD_SCENARIOS } from "./conformance/agent/abilities.ts";
-import { AgentBench, type ResourceAgentSetup } from "./conformance/agent/harness.ts";
+import { AgentHarness, type ResourceAgentSetup } from "./conformance/agent/harness.ts";
 import { ACTION_SCENARIOS, VETO_SCENARIOS } from "./conformance/agent/requests.ts";
 import { AGENT_SCENARIOS, PROMOTION_SCENARIOS, type Scenario, type Stage } from "./conformance/agent/scenarios.ts";
 import { checkDefinition, checkPromotion } from "./conformance/definition.ts";
 import type { Rule } from "./conformance/finding.ts";
 import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
-import { type ConformanceReport, judge } from "./conformance/report.ts";
+import { type ConformanceReport, runChecks } from "./conformance/report.ts";
 import { AGENT_RULES } from "./conformance/rules.ts";
 import { filledParameters } from "./parameters.ts";
 
@@ -85,18 +85,20 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
   const { spec } = loaded.plugin;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const { monitor, start, stop } = spec;
-  const load = async (): Promise<AnyResourceAgentSpec> => (await loaded.anew?.())?.spec ?? spec;
-  const stage: Stage = {
-    enter: async ({ state, anew = false } = {}) =>
-      new AgentBench({ spec: anew ? await load() : spec, written: spec, setup, params, state }),
-    canBeAnew: loaded.anew !== undefined,
+  const load = async (): Promise<AnyResourceAgentSpec> => (await loaded.reload?.())?.spec ?? spec;
+  const context: Stage = {
+    enter: async ({ state, reloaded = false } = {}) =>
+      new AgentHarness({ spec: reloaded ? await load() : spec, original: spec, setup, params, state }),
+    canReload: loaded.reload !== undefined,
     notifications: notifications(),
   };
-  const report = await judge(`resource agent ${spec.name}`, AGENT_RULES, [
+  const report = await runChecks(`resource agent ${spec.name}`, AGENT_RULES, [
     ["is-well-defined", async () => checkDefinition(loaded.plugin, "resource-agent", { monitor, start, stop })],
     ["promotion-is-whole", async () => checkPromotion(spec.promotion)],
     ...loaded.checks,
-    ...Object.entries(scenariosOf(spec)).map(([rule, prove]) => [rule, async () => await prove(stage)] as const),
+    ...Object.entries(scenariosOf(spec)).map(
+      ([rule, runCheck]) => [rule, async () => await runCheck(context)] as const,
+    ),
   ]);
   const advice = [...(report.advice ?? []), ...adviceFor(spec)];
   return advice.length === 0 ? report : { ...report, advice };

@@ -2,100 +2,19 @@
 
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
-import type { Udp, UdpLocal } from "../context.ts";
-import { AgentError } from "../errors.ts";
 import type { Plugin } from "../plugin.ts";
 import type { TransportConnection, TransportPeer, TransportSpec, TransportView } from "../transport.ts";
 import { checkDefinition } from "./conformance/definition.ts";
 import { registerReport } from "./conformance/register.ts";
-import { type ConformanceReport, judge } from "./conformance/report.ts";
+import { type ConformanceReport, runChecks } from "./conformance/report.ts";
 import { TRANSPORT_RULES } from "./conformance/rules.ts";
-import { COMMON_LAWS, ORDER_LAWS, VIEW_LAWS as SEEN_VIEW_LAWS } from "./conformance/transport/laws.ts";
-import { TransportWatch } from "./conformance/transport/observer.ts";
-import { FakeStreams, STREAM_LAWS, STREAM_RULES, withGrants } from "./conformance/transport/streams.ts";
+import { COMMON_CHECKS, ORDER_CHECKS, VIEW_CHECKS as SEEN_VIEW_LAWS } from "./conformance/transport/laws.ts";
+import { TransportObserver } from "./conformance/transport/observer.ts";
+import { FakeStreams, STREAM_CHECKS, STREAM_RULES, withGrants } from "./conformance/transport/streams.ts";
 import { createFakeCorosync, type FakeCorosync } from "./fake-corosync.ts";
+import { createFakeNetwork, type FakeNetwork, splitAddress } from "./fake-network.ts";
 import { createFakeWorld } from "./fakes.ts";
 import { filledParameters } from "./parameters.ts";
-
-/** An in-memory UDP network. Datagrams arrive whole and in order, in a later microtask. */
-export interface FakeNetwork {
-  /** `ctx.udp` of a machine that has every address. */
-  readonly udp: Udp;
-  /** `ctx.udp` of a machine with these addresses (`192.0.2.1:7001`; the port is ignored). Broadcast and multicast reach all machines. */
-  machine(addresses: readonly string[]): Udp;
-  /** Injects a datagram with any source address. */
-  forge(bytes: Uint8Array, from: string, to: string): void;
-}
-
-type Receive = (bytes: Uint8Array, address: string, port: number) => void;
-
-interface Endpoint {
-  readonly address: string;
-  readonly port: number;
-}
-
-interface BoundSocket {
-  readonly machine: readonly string[];
-  readonly local: UdpLocal;
-  readonly receive: Receive;
-}
-
-const ANY_ADDRESS: readonly string[] = ["0.0.0.0", "::"];
-const EVERYONE = "255.255.255.255";
-
-function split(endpoint: string): Endpoint {
-  const colon = endpoint.lastIndexOf(":");
-  return { address: endpoint.slice(0, colon).replace(/^\[|\]$/g, ""), port: Number(endpoint.slice(colon + 1)) };
-}
-
-function hears({ machine, local }: BoundSocket, to: Endpoint): boolean {
-  if (local.port !== to.port) return false;
-  if (local.address === to.address || local.groups?.some(({ address }) => address === to.address)) return true;
-  return ANY_ADDRESS.includes(local.address) && (to.address === EVERYONE || machine.includes(to.address));
-}
-
-/** Creates an in-memory UDP network. */
-export function createFakeNetwork(): FakeNetwork {
-  const sockets = new Set<BoundSocket>();
-  const deliver = (bytes: Uint8Array, from: Endpoint, to: Endpoint): void => {
-    const copy = Uint8Array.from(bytes);
-    queueMicrotask(() => {
-      for (const socket of [...sockets])
-        if (hears(socket, to)) socket.receive(Uint8Array.from(copy), from.address, from.port);
-    });
-  };
-  const machine = (addresses: readonly string[]): Udp => {
-    const own = addresses.map((one) => split(one).address);
-    return {
-      async bind(local, receive) {
-        const isUsed = [...sockets].some(
-          (other) =>
-            local.port !== 0 &&
-            other.local.port === local.port &&
-            other.local.address === local.address &&
-            other.machine.join() === own.join(),
-        );
-        if (isUsed)
-          throw new AgentError(
-            "generic",
-            `UDP ${local.address}:${local.port} is used by another program (EADDRINUSE).`,
-          );
-        const socket: BoundSocket = { machine: own, local, receive };
-        sockets.add(socket);
-        const [first = local.address] = own;
-        const from = { address: ANY_ADDRESS.includes(local.address) ? first : local.address, port: local.port };
-        return {
-          port: local.port,
-          send: (bytes, address, port) => {
-            if (sockets.has(socket)) deliver(bytes, from, { address, port });
-          },
-          close: async () => void sockets.delete(socket),
-        };
-      },
-    };
-  };
-  return { udp: machine([]), machine, forge: (bytes, from, to) => deliver(bytes, split(from), split(to)) };
-}
 
 /** The setup of the conformance kit for a transport. */
 export interface TransportSetup {
@@ -124,18 +43,18 @@ interface Arrival {
 }
 
 /** The views that the transport has reported to each node, in order. */
-type ToldViews = Map<string, TransportView[]>;
+type ReportedViews = Map<string, TransportView[]>;
 
-interface Bench {
+interface Harness {
   readonly network: FakeNetwork;
   readonly streams: FakeStreams;
   readonly corosync: TransportDaemons["corosync"];
   readonly settle: () => Promise<void>;
   readonly nodes: readonly TransportPeer[];
   readonly arrivals: Arrival[];
-  readonly told: ToldViews;
+  readonly reported: ReportedViews;
   readonly maxBytes: number;
-  readonly watch: TransportWatch;
+  readonly watch: TransportObserver;
   readonly connection: (index: number) => TransportConnection;
   readonly open: (self: TransportPeer) => Promise<TransportConnection>;
 }
@@ -149,7 +68,7 @@ function pattern(size: number): Uint8Array {
   return Uint8Array.from({ length: size }, (_, index) => (index * 7 + size) % 256);
 }
 
-const LAWS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
+const CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>> = {
   "same-links": async ({ connection, nodes }) => {
     assert.ok(connection(0).links >= 1);
     for (const index of nodes.keys()) assert.equal(connection(index).links, connection(0).links);
@@ -184,7 +103,7 @@ const LAWS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
   },
   "drops-strangers": async ({ network, corosync, nodes, arrivals, settle }) => {
     const to = nodes[0]?.addresses[0] ?? "";
-    const { address, port } = split(to);
+    const { address, port } = splitAddress(to);
     network.forge(pattern(10), `${address}9:${port}`, to);
     network.forge(pattern(10), `${address}:${port + 1}`, to);
     for (const node of [1, nodes.length + 1]) corosync.forge(pattern(10), { node, pid: 1 });
@@ -208,31 +127,34 @@ const LAWS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
 };
 
 /** A backend that agrees on views takes several rounds. */
-const MOST_ROUNDS = 200;
+const MAX_ROUNDS = 200;
 
-function lastViewOf(told: ToldViews, node: string): TransportView | undefined {
-  return told.get(node)?.at(-1);
+function lastViewOf(reported: ReportedViews, node: string): TransportView | undefined {
+  return reported.get(node)?.at(-1);
 }
 
 /** Waits until the last view of all these nodes is the same, and has exactly them as members. */
-async function untilViewOf({ told, settle }: Pick<Bench, "told" | "settle">, nodes: readonly string[]): Promise<void> {
+async function untilViewOf(
+  { reported, settle }: Pick<Harness, "told" | "settle">,
+  nodes: readonly string[],
+): Promise<void> {
   const wanted = [...nodes].sort();
-  const isSo = (): boolean => {
-    const [first, ...others] = wanted.map((node) => lastViewOf(told, node));
+  const hasAgreed = (): boolean => {
+    const [first, ...others] = wanted.map((node) => lastViewOf(reported, node));
     const members = [...(first?.members ?? [])].sort();
     return members.join(" ") === wanted.join(" ") && others.every((other) => isDeepStrictEqual(other, first));
   };
-  for (let round = 0; round < MOST_ROUNDS && !isSo(); round += 1) await settle();
-  const last = nodes.map((node) => `${node}: ${JSON.stringify(lastViewOf(told, node))}`);
+  for (let round = 0; round < MAX_ROUNDS && !hasAgreed(); round += 1) await settle();
+  const last = nodes.map((node) => `${node}: ${JSON.stringify(lastViewOf(reported, node))}`);
   assert.ok(
-    isSo(),
+    hasAgreed(),
     `${wanted.join(", ")} should have been told of one view of just them, but last they heard: ${last.join("; ")}`,
   );
 }
 
 /** Asserts that common views arrived in the same order, and that no ring was reused. A late joiner lacks the first views, which may equal later ones. */
-function assertOneOrder(told: ToldViews): void {
-  const texts = [...told].map(([node, views]) => ({ node, heard: views.map((view) => JSON.stringify(view)) }));
+function assertOneOrder(reported: ReportedViews): void {
+  const texts = [...reported].map(([node, views]) => ({ node, heard: views.map((view) => JSON.stringify(view)) }));
   for (const a of texts) {
     for (const b of texts) {
       const [common, others] = [
@@ -247,30 +169,30 @@ function assertOneOrder(told: ToldViews): void {
       );
     }
   }
-  for (const [node, views] of told) {
+  for (const [node, views] of reported) {
     const rings = views.map(({ ring }) => ring).filter((ring, index, all) => ring !== all[index - 1]);
     assert.equal(new Set(rings).size, rings.length, `${node} heard of a ring again that was over: ${rings.join(", ")}`);
     for (const { members } of views) assert.ok(members.includes(node), `${node} heard of a view that it is not in`);
   }
 }
 
-const VIEW_LAWS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
-  "views-agree": async ({ nodes, told, connection, open, settle }) => {
-    const bench = { told, settle };
+const VIEW_CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>> = {
+  "views-agree": async ({ nodes, reported, connection, open, settle }) => {
+    const harness = { told: reported, settle };
     const ids = nodes.map(({ id }) => id);
     const [, , last] = nodes;
     assert.ok(last);
-    await untilViewOf(bench, ids);
+    await untilViewOf(harness, ids);
     await connection(2).close();
-    const heard = told.get(last.id) ?? [];
+    const received = reported.get(last.id) ?? [];
     // An old view must not be mistaken for one after the restart.
-    told.set(last.id, []);
-    await untilViewOf(bench, ids.slice(0, 2));
-    assert.equal(told.get(last.id)?.length, 0, "it is told of nothing after close");
+    reported.set(last.id, []);
+    await untilViewOf(harness, ids.slice(0, 2));
+    assert.equal(reported.get(last.id)?.length, 0, "it is told of nothing after close");
     const again = await open(last);
-    await untilViewOf(bench, ids);
-    told.set(last.id, [...heard, ...(told.get(last.id) ?? [])]);
-    assertOneOrder(told);
+    await untilViewOf(harness, ids);
+    reported.set(last.id, [...received, ...(reported.get(last.id) ?? [])]);
+    assertOneOrder(reported);
     await again.close();
   },
 };
@@ -283,7 +205,7 @@ function withStreams(network: FakeNetwork, streams: FakeStreams): FakeNetwork {
     ...network,
     forge(bytes, from, to) {
       network.forge(bytes, from, to);
-      streams.forge(bytes, split(from), split(to));
+      streams.forge(bytes, splitAddress(from), splitAddress(to));
     },
   };
 }
@@ -292,15 +214,15 @@ function withStreams(network: FakeNetwork, streams: FakeStreams): FakeNetwork {
 async function inNetwork(
   { spec }: Transport,
   { nodes, parameters = {}, files = {}, daemons }: TransportSetup,
-  watch: TransportWatch,
-  prove: (bench: Bench) => Promise<void>,
+  watch: TransportObserver,
+  runCheck: (harness: Harness) => Promise<void>,
 ): Promise<void> {
   const params = filledParameters(spec.parameters, parameters);
   const streams = new FakeStreams();
   const network = withStreams(createFakeNetwork(), streams);
   const corosync = daemons?.corosync ?? createFakeCorosync(nodes.map(({ id }) => id));
   const arrivals: Arrival[] = [];
-  const told: ToldViews = new Map(nodes.map(({ id }) => [id, []]));
+  const reported: ReportedViews = new Map(nodes.map(({ id }) => [id, []]));
   const open = async (self: TransportPeer): Promise<TransportConnection> => {
     const base = createFakeWorld({ node: self.id, files, timeoutMs: Number.POSITIVE_INFINITY }).context(params);
     /** Yields to the event loop, because a transport may sleep in an endless loop. */
@@ -312,9 +234,9 @@ async function inNetwork(
     const sink = {
       datagram: (from: string, link: number, bytes: Uint8Array) =>
         void arrivals.push({ at: self.id, from, link, bytes: Uint8Array.from(bytes) }),
-      view: (view: TransportView) => void told.get(self.id)?.push(view),
+      view: (view: TransportView) => void reported.get(self.id)?.push(view),
     };
-    const tcp = streams.machine(self.id, split(self.addresses[0] ?? "").address);
+    const tcp = streams.machine(self.id, splitAddress(self.addresses[0] ?? "").address);
     const values = { ...params, node: self.id, self: self.addresses, peers: peers.flatMap((peer) => peer.addresses) };
     const ctx = {
       ...base,
@@ -337,14 +259,14 @@ async function inNetwork(
   const settled = daemons === undefined ? settle : () => daemons.settle();
   const { maxBytes } = spec.provides;
   try {
-    await prove({
+    await runCheck({
       network,
       streams,
       corosync,
       settle: settled,
       nodes,
       arrivals,
-      told,
+      reported,
       maxBytes,
       watch,
       connection,
@@ -358,29 +280,31 @@ async function inNetwork(
   await Promise.all(connections.map(async (one) => await one.close()));
 }
 
-async function watched(
+async function observed(
   transport: Transport,
   setup: TransportSetup,
-  prove: Parameters<typeof inNetwork>[3],
+  runCheck: Parameters<typeof inNetwork>[3],
 ): Promise<void> {
-  const watch = new TransportWatch(transport.spec.open);
+  const watch = new TransportObserver(transport.spec.open);
   await watch.during(async () => {
-    await inNetwork(transport, setup, watch, prove);
+    await inNetwork(transport, setup, watch, runCheck);
     await settle();
   });
 }
 
 const RULES = { ...TRANSPORT_RULES, ...STREAM_RULES };
 
-function lawsOf({ spec: { provides, permissions } }: Transport): typeof LAWS {
+function checksOf({ spec: { provides, permissions } }: Transport): typeof CHECKS {
   const more = {
-    ...COMMON_LAWS,
-    ...(provides.ordered ? ORDER_LAWS : {}),
+    ...COMMON_CHECKS,
+    ...(provides.ordered ? ORDER_CHECKS : {}),
     ...(provides.views ? SEEN_VIEW_LAWS : {}),
   };
-  const others = Object.entries(more).map(([rule, law]) => [rule, (bench: Bench) => law(bench, bench.settle)] as const);
-  const ofStreams = permissions?.listen === undefined ? {} : STREAM_LAWS;
-  return { ...LAWS, ...Object.fromEntries(others), ...(provides.views ? VIEW_LAWS : {}), ...ofStreams };
+  const others = Object.entries(more).map(
+    ([rule, law]) => [rule, (harness: Harness) => law(harness, harness.settle)] as const,
+  );
+  const ofStreams = permissions?.listen === undefined ? {} : STREAM_CHECKS;
+  return { ...CHECKS, ...Object.fromEntries(others), ...(provides.views ? VIEW_CHECKS : {}), ...ofStreams };
 }
 
 /** Runs the conformance scenarios of a transport and returns the report. */
@@ -390,16 +314,16 @@ export async function conformTransport(transport: Transport, setup: TransportSet
     checkDefinition(transport, "transport", { open });
     assert.ok(transport.spec.provides.maxBytes >= 512, "`provides.maxBytes` is less than 512");
   };
-  const checks = Object.entries(lawsOf(transport)).map(
-    ([rule, prove]) => [rule, async () => await watched(transport, setup, prove)] as const,
+  const checks = Object.entries(checksOf(transport)).map(
+    ([rule, runCheck]) => [rule, async () => await observed(transport, setup, runCheck)] as const,
   );
-  return await judge(`transport ${name}`, RULES, [["is-well-defined", define], ...checks], open);
+  return await runChecks(`transport ${name}`, RULES, [["is-well-defined", define], ...checks], open);
 }
 
 /** Registers one test per conformance rule that applies to the transport. */
 export function testTransport(transport: Transport, setup: TransportSetup): void {
-  const laws = lawsOf(transport);
-  const rules = Object.entries(RULES).filter(([rule]) => rule in laws || rule === "is-well-defined");
+  const checks = checksOf(transport);
+  const rules = Object.entries(RULES).filter(([rule]) => rule in checks || rule === "is-well-defined");
   registerReport(`transport ${transport.spec.name}`, Object.fromEntries(rules), () =>
     conformTransport(transport, setup),
   );

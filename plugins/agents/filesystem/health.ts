@@ -15,10 +15,10 @@ export function hasServer({ type }: Mount): boolean {
 }
 
 /** Probes the server of a share: `statfs` is never cached. */
-export async function askServer(ctx: Ctx, { directory }: Mount): Promise<{ isSilent: boolean; stderr: string }> {
+export async function probeServer(ctx: Ctx, { directory }: Mount): Promise<{ isSilent: boolean; stderr: string }> {
   const timeoutMs = Math.max(100, Math.min(SERVER_TIMEOUT.ms, ctx.remainingMs() * SERVER_TIMEOUT.share));
-  const words = ["-s", "KILL", (timeoutMs / 1_000).toFixed(1), "stat", "-f", "-c", "%T", directory];
-  const { code, stderr } = await ctx.run("timeout", words, TOLERANT);
+  const args = ["-s", "KILL", (timeoutMs / 1_000).toFixed(1), "stat", "-f", "-c", "%T", directory];
+  const { code, stderr } = await ctx.run("timeout", args, TOLERANT);
   return { isSilent: code === -1 || code === 137 || /Host is down|timed out/.test(stderr), stderr };
 }
 
@@ -38,7 +38,7 @@ export async function healthOf(ctx: Ctx, mounts: readonly Mount[], mount: Mount)
   if (isForWriting && mount.options.some((option) => option === "ro" || option === "emergency_ro"))
     return { failed: `${name} is read-only. ${SEE_KERNEL_LOG}` };
   if (hasServer(mount)) {
-    const { isSilent, stderr } = await askServer(ctx, mount);
+    const { isSilent, stderr } = await probeServer(ctx, mount);
     // Not a failure: all nodes use the same server, and a hard mount resumes without loss when it returns.
     if (isSilent)
       return { state: "running", degraded: `The server of ${name} does not answer. Check it and the network.` };

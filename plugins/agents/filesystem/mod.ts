@@ -47,8 +47,8 @@ async function mountDevice(ctx: Ctx, located: Located): Promise<Mount> {
   const disk = await configuredDisk(ctx);
   // Blocks that this node has cached are stale once another node has written to the disk.
   if (disk !== undefined) await ctx.run("blockdev", ["--flushbufs", disk.path], TOLERANT);
-  const words = options === "" ? "X-mount.mkdir" : `${options},X-mount.mkdir`;
-  const how = [...(type === undefined ? [] : ["-t", type]), "-o", words];
+  const args = options === "" ? "X-mount.mkdir" : `${options},X-mount.mkdir`;
+  const how = [...(type === undefined ? [] : ["-t", type]), "-o", args];
   const { code, stderr } = await ctx.run("mount", [...how, device, directory], TOLERANT);
   if (code !== 0) throw mountError(ctx.params, stderr);
   const mount = mountOf(await mountTable(ctx), directory);

@@ -2,7 +2,7 @@
 // disk that another node then mounts.
 
 import { AgentError } from "systole/sdk";
-import { askServer, hasServer } from "./health.ts";
+import { hasServer, probeServer } from "./health.ts";
 import { holdOn, ownsDisk, siblingOf } from "./holders.ts";
 import { type Identified, isSameMount, mediumOf, mountTable } from "./identity.ts";
 import { type Ctx, TOLERANT } from "./manifest.ts";
@@ -34,7 +34,7 @@ class Eviction {
   }
 
   /** Signals the processes and sleeps. Throws shortly before the deadline. `why`: what blocks the unmount. */
-  async turn(pids: readonly string[], why: string): Promise<void> {
+  async evict(pids: readonly string[], why: string): Promise<void> {
     const ctx = this.#ctx;
     const { directory } = ctx.params;
     const nowMs = ctx.remainingMs();
@@ -66,12 +66,12 @@ class Eviction {
 async function isolateParent(
   ctx: Ctx,
   mounts: readonly Mount[],
-  doomed: readonly Mount[],
+  selected: readonly Mount[],
   mount: Mount,
 ): Promise<void> {
-  const parent = doomed.find(({ id }) => id === mount.parent);
+  const parent = selected.find(({ id }) => id === mount.parent);
   if (parent?.peerGroup === undefined || parent.directory === mount.directory) return;
-  if (mounts.some((one) => one.peerGroup === parent.peerGroup && !doomed.includes(one)))
+  if (mounts.some((one) => one.peerGroup === parent.peerGroup && !selected.includes(one)))
     await ctx.run("mount", ["--no-canonicalize", "--make-private", parent.directory]);
 }
 
@@ -80,35 +80,35 @@ async function unmountAll(ctx: Ctx, eviction: Eviction, select: (mount: Mount) =
   const silent = new Set<string>();
   for (;;) {
     const mounts = await mountTable(ctx);
-    const doomed = mounts
+    const selected = mounts
       .filter(select)
       .toReversed()
       .flatMap((one) => subtree(mounts, one));
-    const [first] = doomed;
+    const [first] = selected;
     if (first === undefined) return;
     // `umount` takes a path, and would hit whatever hides the mount.
-    const mount = doomed.find((one) => mountOf(mounts, one.directory) === one);
+    const mount = selected.find((one) => mountOf(mounts, one.directory) === one);
     if (mount === undefined) {
       const cover = mountOf(mounts, first.directory);
       const why = `${first.directory} is hidden by the mount of ${cover?.source} on ${cover?.directory}`;
       throw new AgentError("generic", `${ctx.params.directory} cannot be unmounted: ${why}. Unmount that first.`);
     }
-    await isolateParent(ctx, mounts, doomed, mount);
+    await isolateParent(ctx, mounts, selected, mount);
     // Force aborts the requests in flight, so it is used only if the server does not respond.
-    if (hasServer(mount) && !silent.has(mount.device) && (await askServer(ctx, mount)).isSilent)
+    if (hasServer(mount) && !silent.has(mount.device) && (await probeServer(ctx, mount)).isSilent)
       silent.add(mount.device);
     const force = silent.has(mount.device) ? ["--force", "--internal-only"] : [];
     const { code, stderr } = await ctx.run("umount", ["--no-canonicalize", ...force, mount.directory], TOLERANT);
     if (code === 0) continue;
-    const isWhole = mounts.every((one) => one.device !== mount.device || doomed.includes(one));
-    await eviction.turn(await usersOf(ctx, { mount, isWhole }), stderr.trim());
+    const isWhole = mounts.every((one) => one.device !== mount.device || selected.includes(one));
+    await eviction.evict(await usersOf(ctx, { mount, isWhole }), stderr.trim());
   }
 }
 
 /** Waits until the disk is free for another node, and terminates the containers that still hold it. */
 async function releaseDisk(ctx: Ctx, eviction: Eviction, identified: Identified): Promise<void> {
   for (let hold = await holdOn(ctx, identified); hold !== undefined; hold = await holdOn(ctx, identified))
-    await eviction.turn(hold.pids, hold.why);
+    await eviction.evict(hold.pids, hold.why);
   const { mount, medium } = identified;
   const sibling = siblingOf(await mountTable(ctx), mount);
   if (sibling !== undefined && (await mediumOf(ctx, mount)) === medium)

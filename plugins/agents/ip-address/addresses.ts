@@ -35,7 +35,7 @@ export function readAddresses(written: string, prefix: number | undefined): read
 }
 
 /** Canonical form for comparison: IPv6 in lower case, without leading zeros and without `::`. */
-export function spelledOut(address: string): string {
+export function canonicalAddress(address: string): string {
   if (!address.includes(":")) return address;
   const [head = "", tail] = address.toLowerCase().split("::");
   const groups = (part: string | undefined): string[] => (part === undefined || part === "" ? [] : part.split(":"));

@@ -3,8 +3,8 @@
 
 import type { Run } from "systole/sdk";
 import type { Address } from "./addresses.ts";
-import { add, look, remove, sysctl, sysctlName, tryRun } from "./interface.ts";
-import { inTurn } from "./turns.ts";
+import { add, readInterface, remove, sysctl, sysctlName, tryRun } from "./interface.ts";
+import { withLock } from "./turns.ts";
 
 /** Announcements per start, because any packet may be lost. */
 export const BURST = 3;
@@ -35,7 +35,7 @@ export async function announceVersion4(
     // Those that still run are rejected when the call ends.
     const ended = Promise.allSettled(requests);
     // On a busy machine arping starts slowly. The last delay begins only after a later program has finished.
-    if (sent === count) await look(run, device);
+    if (sent === count) await readInterface(run, device);
     await Promise.race([ended, sleep(withinMs / count)]);
   }
   return problem;
@@ -98,5 +98,5 @@ async function advertising({ run, device }: Link, perform: () => Promise<void>):
     return undefined;
   };
   // Concurrent calls would restore each other's temporary setting.
-  return await inTurn(dad, work);
+  return await withLock(dad, work);
 }

@@ -4,7 +4,7 @@
 // cluster on it. The node publishes that in an attribute, because other nodes must not start the address either.
 
 import type { Attributes, Cluster, ReadFiles, Run } from "systole/sdk";
-import { type Address, spelledOut } from "./addresses.ts";
+import { type Address, canonicalAddress } from "./addresses.ts";
 import { tryRun } from "./interface.ts";
 
 /** The node's process reads the files, so `self` is the node. */
@@ -14,7 +14,7 @@ export const LINK_PERMISSIONS = {
   attribute: "own-address-{resource}",
 } as const;
 
-interface Around {
+interface Deps {
   readonly attributes: Attributes;
   readonly cluster: Cluster;
   readonly fs: ReadFiles;
@@ -32,7 +32,7 @@ export function noteFloating(addresses: readonly Address[]): void {
 
 /** The addresses that Systole or Corosync uses for cluster traffic. Empty if that cannot be determined. */
 export async function clusterLinksAmong(
-  { attributes, fs, resource, run }: Around,
+  { attributes, fs, resource, run }: Deps,
   present: readonly Address[],
 ): Promise<readonly Address[]> {
   if (present.every(({ local }) => floating.has(local))) return [];
@@ -43,10 +43,10 @@ export async function clusterLinksAmong(
   const owners = [`,pid=${stat?.split(" ")[0]},`, '("corosync",'];
   const bound = ("stdout" in shown ? shown.stdout.split("\n") : [])
     .filter((line) => owners.some((owner) => line.includes(owner)))
-    .map((line) => spelledOut(/\s\[?([0-9a-f.:]+)\]?(%\S+)?:\d+\s/.exec(line)?.[1] ?? ""));
-  const links = present.filter(({ local }) => bound.includes(spelledOut(local)));
+    .map((line) => canonicalAddress(/\s\[?([0-9a-f.:]+)\]?(%\S+)?:\d+\s/.exec(line)?.[1] ?? ""));
+  const links = present.filter(({ local }) => bound.includes(canonicalAddress(local)));
   noteFloating(present.filter((address) => !links.includes(address)));
-  const value = links.map(({ local }) => spelledOut(local)).join(" ");
+  const value = links.map(({ local }) => canonicalAddress(local)).join(" ");
   // This must not fail a stop.
   if (value !== "") await attributes.set(`own-address-${resource}`, value).catch(() => undefined);
   return links;
@@ -58,13 +58,13 @@ export function linkWarning({ local }: Address, node: string): string {
 
 /** Returns a warning if another node has found one of the addresses to be its own. */
 export async function linkOfOtherNode(
-  { attributes, cluster, node, resource }: Around,
+  { attributes, cluster, node, resource }: Deps,
   addresses: readonly Address[],
 ): Promise<string | undefined> {
   const others = (await cluster.nodes()).filter(({ name }) => name !== node);
   const warnings = others.map(async ({ name }) => {
     const own = (await attributes.get(`own-address-${resource}`, name).catch(() => undefined))?.split(" ");
-    const link = addresses.find(({ local }) => own?.includes(spelledOut(local)));
+    const link = addresses.find(({ local }) => own?.includes(canonicalAddress(local)));
     return link && linkWarning(link, name);
   });
   return (await Promise.all(warnings)).find((warning) => warning !== undefined);

@@ -1,7 +1,7 @@
 // Reads and changes a network interface with Linux `ip`.
 
 import { AgentError, isAgentError, type Run } from "systole/sdk";
-import { type Address, spelledOut } from "./addresses.ts";
+import { type Address, canonicalAddress } from "./addresses.ts";
 
 export interface Present {
   readonly local: string;
@@ -33,7 +33,7 @@ function list(value: unknown): readonly unknown[] {
 }
 
 /** Undefined if there is no such interface. */
-export async function look(run: Run, device: string): Promise<Interface | undefined> {
+export async function readInterface(run: Run, device: string): Promise<Interface | undefined> {
   const { code, stdout, stderr } = await run("ip", ["-j", "-s", "-s", "address", "show", "dev", device], {
     allowFailure: true,
   });
@@ -62,7 +62,7 @@ type Prefixed = Pick<Address, "local" | "prefix">;
 
 /** Ignores spelling and prefix length. */
 export function isSame(one: Prefixed, other: Prefixed): boolean {
-  return spelledOut(one.local) === spelledOut(other.local);
+  return canonicalAddress(one.local) === canonicalAddress(other.local);
 }
 
 export function find(found: Interface | undefined, address: Address): Present | undefined {

@@ -16,11 +16,11 @@ import {
 import { ADDRESSES_PATTERN, type Address, readAddresses } from "./addresses.ts";
 import { addVersion6, announceVersion4, announceVersion6, BURST, type Link, type Version6 } from "./announce.ts";
 import { clusterLinksAmong, LINK_PERMISSIONS, linkOfOtherNode, linkWarning, noteFloating } from "./cluster-link.ts";
-import { add, find, type Interface, look } from "./interface.ts";
-import { KERNEL_FILES, quickLook } from "./quick-look.ts";
+import { add, find, type Interface, readInterface } from "./interface.ts";
+import { KERNEL_FILES, readFingerprint } from "./quick-look.ts";
 import { removeAddresses } from "./removal.ts";
 import { type Claim, claimSource, releaseSource, sourcesOf } from "./source.ts";
-import { inTurn } from "./turns.ts";
+import { withLock } from "./turns.ts";
 
 /** The link and member state at the last announcement; see reannounceReason. */
 const STATE_KEY = "announced";
@@ -33,7 +33,7 @@ const REPEAT_INTERVAL_MS = 1_000;
 /** Time that a monitor gives arping to send. */
 const MONITOR_ANNOUNCE_MS = 100;
 /** By resource: the fast-path fingerprint at the last healthy monitor. A new process runs the full check first. */
-const calm = new Map<string, string>();
+const healthyFingerprints = new Map<string, string>();
 /** By resource: how many monitors still have to repeat the announcement. */
 const repeats = new Map<string, number>();
 
@@ -101,26 +101,26 @@ async function onlineNodes({ cluster }: Pick<Ctx, "cluster">): Promise<string> {
  * Why the addresses must be announced again; undefined if not. Both arguments are `CARRIER_CHANGES|ONLINE NODES`. During a partition, another node may have
  * held the address.
  */
-function whyAgain(now: string, told: string): string | undefined {
-  const [[links, nodes = ""], [linksThen, nodesThen = ""]] = [now.split("|"), told.split("|")];
+function reannounceReason(now: string, announced: string): string | undefined {
+  const [[links, nodes = ""], [linksThen, nodesThen = ""]] = [now.split("|"), announced.split("|")];
   if (links !== linksThen) return "the link was lost meanwhile";
   const back = nodes.split(" ").filter((node) => !nodesThen.split(" ").includes(node));
   return back.length === 0 ? undefined : `${back.join(" and ")} came back into the cluster`;
 }
 
 /** A new IPv6 address needs a moment before it can be a source. Without a link it never can, which the route check reports. */
-async function usable({ params, run, sleep }: Ctx, addresses: readonly Address[]): Promise<void> {
+async function waitUntilUsable({ params, run, sleep }: Ctx, addresses: readonly Address[]): Promise<void> {
   if (addresses.length === 0) return;
   await pollUntil({ sleep }, { interval: 50, timeoutMs: 2_500 }, async () => {
-    const found = await look(run, params.device);
+    const found = await readInterface(run, params.device);
     return !addresses.some((address) => find(found, address)?.tentative);
   });
 }
 
 /** Runs `work` on the current interface state, while no other resource changes the source of its routes. */
 function withRoutes<Result>({ params, run }: Ctx, work: (found: Interface) => Promise<Result>) {
-  return inTurn(`routes ${params.device}`, async () => {
-    const found = await look(run, params.device);
+  return withLock(`routes ${params.device}`, async () => {
+    const found = await readInterface(run, params.device);
     return found && (await work(found));
   });
 }
@@ -164,7 +164,7 @@ async function announceDue(ctx: Ctx, addresses: readonly Address[], isStale: boo
   const hasFailed = async (version: 4 | 6) => (await state.get(UNANNOUNCED_KEYS[version])) !== undefined;
   if (isStale || (await hasFailed(6))) {
     await noteAnnouncement(ctx, 6, await announceVersion6(linkOf(ctx), version6(ctx, addresses)));
-    if (params.source) await usable(ctx, ofVersion(addresses, 6));
+    if (params.source) await waitUntilUsable(ctx, ofVersion(addresses, 6));
     await keepSource(ctx, addresses, "repair");
   }
   const version4 = ofVersion(addresses, 4);
@@ -178,14 +178,14 @@ async function announceDue(ctx: Ctx, addresses: readonly Address[], isStale: boo
 }
 
 /** The full monitor: checks everything with `ip`, and sends due announcements. */
-async function lookClosely(
+async function fullMonitor(
   ctx: Ctx,
   addresses: readonly Address[],
   nodes: string,
 ): Promise<ResourceState | ResourceReport> {
   const { log, params, run, schedule, state } = ctx;
   const { device } = params;
-  const found = await look(run, device);
+  const found = await readInterface(run, device);
   const present = presentOf(found, addresses);
   if (found === undefined || present.length === 0) return "stopped";
   const links = await clusterLinksAmong(ctx, present);
@@ -199,19 +199,19 @@ async function lookClosely(
   // Without a link, the announcement is postponed.
   if (found.carrier && found.hasNeighbours) {
     const now = `${found.carrierChanges}|${nodes}`;
-    const told = (await state.get(STATE_KEY)) ?? now;
-    const why = whyAgain(now, told);
-    if (now !== told) await state.set(STATE_KEY, now);
+    const announced = (await state.get(STATE_KEY)) ?? now;
+    const why = reannounceReason(now, announced);
+    if (now !== announced) await state.set(STATE_KEY, now);
     if (why !== undefined) log.info(`The neighbours of ${device} are told again where ${params.address} is: ${why}.`);
     await announceDue(ctx, addresses, why !== undefined);
   }
-  const ofSource = await keepSource(ctx, addresses, (await schedule.intervalMs()) === 0 ? "look" : "repair");
+  const ofSource = await keepSource(ctx, addresses, (await schedule.intervalMs()) === 0 ? "check" : "repair");
   const degraded = (await state.get(UNANNOUNCED_KEYS[4])) ?? (await state.get(UNANNOUNCED_KEYS[6])) ?? ofSource;
   return degraded === undefined ? "running" : { state: "running", degraded };
 }
 
 /** Removes the addresses from the routes and the interface. */
-async function giveUp(ctx: Ctx, found: Interface, addresses: readonly Address[]): Promise<void> {
+async function releaseAddresses(ctx: Ctx, found: Interface, addresses: readonly Address[]): Promise<void> {
   const { log, params, state } = ctx;
   const links = await clusterLinksAmong(ctx, presentOf(found, addresses));
   if (links[0] !== undefined) {
@@ -260,20 +260,20 @@ export default defineResourceAgent({
     // Requested together, so that the node wakes only once. That costs more than the reads themselves.
     const [nodes, quick] = await Promise.all([
       onlineNodes(ctx),
-      params.source ? undefined : quickLook(fs, addresses, params.device),
+      params.source ? undefined : readFingerprint(fs, addresses, params.device),
     ]);
     const now = quick === undefined ? undefined : `${quick} ${nodes}`;
-    if (now !== undefined && now === calm.get(resource)) return "running";
-    const seen = await lookClosely(ctx, addresses, nodes);
-    if (seen === "running" && now !== undefined && !repeats.has(resource)) calm.set(resource, now);
-    else calm.delete(resource);
+    if (now !== undefined && now === healthyFingerprints.get(resource)) return "running";
+    const seen = await fullMonitor(ctx, addresses, nodes);
+    if (seen === "running" && now !== undefined && !repeats.has(resource)) healthyFingerprints.set(resource, now);
+    else healthyFingerprints.delete(resource);
     return seen;
   },
   async start(ctx) {
     const { params, resource, run, state } = ctx;
     const { device } = params;
     const addresses = readAddresses(params.address, params.prefix);
-    const found = await look(run, device);
+    const found = await readInterface(run, device);
     if (found === undefined) throw new AgentError("arguments", `There is no interface ${device} on this node.`);
     if (!found.up)
       throw new AgentError("generic", `Interface ${device} is down: \`ip link set ${device} up\`, or repair its link.`);
@@ -281,12 +281,12 @@ export default defineResourceAgent({
     const refusal = link === undefined ? await linkOfOtherNode(ctx, addresses) : linkWarning(link, ctx.node);
     if (refusal !== undefined) throw new AgentError("not-configured", refusal);
     noteFloating(addresses);
-    calm.delete(resource);
+    healthyFingerprints.delete(resource);
     const missing = addresses.filter((address) => find(found, address) === undefined);
     await state.set(STATE_KEY, `${found.carrierChanges}|${await onlineNodes(ctx)}`);
     for (const address of ofVersion(missing, 4)) await add(run, address, device);
     const problem6 = await addVersion6(linkOf(ctx), version6(ctx, addresses, missing));
-    if (params.source) await usable(ctx, ofVersion(missing, 6));
+    if (params.source) await waitUntilUsable(ctx, ofVersion(missing, 6));
     await keepSource(ctx, addresses, "start");
     const announced = found.hasNeighbours ? ofVersion(addresses, 4) : [];
     await noteAnnouncement(ctx, 6, found.hasNeighbours ? problem6 : undefined);
@@ -297,10 +297,10 @@ export default defineResourceAgent({
     const { params, resource, run } = ctx;
     if (isIncomplete(params)) return;
     const addresses = readAddresses(params.address, params.prefix);
-    calm.delete(resource);
+    healthyFingerprints.delete(resource);
     repeats.delete(resource);
-    if (params.source) return await withRoutes(ctx, (found) => giveUp(ctx, found, addresses));
-    const found = await look(run, params.device);
-    if (found !== undefined) await giveUp(ctx, found, addresses);
+    if (params.source) return await withRoutes(ctx, (found) => releaseAddresses(ctx, found, addresses));
+    const found = await readInterface(run, params.device);
+    if (found !== undefined) await releaseAddresses(ctx, found, addresses);
   },
 });

@@ -1,7 +1,7 @@
 // Fast path of the monitor: reads kernel files and starts no program. It can only confirm that nothing has changed; otherwise `ip` decides.
 
 import type { ReadFiles } from "systole/sdk";
-import { type Address, spelledOut } from "./addresses.ts";
+import { type Address, canonicalAddress } from "./addresses.ts";
 
 export const KERNEL_FILES = [
   "/proc/net/fib_trie",
@@ -16,7 +16,7 @@ const IS_TENTATIVE = 0x40 | 0x08;
 
 /** `2001:db8::1` as 32 digits, as the kernel lists it. */
 function asDigits(address: string): string {
-  return spelledOut(address)
+  return canonicalAddress(address)
     .split(":")
     .map((group) => group.padStart(4, "0"))
     .join("");
@@ -38,7 +38,7 @@ function countVersion4(tree: string, { local }: Address): number {
 }
 
 /** A fingerprint of the interface, if it is up and has all addresses. An equal fingerprint means that nothing has happened to it. */
-export async function quickLook(
+export async function readFingerprint(
   fs: ReadFiles,
   addresses: readonly Address[],
   device: string,

@@ -3,7 +3,7 @@
 
 import type { Log, Run } from "systole/sdk";
 import type { Address } from "./addresses.ts";
-import { add, type Interface, isSame, look, type Present, remove, sysctl, sysctlName } from "./interface.ts";
+import { add, type Interface, isSame, type Present, readInterface, remove, sysctl, sysctlName } from "./interface.ts";
 
 /** Ignores their configured prefix lengths. */
 export async function removeAddresses(
@@ -20,7 +20,7 @@ export async function removeAddresses(
   const problem = hasVersion4 ? await sysctl(run, `${sysctlName(4, device, "promote_secondaries")}=1`) : undefined;
   for (const present of own) await remove(run, present, device);
   if (problem === undefined) return;
-  const left = (await look(run, device))?.addresses ?? [];
+  const left = (await readInterface(run, device))?.addresses ?? [];
   const lost = found.addresses.filter((one) => one.secondary && !isOwn(one) && !left.some((kept) => isSame(kept, one)));
   for (const present of lost) {
     log.warn(`The kernel removed ${present.local} from ${device} too, so it is added again: ${problem}.`);

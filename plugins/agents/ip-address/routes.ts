@@ -1,7 +1,7 @@
 // Parses and writes the routes of an interface with `ip route`, and their source address (`src`).
 
 import type { Run } from "systole/sdk";
-import { spelledOut } from "./addresses.ts";
+import { canonicalAddress } from "./addresses.ts";
 import { type Interface, type Present, tryRun } from "./interface.ts";
 
 /** Flags that `ip route show` prints and `ip route replace` rejects. */
@@ -10,18 +10,18 @@ const SHOWN_ONLY = /^(linkdown|dead|offload|rt_offload|rt_offload_failed|trap|rt
 /** The tokens of a route; the first is its destination. */
 export type Route = readonly string[];
 
-function wordAfter(route: Route, name: string): string | undefined {
+function valueAfter(route: Route, name: string): string | undefined {
   const at = route.indexOf(name);
   return at < 0 ? undefined : route[at + 1];
 }
 
 export function sourceOf(route: Route): string | undefined {
-  return wordAfter(route, "src");
+  return valueAfter(route, "src");
 }
 
 export function comesFrom(route: Route, local: string): boolean {
   const source = sourceOf(route);
-  return source !== undefined && spelledOut(source) === spelledOut(local);
+  return source !== undefined && canonicalAddress(source) === canonicalAddress(local);
 }
 
 /** Only IPv6 routes have a preference, and `default` alone is ambiguous. */
@@ -30,12 +30,12 @@ export function versionOf(route: Route): 4 | 6 {
 }
 
 export function keyOf(route: Route): string {
-  return [versionOf(route), route[0], wordAfter(route, "metric") ?? "", wordAfter(route, "tos") ?? ""].join(" ");
+  return [versionOf(route), route[0], valueAfter(route, "metric") ?? "", valueAfter(route, "tos") ?? ""].join(" ");
 }
 
 /** Whether it is the prefix route that the kernel adds with an address. */
 export function isOfKernel(route: Route): boolean {
-  return wordAfter(route, "proto") === "kernel";
+  return valueAfter(route, "proto") === "kernel";
 }
 
 function networkOf({ local, prefix }: Present): string {
@@ -59,9 +59,9 @@ export async function routesOf(run: Run, device: string, version: 4 | 6): Promis
   return stdout
     .split("\n")
     .map((line) => line.replace(/( expires \d+)sec/, "$1").split(/\s+/))
-    .map((words) => words.filter((word) => word !== "" && !SHOWN_ONLY.test(word)))
-    .filter((words) => words.length > 0 && !/^(fe80:|ff|multicast|unreachable)/.test(words[0] ?? ""))
-    .filter((words) => wordAfter(words, "proto") !== "ra");
+    .map((args) => args.filter((word) => word !== "" && !SHOWN_ONLY.test(word)))
+    .filter((args) => args.length > 0 && !/^(fe80:|ff|multicast|unreachable)/.test(args[0] ?? ""))
+    .filter((args) => valueAfter(args, "proto") !== "ra");
 }
 
 /** Adds or replaces the route, with this source or none. Resolves with the reason if that fails. */
@@ -73,7 +73,7 @@ export async function writeRoute(
 ): Promise<string | undefined> {
   const at = route.indexOf("src");
   const rest = at < 0 ? route : route.filter((_, index) => index !== at && index !== at + 1);
-  const words = source === undefined ? rest : [...rest, "src", source];
-  const result = await tryRun(run, "ip", [`-${versionOf(route)}`, "route", "replace", ...words, "dev", device]);
+  const args = source === undefined ? rest : [...rest, "src", source];
+  const result = await tryRun(run, "ip", [`-${versionOf(route)}`, "route", "replace", ...args, "dev", device]);
   return "problem" in result ? result.problem : undefined;
 }

@@ -35,8 +35,8 @@ interface Routing {
   readonly params: { readonly device: string };
 }
 
-/** `start` takes all routes. `repair` skips networks that were added since. `look` is read-only. */
-export type Claim = "start" | "repair" | "look";
+/** `start` takes all routes. `repair` skips networks that were added since. `check` is read-only. */
+export type Claim = "start" | "repair" | "check";
 
 /** The first address of each version is the source. */
 export function sourcesOf(addresses: readonly Address[]): readonly Address[] {
@@ -52,7 +52,7 @@ function isClaimed(route: Route, found: Interface): boolean {
 }
 
 /** Another address that owns the routes. A new process knows no holder, and decides by the routes alone. */
-function rivalOf(routes: readonly Route[], found: Interface, holder: string | undefined, own: string) {
+function otherOwner(routes: readonly Route[], found: Interface, holder: string | undefined, own: string) {
   const isHeld = (route: Route) => isClaimed(route, found) || (holder !== undefined && comesFrom(route, holder));
   const held = routes.find((route) => isHeld(route) && !comesFrom(route, own));
   return held && sourceOf(held);
@@ -84,15 +84,15 @@ async function claimRoutes(
   claim: Claim,
 ): Promise<string | undefined> {
   const routes = await routesOf(run, device, version);
-  const rival = rivalOf(routes, found, holders.get(`${device} ${version}`), local);
-  if (rival !== undefined)
-    return `${rival} was the source first, and stays it until it stops. Set source=true for only one address of an interface.`;
-  if (claim !== "look" || routes.some((route) => comesFrom(route, local))) holders.set(`${device} ${version}`, local);
-  const before = await remembered(state);
+  const owner = otherOwner(routes, found, holders.get(`${device} ${version}`), local);
+  if (owner !== undefined)
+    return `${owner} was the source first, and stays it until it stops. Set source=true for only one address of an interface.`;
+  if (claim !== "check" || routes.some((route) => comesFrom(route, local))) holders.set(`${device} ${version}`, local);
+  const before = await savedRoutes(state);
   const known = new Set(before.map(keyOf));
   const isWanted = (route: Route): boolean => claim === "start" || !isOfKernel(route) || known.has(keyOf(route));
   const wanted = routes.filter((route) => !comesFrom(route, local) && isWanted(route));
-  if (claim === "look") return wanted[0] && `the route to ${wanted[0][0]} has another source.`;
+  if (claim === "check") return wanted[0] && `the route to ${wanted[0][0]} has another source.`;
   // A deleted route is forgotten, so that no stop restores it.
   const taken = new Set(routes.filter((route) => comesFrom(route, local)).map(keyOf));
   const kept = before.filter((route) => versionOf(route) !== version || taken.has(keyOf(route)));
@@ -115,7 +115,7 @@ async function claimRoutes(
 export async function releaseSource(routing: Routing, found: Interface, addresses: readonly Address[]): Promise<void> {
   const { log, params, run, state } = routing;
   const { device } = params;
-  const before = await remembered(state);
+  const before = await savedRoutes(state);
   for (const address of sourcesOf(addresses)) {
     const { local, version } = address;
     if (holders.get(`${device} ${version}`) === local) holders.delete(`${device} ${version}`);
@@ -142,7 +142,7 @@ function missingOf(before: readonly Route[], routes: readonly Route[]): readonly
   return [...lost.filter((route) => !route.includes("via")), ...lost.filter((route) => route.includes("via"))];
 }
 
-async function remembered(state: State): Promise<readonly Route[]> {
+async function savedRoutes(state: State): Promise<readonly Route[]> {
   const read: unknown = JSON.parse((await state.get(STATE_KEY)) ?? "[]");
   return Array.isArray(read) ? read.filter(Array.isArray).map((route) => route.map(String)) : [];
 }

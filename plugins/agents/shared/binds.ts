@@ -1,7 +1,7 @@
 // Extracts the TCP listen addresses from an nginx or HAProxy configuration, and detects reloads that would fail. The servers' own checks miss a port that is in
 // use. The parser is incomplete, so syntax that it does not understand never blocks a reload.
 
-import { covers, inUseText, isOwn, listening, overlap, type Sockets } from "./workers.ts";
+import { covers, formatPortInUse, isOwn, listening, overlap, type Sockets } from "./workers.ts";
 
 export interface Bind {
   /** As `ss` shows it. Undefined: the server may listen on these ports, at any address, or not at all. */
@@ -37,23 +37,23 @@ function nginxListen([address = "", ...options]: readonly string[]): readonly Bi
 export function nginxBinds(dump: string): readonly Bind[] {
   const binds: Bind[] = [];
   const blocks: { readonly name: string | undefined; listens: boolean }[] = [];
-  let words: string[] = [];
+  let args: string[] = [];
   for (const [token] of dump.matchAll(/#.*|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[;{}]|[^\s;{}]+/g)) {
     if (token.startsWith("#")) continue;
     if (!/^[;{}]$/.test(token)) {
-      words.push(token.replace(/^["']|["']$/g, ""));
+      args.push(token.replace(/^["']|["']$/g, ""));
       continue;
     }
     const block = token === "}" ? blocks.pop() : blocks.at(-1);
-    if (token === "{") blocks.push({ name: words[0], listens: false });
+    if (token === "{") blocks.push({ name: args[0], listens: false });
     // A server block without `listen` has a default port.
     else if (token === "}" && block?.name === "server" && !block.listens)
       binds.push(bindOf(undefined, "80"), bindOf(undefined, "8000"));
-    else if (token === ";" && words[0] === "listen") {
-      binds.push(...nginxListen(words.slice(1)));
+    else if (token === ";" && args[0] === "listen") {
+      binds.push(...nginxListen(args.slice(1)));
       if (block !== undefined) block.listens = true;
     }
-    words = [];
+    args = [];
   }
   return binds;
 }
@@ -77,10 +77,10 @@ export function haproxyBinds(text: string): readonly Bind[] {
   let conditions = 0;
   return sections.flatMap((section) =>
     section.split("\n").flatMap((line) => {
-      const [keyword, ...words] = line.trim().split(/\s+/);
+      const [keyword, ...args] = line.trim().split(/\s+/);
       if (keyword === ".if") conditions += 1;
       if (keyword === ".endif") conditions -= 1;
-      return keyword === "bind" ? haproxyBind(words, conditions === 0 && !mayBeDisabled && !isDisabled(section)) : [];
+      return keyword === "bind" ? haproxyBind(args, conditions === 0 && !mayBeDisabled && !isDisabled(section)) : [];
     }),
   );
 }
@@ -108,7 +108,7 @@ export function bindProblem(binds: readonly Bind[], sockets: Sockets, url: strin
       binds.some((bind) => bind.host !== undefined && hasPort(bind, other.port) && overlap(bind.host, other.host)),
   );
   if (taken !== undefined)
-    return `The new configuration was not loaded, and a restart would fail too: ${inUseText(taken)}`;
+    return `The new configuration was not loaded, and a restart would fail too: ${formatPortInUse(taken)}`;
   if (url === undefined || !dropsListener(binds, sockets, url)) return undefined;
   return `The new configuration was not loaded, and a restart would fail too: it has no listener for ${url}. Keep the listener, or change the parameter url with it.`;
 }

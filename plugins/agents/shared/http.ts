@@ -2,7 +2,7 @@
 
 import { AgentError, backoff, type Daemon, type Fetch } from "systole/sdk";
 
-export interface WantedAnswer {
+export interface ExpectedResponse {
   /** Such as `200` or `200-299,401`. Default: any below 400. */
   readonly status?: string;
   /** Must occur in the body. */
@@ -14,7 +14,7 @@ export interface WantedAnswer {
 
 const SHOWN_CHARACTERS = 60;
 
-function isWanted(status: number, wanted: string): boolean {
+function matchesStatus(status: number, wanted: string): boolean {
   return wanted.split(",").some((range) => {
     const [first = "", last = first] = range.split("-");
     return status >= Number(first) && status <= Number(last);
@@ -22,14 +22,18 @@ function isWanted(status: number, wanted: string): boolean {
 }
 
 /** Returns why the URL is unhealthy, or undefined. */
-export async function urlProblem(fetch: Fetch, url: string, wanted: WantedAnswer = {}): Promise<string | undefined> {
+export async function urlProblem(
+  fetch: Fetch,
+  url: string,
+  wanted: ExpectedResponse = {},
+): Promise<string | undefined> {
   const { status: allowed = "200-399", text: part, timeoutMs, pinSha256 } = wanted;
   try {
     const { status, text } = await fetch(url, {
       ...(timeoutMs === undefined ? {} : { timeoutMs }),
       ...(pinSha256 === undefined ? {} : { tls: { pinSha256 } }),
     });
-    if (!isWanted(status, allowed)) return `${url} answered with status ${status}`;
+    if (!matchesStatus(status, allowed)) return `${url} answered with status ${status}`;
     if (part === undefined || text.includes(part)) return undefined;
     return `the answer of ${url} does not have "${part}" in it: ${JSON.stringify(text.slice(0, SHOWN_CHARACTERS))}`;
   } catch (error) {
@@ -40,16 +44,16 @@ export async function urlProblem(fetch: Fetch, url: string, wanted: WantedAnswer
 /** Short, because this wait is part of every failover. */
 const FAST_BACKOFF = backoff(2, 8);
 /** A program that takes longer to start is polled less often. */
-const IMPATIENCE_MS = 1_000;
-const LONG_PAUSE_MS = 100;
+const FAST_POLL_PERIOD_MS = 1_000;
+const SLOW_POLL_MS = 100;
 /** Per request. A program that accepts connections without responding is polled again. */
-const QUESTION_TIMEOUT_MS = 1_000;
+const REQUEST_TIMEOUT_MS = 1_000;
 
 /** Time reserved for reporting the last problem: at most this long, and at most this share of the call. */
 const REPORTING_MS = 500;
 const REPORTING_SHARE = 0.1;
 
-interface Starting {
+interface ReadinessDeps {
   readonly daemon: Daemon;
   readonly fetch: Fetch;
   readonly sleep: (ms: number) => Promise<void>;
@@ -57,18 +61,18 @@ interface Starting {
 }
 
 /** Polls until the URL responds. Rejects when the program exits, or with the last problem shortly before the deadline. */
-export async function untilReady(url: string, { daemon, fetch, sleep, remainingMs }: Starting): Promise<void> {
+export async function untilReady(url: string, { daemon, fetch, sleep, remainingMs }: ReadinessDeps): Promise<void> {
   const reserveMs = Math.min(REPORTING_MS, remainingMs() * REPORTING_SHARE);
   let waitedMs = 0;
   let lastProblem: string | undefined;
   for (;;) {
-    const pauseMs = waitedMs < IMPATIENCE_MS ? FAST_BACKOFF(waitedMs) : LONG_PAUSE_MS;
-    if (remainingMs() <= reserveMs + pauseMs) break;
-    await sleep(pauseMs);
-    waitedMs += pauseMs;
+    const delayMs = waitedMs < FAST_POLL_PERIOD_MS ? FAST_BACKOFF(waitedMs) : SLOW_POLL_MS;
+    if (remainingMs() <= reserveMs + delayMs) break;
+    await sleep(delayMs);
+    waitedMs += delayMs;
     const { identity, ended } = await daemon.adopt();
     if (identity === undefined) throw new AgentError("generic", `${ended ?? "It ended"}, before ${url} answered.`);
-    const timeoutMs = Math.max(1, Math.min(QUESTION_TIMEOUT_MS, Math.ceil(remainingMs() - reserveMs)));
+    const timeoutMs = Math.max(1, Math.min(REQUEST_TIMEOUT_MS, Math.ceil(remainingMs() - reserveMs)));
     const problem = await urlProblem(fetch, url, { timeoutMs });
     if (problem === undefined) return;
     // A request that the deadline cut short is less informative than the previous one.

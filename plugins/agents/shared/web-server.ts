@@ -14,19 +14,19 @@ import {
 import { type Bind, bindProblem } from "./binds.ts";
 import { untilReady, urlProblem } from "./http.ts";
 import {
-  inUseText,
-  type Look,
+  formatPortInUse,
   listening,
+  type PollingDeps,
+  type SocketDeps,
   type Sockets,
   sharedPort,
   socketsOf,
   untilListening,
   untilReplaced,
-  type Waiting,
 } from "./workers.ts";
 
 /** If its sockets are not visible, a server counts as started after surviving this long. */
-const FIRST_LOOK_MS = 100;
+const MIN_UPTIME_MS = 100;
 
 export function Url(description: string) {
   return Type.String({
@@ -63,7 +63,7 @@ export function serverParameters(name: string, file: string, finish: string) {
   };
 }
 
-interface Around {
+interface Deps {
   readonly daemon: Daemon;
   readonly fetch: Fetch;
 }
@@ -72,7 +72,7 @@ const STATE_KEY = "runs-with";
 /** State key, set when another server shares one of the ports after a reload. */
 const SHARES_KEY = "shares-port";
 
-interface Service extends Around {
+interface Service extends Deps {
   readonly params: {
     readonly program: string;
     readonly configuration: string;
@@ -82,9 +82,9 @@ interface Service extends Around {
   readonly state: State;
 }
 
-export async function startServer({ daemon, params, state }: Service, words: readonly string[]): Promise<void> {
+export async function startServer({ daemon, params, state }: Service, args: readonly string[]): Promise<void> {
   await state.set(STATE_KEY, `${params.program} ${params.configuration}`);
-  await daemon.start(params.program, words);
+  await daemon.start(params.program, args);
 }
 
 /** Lets open connections drain first. */
@@ -107,7 +107,10 @@ interface Reload {
 }
 
 /** Reloads the server, and waits until the new configuration serves all new requests. A changed program or configuration path needs a restart. */
-export async function reloadServer(service: Service & Waiting, { words, binds, signals }: Reload): Promise<void> {
+export async function reloadServer(
+  service: Service & PollingDeps,
+  { words: args, binds, signals }: Reload,
+): Promise<void> {
   const { daemon, params, state } = service;
   const before = await socketsOf(service);
   const problem = before && binds && bindProblem(binds, before, params.url);
@@ -117,7 +120,7 @@ export async function reloadServer(service: Service & Waiting, { words, binds, s
     await untilReplaced(before === undefined ? [] : listening(before), service);
   } else {
     await stopServer(service, signals.stop);
-    await startServer(service, words);
+    await startServer(service, args);
   }
   // The reload has already happened, so a shared port is only a monitor warning.
   if (sharedPort(await untilStarted(service)) !== undefined) await state.set(SHARES_KEY, "yes");
@@ -129,7 +132,7 @@ export async function reloadServer(service: Service & Waiting, { words, binds, s
 }
 
 /** Checks the daemon, and the URL if there is one. */
-export async function serverState({ daemon, fetch }: Around, url: string | undefined): Promise<ResourceState> {
+export async function serverState({ daemon, fetch }: Deps, url: string | undefined): Promise<ResourceState> {
   const { identity, leftBehind, ended } = await daemon.adopt();
   if (identity === undefined && leftBehind.length === 0) return "stopped";
   if (identity === undefined)
@@ -139,29 +142,30 @@ export async function serverState({ daemon, fetch }: Around, url: string | undef
 }
 
 /** Also warns while the server shares a port after a reload. */
-export async function monitorServer(service: Service & Look): Promise<ResourceState | ResourceReport> {
+export async function monitorServer(service: Service & SocketDeps): Promise<ResourceState | ResourceReport> {
   const { params, state } = service;
   const [seen, shares] = await Promise.all([serverState(service, params.url), state.get(SHARES_KEY)]);
   if (seen !== "running" || shares === undefined) return seen;
   const other = sharedPort(await socketsOf(service));
-  if (other !== undefined) return { state: seen, degraded: `Another server gets connections: ${inUseText(other)}` };
+  if (other !== undefined)
+    return { state: seen, degraded: `Another server gets connections: ${formatPortInUse(other)}` };
   await state.remove(SHARES_KEY);
   return seen;
 }
 
 /** Waits until the server has bound its ports. Resolves with its sockets, if they are visible. */
-async function untilStarted(waiting: Waiting): Promise<Sockets | undefined> {
-  const sockets = await untilListening(waiting);
+async function untilStarted(deps: PollingDeps): Promise<Sockets | undefined> {
+  const sockets = await untilListening(deps);
   if (sockets !== undefined && listening(sockets).length > 0) return sockets;
-  await waiting.sleep(FIRST_LOOK_MS);
-  const { identity, ended } = await waiting.daemon.adopt();
+  await deps.sleep(MIN_UPTIME_MS);
+  const { identity, ended } = await deps.daemon.adopt();
   if (identity === undefined) throw new AgentError("generic", `${ended ?? "It ended"}.`);
   return sockets;
 }
 
 /** Waits until the server owns its ports exclusively and the URL responds. */
-export async function untilServes(around: Around & Waiting, url: string | undefined): Promise<void> {
-  const other = sharedPort(await untilStarted(around));
-  if (other !== undefined) throw new AgentError("generic", inUseText(other));
-  if (url !== undefined) await untilReady(url, around);
+export async function untilServing(deps: Deps & PollingDeps, url: string | undefined): Promise<void> {
+  const other = sharedPort(await untilStarted(deps));
+  if (other !== undefined) throw new AgentError("generic", formatPortInUse(other));
+  if (url !== undefined) await untilReady(url, deps);
 }

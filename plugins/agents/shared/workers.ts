@@ -8,17 +8,17 @@ export const WORKER_PERMISSIONS = { run: "ss -Hltnp", read: "/proc/*/task/*/chil
 /** Each poll reads the open files of all processes. */
 const BACKOFF = backoff(5, 160);
 /** Time reserved for reporting an error before the deadline. */
-const LAST_WORD_MS = 500;
+const REPORT_RESERVE_MS = 500;
 /** nginx retries a taken port for 2.5 s before it exits. A server that lives longer without a listening worker may have only Unix sockets. */
 const BIND_WAIT_MS = 10_000;
 
-export interface Look {
+export interface SocketDeps {
   readonly daemon: Daemon;
   readonly fs: ReadFiles;
   readonly run: Run;
 }
 
-export interface Waiting extends Look {
+export interface PollingDeps extends SocketDeps {
   readonly remainingMs: () => number;
   readonly sleep: (ms: number) => Promise<void>;
 }
@@ -45,7 +45,7 @@ function listenerOf(line: string): Listener {
 }
 
 /** Undefined if the server is not running or its sockets are not visible, as without `ss`. */
-export async function socketsOf({ daemon, fs, run }: Look): Promise<Sockets | undefined> {
+export async function socketsOf({ daemon, fs, run }: SocketDeps): Promise<Sockets | undefined> {
   const { identity } = await daemon.adopt();
   if (identity === undefined) return undefined;
   const shown = await run("ss", ["-Hltnp"]).catch(() => undefined);
@@ -73,7 +73,7 @@ export function isOwn({ master, workers }: Sockets, { pids }: Listener): boolean
   return pids.some((pid) => pid === master || workers.includes(pid));
 }
 
-export function inUseText({ host, port, pids, program }: Listener): string {
+export function formatPortInUse({ host, port, pids, program }: Listener): string {
   const who = program === undefined ? "another process" : `${program} (pid ${pids[0]})`;
   return `${host}:${port} is already in use by ${who}, which this resource did not start. Stop that server and disable its systemd unit, or use another port.`;
 }
@@ -91,12 +91,12 @@ export function sharedPort(sockets: Sockets | undefined): Listener | undefined {
  * Waits until a worker listens, which means that all ports are bound; before that, a response may come from another server. Resolves with the last reading,
  * even if no worker listens. Undefined if the server has exited or its sockets are not visible.
  */
-export async function untilListening(look: Waiting): Promise<Sockets | undefined> {
+export async function untilListening(deps: PollingDeps): Promise<Sockets | undefined> {
   let sockets: Sockets | undefined;
-  await pollUntil(look, { interval: BACKOFF }, async (waitedMs) => {
-    sockets = await socketsOf(look);
+  await pollUntil(deps, { interval: BACKOFF }, async (waitedMs) => {
+    sockets = await socketsOf(deps);
     if (sockets === undefined || listening(sockets).length > 0) return true;
-    return waitedMs >= BIND_WAIT_MS || look.remainingMs() < BACKOFF(waitedMs) + 2 * LAST_WORD_MS;
+    return waitedMs >= BIND_WAIT_MS || deps.remainingMs() < BACKOFF(waitedMs) + 2 * REPORT_RESERVE_MS;
   });
   return sockets;
 }
@@ -105,18 +105,18 @@ export async function untilListening(look: Waiting): Promise<Sockets | undefined
  * Waits until only new workers accept connections. It is not enough that the `old` ones have stopped: an HAProxy that cannot bind pauses them for some
  * seconds, and then resumes them.
  */
-export async function untilReplaced(old: readonly string[], look: Waiting): Promise<void> {
+export async function untilReplaced(old: readonly string[], deps: PollingDeps): Promise<void> {
   let silentMs = 0;
   if (old.length === 0) return;
-  await pollUntil(look, { interval: BACKOFF }, async (waitedMs) => {
-    const sockets = await socketsOf(look);
+  await pollUntil(deps, { interval: BACKOFF }, async (waitedMs) => {
+    const sockets = await socketsOf(deps);
     // The caller reports the exit.
-    if (sockets === undefined && (await look.daemon.adopt()).identity === undefined) return true;
+    if (sockets === undefined && (await deps.daemon.adopt()).identity === undefined) return true;
     const current = sockets === undefined ? [] : listening(sockets);
     const isOld = current.some((pid) => old.includes(pid));
     const haveEnded = sockets !== undefined && !sockets.workers.some((pid) => old.includes(pid));
     if (!isOld && (current.length > 0 || haveEnded || silentMs >= BIND_WAIT_MS)) return true;
-    if ((isOld && silentMs > 0) || look.remainingMs() < BACKOFF(waitedMs) + LAST_WORD_MS)
+    if ((isOld && silentMs > 0) || deps.remainingMs() < BACKOFF(waitedMs) + REPORT_RESERVE_MS)
       throw new AgentError(
         "generic",
         "It still runs with its old configuration, probably because it cannot bind an address. Its error log says why.",

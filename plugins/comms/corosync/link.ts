@@ -15,12 +15,12 @@ import { Ring } from "./ring.ts";
 
 const RETRY_MS = 500;
 
-type Surroundings = TransportContext<{ readonly group: string }, { readonly corosync: true }>;
+type Deps = TransportContext<{ readonly group: string }, { readonly corosync: true }>;
 
 export class Link implements TransportConnection {
   readonly links = 1;
   readonly #sink: TransportViewSink;
-  readonly #ctx: Surroundings;
+  readonly #ctx: Deps;
   /** The `nodeid` of each configured node that is in corosync.conf. */
   #ids: ReadonlyMap<string, number> = new Map();
   #ring: Ring;
@@ -30,7 +30,7 @@ export class Link implements TransportConnection {
   #losses = 0;
   readonly #counts = new Map<string, number>();
 
-  constructor(sink: TransportViewSink, ctx: Surroundings) {
+  constructor(sink: TransportViewSink, ctx: Deps) {
     this.#sink = sink;
     this.#ctx = ctx;
     this.#ring = new Ring(ctx.self.id);
@@ -39,10 +39,10 @@ export class Link implements TransportConnection {
   /** Rejects with AgentError. */
   async join(): Promise<void> {
     const { corosync, params, self } = this.#ctx;
-    await this.#learnNodes();
+    await this.#readNodes();
     const ring = new Ring(self.id);
     this.#ring = ring;
-    const group = await corosync.join(`systole/${params.group}`, (event) => this.#take(event, ring));
+    const group = await corosync.join(`systole/${params.group}`, (event) => this.#onEvent(event, ring));
     const id = this.#ids.get(self.id);
     if (!this.#open || group.self.node !== id) await group.close();
     if (group.self.node !== id) {
@@ -52,7 +52,7 @@ export class Link implements TransportConnection {
     this.#group = group;
   }
 
-  async #learnNodes(): Promise<void> {
+  async #readNodes(): Promise<void> {
     const { corosync, peers, self, log } = this.#ctx;
     const nodes = await corosync.nodes();
     this.#ids = idsOf([self, ...peers], nodes);
@@ -63,25 +63,25 @@ export class Link implements TransportConnection {
     log.warn(text);
   }
 
-  #take(event: CorosyncEvent, ring: Ring): void {
+  #onEvent(event: CorosyncEvent, ring: Ring): void {
     if (!this.#open || ring !== this.#ring) return;
     if (event.type === "message") {
       this.#deliver(event.from, event.bytes);
       return;
     }
     if (event.type === "lost") {
-      this.#lose(event.reason);
+      this.#onDaemonLost(event.reason);
       return;
     }
-    ring.take(event);
+    ring.apply(event);
     const known = new Set(this.#ids.values());
     // Nodes may have been added to corosync.conf since it was read.
     if (event.type === "members" && [...ring.nodes].some((node) => !known.has(node)))
-      void this.#learnNodes().then(() => this.#tell(ring), this.#complain);
-    else this.#tell(ring);
+      void this.#readNodes().then(() => this.#reportView(ring), this.#logError);
+    else this.#reportView(ring);
   }
 
-  #tell(ring: Ring): void {
+  #reportView(ring: Ring): void {
     const view = ring === this.#ring && this.#open ? ring.view(this.#ids) : undefined;
     if (view !== undefined) this.#sink.view(view);
   }
@@ -106,19 +106,19 @@ export class Link implements TransportConnection {
       );
   }
 
-  readonly #complain = (error: unknown): void =>
+  readonly #logError = (error: unknown): void =>
     this.#ctx.log.warn(error instanceof Error ? error.message : String(error));
 
-  #lose(reason: string): void {
+  #onDaemonLost(reason: string): void {
     this.#group = undefined;
     this.#losses += 1;
     const { self, log } = this.#ctx;
     log.error(`This node is alone: ${reason}. It joins again when the daemon runs: systemctl start corosync`);
     this.#sink.view({ ring: `${self.id} alone ${this.#losses}`, members: [self.id], quorate: false });
-    void this.#joinAgain();
+    void this.#rejoin();
   }
 
-  async #joinAgain(): Promise<void> {
+  async #rejoin(): Promise<void> {
     const { sleep, log } = this.#ctx;
     while (this.#open) {
       try {

@@ -7,13 +7,13 @@ export class Ring {
   #members: Extract<CorosyncEvent, { type: "members" }> | undefined;
   #quorum: Extract<CorosyncEvent, { type: "quorum" }> | undefined;
   #votes: CorosyncVotes | undefined;
-  #told = "";
+  #reported = "";
 
   constructor(self: string) {
     this.#self = self;
   }
 
-  take(event: CorosyncEvent): void {
+  apply(event: CorosyncEvent): void {
     if (event.type === "members") this.#members = event;
     if (event.type === "quorum") this.#quorum = event;
     if (event.type === "votes") this.#votes = event.votes;
@@ -33,8 +33,8 @@ export class Ring {
     const votes = this.#votes === undefined ? {} : { votes: this.#votes };
     const view = { ring, members: members.sort(), quorate: this.#quorum.quorate, ...votes };
     const text = JSON.stringify(view);
-    if (text === this.#told) return undefined;
-    this.#told = text;
+    if (text === this.#reported) return undefined;
+    this.#reported = text;
     return view;
   }
 }

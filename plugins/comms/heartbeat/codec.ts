@@ -33,11 +33,11 @@ export interface Wrapped {
 
 type Form = "netstring" | "classic";
 
-const MOST_FIELDS = 4_096;
+const MAX_FIELDS = 4_096;
 /** Heartbeat's limit before compression. */
-const LONGEST_UNPACKED = 2 * 1024 * 1024;
+const MAX_UNPACKED_BYTES = 2 * 1024 * 1024;
 const LENGTH_DIGITS = 7;
-const LONGEST_AUTH = 64;
+const MAX_AUTH_LENGTH = 64;
 
 const [COLON, COMMA, EQUALS, OPEN, CLOSE, NEWLINE, ZERO, NINE] = [...":,=()\n09"].map((one) => one.charCodeAt(0));
 /** Encodes a newline inside a value in the classic format. */
@@ -78,7 +78,7 @@ export function unwrap(datagram: Uint8Array): Wrapped | undefined {
 function unwrapNetstring(bytes: Buffer): Wrapped | undefined {
   // A digest has no percent sign, so the last ones end the fields.
   const end = bytes.lastIndexOf("%%%\n");
-  if (end < 4 || bytes.length - end - 4 > LONGEST_AUTH) return undefined;
+  if (end < 4 || bytes.length - end - 4 > MAX_AUTH_LENGTH) return undefined;
   const [, length, auth = ""] = /^(\d+):([^,]*),$/.exec(bytes.toString("latin1", end + 4)) ?? [];
   if (Number(length) !== auth.length) return undefined;
   return { auth, covered: [bytes.subarray(0, end + 4)], body: bytes.subarray(4, end), form: "netstring" };
@@ -92,7 +92,7 @@ function unwrapClassic(bytes: Buffer): Wrapped | undefined {
   const start = body.subarray(0, 5).equals(Buffer.from("auth=")) ? 0 : body.indexOf("\nauth=") + 1;
   if (start === 0 && !body.subarray(0, 5).equals(Buffer.from("auth="))) return undefined;
   const stop = body.indexOf(NEWLINE ?? 0, start) + 1;
-  if (stop - start > LONGEST_AUTH) return undefined;
+  if (stop - start > MAX_AUTH_LENGTH) return undefined;
   return {
     auth: body.toString("latin1", start + 5, stop - 1),
     covered: [body.subarray(0, start), body.subarray(stop)],
@@ -123,9 +123,9 @@ export function textOf(fields: Fields, name: string): string | undefined {
 function unpack(packed: Uint8Array, unpacking: Budget | undefined): Fields | undefined {
   let bytes: Buffer;
   try {
-    bytes = inflateSync(packed, { maxOutputLength: LONGEST_UNPACKED });
+    bytes = inflateSync(packed, { maxOutputLength: MAX_UNPACKED_BYTES });
   } catch {
-    unpacking?.spend(LONGEST_UNPACKED);
+    unpacking?.spend(MAX_UNPACKED_BYTES);
     return undefined;
   }
   unpacking?.spend(bytes.length);
@@ -142,7 +142,7 @@ function readNetstring(bytes: Buffer): Fields | undefined {
   for (let count = 0; at < bytes.length; count += 1) {
     const colon = bytes.indexOf(COLON ?? 0, at);
     const length = colon < 0 ? undefined : lengthIn(bytes, at, colon);
-    if (length === undefined || count >= MOST_FIELDS) return undefined;
+    if (length === undefined || count >= MAX_FIELDS) return undefined;
     const end = colon + 1 + length;
     const equals = bytes.indexOf(EQUALS ?? 0, colon);
     const isField = bytes[colon + 1] === OPEN && bytes[colon + 3] === CLOSE && bytes[end] === COMMA;
@@ -174,7 +174,7 @@ function readClassic(bytes: Buffer): Fields | undefined {
     const equals = bytes.indexOf(EQUALS ?? 0, at);
     const typed = bytes[at] === OPEN && bytes[at + 2] === CLOSE;
     const start = typed ? at + 3 : at;
-    if (end < 0 || equals <= start || equals > end || count >= MOST_FIELDS) return undefined;
+    if (end < 0 || equals <= start || equals > end || count >= MAX_FIELDS) return undefined;
     const name = bytes.toString("latin1", start, equals);
     const value = bytes.subarray(equals + 1, end);
     const isCoded = typed && ["1", "4"].includes(String.fromCharCode(bytes[at + 1] ?? 0));

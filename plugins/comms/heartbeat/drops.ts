@@ -20,9 +20,9 @@ const REASONS: Readonly<Record<Drop, string>> = {
 };
 
 /** Senders beyond this are counted together. */
-const MOST_SENDERS = 64;
+const MAX_SENDERS = 64;
 
-export function isTimeToTell(count: number): boolean {
+export function shouldLog(count: number): boolean {
   return Number.isInteger(Math.log10(count));
 }
 
@@ -31,11 +31,11 @@ export function createDrops(): (drop: Drop, address: string) => string | undefin
   const counts = new Map<string, number>();
   return (drop, address) => {
     const one = `${drop} ${address}`;
-    const isKnown = counts.has(one) || counts.size < MOST_SENDERS;
+    const isKnown = counts.has(one) || counts.size < MAX_SENDERS;
     const key = isKnown ? one : drop;
     const count = (counts.get(key) ?? 0) + 1;
     counts.set(key, count);
-    if (!isTimeToTell(count)) return undefined;
+    if (!shouldLog(count)) return undefined;
     return `Messages from ${isKnown ? address : "many addresses"} are dropped (${count} so far): they ${REASONS[drop]}.`;
   };
 }

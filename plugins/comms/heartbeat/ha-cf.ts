@@ -49,10 +49,10 @@ function isIPv4(word: string): boolean {
 }
 
 /** Undefined for an invalid line. */
-function mediaIn(type: "ucast" | "bcast" | "mcast", words: readonly string[]): Medium[] | undefined {
-  const [device, address = "", port = "", hops = "1"] = words;
+function mediaIn(type: "ucast" | "bcast" | "mcast", args: readonly string[]): Medium[] | undefined {
+  const [device, address = "", port = "", hops = "1"] = args;
   if (device === undefined) return undefined;
-  if (type === "bcast") return words.map((one) => ({ type, device: one }));
+  if (type === "bcast") return args.map((one) => ({ type, device: one }));
   if (!isIPv4(address)) return undefined;
   if (type === "ucast") return [{ type, device, address }];
   const number = portIn(port);
@@ -73,8 +73,8 @@ interface Draft {
 }
 
 /** Returns false for an invalid line. */
-function takeLine(draft: Draft, keyword: string, words: readonly string[]): boolean {
-  const [first = ""] = words;
+function parseLine(draft: Draft, keyword: string, args: readonly string[]): boolean {
+  const [first = ""] = args;
   switch (keyword) {
     case "udpport":
       draft.port = portIn(first);
@@ -85,19 +85,19 @@ function takeLine(draft: Draft, keyword: string, words: readonly string[]): bool
       draft[keyword] = milliseconds(first);
       return draft[keyword] !== undefined;
     case "node":
-      return draft.nodes.push(...words.map((name) => name.toLowerCase())) > 0;
+      return draft.nodes.push(...args.map((name) => name.toLowerCase())) > 0;
     case "autojoin":
       draft.mayJoin = first !== "none";
       return ["none", "any", "other"].includes(first);
     case "ucast":
     case "bcast":
     case "mcast": {
-      const media = mediaIn(keyword, words);
+      const media = mediaIn(keyword, args);
       draft.media.push(...(media ?? []));
       return media !== undefined;
     }
     default:
-      if (UNSUPPORTED.has(keyword)) draft.unsupported.push([keyword, ...words].join(" "));
+      if (UNSUPPORTED.has(keyword)) draft.unsupported.push([keyword, ...args].join(" "));
       return true;
   }
 }
@@ -107,8 +107,8 @@ export function readHaCf(file: string): HaCf | string {
   const unset = { port: undefined, keepalive: undefined, deadtime: undefined, initdead: undefined };
   const draft: Draft = { ...unset, mayJoin: false, media: [], nodes: [], unsupported: [] };
   for (const [index, line] of file.split("\n").entries()) {
-    const [keyword = "", ...words] = line.replace(/#.*/, "").trim().split(/\s+/);
-    if (!takeLine(draft, keyword, words)) return `line ${index + 1} is wrong: ${line.trim()}`;
+    const [keyword = "", ...args] = line.replace(/#.*/, "").trim().split(/\s+/);
+    if (!parseLine(draft, keyword, args)) return `line ${index + 1} is wrong: ${line.trim()}`;
   }
   if (draft.media.length === 0) return "it has no line ucast, bcast or mcast, so there is no way to the other nodes";
   const deadtimeMs = draft.deadtime ?? DEFAULT_DEADTIME_MS;
@@ -118,7 +118,7 @@ export function readHaCf(file: string): HaCf | string {
     port: draft.port ?? DEFAULT_PORT,
     keepaliveMs,
     deadtimeMs,
-    initdeadMs: draft.initdead ?? usualInitdead(deadtimeMs),
+    initdeadMs: draft.initdead ?? defaultInitdead(deadtimeMs),
     media: draft.media,
     nodes: [...new Set(draft.nodes)],
     mayJoin: draft.mayJoin,
@@ -127,7 +127,7 @@ export function readHaCf(file: string): HaCf | string {
 }
 
 /** Heartbeat's default for `initdead`. */
-function usualInitdead(deadtimeMs: number): number {
+function defaultInitdead(deadtimeMs: number): number {
   if (deadtimeMs > 10_000) return deadtimeMs;
   return deadtimeMs < 6_000 ? 12_000 : 2 * deadtimeMs;
 }

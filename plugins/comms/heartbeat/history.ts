@@ -2,7 +2,7 @@
 
 import type { Field } from "./codec.ts";
 
-const MOST_KEPT = 500;
+const MAX_KEPT = 500;
 /** Several nodes request the same message at once, and one retransmission serves all. */
 const REPEAT_MS = 240;
 
@@ -28,11 +28,11 @@ export class History {
 
   keep(seq: number, fields: readonly Field[]): void {
     this.#sent.set(seq, { fields, repeatedMs: Number.NEGATIVE_INFINITY });
-    this.#sent.delete(seq - MOST_KEPT);
+    this.#sent.delete(seq - MAX_KEPT);
   }
 
   /** The message to retransmit, `gone` if it was evicted, or undefined if nothing is due. */
-  again(seq: number, nowMs: number): readonly Field[] | "gone" | undefined {
+  retransmit(seq: number, nowMs: number): readonly Field[] | "gone" | undefined {
     if (seq > this.#last) return undefined;
     const sent = this.#sent.get(seq);
     if (sent === undefined) return "gone";

@@ -3,7 +3,7 @@
 import { AgentError, type TransportPeer, type Udp, type UdpSocket } from "systole/sdk";
 import type { HaCf, Medium } from "./ha-cf.ts";
 
-const EVERYONE = "255.255.255.255";
+const BROADCAST = "255.255.255.255";
 
 export interface Media {
   readonly links: number;
@@ -15,7 +15,7 @@ export interface Media {
   close(): Promise<void>;
 }
 
-interface Way {
+interface Route {
   readonly link: number;
   /** Undefined for broadcast and multicast. */
   readonly address: string | undefined;
@@ -42,13 +42,13 @@ export async function openMedia(
   const sockets: UdpSocket[] = [];
   const close = async (): Promise<void> => void (await Promise.all(sockets.map((socket) => socket.close())));
   const own = new Set(self.addresses.map(bare));
-  const ways: Way[] = [];
+  const routes: Route[] = [];
   try {
     const [main] = await listen(media, port, udp, receive, sockets);
     for (const medium of media) {
       if (medium.type === "ucast" && own.has(medium.address)) continue;
       const socket = medium.type === "ucast" ? main : await openSender(medium, udp);
-      if (socket !== undefined) ways.push(wayOver(socket, medium, devices.indexOf(medium.device), port));
+      if (socket !== undefined) routes.push(routeOver(socket, medium, devices.indexOf(medium.device), port));
       if (socket !== undefined && socket !== main) sockets.push(socket);
     }
   } catch (error) {
@@ -58,15 +58,16 @@ export async function openMedia(
   return {
     links: devices.length,
     toAll(bytes) {
-      for (const way of ways) way.send(bytes);
-      return ways.length;
+      for (const route of routes) route.send(bytes);
+      return routes.length;
     },
     toOne(peer, link, bytes) {
-      const onLink = ways.filter((way) => way.link === link);
+      const onLink = routes.filter((route) => route.link === link);
       const address = bare(peer.addresses[link] ?? "");
       // A duplicate would look like a replay attack.
-      const one = onLink.find((way) => way.address === address) ?? onLink.find((way) => way.address === undefined);
-      for (const way of one === undefined ? onLink : [one]) way.send(bytes);
+      const one =
+        onLink.find((route) => route.address === address) ?? onLink.find((route) => route.address === undefined);
+      for (const route of one === undefined ? onLink : [one]) route.send(bytes);
     },
     close,
   };
@@ -94,8 +95,8 @@ async function openSender(medium: Exclude<Medium, { type: "ucast" }>, udp: Udp):
   return await udp.bind({ address: "0.0.0.0", port: 0, device: medium.device, ...hops }, () => undefined);
 }
 
-function wayOver(socket: UdpSocket, medium: Medium, link: number, port: number): Way {
-  const target = medium.type === "bcast" ? EVERYONE : medium.address;
+function routeOver(socket: UdpSocket, medium: Medium, link: number, port: number): Route {
+  const target = medium.type === "bcast" ? BROADCAST : medium.address;
   const at = medium.type === "mcast" ? medium.port : port;
   const address = medium.type === "ucast" ? medium.address : undefined;
   return { link, address, send: (bytes) => socket.send(bytes, target, at) };

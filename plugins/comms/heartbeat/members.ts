@@ -2,10 +2,10 @@
 // A pure state machine: messages and time go in, messages and log lines come out.
 
 import { type Field, text, textOf } from "./codec.ts";
-import { isTimeToTell } from "./drops.ts";
+import { shouldLog } from "./drops.ts";
 import { History } from "./history.ts";
 import { complete, decimalIn, hexIn, isName, type Message, type Origin } from "./message.ts";
-import { MOST_ASKED, Sequence } from "./sequence.ts";
+import { MAX_REQUESTED, Sequence } from "./sequence.ts";
 
 export interface MembersOptions {
   readonly origin: Origin;
@@ -24,7 +24,7 @@ export type MembersInput = { readonly type: "tick" } | { readonly type: "message
 export type MembersEffect =
   /** `isAnswer`: caused by a peer, and therefore rate-limited. */
   | { readonly type: "send"; readonly fields: readonly Field[]; readonly isAnswer: boolean }
-  | { readonly type: "tell"; readonly level: "debug" | "info" | "warn"; readonly text: string };
+  | { readonly type: "log"; readonly level: "debug" | "info" | "warn"; readonly text: string };
 
 /** Heartbeat's node states. */
 type Status = "init" | "up" | "active" | "dead";
@@ -43,10 +43,10 @@ interface Peer {
   refused: number;
 }
 
-const MOST_NODES = 256;
-const ASK_NODES_MS = 1_000;
+const MAX_NODES = 256;
+const REQUEST_NODES_MS = 1_000;
 /** Upper bound for the deadtime that a peer announces. */
-const LONGEST_DEADTIME_MS = 3_600_000;
+const MAX_DEADTIME_MS = 3_600_000;
 /** Each node acknowledges one in this many messages. */
 const SHARES = 10;
 
@@ -59,11 +59,11 @@ export class Members {
   #status: Exclude<Status, "dead"> = "init";
   #startedMs = 0;
   #beatAtMs = Number.NEGATIVE_INFINITY;
-  #askNodesAtMs = Number.NEGATIVE_INFINITY;
-  #asked = 0;
-  #askedMs = Number.NEGATIVE_INFINITY;
-  #strangers = 0;
-  #doubles = 0;
+  #requestNodesAtMs = Number.NEGATIVE_INFINITY;
+  #nodeRequests = 0;
+  #requestedMs = Number.NEGATIVE_INFINITY;
+  #unknownSenders = 0;
+  #duplicateNames = 0;
 
   constructor(options: MembersOptions) {
     this.#options = options;
@@ -74,7 +74,7 @@ export class Members {
   step(input: MembersInput, nowMs: number): readonly MembersEffect[] {
     this.#effects = [];
     if (this.#status === "init") this.#start(nowMs);
-    if (input.type === "message") this.#hear(input.message, nowMs);
+    if (input.type === "message") this.#receive(input.message, nowMs);
     this.#tick(nowMs);
     return this.#effects;
   }
@@ -84,7 +84,7 @@ export class Members {
     let earliest = this.#beatAtMs;
     for (const peer of this.#peers.values())
       if (peer.status !== "dead") earliest = Math.min(earliest, peer.deadAtMs, peer.sequence.dueMs());
-    return this.#status === "up" ? Math.min(earliest, this.#askNodesAtMs) : earliest;
+    return this.#status === "up" ? Math.min(earliest, this.#requestNodesAtMs) : earliest;
   }
 
   #add(name: string, isConfigured: boolean): Peer {
@@ -103,8 +103,8 @@ export class Members {
     return peer;
   }
 
-  #tell(level: "debug" | "info" | "warn", line: string): void {
-    this.#effects.push({ type: "tell", level, text: line });
+  #log(level: "debug" | "info" | "warn", line: string): void {
+    this.#effects.push({ type: "log", level, text: line });
   }
 
   #send(fields: readonly Field[], nowMs: number): void {
@@ -134,8 +134,8 @@ export class Members {
 
   #sendStatus(nowMs: number): void {
     const deadtime = this.#options.deadtimeMs.toString(16);
-    const words = [text("t", "status"), text("st", this.#status), text("dt", deadtime), text("protocol", "1")];
-    this.#sendNumbered(words, nowMs, false);
+    const args = [text("t", "status"), text("st", this.#status), text("dt", deadtime), text("protocol", "1")];
+    this.#sendNumbered(args, nowMs, false);
     this.#beatAtMs = nowMs + this.#options.keepaliveMs;
   }
 
@@ -143,33 +143,33 @@ export class Members {
     if (nowMs >= this.#beatAtMs) this.#sendStatus(nowMs);
     for (const peer of this.#peers.values()) {
       if (peer.status === "dead") continue;
-      if (nowMs >= peer.deadAtMs) this.#bury(peer);
-      else this.#askAgain(peer, nowMs);
+      if (nowMs >= peer.deadAtMs) this.#markDead(peer);
+      else this.#requestMissing(peer, nowMs);
     }
-    if (this.#status === "up" && nowMs >= this.#askNodesAtMs) this.#askForNodes(nowMs);
+    if (this.#status === "up" && nowMs >= this.#requestNodesAtMs) this.#requestNodes(nowMs);
   }
 
-  #bury(peer: Peer): void {
-    const wasHeard = peer.status !== "init";
+  #markDead(peer: Peer): void {
+    const wasSeen = peer.status !== "init";
     peer.status = "dead";
     peer.sequence.reset();
     peer.acknowledged = 0;
-    this.#tell(
+    this.#log(
       "warn",
-      wasHeard
+      wasSeen
         ? `Heartbeat node ${peer.name} is dead: it has stopped, or the network is cut.`
         : `Heartbeat node ${peer.name} was not heard since this node started. If it runs, compare ha.cf and authkeys there and here.`,
     );
   }
 
-  #askAgain(peer: Peer, nowMs: number): void {
+  #requestMissing(peer: Peer, nowMs: number): void {
     const { ask, lost } = peer.sequence.due(nowMs);
     for (const { first, last } of ask) {
       const range = [text("firstseq", `${first}`), text("lastseq", `${last}`)];
       this.#send([text("t", "NS_rexmit"), text("dest", peer.name), ...range], nowMs);
     }
     if (lost > 0) {
-      this.#tell(
+      this.#log(
         "info",
         `Messages of Heartbeat node ${peer.name} are lost (${lost}): they did not come when asked for.`,
       );
@@ -178,76 +178,76 @@ export class Members {
   }
 
   /** A starting node requests the node list from a peer, and then becomes active. */
-  #askForNodes(nowMs: number): void {
-    this.#askNodesAtMs = nowMs + ASK_NODES_MS;
-    const living = [...this.#peers.values()].filter(({ status }) => status === "up" || status === "active");
-    const asked = living[this.#asked % Math.max(1, living.length)];
-    const everybodyIsHereMs = this.#startedMs + this.#options.initdeadMs;
+  #requestNodes(nowMs: number): void {
+    this.#requestNodesAtMs = nowMs + REQUEST_NODES_MS;
+    const alive = [...this.#peers.values()].filter(({ status }) => status === "up" || status === "active");
+    const target = alive[this.#nodeRequests % Math.max(1, alive.length)];
+    const initdeadAtMs = this.#startedMs + this.#options.initdeadMs;
     // If all nodes have just started, none may know the list yet.
-    if (nowMs >= everybodyIsHereMs && living.every(({ status }) => status === "up")) this.#become("active", nowMs);
-    else if (asked !== undefined) {
-      this.#asked += 1;
-      this.#askedMs = nowMs;
-      this.#sendNumbered([text("t", "reqnodes"), text("dest", asked.name)], nowMs);
-    } else this.#askNodesAtMs = everybodyIsHereMs;
+    if (nowMs >= initdeadAtMs && alive.every(({ status }) => status === "up")) this.#become("active", nowMs);
+    else if (target !== undefined) {
+      this.#nodeRequests += 1;
+      this.#requestedMs = nowMs;
+      this.#sendNumbered([text("t", "reqnodes"), text("dest", target.name)], nowMs);
+    } else this.#requestNodesAtMs = initdeadAtMs;
   }
 
-  #hear(message: Message, nowMs: number): void {
+  #receive(message: Message, nowMs: number): void {
     const { origin } = this.#options;
     const { type, to, seq } = message;
     if (message.from === origin.name) {
-      this.#hearOwnName(message);
+      this.#receiveOwnName(message);
       return;
     }
-    const peer = this.#peers.get(message.from) ?? this.#greet(message);
+    const peer = this.#peers.get(message.from) ?? this.#admit(message);
     if (peer === undefined) return;
     const isForMe = to === undefined || to === origin.name;
     if (seq === undefined || type.startsWith("NS_")) {
       if (isForMe || type === "NS_nak_rexmit") this.#control(peer, message, nowMs);
       return;
     }
-    if (!this.#isOfThisLife(peer, message)) return;
+    if (!this.#isCurrentGeneration(peer, message)) return;
     const arrival = peer.sequence.take(seq, nowMs);
     if (arrival === "known") return;
     if (arrival === "late" && peer.sequence.missing === 0)
-      this.#tell("debug", `No message of Heartbeat node ${peer.name} is missing any more.`);
+      this.#log("debug", `No message of Heartbeat node ${peer.name} is missing any more.`);
     this.#acknowledge(peer, nowMs);
-    if (type === "status") this.#takeStatus(peer, message, seq, nowMs);
+    if (type === "status") this.#onStatus(peer, message, seq, nowMs);
     else if (type === "query-cstatus" && isForMe) this.#denyClient(peer, message, nowMs);
-    else if (isForMe) this.#takeNodes(peer, message, nowMs);
+    else if (isForMe) this.#onNodeList(peer, message, nowMs);
   }
 
   /** A node receives its own broadcasts. Another generation means a duplicate node name. */
-  #hearOwnName({ from, generation }: Message): void {
+  #receiveOwnName({ from, generation }: Message): void {
     if (generation === undefined || generation === this.#options.origin.generation) return;
-    this.#doubles += 1;
-    if (this.#doubles > 1 && isTimeToTell(this.#doubles))
-      this.#tell(
+    this.#duplicateNames += 1;
+    if (this.#duplicateNames > 1 && shouldLog(this.#duplicateNames))
+      this.#log(
         "warn",
         `Another program sends as node ${from}. Stop it: Heartbeat or Systole on a second machine, or on this one.`,
       );
   }
 
-  #greet({ from }: Message): Peer | undefined {
-    if (this.#options.mayJoin && this.#peers.size < MOST_NODES) {
-      this.#tell("info", `Heartbeat node ${from} has joined.`);
+  #admit({ from }: Message): Peer | undefined {
+    if (this.#options.mayJoin && this.#peers.size < MAX_NODES) {
+      this.#log("info", `Heartbeat node ${from} has joined.`);
       return this.#add(from, false);
     }
-    this.#strangers += 1;
-    if (isTimeToTell(this.#strangers))
-      this.#tell(
+    this.#unknownSenders += 1;
+    if (shouldLog(this.#unknownSenders))
+      this.#log(
         "warn",
-        `Node ${from} is not in ha.cf, so its messages are dropped (${this.#strangers} so far). Add "node ${from}" to ha.cf on all nodes, or stop Heartbeat on ${from}.`,
+        `Node ${from} is not in ha.cf, so its messages are dropped (${this.#unknownSenders} so far). Add "node ${from}" to ha.cf on all nodes, or stop Heartbeat on ${from}.`,
       );
     return undefined;
   }
 
   /** Messages of an older generation are refused, because they may be replayed. */
-  #isOfThisLife(peer: Peer, { type, generation = 0, seq = 0 }: Message): boolean {
+  #isCurrentGeneration(peer: Peer, { type, generation = 0, seq = 0 }: Message): boolean {
     if (generation < peer.generation) {
       peer.refused += 1;
-      if (isTimeToTell(peer.refused))
-        this.#tell(
+      if (shouldLog(peer.refused))
+        this.#log(
           "warn",
           `Messages of ${peer.name} are from before its last start and are dropped (${peer.refused} so far). If ${peer.name} runs, its generation went back: stop Heartbeat there, write ${peer.generation + 1} into /var/lib/heartbeat/hb_generation, and start it.`,
         );
@@ -255,33 +255,33 @@ export class Members {
     }
     if (generation > peer.generation) {
       if (type !== "status") return false;
-      if (peer.generation > 0) this.#tell("info", `Heartbeat node ${peer.name} has started again.`);
+      if (peer.generation > 0) this.#log("info", `Heartbeat node ${peer.name} has started again.`);
       Object.assign(peer, { generation, statusSeq: 0, acknowledged: 0, status: "init" });
       peer.sequence.reset();
       return true;
     }
     if (peer.status !== "dead") return true;
     if (type !== "status" || seq <= peer.statusSeq) return false;
-    this.#tell(
+    this.#log(
       "warn",
       `Heartbeat node ${peer.name} is heard again. It had not stopped: the network was cut, or one of the two machines hung.`,
     );
     return true;
   }
 
-  #takeStatus(peer: Peer, { fields }: Message, seq: number, nowMs: number): void {
+  #onStatus(peer: Peer, { fields }: Message, seq: number, nowMs: number): void {
     const status = textOf(fields, "st");
     // A late status is stale.
     if (seq <= peer.statusSeq || (status !== "init" && status !== "up" && status !== "active")) return;
     const announcedMs = hexIn(fields, "dt") ?? this.#options.deadtimeMs;
     peer.statusSeq = seq;
-    peer.deadAtMs = nowMs + Math.min(announcedMs, LONGEST_DEADTIME_MS);
+    peer.deadAtMs = nowMs + Math.min(announcedMs, MAX_DEADTIME_MS);
     if (status === peer.status) return;
     // The first peer is queried at once. In a large cluster, all appear within a moment.
     if (peer.status !== "up" && peer.status !== "active")
-      this.#askNodesAtMs = Math.max(nowMs, this.#askedMs + ASK_NODES_MS);
+      this.#requestNodesAtMs = Math.max(nowMs, this.#requestedMs + REQUEST_NODES_MS);
     peer.status = status;
-    this.#tell(status === "active" ? "info" : "debug", `Heartbeat node ${peer.name} is ${status}.`);
+    this.#log(status === "active" ? "info" : "debug", `Heartbeat node ${peer.name} is ${status}.`);
   }
 
   #acknowledge(peer: Peer, nowMs: number): void {
@@ -303,19 +303,19 @@ export class Members {
       const seq = hexIn(fields, "ackseq") ?? 0;
       if (seq <= this.#history.last) peer.acknowledged = Math.max(peer.acknowledged, seq);
     } else if (type === "NS_rexmit") {
-      this.#repeat(peer, decimalIn(fields, "firstseq"), decimalIn(fields, "lastseq"), nowMs);
+      this.#retransmit(peer, decimalIn(fields, "firstseq"), decimalIn(fields, "lastseq"), nowMs);
     } else if (type === "NS_nak_rexmit") {
       const seq = hexIn(fields, "firstseq") ?? 0;
       if (!peer.sequence.forget(seq)) return;
-      this.#tell("info", `Message ${seq} of Heartbeat node ${peer.name} is lost: ${peer.name} has deleted it.`);
+      this.#log("info", `Message ${seq} of Heartbeat node ${peer.name} is lost: ${peer.name} has deleted it.`);
       this.#acknowledge(peer, nowMs);
     }
   }
 
-  #repeat(peer: Peer, first = 0, last = first, nowMs: number): void {
-    const end = Math.min(last, this.#history.last, first + MOST_ASKED - 1);
+  #retransmit(peer: Peer, first = 0, last = first, nowMs: number): void {
+    const end = Math.min(last, this.#history.last, first + MAX_REQUESTED - 1);
     for (let seq = Math.max(1, first, peer.acknowledged + 1); seq <= end; seq += 1) {
-      const fields = this.#history.again(seq, nowMs);
+      const fields = this.#history.retransmit(seq, nowMs);
       if (fields === "gone") {
         const what = [text("firstseq", seq.toString(16)), text("info", "seqno too low")];
         this.#send([text("t", "NS_nak_rexmit"), text("dest", peer.name), ...what], nowMs);
@@ -324,7 +324,7 @@ export class Members {
   }
 
   /** A starting node adds and removes nodes according to this list, so it must be complete. */
-  #takeNodes(peer: Peer, { type, fields }: Message, nowMs: number): void {
+  #onNodeList(peer: Peer, { type, fields }: Message, nowMs: number): void {
     if (type === "reqnodes" && (this.#status === "active" || !this.#options.mayJoin)) {
       const names = [this.#options.origin.name, ...this.#peers.keys()].sort();
       const lists = [text("nodelist", names.map((name) => `${name} `).join("")), text("delnodelist", " ")];
@@ -339,7 +339,7 @@ export class Members {
     for (const { name, isConfigured } of [...this.#peers.values()])
       if (!isConfigured && !names.includes(name)) this.#peers.delete(name);
     for (const name of names)
-      if (name !== this.#options.origin.name && !this.#peers.has(name) && this.#peers.size < MOST_NODES)
+      if (name !== this.#options.origin.name && !this.#peers.has(name) && this.#peers.size < MAX_NODES)
         this.#add(name, false);
   }
 }

@@ -7,15 +7,15 @@ import { createBudget } from "./budget.ts";
 import { BINARY, text } from "./codec.ts";
 import { readDatagram, writeDatagram } from "./datagram.ts";
 import { readKeys } from "./digests.ts";
-import { createDrops, type Drop, isTimeToTell } from "./drops.ts";
+import { createDrops, type Drop, shouldLog } from "./drops.ts";
 import { readHaCf } from "./ha-cf.ts";
 import { openMedia } from "./media.ts";
 import { Members, type MembersInput } from "./members.ts";
 import { complete, hexIn, type Message } from "./message.ts";
-import { beginLife, otherNodes, readSettings, refuseTwins } from "./settings.ts";
+import { newGeneration, otherNodes, readSettings, refuseNameCollisions } from "./settings.ts";
 
 /** Has no sequence number, so daemons neither acknowledge nor re-request it. */
-const SEALED = "NS_systole";
+const SYSTOLE_TYPE = "NS_systole";
 /** Rate limits per second: decompressed bytes and response datagrams. Each costs about 40 ms of CPU time. */
 const UNPACKED_BYTES = 4 * 1024 * 1024;
 const ANSWERS = 4_000;
@@ -32,13 +32,13 @@ export default defineTransport({
   // With all headers and two long names, it still fits an MTU of 1,280.
   provides: { maxBytes: 900, ordered: false, views: false },
   async open(sink, { self, peers, params, fs, udp, log, state, sleep, signal }) {
-    refuseTwins([self.id, ...peers.map(({ id }) => id)]);
+    refuseNameCollisions([self.id, ...peers.map(({ id }) => id)]);
     const cf = await readSettings(fs, params.haCf, readHaCf);
     const keys = await readSettings(fs, params.authkeys, readKeys);
     for (const line of cf.unsupported)
       log.warn(`"${line}" in ha.cf is not used: Systole knows ucast, bcast and mcast.`);
     const nowMs = (): number => performance.now();
-    const origin = await beginLife(self.id, state, nowMs());
+    const origin = await newGeneration(self.id, state, nowMs());
     const names = peers.map(({ id }) => id);
     const members = new Members({ ...cf, origin, nodes: otherNodes(cf, origin.name, names, log.warn) });
     const byName = new Map(peers.map((peer) => [peer.id.toLowerCase(), peer]));
@@ -62,12 +62,12 @@ export default defineTransport({
       if (!isOpen) return;
       const message = readDatagram(bytes, keys, unpacking);
       if (typeof message === "string") drop(message, address);
-      else if (message.type === SEALED) deliver(message, address);
+      else if (message.type === SYSTOLE_TYPE) deliver(message, address);
       else step({ type: "message", message });
     });
     const step = (input: MembersInput): void => {
       for (const effect of members.step(input, nowMs())) {
-        if (effect.type === "tell") log[effect.level](effect.text);
+        if (effect.type === "log") log[effect.level](effect.text);
         else if (!effect.isAnswer) media.toAll(writeDatagram(effect.fields, keys));
         else if (answering.isLeft()) answering.spend(media.toAll(writeDatagram(effect.fields, keys)));
       }
@@ -88,13 +88,12 @@ export default defineTransport({
         if (!isOpen) return;
         const peer = byName.get(to.toLowerCase());
         if (peer === undefined || link >= media.links) {
-          if (isTimeToTell(++unknown))
-            log.warn(`Nothing can be sent to "${to}" on link ${link}: it is not configured.`);
+          if (shouldLog(++unknown)) log.warn(`Nothing can be sent to "${to}" on link ${link}: it is not configured.`);
           return;
         }
-        const head = [text("t", SEALED), text("dest", to.toLowerCase()), text("link", link.toString(16))];
-        const sealed = complete(origin, [...head, { name: "data", type: BINARY, value: bytes }], nowMs());
-        media.toOne(peer, link, writeDatagram(sealed, keys));
+        const head = [text("t", SYSTOLE_TYPE), text("dest", to.toLowerCase()), text("link", link.toString(16))];
+        const fields = complete(origin, [...head, { name: "data", type: BINARY, value: bytes }], nowMs());
+        media.toOne(peer, link, writeDatagram(fields, keys));
       },
       close,
     };

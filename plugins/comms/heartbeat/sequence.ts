@@ -1,18 +1,18 @@
 // Tracks the sequence numbers of one peer: gaps, retransmission requests and acknowledgements.
 
 interface Missing {
-  readonly askAtMs: number;
+  readonly requestAtMs: number;
   readonly tries: number;
 }
 
 /** After a larger gap, the sender no longer has the messages. */
-const LARGEST_GAP = 250;
-const MOST_MISSING = 500;
-const ASK_AGAIN_MS = 250;
+const MAX_GAP = 250;
+const MAX_MISSING = 500;
+const RETRY_MS = 250;
 /** A message is then given up, or peers would wait forever for this node's acknowledgement. */
-const MOST_TRIES = 40;
+const MAX_TRIES = 40;
 /** Heartbeat retransmits at most this many per request. */
-export const MOST_ASKED = 50;
+export const MAX_REQUESTED = 50;
 /** Each node acknowledges every tenth message, at its own offset. */
 const ACKNOWLEDGED = 10;
 
@@ -52,9 +52,9 @@ export class Sequence {
     if (seq <= last) return this.#missing.delete(seq) ? "late" : "known";
     this.#last = seq;
     const gap = seq - last - 1;
-    if (gap > LARGEST_GAP || this.#missing.size + gap > MOST_MISSING) return "new";
-    const askAtMs = nowMs + firstDelayMs(seq, this.#share);
-    for (let one = last + 1; one < seq; one += 1) this.#missing.set(one, { askAtMs, tries: 0 });
+    if (gap > MAX_GAP || this.#missing.size + gap > MAX_MISSING) return "new";
+    const requestAtMs = nowMs + firstDelayMs(seq, this.#share);
+    for (let one = last + 1; one < seq; one += 1) this.#missing.set(one, { requestAtMs, tries: 0 });
     return "new";
   }
 
@@ -67,16 +67,17 @@ export class Sequence {
   due(nowMs: number): { readonly ask: readonly Range[]; readonly lost: number } {
     const ask: Range[] = [];
     let lost = 0;
-    for (const [seq, { askAtMs, tries }] of this.#missing) {
-      if (askAtMs > nowMs) continue;
-      if (tries >= MOST_TRIES) {
+    for (const [seq, { requestAtMs, tries }] of this.#missing) {
+      if (requestAtMs > nowMs) continue;
+      if (tries >= MAX_TRIES) {
         lost += 1;
         this.#missing.delete(seq);
         continue;
       }
-      this.#missing.set(seq, { askAtMs: nowMs + ASK_AGAIN_MS, tries: tries + 1 });
+      this.#missing.set(seq, { requestAtMs: nowMs + RETRY_MS, tries: tries + 1 });
       const before = ask.at(-1);
-      if (before?.last === seq - 1 && seq - before.first < MOST_ASKED) ask[ask.length - 1] = { ...before, last: seq };
+      if (before?.last === seq - 1 && seq - before.first < MAX_REQUESTED)
+        ask[ask.length - 1] = { ...before, last: seq };
       else ask.push({ first: seq, last: seq });
     }
     return { ask, lost };
@@ -84,7 +85,7 @@ export class Sequence {
 
   dueMs(): number {
     let earliest = Number.POSITIVE_INFINITY;
-    for (const { askAtMs } of this.#missing.values()) earliest = Math.min(earliest, askAtMs);
+    for (const { requestAtMs } of this.#missing.values()) earliest = Math.min(earliest, requestAtMs);
     return earliest;
   }
 

@@ -23,7 +23,7 @@ export async function readSettings<Content>(
 }
 
 /** Peers refuse a generation that has not increased, so it is stored before it is used. */
-export async function beginLife(node: string, state: State, nowMs: number): Promise<Origin> {
+export async function newGeneration(node: string, state: State, nowMs: number): Promise<Origin> {
   const name = node.toLowerCase();
   // A corrupt value counts as missing.
   const before = Number(await state.get(GENERATION)) || 0;
@@ -35,7 +35,7 @@ export async function beginLife(node: string, state: State, nowMs: number): Prom
 }
 
 /** Heartbeat lower-cases all names. Throws AgentError if two then collide. */
-export function refuseTwins(names: readonly string[]): void {
+export function refuseNameCollisions(names: readonly string[]): void {
   const lower = names.map((name) => name.toLowerCase());
   const at = lower.findIndex((name, index) => lower.indexOf(name) < index);
   if (at < 0) return;

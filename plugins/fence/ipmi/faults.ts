@@ -6,7 +6,7 @@ import type { Command } from "./packet.ts";
 
 const at = ({ address, port }: Account): string => `The BMC at ${address} port ${port}`;
 
-export function silence(account: Account, what?: string): AgentError {
+export function timeoutError(account: Account, what?: string): AgentError {
   const next = "Check its address, the network, and that IPMI over LAN is enabled there.";
   return new AgentError(
     "generic",

@@ -71,7 +71,7 @@ export default defineFenceDevice({
   power: (target, ctx) => withSession(ctx, accountFor(target, ctx.params), readPower),
   async setPower(target, want, ctx) {
     await withSession(ctx, accountFor(target, ctx.params), async (session) => {
-      await session.raise();
+      await session.raisePrivilege();
       try {
         await session.command({ function: CHASSIS, command: CONTROL, data: [CONTROLS[want]] });
       } catch (error) {
@@ -92,8 +92,8 @@ export default defineFenceDevice({
     const readings = ctx.params.addresses.map((address) =>
       withSession(ctx, accountFor(address, ctx.params), readStatus),
     );
-    const wrong = (await Promise.allSettled(readings)).filter((reading) => reading.status === "rejected");
+    const failures = (await Promise.allSettled(readings)).filter((reading) => reading.status === "rejected");
     ctx.signal.throwIfAborted();
-    if (wrong.length > 0) throw new AgentError("generic", wrong.map(({ reason }) => errorText(reason)).join(" "));
+    if (failures.length > 0) throw new AgentError("generic", failures.map(({ reason }) => errorText(reason)).join(" "));
   },
 });

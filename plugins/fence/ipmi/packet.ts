@@ -2,7 +2,7 @@
 // Source: IPMI 2.0 specification, 13.6 (RMCP+ packet), 13.8 (message), 13.28 and 13.29 (integrity, AES-CBC).
 
 import { createCipheriv, createDecipheriv } from "node:crypto";
-import { codeOf, type Suite, sameCode } from "./suites.ts";
+import { constantTimeEqual, hmacOf, type Suite } from "./suites.ts";
 
 /** Version, reserved, no acknowledgement, class IPMI; then the format of version 2.0. */
 const HEADER = [0x06, 0x00, 0xff, 0x07, 0x06] as const;
@@ -27,7 +27,7 @@ export const Payload = {
   Rakp4: 0x15,
 } as const;
 
-export interface Seal {
+export interface SessionKeys {
   readonly suite: Suite;
   readonly integrityKey: Uint8Array;
   readonly cipherKey: Uint8Array;
@@ -74,30 +74,30 @@ export function readPlain(bytes: Uint8Array, type: number): Uint8Array | undefin
   return bytes.subarray(HEADER_BYTES, HEADER_BYTES + length);
 }
 
-function typeWithin({ suite }: Seal): number {
+function typeWithin({ suite }: SessionKeys): number {
   return (suite.confidentiality === 0 ? 0 : ENCRYPTED) | (suite.integrity === 0 ? 0 : AUTHENTICATED);
 }
 
 /** Encodes a message within a session. `iv`: 16 random bytes, never reused. */
-export function sealedDatagram(
-  seal: Seal,
+export function encodeSessionDatagram(
+  keys: SessionKeys,
   session: number,
   sequence: number,
   message: Uint8Array,
   iv: Uint8Array,
 ): Uint8Array {
-  const { suite, integrityKey } = seal;
-  const payload = suite.confidentiality === 0 ? message : joined(iv, encrypted(seal, message, iv));
+  const { suite, integrityKey } = keys;
+  const payload = suite.confidentiality === 0 ? message : joined(iv, encrypted(keys, message, iv));
   const length = [payload.length & 0xff, payload.length >> 8];
-  const head = joined(HEADER, [typeWithin(seal)], number32(session), number32(sequence), length, payload);
+  const head = joined(HEADER, [typeWithin(keys)], number32(session), number32(sequence), length, payload);
   if (suite.integrity === 0) return head;
   // With the padding, its length and the next header, the covered length is a multiple of four.
   const padBytes = (4 - ((head.length - COVERED_FROM + 2) % 4)) % 4;
   const whole = joined(head, Array(padBytes).fill(0xff), [padBytes, NEXT_HEADER]);
-  return joined(whole, codeOf(suite, integrityKey, whole.subarray(COVERED_FROM)).subarray(0, suite.codeBytes));
+  return joined(whole, hmacOf(suite, integrityKey, whole.subarray(COVERED_FROM)).subarray(0, suite.codeBytes));
 }
 
-function encrypted({ cipherKey }: Seal, message: Uint8Array, iv: Uint8Array): Uint8Array {
+function encrypted({ cipherKey }: SessionKeys, message: Uint8Array, iv: Uint8Array): Uint8Array {
   const padBytes = (BLOCK_BYTES - ((message.length + 1) % BLOCK_BYTES)) % BLOCK_BYTES;
   const pad = Array.from({ length: padBytes }, (_, at) => at + 1);
   const cipher = createCipheriv("aes-128-cbc", cipherKey, iv).setAutoPadding(false);
@@ -105,27 +105,27 @@ function encrypted({ cipherKey }: Seal, message: Uint8Array, iv: Uint8Array): Ui
 }
 
 /** Decodes a datagram if it belongs to this session and is authentic. */
-export function readSealed(seal: Seal, session: number, bytes: Uint8Array): Datagram | undefined {
+export function decodeSessionDatagram(keys: SessionKeys, session: number, bytes: Uint8Array): Datagram | undefined {
   const view = viewOf(bytes);
   const isOurs = bytes.length >= HEADER_BYTES && !HEADER.some((byte, at) => bytes[at] !== byte);
-  if (!isOurs || bytes[5] !== typeWithin(seal) || view.getUint32(6, true) !== session) return undefined;
+  if (!isOurs || bytes[5] !== typeWithin(keys) || view.getUint32(6, true) !== session) return undefined;
   const end = HEADER_BYTES + view.getUint16(14, true);
-  if (end > bytes.length || (seal.suite.integrity !== 0 && !isSealed(seal, bytes, end))) return undefined;
+  if (end > bytes.length || (keys.suite.integrity !== 0 && !isAuthentic(keys, bytes, end))) return undefined;
   const payload = bytes.subarray(HEADER_BYTES, end);
-  const message = seal.suite.confidentiality === 0 ? payload : decrypted(seal, payload);
+  const message = keys.suite.confidentiality === 0 ? payload : decrypted(keys, payload);
   return message && { sequence: view.getUint32(10, true), payload: message };
 }
 
 /** The payload must be followed by exactly the padding, its length, the next header and the integrity code. */
-function isSealed({ suite, integrityKey }: Seal, bytes: Uint8Array, end: number): boolean {
+function isAuthentic({ suite, integrityKey }: SessionKeys, bytes: Uint8Array, end: number): boolean {
   const covered = bytes.length - suite.codeBytes;
   const padBytes = bytes[covered - 2] ?? 0;
   if (covered < end + 2 || bytes[covered - 1] !== NEXT_HEADER || covered !== end + padBytes + 2) return false;
-  const code = codeOf(suite, integrityKey, bytes.subarray(COVERED_FROM, covered)).subarray(0, suite.codeBytes);
-  return sameCode(code, bytes.subarray(covered));
+  const code = hmacOf(suite, integrityKey, bytes.subarray(COVERED_FROM, covered)).subarray(0, suite.codeBytes);
+  return constantTimeEqual(code, bytes.subarray(covered));
 }
 
-function decrypted({ cipherKey }: Seal, payload: Uint8Array): Uint8Array | undefined {
+function decrypted({ cipherKey }: SessionKeys, payload: Uint8Array): Uint8Array | undefined {
   const body = payload.subarray(BLOCK_BYTES);
   if (body.length === 0 || body.length % BLOCK_BYTES !== 0) return undefined;
   const cipher = createDecipheriv("aes-128-cbc", cipherKey, payload.subarray(0, BLOCK_BYTES)).setAutoPadding(false);

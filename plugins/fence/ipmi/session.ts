@@ -4,37 +4,37 @@
 import { randomBytes } from "node:crypto";
 import { AgentError, connectUdp, type DatagramContext, type UdpClient } from "systole/sdk";
 import { type Account, PRIVILEGES } from "./account.ts";
-import { busyFault, commandFault, loginFault, openFault, silence } from "./faults.ts";
+import { busyFault, commandFault, loginFault, openFault, timeoutError } from "./faults.ts";
 import {
   type Command,
+  decodeSessionDatagram,
+  encodeSessionDatagram,
   hasRightChecksums,
   number32,
   Payload,
   plainDatagram,
   readPlain,
   readResponse,
-  readSealed,
   requestMessage,
-  type Seal,
-  sealedDatagram,
+  type SessionKeys,
 } from "./packet.ts";
-import { codeOf, SUITES, type Suite, sameCode } from "./suites.ts";
+import { constantTimeEqual, hmacOf, SUITES, type Suite } from "./suites.ts";
 
 export interface Session {
   /** Raises the session from its initial read-only level to the account's privilege. */
-  raise(): Promise<void>;
+  raisePrivilege(): Promise<void>;
   /** Resolves with the response data. Rejects with the BMC's error. */
   command(command: Command): Promise<Uint8Array>;
 }
 
 const KEY_BYTES = 20;
-const LONGEST_NAME = 16;
+const MAX_NAME_BYTES = 16;
 /** Name-only lookup. The HMACs cover this whole byte. */
 const BY_NAME = 0x10;
 /** Transient completion codes: busy, timeout, starting. */
-const PASSING: ReadonlySet<number> = new Set([0xc0, 0xc3, 0xd0, 0xd1, 0xd2]);
-const PASSING_TRIES = 5;
-const PASSING_PAUSE_MS = 200;
+const TRANSIENT: ReadonlySet<number> = new Set([0xc0, 0xc3, 0xd0, 0xd1, 0xd2]);
+const TRANSIENT_TRIES = 5;
+const TRANSIENT_DELAY_MS = 200;
 /** Login attempts when RAKP 4 is lost and the session does not respond either. */
 const LOGINS = 3;
 /** For requests that have a fallback. */
@@ -69,12 +69,12 @@ export async function withSession<Result>(
   try {
     return await work(session);
   } finally {
-    session.leave();
+    session.close();
   }
 }
 
 interface Login {
-  readonly seal: Seal;
+  readonly keys: SessionKeys;
   /** Session ids: ours is in incoming datagrams, theirs in outgoing ones. */
   readonly own: number;
   readonly theirs: number;
@@ -88,10 +88,10 @@ async function begin(ctx: DatagramContext, peer: UdpClient, account: Account): P
     const session = new OpenSession(ctx, peer, account, login);
     if (login.isConfirmed) return session;
     try {
-      await session.raise();
+      await session.raisePrivilege();
       return session;
     } catch (error) {
-      session.leave();
+      session.close();
       if (attempt === LOGINS) throw error;
     }
   }
@@ -100,39 +100,39 @@ async function begin(ctx: DatagramContext, peer: UdpClient, account: Account): P
 async function logIn(peer: UdpClient, account: Account): Promise<Login> {
   const { username, password, bmcKey, privilege, timeoutMs } = account;
   const name = new TextEncoder().encode(username);
-  if (name.length > LONGEST_NAME)
-    throw new AgentError("arguments", `The user name has ${name.length} bytes, and IPMI allows ${LONGEST_NAME}.`);
+  if (name.length > MAX_NAME_BYTES)
+    throw new AgentError("arguments", `The user name has ${name.length} bytes, and IPMI allows ${MAX_NAME_BYTES}.`);
   const { suite, own, theirs } = await open(peer, account);
   const userKey = keyOf("password", password);
   const role = BY_NAME | PRIVILEGES[privilege];
-  const who = Uint8Array.from([role, name.length, ...name]);
+  const identity = Uint8Array.from([role, name.length, ...name]);
   const [ownId, theirId] = [number32(own), number32(theirs)];
   const ownNonce = new Uint8Array(randomBytes(16));
   const rakp1 = Uint8Array.from([0, 0, 0, 0, ...theirId, ...ownNonce, role, 0, 0, name.length, ...name]);
-  const answer = await peer.request({
+  const response = await peer.request({
     encode: () => plainDatagram(Payload.Rakp1, rakp1),
-    decode: (bytes) => answerFor(own, readPlain(bytes, Payload.Rakp2)),
+    decode: (bytes) => responseFor(own, readPlain(bytes, Payload.Rakp2)),
     timeoutMs,
   });
-  if (answer === undefined) throw silence(account, "it did not answer the login");
-  const status = answer[1] ?? 0xff;
+  if (response === undefined) throw timeoutError(account, "it did not answer the login");
+  const status = response[1] ?? 0xff;
   if (status !== 0) throw loginFault(account, status);
-  const [theirNonce, theirGuid] = [answer.subarray(8, 24), answer.subarray(24, 40)];
-  const code = codeOf(suite, userKey, ownId, theirId, ownNonce, theirNonce, theirGuid, who);
-  if (theirGuid.length < 16 || !sameCode(code, answer.subarray(40, 40 + code.length))) {
+  const [theirNonce, theirGuid] = [response.subarray(8, 24), response.subarray(24, 40)];
+  const code = hmacOf(suite, userKey, ownId, theirId, ownNonce, theirNonce, theirGuid, identity);
+  if (theirGuid.length < 16 || !constantTimeEqual(code, response.subarray(40, 40 + code.length))) {
     // Frees the BMC's session slot.
     peer.send(plainDatagram(Payload.Rakp3, Uint8Array.from([0, WRONG_CODE, 0, 0, ...theirId])));
     throw loginFault(account, WRONG_CODE);
   }
-  const sessionKey = codeOf(suite, bmcKey ? bmcKeyOf(bmcKey) : userKey, ownNonce, theirNonce, who);
-  const proof = codeOf(suite, userKey, theirNonce, ownId, who);
+  const sessionKey = hmacOf(suite, bmcKey ? bmcKeyOf(bmcKey) : userKey, ownNonce, theirNonce, identity);
+  const proof = hmacOf(suite, userKey, theirNonce, ownId, identity);
   let tries = 0;
   const last = await peer.request({
     encode(attempt) {
       tries = attempt;
       return plainDatagram(Payload.Rakp3, Uint8Array.from([0, 0, 0, 0, ...theirId, ...proof]));
     },
-    decode: (bytes) => answerFor(own, readPlain(bytes, Payload.Rakp4)),
+    decode: (bytes) => responseFor(own, readPlain(bytes, Payload.Rakp4)),
     tries: FEW_TRIES,
     timeoutMs,
   });
@@ -140,19 +140,19 @@ async function logIn(peer: UdpClient, account: Account): Promise<Login> {
   const isConfirmed = last !== undefined && (tries === 1 || last[1] === 0);
   if (isConfirmed) {
     if (last[1] !== 0) throw loginFault(account, last[1] ?? 0xff);
-    const seen = codeOf(suite, sessionKey, ownNonce, theirId, theirGuid).subarray(0, suite.codeBytes);
-    if (!sameCode(seen, last.subarray(8, 8 + seen.length))) throw loginFault(account, WRONG_CODE);
+    const seen = hmacOf(suite, sessionKey, ownNonce, theirId, theirGuid).subarray(0, suite.codeBytes);
+    if (!constantTimeEqual(seen, last.subarray(8, 8 + seen.length))) throw loginFault(account, WRONG_CODE);
   }
-  const constant = (byte: number): Uint8Array => codeOf(suite, sessionKey, new Uint8Array(KEY_BYTES).fill(byte));
-  const seal = { suite, integrityKey: constant(1), cipherKey: constant(2).subarray(0, 16) };
-  return { seal, own, theirs, isConfirmed };
+  const constant = (byte: number): Uint8Array => hmacOf(suite, sessionKey, new Uint8Array(KEY_BYTES).fill(byte));
+  const keys = { suite, integrityKey: constant(1), cipherKey: constant(2).subarray(0, 16) };
+  return { keys, own, theirs, isConfirmed };
 }
 
 /** RAKP: invalid integrity check value. */
 const WRONG_CODE = 0x0f;
 
 /** Accepts only responses for this session. A refusal may be truncated before the session id. */
-function answerFor(own: number, payload: Uint8Array | undefined): Uint8Array | undefined {
+function responseFor(own: number, payload: Uint8Array | undefined): Uint8Array | undefined {
   if (payload === undefined || payload.length < 2) return undefined;
   if (payload.length < 8) return payload[1] === 0 ? undefined : payload;
   return number32(own).every((byte, at) => payload[4 + at] === byte) ? payload : undefined;
@@ -173,7 +173,7 @@ async function open(
   let tag = 0;
   for (;;) {
     const tried = new Map<number, Suite>();
-    const answer = await peer.request({
+    const response = await peer.request({
       encode: (attempt) => {
         const suite = suites[(attempt - 1) % suites.length] ?? SUITES["3"];
         tag = (tag + 1) & 0xff;
@@ -181,14 +181,14 @@ async function open(
         return plainDatagram(Payload.OpenRequest, openRequest(tag, own, privilege, suite));
       },
       decode: (bytes) => {
-        const payload = answerFor(own, readPlain(bytes, Payload.OpenResponse));
+        const payload = responseFor(own, readPlain(bytes, Payload.OpenResponse));
         const suite = tried.get(payload?.[0] ?? -1);
         return payload === undefined || suite === undefined ? undefined : { payload, suite };
       },
       timeoutMs,
     });
-    if (answer === undefined) throw refusals.length === 0 ? silence(account) : openFault(account, refusals);
-    const { payload, suite } = answer;
+    if (response === undefined) throw refusals.length === 0 ? timeoutError(account) : openFault(account, refusals);
+    const { payload, suite } = response;
     const status = payload[1] ?? 0xff;
     if (status === 0 && payload.length >= 12)
       return { suite, own, theirs: new DataView(payload.buffer, payload.byteOffset).getUint32(8, true) };
@@ -219,7 +219,7 @@ class OpenSession implements Session {
   #sequence = 0;
   #number = 0;
   /** Received sequence numbers, for replay protection. */
-  readonly #heard = new Set<number>();
+  readonly #received = new Set<number>();
 
   constructor(ctx: DatagramContext, peer: UdpClient, account: Account, login: Login) {
     this.#ctx = ctx;
@@ -228,46 +228,49 @@ class OpenSession implements Session {
     this.#login = login;
   }
 
-  async raise(): Promise<void> {
+  async raisePrivilege(): Promise<void> {
     const command = { function: 0x06, command: 0x3b, data: [PRIVILEGES[this.#account.privilege]] };
     await this.command(command, this.#login.isConfirmed ? undefined : FEW_TRIES);
   }
 
   /** Does not wait: an abandoned session expires after a minute. */
-  leave(): void {
+  close(): void {
     const close = { function: 0x06, command: 0x3c, data: [...number32(this.#login.theirs)] };
-    this.#peer.send(this.#sealed(requestMessage(close, this.#nextNumber())));
+    this.#peer.send(this.#encode(requestMessage(close, this.#nextNumber())));
   }
 
   async command(command: Command, tries?: number): Promise<Uint8Array> {
     for (let attempt = 1; ; attempt += 1) {
-      const { completion, data } = await this.#ask(command, tries);
+      const { completion, data } = await this.#request(command, tries);
       if (completion === 0) return data;
-      if (!PASSING.has(completion)) throw commandFault(this.#account, command, completion);
-      if (attempt >= PASSING_TRIES) throw busyFault(this.#account, completion);
-      await this.#ctx.sleep(PASSING_PAUSE_MS * attempt);
+      if (!TRANSIENT.has(completion)) throw commandFault(this.#account, command, completion);
+      if (attempt >= TRANSIENT_TRIES) throw busyFault(this.#account, completion);
+      await this.#ctx.sleep(TRANSIENT_DELAY_MS * attempt);
     }
   }
 
   /** Each attempt is a new datagram: a BMC drops duplicates, but responds again to a repeated request. */
-  async #ask(command: Command, tries?: number): Promise<{ readonly completion: number; readonly data: Uint8Array }> {
+  async #request(
+    command: Command,
+    tries?: number,
+  ): Promise<{ readonly completion: number; readonly data: Uint8Array }> {
     const number = this.#nextNumber();
-    const { seal, own } = this.#login;
-    const answer = await this.#peer.request({
-      encode: () => this.#sealed(requestMessage(command, number)),
+    const { keys, own } = this.#login;
+    const response = await this.#peer.request({
+      encode: () => this.#encode(requestMessage(command, number)),
       decode: (bytes) => {
-        const datagram = readSealed(seal, own, bytes);
-        if (datagram === undefined || this.#heard.has(datagram.sequence)) return undefined;
+        const datagram = decodeSessionDatagram(keys, own, bytes);
+        if (datagram === undefined || this.#received.has(datagram.sequence)) return undefined;
         // Some BMCs send wrong checksums. With a valid HMAC they are redundant.
-        if (seal.suite.integrity !== 0) this.#heard.add(datagram.sequence);
+        if (keys.suite.integrity !== 0) this.#received.add(datagram.sequence);
         else if (!hasRightChecksums(datagram.payload)) return undefined;
         return readResponse(datagram.payload, command, number);
       },
       timeoutMs: this.#account.timeoutMs,
       ...(tries === undefined ? {} : { tries }),
     });
-    if (answer === undefined) throw silence(this.#account, "it stopped answering within the session");
-    return answer;
+    if (response === undefined) throw timeoutError(this.#account, "it stopped answering within the session");
+    return response;
   }
 
   #nextNumber(): number {
@@ -275,9 +278,9 @@ class OpenSession implements Session {
     return this.#number;
   }
 
-  #sealed(message: Uint8Array): Uint8Array {
-    const { seal, theirs } = this.#login;
+  #encode(message: Uint8Array): Uint8Array {
+    const { keys, theirs } = this.#login;
     this.#sequence += 1;
-    return sealedDatagram(seal, theirs, this.#sequence, message, new Uint8Array(randomBytes(16)));
+    return encodeSessionDatagram(keys, theirs, this.#sequence, message, new Uint8Array(randomBytes(16)));
   }
 }

@@ -24,7 +24,7 @@ export const SUITES = {
 } as const satisfies Record<string, Suite>;
 
 /** HMAC of the concatenated parts; empty if the suite has no hash. */
-export function codeOf(suite: Suite, key: Uint8Array, ...parts: readonly Uint8Array[]): Uint8Array {
+export function hmacOf(suite: Suite, key: Uint8Array, ...parts: readonly Uint8Array[]): Uint8Array {
   if (suite.hash === undefined) return new Uint8Array();
   const hmac = createHmac(suite.hash, key);
   for (const part of parts) hmac.update(part);
@@ -32,6 +32,6 @@ export function codeOf(suite: Suite, key: Uint8Array, ...parts: readonly Uint8Ar
 }
 
 /** Compares in constant time. */
-export function sameCode(one: Uint8Array, other: Uint8Array): boolean {
+export function constantTimeEqual(one: Uint8Array, other: Uint8Array): boolean {
   return one.length === other.length && timingSafeEqual(one, other);
 }

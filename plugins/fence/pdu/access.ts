@@ -13,7 +13,7 @@ export interface Access {
 
 const at = ({ address, port }: Access): string => `The power switch at ${address} port ${port}`;
 
-export function silence(access: Access): AgentError {
+export function timeoutError(access: Access): AgentError {
   const login = "name" in access.as ? "its user and passwords" : "the community, to which a wrong one gets no answer";
   return new AgentError(
     "generic",

@@ -12,7 +12,7 @@ import {
   Type,
 } from "systole/sdk";
 import type { Access } from "./access.ts";
-import { type Surroundings, withOutlets } from "./outlets.ts";
+import { type Deps, withOutlets } from "./outlets.ts";
 import { CIPHERS, HASHES } from "./security.ts";
 
 const DEFAULT_PORT = 161;
@@ -54,7 +54,7 @@ function outletsOf(target: string): string[] {
   return outlets;
 }
 
-async function readPower(target: string, ctx: Surroundings & { readonly params: Settings }): Promise<Power> {
+async function readPower(target: string, ctx: Deps & { readonly params: Settings }): Promise<Power> {
   return await withOutlets(ctx, accessOf(ctx.params), async (outlets) => {
     const powers: Power[] = [];
     for (const outlet of outletsOf(target)) powers.push(await outlets.power(outlet));

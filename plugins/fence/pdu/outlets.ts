@@ -4,14 +4,14 @@ import { AgentError, connectUdp, type DatagramContext, type HostCrypto, type Pow
 import { type Access, refusal } from "./access.ts";
 import { readNumber, Tag } from "./ber.ts";
 import { MODELS, type Model } from "./models.ts";
-import { type Channel, openChannel } from "./open-channel.ts";
+import { type Channel, communityChannel } from "./open-channel.ts";
 import { Kind, type Variable } from "./request.ts";
-import { sealedChannel } from "./sealed-channel.ts";
+import { usmChannel } from "./sealed-channel.ts";
 
-const MOST_OUTLETS = 500;
+const MAX_OUTLETS = 500;
 const READABLE = /^[\P{C}]*$/u;
 
-export type Surroundings = DatagramContext & { readonly crypto: HostCrypto };
+export type Deps = DatagramContext & { readonly crypto: HostCrypto };
 
 export interface Outlet {
   readonly number: string;
@@ -24,14 +24,14 @@ interface Row extends Outlet {
 
 /** The socket is closed with the call. */
 export async function withOutlets<Result>(
-  ctx: Surroundings,
+  ctx: Deps,
   access: Access,
   work: (outlets: Outlets) => Promise<Result>,
 ): Promise<Result> {
   const peer = await connectUdp(ctx, access);
   const { as } = access;
   const channel =
-    "name" in as ? sealedChannel(peer, ctx.crypto, access, as) : openChannel(peer, access, as.version, as.community);
+    "name" in as ? usmChannel(peer, ctx.crypto, access, as) : communityChannel(peer, access, as.version, as.community);
   return await work(await Outlets.of(channel, access));
 }
 
@@ -75,7 +75,7 @@ export class Outlets {
   async switch(outlet: string, want: "on" | "off"): Promise<void> {
     const index = await this.#indexOf(outlet);
     const { column, value } = this.#model[want];
-    const { error } = await this.#channel.ask({ kind: Kind.Set, oid: `${column}.${index}`, value });
+    const { error } = await this.#channel.request({ kind: Kind.Set, oid: `${column}.${index}`, value });
     // The read also reports an outlet that does not exist.
     if (error !== 0 && (await this.#read(outlet, index)) !== want) throw refusal(this.#access, error, outlet);
   }
@@ -83,7 +83,7 @@ export class Outlets {
   async #read(outlet: string, index: string): Promise<Power> {
     const { column, on, off } = this.#model.state;
     const oid = `${column}.${index}`;
-    const { error, variable } = await this.#channel.ask({ kind: Kind.Get, oid });
+    const { error, variable } = await this.#channel.request({ kind: Kind.Get, oid });
     if (error !== 0 || variable?.oid !== oid) throw await this.#noSuch(outlet);
     const value = readNumber(variable.item);
     return value === on ? "on" : value === off ? "off" : "unknown";
@@ -107,11 +107,11 @@ export class Outlets {
   async #rows(): Promise<Row[]> {
     const rows: Row[] = [];
     let index = "";
-    while (rows.length < MOST_OUTLETS) {
+    while (rows.length < MAX_OUTLETS) {
       const next = await nextIn(this.#channel, this.#model.state.column, index);
       if (next === undefined || next === index) break;
       index = next;
-      const name = await this.#channel.ask({ kind: Kind.Get, oid: `${this.#model.names}.${index}` });
+      const name = await this.#channel.request({ kind: Kind.Get, oid: `${this.#model.names}.${index}` });
       rows.push({ index, number: this.#numberOf(index), name: textOf(name.variable) });
     }
     return rows;
@@ -138,7 +138,7 @@ function placeOf(index: string): number {
 /** The next index in a column; undefined at its end. */
 async function nextIn(channel: Channel, column: string, index: string): Promise<string | undefined> {
   const oid = index === "" ? column : `${column}.${index}`;
-  const { error, variable } = await channel.ask({ kind: Kind.Next, oid });
+  const { error, variable } = await channel.request({ kind: Kind.Next, oid });
   if (error !== 0 || variable === undefined || !variable.oid.startsWith(`${column}.`)) return undefined;
   return variable.oid.slice(column.length + 1);
 }

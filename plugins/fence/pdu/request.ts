@@ -11,13 +11,13 @@ export interface Variable {
   readonly item: Item;
 }
 
-export interface Question {
+export interface SnmpRequest {
   readonly kind: typeof Kind.Get | typeof Kind.Next | typeof Kind.Set;
   readonly oid: string;
   readonly value?: number;
 }
 
-export interface Answer {
+export interface SnmpResponse {
   readonly kind: number;
   readonly number: number;
   /** 0 for success. */
@@ -26,11 +26,11 @@ export interface Answer {
 }
 
 /** A random request id, so that stale or guessed responses do not match. */
-export function newNumber(): number {
+export function newRequestId(): number {
   return randomBytes(4).readInt32BE() & 0x7fff_ffff;
 }
 
-export function requestBytes({ kind, oid, value }: Question, number: number): Uint8Array {
+export function requestBytes({ kind, oid, value }: SnmpRequest, number: number): Uint8Array {
   const content = value === undefined ? item(Tag.Null) : numberItem(value);
   const variables = item(Tag.Sequence, item(Tag.Sequence, oidItem(oid), content));
   return item(kind, numberItem(number), numberItem(0), numberItem(0), variables);
@@ -41,7 +41,7 @@ export function emptyRequest(number: number): Uint8Array {
   return item(Kind.Get, numberItem(number), numberItem(0), numberItem(0), item(Tag.Sequence));
 }
 
-export function readAnswer({ tag, content }: Item): Answer | undefined {
+export function readResponse({ tag, content }: Item): SnmpResponse | undefined {
   const [first, second, , list] = readItems(content) ?? [];
   const [number, error] = [readNumber(first), readNumber(second)];
   if (number === undefined || error === undefined || list?.tag !== Tag.Sequence) return undefined;

@@ -2,17 +2,17 @@
 // Source: RFC 3412, 6 (message), RFC 3414, 2 to 4 (security parameters, time, discovery).
 
 import type { HostCrypto, UdpClient } from "systole/sdk";
-import { type Access, loginFault, silence } from "./access.ts";
+import { type Access, loginFault, timeoutError } from "./access.ts";
 import { type Item, item, numberItem, readFirst, readItems, readNumber, Tag, textItem } from "./ber.ts";
 import type { Channel } from "./open-channel.ts";
-import { type Answer, emptyRequest, Kind, newNumber, readAnswer, requestBytes } from "./request.ts";
+import { emptyRequest, Kind, newRequestId, readResponse, requestBytes, type SnmpResponse } from "./request.ts";
 import {
-  codeOf,
   decrypt,
   type Engine,
-  emptyCode,
+  emptyHmac,
   encrypt,
-  isSealed,
+  hmacOf,
+  isAuthentic,
   type Keys,
   keysOf,
   type User,
@@ -20,7 +20,7 @@ import {
 
 const VERSION = 3;
 const USER_BASED = 3;
-const LARGEST_BYTES = 65_507;
+const MAX_MESSAGE_BYTES = 65_507;
 const Flag = { Sealed: 1, Encrypted: 2, MayReport: 4 } as const;
 /** Prefix of the error counters, followed by NUMBER.0. */
 const USM_STATS = "1.3.6.1.6.3.15.1.1.";
@@ -31,7 +31,7 @@ const TRIES = 3;
 /** `data` may still be encrypted. */
 interface Message {
   readonly engine: Engine;
-  readonly isSealed: boolean;
+  readonly isAuthenticated: boolean;
   readonly salt: Uint8Array;
   readonly data: Item;
 }
@@ -51,15 +51,15 @@ function messageBytes(
   const flags = Flag.MayReport | (keys === undefined ? 0 : Flag.Sealed) | (salt.length === 0 ? 0 : Flag.Encrypted);
   const head = item(
     Tag.Sequence,
-    ...[numberItem(number), numberItem(LARGEST_BYTES), textItem(Uint8Array.of(flags)), numberItem(USER_BASED)],
+    ...[numberItem(number), numberItem(MAX_MESSAGE_BYTES), textItem(Uint8Array.of(flags)), numberItem(USER_BASED)],
   );
   const withCode = (code: Uint8Array): Uint8Array => {
     const who = [textItem(engine.id), numberItem(engine.boots), numberItem(engine.time), textItem(user)];
     const security = textItem(item(Tag.Sequence, ...who, textItem(code), textItem(salt)));
     return item(Tag.Sequence, numberItem(VERSION), head, security, data);
   };
-  const plain = withCode(emptyCode(keys));
-  return keys === undefined ? plain : withCode(codeOf(keys, plain));
+  const plain = withCode(emptyHmac(keys));
+  return keys === undefined ? plain : withCode(hmacOf(keys, plain));
 }
 
 /** Decodes the response to this message. Undefined if it claims authentication and fails it. */
@@ -71,9 +71,9 @@ function readMessage(bytes: Uint8Array, { number, keys }: Envelope): Message | u
   const [boots, time] = [readNumber(first), readNumber(second)];
   if (!isOurs || data === undefined || id === undefined || boots === undefined || time === undefined) return undefined;
   const claims = ((flags?.content[0] ?? 0) & Flag.Sealed) !== 0;
-  if (claims && (keys === undefined || code === undefined || !isSealed(keys, bytes, code.content))) return undefined;
+  if (claims && (keys === undefined || code === undefined || !isAuthentic(keys, bytes, code.content))) return undefined;
   const engine = { id: id.content.slice(), boots, time };
-  return { engine, isSealed: claims, salt: salt?.content ?? new Uint8Array(), data };
+  return { engine, isAuthenticated: claims, salt: salt?.content ?? new Uint8Array(), data };
 }
 
 /** Builds the scoped PDU. */
@@ -81,42 +81,44 @@ function scoped({ id }: Engine, request: Uint8Array): Uint8Array {
   return item(Tag.Sequence, textItem(id), textItem(""), request);
 }
 
-function readScoped({ tag, content }: Item): Answer | undefined {
+function readScoped({ tag, content }: Item): SnmpResponse | undefined {
   const [, , request] = tag === Tag.Sequence ? (readItems(content) ?? []) : [];
-  return request && readAnswer(request);
+  return request && readResponse(request);
 }
 
 /** The usmStats counter in a report; 0 for any other variable. */
-function counterOf({ variable }: Answer): number {
+function counterOf({ variable }: SnmpResponse): number {
   const oid = variable?.oid ?? "";
   return oid.startsWith(USM_STATS) ? Number(oid.slice(USM_STATS.length).split(".")[0]) : 0;
 }
 
-export function sealedChannel(peer: UdpClient, crypto: HostCrypto, access: Access, user: User): Channel {
+export function usmChannel(peer: UdpClient, crypto: HostCrypto, access: Access, user: User): Channel {
   /** With keys, only a report may be unauthenticated: it carries an error, never a power state. */
   const exchange = async (envelope: Envelope, data: Uint8Array, salt?: Uint8Array): Promise<Message> => {
     const bytes = messageBytes(envelope, data, salt);
     const message = await peer.request({
       encode: () => bytes,
-      decode(answer) {
-        const found = readMessage(answer, envelope);
+      decode(response) {
+        const found = readMessage(response, envelope);
         const isTrusted =
-          found?.isSealed || envelope.keys === undefined || readScoped(found?.data ?? EMPTY)?.kind === Kind.Report;
+          found?.isAuthenticated ||
+          envelope.keys === undefined ||
+          readScoped(found?.data ?? EMPTY)?.kind === Kind.Report;
         return isTrusted ? found : undefined;
       },
       timeoutMs: access.timeoutMs,
     });
-    if (message === undefined) throw silence(access);
+    if (message === undefined) throw timeoutError(access);
     return message;
   };
   const discover = async (): Promise<Engine> => {
-    const number = newNumber();
+    const number = newRequestId();
     const nobody = { number, user: "", engine: { id: new Uint8Array(), boots: 0, time: 0 }, keys: undefined };
     const { engine } = await exchange(nobody, scoped(nobody.engine, emptyRequest(number)));
-    if (engine.id.length === 0) throw silence(access);
+    if (engine.id.length === 0) throw timeoutError(access);
     return engine;
   };
-  const clear = async ({ data, salt, engine }: Message, keys: Keys | undefined): Promise<Answer | undefined> => {
+  const clear = async ({ data, salt, engine }: Message, keys: Keys | undefined): Promise<SnmpResponse | undefined> => {
     if (data.tag === Tag.Sequence) return readScoped(data);
     const bytes = keys && (await decrypt(crypto, keys, engine, { salt, bytes: data.content }));
     return readScoped((bytes && readFirst(bytes)) ?? EMPTY);
@@ -124,24 +126,24 @@ export function sealedChannel(peer: UdpClient, crypto: HostCrypto, access: Acces
   let engine: Engine | undefined;
   let keys: Keys | undefined;
   return {
-    async ask(question) {
+    async request(query) {
       if (engine === undefined) {
         engine = await discover();
         keys = keysOf(user, engine);
       }
       for (let attempt = 1; attempt <= TRIES; attempt += 1) {
-        const number = newNumber();
-        const request = scoped(engine, requestBytes(question, number));
-        const hidden = keys?.privacy && (await encrypt(crypto, keys, engine, request));
-        const data = hidden === undefined ? request : textItem(hidden.bytes);
-        const message = await exchange({ number, user: user.name, engine, keys }, data, hidden?.salt);
-        const answer = await clear(message, keys);
-        if (answer?.kind === Kind.Answer && answer.number === number) return answer;
-        if (answer?.kind !== Kind.Report) continue;
-        if (counterOf(answer) !== NOT_IN_TIME || attempt === TRIES) throw loginFault(access, counterOf(answer));
+        const number = newRequestId();
+        const request = scoped(engine, requestBytes(query, number));
+        const encrypted = keys?.privacy && (await encrypt(crypto, keys, engine, request));
+        const data = encrypted === undefined ? request : textItem(encrypted.bytes);
+        const message = await exchange({ number, user: user.name, engine, keys }, data, encrypted?.salt);
+        const response = await clear(message, keys);
+        if (response?.kind === Kind.Answer && response.number === number) return response;
+        if (response?.kind !== Kind.Report) continue;
+        if (counterOf(response) !== NOT_IN_TIME || attempt === TRIES) throw loginFault(access, counterOf(response));
         engine = { ...engine, boots: message.engine.boots, time: message.engine.time };
       }
-      throw silence(access);
+      throw timeoutError(access);
     },
   };
 }

@@ -18,7 +18,7 @@ export const CIPHERS = ["des", "aes"] as const;
 
 /** A password is repeated to this length, which slows down guessing. */
 const STRETCHED_BYTES = 1_048_576;
-const LEAST_CHARACTERS = 8;
+const MIN_PASSWORD_LENGTH = 8;
 const DES_BLOCK_BYTES = 8;
 const KEY_BYTES = 16;
 
@@ -50,8 +50,11 @@ export function keysOf({ password, hash, privacyPassword, cipher }: User, { id }
   if (password === undefined) return undefined;
   const key = (text: string): Uint8Array => {
     const bytes = new TextEncoder().encode(text);
-    if (bytes.length < LEAST_CHARACTERS)
-      throw new AgentError("arguments", `SNMP version 3 needs passwords of at least ${LEAST_CHARACTERS} characters.`);
+    if (bytes.length < MIN_PASSWORD_LENGTH)
+      throw new AgentError(
+        "arguments",
+        `SNMP version 3 needs passwords of at least ${MIN_PASSWORD_LENGTH} characters.`,
+      );
     const stretched = new Uint8Array(STRETCHED_BYTES);
     stretched.set(bytes);
     for (let filled = bytes.length; filled < STRETCHED_BYTES; filled *= 2) stretched.copyWithin(filled, 0, filled);
@@ -62,20 +65,20 @@ export function keysOf({ password, hash, privacyPassword, cipher }: User, { id }
   return { hash, code, cipher, privacy: privacyPassword === undefined ? undefined : key(privacyPassword) };
 }
 
-export function emptyCode(keys: Keys | undefined): Uint8Array {
+export function emptyHmac(keys: Keys | undefined): Uint8Array {
   return new Uint8Array(keys === undefined ? 0 : CODE_BYTES[keys.hash]);
 }
 
 /** The HMAC of a message whose HMAC field is zeroed. */
-export function codeOf({ hash, code }: Keys, message: Uint8Array): Uint8Array {
+export function hmacOf({ hash, code }: Keys, message: Uint8Array): Uint8Array {
   return createHmac(hash, code).update(message).digest().subarray(0, CODE_BYTES[hash]);
 }
 
-export function isSealed(keys: Keys, message: Uint8Array, found: Uint8Array): boolean {
+export function isAuthentic(keys: Keys, message: Uint8Array, found: Uint8Array): boolean {
   const cleared = message.slice();
   const at = found.byteOffset - message.byteOffset;
   cleared.fill(0, at, at + found.length);
-  const right = codeOf(keys, cleared);
+  const right = hmacOf(keys, cleared);
   return found.length === right.length && timingSafeEqual(found, right);
 }
 

@@ -2,15 +2,15 @@
 
 import {
   type Command,
+  decodeSessionDatagram,
+  encodeSessionDatagram,
   number32,
   Payload,
   plainDatagram,
   readPlain,
-  readSealed,
-  type Seal,
-  sealedDatagram,
+  type SessionKeys,
 } from "../../../plugins/fence/ipmi/packet.ts";
-import { codeOf, SUITES, type Suite } from "../../../plugins/fence/ipmi/suites.ts";
+import { hmacOf, SUITES, type Suite } from "../../../plugins/fence/ipmi/suites.ts";
 import { Outlets } from "./outlets.ts";
 
 /** A BMC has a single outlet. */
@@ -33,7 +33,7 @@ export interface BmcOptions {
 
 const NONCE = new Uint8Array(16).fill(7);
 const GUID = new Uint8Array(16).fill(9);
-const NUMBER = 0x0a0b0c0d;
+const SESSION_ID = 0x0a0b0c0d;
 /** Completion code: not supported in the present state. */
 const NOT_POSSIBLE = 0xd5;
 
@@ -45,10 +45,10 @@ export class FakeBmc {
   isOpen = false;
   readonly #options: BmcOptions;
   #suite: Suite = SUITES["3"];
-  #theirs = new Uint8Array(4);
+  #clientSession = new Uint8Array(4);
   #nonce = new Uint8Array();
-  #who = new Uint8Array();
-  #seal: Seal | undefined;
+  #identity = new Uint8Array();
+  #keys: SessionKeys | undefined;
   #sequence = 0;
   #highest = 0;
 
@@ -70,12 +70,12 @@ export class FakeBmc {
     if (rakp1) return this.#rakp2(rakp1);
     const rakp3 = readPlain(bytes, Payload.Rakp3);
     if (rakp3) return this.#rakp4(rakp3);
-    const request = this.#seal && readSealed(this.#seal, NUMBER, bytes);
-    if (this.#seal === undefined || request === undefined || !this.isOpen) return [];
+    const request = this.#keys && decodeSessionDatagram(this.#keys, SESSION_ID, bytes);
+    if (this.#keys === undefined || request === undefined || !this.isOpen) return [];
     // The specification requires dropping replayed datagrams.
-    if (this.#seal.suite.integrity !== 0 && request.sequence <= this.#highest) return [];
+    if (this.#keys.suite.integrity !== 0 && request.sequence <= this.#highest) return [];
     this.#highest = request.sequence;
-    return this.#answer(this.#seal, request.payload);
+    return this.#answer(this.#keys, request.payload);
   }
 
   /** @deprecated Use `receive`. */
@@ -91,7 +91,7 @@ export class FakeBmc {
 
   #open(request: Uint8Array): readonly Uint8Array[] {
     const [tag = 0] = request;
-    this.#theirs = request.slice(4, 8);
+    this.#clientSession = request.slice(4, 8);
     const [authentication, integrity, confidentiality] = [request[12], request[20], request[28]];
     const has = this.#options.suites ?? ["3", "17"];
     const found = has
@@ -104,61 +104,72 @@ export class FakeBmc {
       );
     if (found === undefined) {
       if (this.#options.isSilent === true) return [];
-      return [plainDatagram(Payload.OpenResponse, Uint8Array.from([tag, 0x11, 0, 0, ...this.#theirs]))];
+      return [plainDatagram(Payload.OpenResponse, Uint8Array.from([tag, 0x11, 0, 0, ...this.#clientSession]))];
     }
     this.#suite = found;
     const records = request.subarray(8);
-    const answer = [tag, 0, 4, 0, ...this.#theirs, ...number32(NUMBER), ...records];
+    const answer = [tag, 0, 4, 0, ...this.#clientSession, ...number32(SESSION_ID), ...records];
     return [plainDatagram(Payload.OpenResponse, Uint8Array.from(answer))];
   }
 
   #rakp2(request: Uint8Array): readonly Uint8Array[] {
     const refused = (status: number) => [
-      plainDatagram(Payload.Rakp2, Uint8Array.from([0, status, 0, 0, ...this.#theirs])),
+      plainDatagram(Payload.Rakp2, Uint8Array.from([0, status, 0, 0, ...this.#clientSession])),
     ];
     const [role = 0, length = 0] = [request[24], request[27]];
     const name = request.slice(28, 28 + length);
     if (new TextDecoder().decode(name) !== "admin") return refused(0x0d);
     if ((role & 0x0f) > (this.#options.privilege ?? 4)) return refused(0x0a);
     this.#nonce = request.slice(8, 24);
-    this.#who = Uint8Array.from([role, length, ...name]);
+    this.#identity = Uint8Array.from([role, length, ...name]);
     const key = this.#keyOf(this.#options.password ?? "secret");
-    const code = codeOf(this.#suite, key, this.#theirs, number32(NUMBER), this.#nonce, NONCE, GUID, this.#who);
-    return [plainDatagram(Payload.Rakp2, Uint8Array.from([0, 0, 0, 0, ...this.#theirs, ...NONCE, ...GUID, ...code]))];
+    const code = hmacOf(
+      this.#suite,
+      key,
+      this.#clientSession,
+      number32(SESSION_ID),
+      this.#nonce,
+      NONCE,
+      GUID,
+      this.#identity,
+    );
+    return [
+      plainDatagram(Payload.Rakp2, Uint8Array.from([0, 0, 0, 0, ...this.#clientSession, ...NONCE, ...GUID, ...code])),
+    ];
   }
 
   #rakp4(request: Uint8Array): readonly Uint8Array[] {
     if (request[1] !== 0) return [];
     const suite = this.#suite;
     const userKey = this.#keyOf(this.#options.password ?? "secret");
-    const proof = codeOf(suite, userKey, NONCE, this.#theirs, this.#who);
+    const proof = hmacOf(suite, userKey, NONCE, this.#clientSession, this.#identity);
     if (!proof.every((byte, at) => request[8 + at] === byte))
-      return [plainDatagram(Payload.Rakp4, Uint8Array.from([0, 0x0f, 0, 0, ...this.#theirs]))];
+      return [plainDatagram(Payload.Rakp4, Uint8Array.from([0, 0x0f, 0, 0, ...this.#clientSession]))];
     const bmcKey = this.#options.bmcKey === undefined ? userKey : this.#keyOf(this.#options.bmcKey);
-    const key = codeOf(suite, bmcKey, this.#nonce, NONCE, this.#who);
-    const constant = (byte: number): Uint8Array => codeOf(suite, key, new Uint8Array(20).fill(byte));
-    this.#seal = { suite, integrityKey: constant(1), cipherKey: constant(2).subarray(0, 16) };
+    const key = hmacOf(suite, bmcKey, this.#nonce, NONCE, this.#identity);
+    const constant = (byte: number): Uint8Array => hmacOf(suite, key, new Uint8Array(20).fill(byte));
+    this.#keys = { suite, integrityKey: constant(1), cipherKey: constant(2).subarray(0, 16) };
     this.isOpen = true;
     this.#highest = 0;
-    const seen = codeOf(suite, key, this.#nonce, number32(NUMBER), GUID).subarray(0, suite.codeBytes);
-    return [plainDatagram(Payload.Rakp4, Uint8Array.from([0, 0, 0, 0, ...this.#theirs, ...seen]))];
+    const seen = hmacOf(suite, key, this.#nonce, number32(SESSION_ID), GUID).subarray(0, suite.codeBytes);
+    return [plainDatagram(Payload.Rakp4, Uint8Array.from([0, 0, 0, 0, ...this.#clientSession, ...seen]))];
   }
 
-  #answer(seal: Seal, message: Uint8Array): readonly Uint8Array[] {
+  #answer(seal: SessionKeys, message: Uint8Array): readonly Uint8Array[] {
     const [netFunction, number, command] = [(message[1] ?? 0) >> 2, message[4] ?? 0, message[5] ?? 0];
-    const answer = this.#carryOut({ function: netFunction, command, data: [...message.subarray(6, -1)] });
+    const answer = this.#execute({ function: netFunction, command, data: [...message.subarray(6, -1)] });
     const to = [0x81, (netFunction + 1) << 2];
     const rest = [0x20, number, command, ...answer];
     const sum = (bytes: readonly number[]) => -bytes.reduce((all, byte) => all + byte, 0) & 0xff;
     const whole = Uint8Array.from([...to, sum(to), ...rest, sum(rest)]);
     this.#sequence += 1;
     const altered = this.#options.alter?.(whole) ?? whole;
-    const theirs = new DataView(this.#theirs.buffer).getUint32(0, true);
-    return [sealedDatagram(seal, theirs, this.#sequence, altered, new Uint8Array(16).fill(this.#sequence))];
+    const theirs = new DataView(this.#clientSession.buffer).getUint32(0, true);
+    return [encodeSessionDatagram(seal, theirs, this.#sequence, altered, new Uint8Array(16).fill(this.#sequence))];
   }
 
   /** Returns the completion code and the data. */
-  #carryOut({ function: netFunction, command, data }: Command): readonly number[] {
+  #execute({ function: netFunction, command, data }: Command): readonly number[] {
     if (netFunction === 0x06 && command === 0x37) return [0, ...GUID];
     if (netFunction === 0x06 && command === 0x3b) return [0, data[0] ?? 0];
     if (netFunction === 0x06 && command === 0x3c) {

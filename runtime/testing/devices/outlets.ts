@@ -50,8 +50,8 @@ export class Outlets {
       return true;
     }
     const { names } = this;
-    const behind = names[(names.indexOf(name) + 1) % names.length] ?? name;
-    this.#powers.set(this.faults.wrongOutlet === true ? behind : name, want);
+    const next = names[(names.indexOf(name) + 1) % names.length] ?? name;
+    this.#powers.set(this.faults.wrongOutlet === true ? next : name, want);
     return true;
   }
 

@@ -14,7 +14,7 @@ import {
 } from "../../../plugins/fence/pdu/ber.ts";
 import { MODELS } from "../../../plugins/fence/pdu/models.ts";
 import { Kind } from "../../../plugins/fence/pdu/request.ts";
-import { codeOf, type Engine, emptyCode, type Keys, keysOf, type User } from "../../../plugins/fence/pdu/security.ts";
+import { type Engine, emptyHmac, hmacOf, type Keys, keysOf, type User } from "../../../plugins/fence/pdu/security.ts";
 import { Outlets } from "./outlets.ts";
 
 const OUTLETS = ["1", "2", "3", "4"];
@@ -88,17 +88,17 @@ export class FakePdu {
     const report = (counter: number, keys?: Keys) => {
       const variable = item(Tag.Sequence, oidItem(`1.3.6.1.6.3.15.1.1.${counter}.0`), numberItem(1));
       const zeros = [numberItem(0), numberItem(0), numberItem(0)];
-      return [this.#wrapped(number, item(Kind.Report, ...zeros, item(Tag.Sequence, variable)), keys)];
+      return [this.#encode(number, item(Kind.Report, ...zeros, item(Tag.Sequence, variable)), keys)];
     };
     if (id?.content.length === 0) return report(4);
     if (new TextDecoder().decode(name?.content) !== this.#user?.name) return report(3);
     if (((flags?.content[0] ?? 0) & 1) === 0) return report(1);
     if (this.#options.hasStarted === true && this.#boots === 7) this.#boots = 8;
     if (readNumber(boots) !== this.#boots) return report(2, this.#keys);
-    return [this.#wrapped(number, this.#answer(request), this.#keys)];
+    return [this.#encode(number, this.#answer(request), this.#keys)];
   }
 
-  #wrapped(number: Item | undefined, answer: Uint8Array, keys: Keys | undefined): Uint8Array {
+  #encode(number: Item | undefined, answer: Uint8Array, keys: Keys | undefined): Uint8Array {
     const flags = textItem(Uint8Array.of(keys === undefined ? 0 : 1));
     const head = item(Tag.Sequence, numberItem(readNumber(number) ?? 0), numberItem(1_500), flags, numberItem(3));
     const { id, boots, time } = this.#engine;
@@ -108,21 +108,21 @@ export class FakePdu {
       const security = textItem(item(Tag.Sequence, ...who, textItem(code), textItem("")));
       return item(Tag.Sequence, numberItem(3), head, security, data);
     };
-    const plain = withCode(emptyCode(keys));
-    return keys === undefined ? plain : withCode(codeOf(keys, plain));
+    const plain = withCode(emptyHmac(keys));
+    return keys === undefined ? plain : withCode(hmacOf(keys, plain));
   }
 
   #answer({ tag, content }: Item): Uint8Array {
     const [number, , , list] = readItems(content) ?? [];
     const [pair] = readItems(list?.content ?? content) ?? [];
     const [name, value] = readItems(pair?.content ?? content) ?? [];
-    const asked = (name && readOid(name)) ?? "";
+    const requested = (name && readOid(name)) ?? "";
     const all = this.#variables();
-    const oid = tag === Kind.Next ? Object.keys(all).find((one) => isBehind(one, asked)) : asked;
-    const isDone = tag !== Kind.Set || this.#set(asked, readNumber(value));
+    const oid = tag === Kind.Next ? Object.keys(all).find((one) => isAfter(one, requested)) : requested;
+    const isDone = tag !== Kind.Set || this.#set(requested, readNumber(value));
     const found = tag === Kind.Set ? numberItem(readNumber(value) ?? 0) : all[oid ?? ""];
     const error = isDone && found !== undefined ? 0 : 2;
-    const variable = item(Tag.Sequence, oidItem(oid ?? asked), found ?? item(Tag.Null));
+    const variable = item(Tag.Sequence, oidItem(oid ?? requested), found ?? item(Tag.Null));
     const answer = [
       numberItem(readNumber(number) ?? 0),
       numberItem(error),
@@ -142,12 +142,12 @@ export class FakePdu {
   /** Sorted by OID. */
   #variables(): Readonly<Record<string, Uint8Array>> {
     const { state, names } = this.#model;
-    const said = OUTLETS.map((name) => this.outlets.reportedPower(name) ?? "on");
-    const rows = said.map((power, at) => [`${state.column}.${at + 1}`, numberItem(state[power])] as const);
-    const called = said.map(
+    const powers = OUTLETS.map((name) => this.outlets.reportedPower(name) ?? "on");
+    const rows = powers.map((power, at) => [`${state.column}.${at + 1}`, numberItem(state[power])] as const);
+    const nameRows = powers.map(
       (_, at) => [`${names}.${at + 1}`, textItem(this.#options.names?.[at] ?? `outlet${at + 1}`)] as const,
     );
-    return Object.fromEntries([...rows, ...called].sort(([one], [other]) => (isBehind(one, other) ? 1 : -1)));
+    return Object.fromEntries([...rows, ...nameRows].sort(([one], [other]) => (isAfter(one, other) ? 1 : -1)));
   }
 
   #set(oid: string, value: number | undefined): boolean {
@@ -161,7 +161,7 @@ export class FakePdu {
   }
 }
 
-function isBehind(one: string, other: string): boolean {
+function isAfter(one: string, other: string): boolean {
   const [left, right] = [one.split(".").map(Number), other.split(".").map(Number)];
   for (const [at, value] of left.entries()) {
     const against = right[at];

@@ -36,7 +36,7 @@ export class FakeRedfish {
   urls(origin: string): Record<string, ScriptedFetch> {
     const { alter = (answer: Partial<FetchResult>) => answer } = this.#options;
     const sessions = `${ROOT}/SessionService/Sessions`;
-    const answers: Record<string, ScriptedFetch> = {
+    const responses: Record<string, ScriptedFetch> = {
       [sessions]: (options) => this.#open(options),
       [`${sessions}/1`]: () => {
         this.openSessions -= 1;
@@ -49,19 +49,21 @@ export class FakeRedfish {
       const target = `${ROOT}/Systems/${id}/Actions/ComputerSystem.Reset`;
       const values = this.#options.resets ?? ["On", "ForceOff", "GracefulShutdown"];
       const action = { target, "ResetType@Redfish.AllowableValues": values };
-      answers[`${ROOT}/Systems/${id}`] = () =>
+      responses[`${ROOT}/Systems/${id}`] = () =>
         json({
           UUID: "4c4c4544-0051-3010-8052-b4c04f4e3132",
           PowerState: this.says.get(id) ?? (this.outlets.reportedPower(id) === "off" ? "Off" : "On"),
           Actions: { "#ComputerSystem.Reset": action },
         });
-      answers[target] = ({ body = "" }) => this.#reset(id, body);
+      responses[target] = ({ body = "" }) => this.#reset(id, body);
     }
     return Object.fromEntries(
-      Object.entries(answers).map(([path, answer]) => [
+      Object.entries(responses).map(([path, answer]) => [
         `${origin}${path}`,
         (options) =>
-          this.#received(() => alter(path === sessions || this.#isKnown(options) ? answer(options) : { status: 401 })),
+          this.#received(() =>
+            alter(path === sessions || this.#isAuthenticated(options) ? answer(options) : { status: 401 }),
+          ),
       ]),
     );
   }
@@ -71,7 +73,7 @@ export class FakeRedfish {
     return answer();
   }
 
-  #isKnown({ headers = {} }: FetchOptions): boolean {
+  #isAuthenticated({ headers = {} }: FetchOptions): boolean {
     return (
       headers["x-auth-token"] === TOKEN || (this.#options.wantsSession !== true && headers["authorization"] === BASIC)
     );

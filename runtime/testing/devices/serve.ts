@@ -36,7 +36,7 @@ export interface ServedDevice {
 }
 
 /** Applies the device's current `delayMs`. */
-function later({ outlets }: Pick<HttpDevice, "outlets">, answer: () => void): void {
+function afterDelay({ outlets }: Pick<HttpDevice, "outlets">, answer: () => void): void {
   const delayMs = outlets?.faults.delayMs ?? 0;
   if (delayMs > 0) setTimeout(answer, delayMs).unref();
   else answer();
@@ -51,9 +51,9 @@ function respond(device: SocketDevice | ByteDevice, bytes: Uint8Array): readonly
 export async function serveUdp(device: SocketDevice | ByteDevice): Promise<ServedDevice> {
   const socket = createSocket("udp4");
   socket.on("message", (bytes, from) => {
-    const answers = respond(device, Uint8Array.from(bytes));
-    later(device, () => {
-      for (const answer of answers) socket.send(answer, from.port, from.address);
+    const responses = respond(device, Uint8Array.from(bytes));
+    afterDelay(device, () => {
+      for (const answer of responses) socket.send(answer, from.port, from.address);
     });
   });
   socket.bind(0, LOOPBACK);
@@ -71,9 +71,9 @@ export async function serveTcp(device: SocketDevice | ByteDevice): Promise<Serve
   const server = createServer((socket) => {
     sockets.add(socket.on("close", () => sockets.delete(socket)).on("error", () => socket.destroy()));
     socket.on("data", (bytes) => {
-      const answers = respond(device, Uint8Array.from(bytes));
-      later(device, () => {
-        for (const answer of answers) socket.write(answer);
+      const responses = respond(device, Uint8Array.from(bytes));
+      afterDelay(device, () => {
+        for (const answer of responses) socket.write(answer);
       });
     });
   });
@@ -84,13 +84,13 @@ export async function serveTcp(device: SocketDevice | ByteDevice): Promise<Serve
 
 /** Serves a device over HTTP. */
 export async function serveHttp(device: HttpDevice): Promise<ServedDevice> {
-  const answers = device.urls("");
+  const responses = device.urls("");
   const server = createHttpServer(async (request, response) => {
     const { method = "GET", url = "" } = request;
     const body = await textOf(request);
     const headers = Object.entries(request.headers).map(([name, value]) => [name, String(value)] as const);
-    later(device, () => {
-      const scripted = answers[url];
+    afterDelay(device, () => {
+      const scripted = responses[url];
       if (scripted === undefined) {
         response.writeHead(404).end();
         return;

@@ -5,7 +5,7 @@ import { EventEmitter } from "node:events";
 import { Readable, Writable } from "node:stream";
 import type { ByteReader, Log } from "../../mod.ts";
 import { unsupported } from "../errors.ts";
-import { type Ending, isClosedInput, type Job } from "./launch.ts";
+import { isClosedInput, type Job, type JobStatus } from "./launch.ts";
 
 export interface ChildOptions {
   /** Node's option of that name. `inherit` writes output to the log. */
@@ -176,7 +176,7 @@ export class Child extends EventEmitter {
     else this.#emit("error", translated);
   }
 
-  #exit({ code, signal, program }: Ending): void {
+  #exit({ code, signal, program }: JobStatus): void {
     this.#exited = true;
     this.program = program;
     this.exitCode = signal === undefined ? code : null;

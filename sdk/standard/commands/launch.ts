@@ -16,7 +16,7 @@ export type Plan =
   | { readonly script: string; readonly needsShell: string };
 
 /** `program`: the pipeline member that determined the status. */
-export interface Ending extends ExitStatus {
+export interface JobStatus extends ExitStatus {
   readonly program: string;
 }
 
@@ -26,7 +26,7 @@ export interface Job {
   readonly stdout: ByteReader;
   /** One for each program. */
   readonly stderr: readonly ByteReader[];
-  wait(): Promise<Ending>;
+  wait(): Promise<JobStatus>;
   kill(signal?: string): Promise<void>;
 }
 

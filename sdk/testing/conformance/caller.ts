@@ -2,42 +2,42 @@
 
 import { readFileSync } from "node:fs";
 import type { DollarContext } from "../../standard/zx/command.ts";
-import { spellDeed } from "./capability-call.ts";
-import { Broken, type Work } from "./finding.ts";
-import { turn, type Watch, WatchedCall } from "./recorded-context.ts";
+import { formatCall } from "./capability-call.ts";
+import { type PluginFunction, Violation } from "./finding.ts";
+import { CallRecorder, nextTurn, type RecorderOptions } from "./recorded-context.ts";
 import { CALL_RULES } from "./rules.ts";
-import { placeOfTrace, placeOfWork, spellPlace } from "./source-location.ts";
-import { stillHere, threadClock, unwatch, watch } from "./watchdog.ts";
+import { formatLocation, locationOfFunction, locationOfTrace } from "./source-location.ts";
+import { armWatchdog, disarmWatchdog, feedWatchdog, threadClock } from "./watchdog.ts";
 
 /** Blocking the event loop for this long stalls all instances in the plugin's process. */
 const BLOCKED_MS = 200;
 /** Idle turns of the event loop, then pauses in real time, after which a call counts as hung. */
 const QUIET_TURNS = 20;
 const PAUSE_MS = 5;
-const PATIENT_PAUSES = 100;
+const MAX_IDLE_PAUSES = 100;
 
 export type Outcome =
   | { readonly answer: unknown; readonly error?: undefined }
   | { readonly error: unknown; readonly answer?: undefined };
 
-export interface Ended {
-  readonly call: WatchedCall;
+export interface CallResult {
+  readonly call: CallRecorder;
   readonly outcome: Outcome;
 }
 
-const places = new WeakMap<Work, string>();
+const places = new WeakMap<PluginFunction, string>();
 
 /** Cached, because the inspector lookup is slow. */
-function spelledPlaceOf(work: Work): string {
+function describeLocation(work: PluginFunction): string {
   const known = places.get(work);
   if (known !== undefined) return known;
-  const place = placeOfWork(work);
-  const spelled = place === undefined ? "" : `\n  at:   ${spellPlace(place)}`;
+  const place = locationOfFunction(work);
+  const spelled = place === undefined ? "" : `\n  at:   ${formatLocation(place)}`;
   places.set(work, spelled);
   return spelled;
 }
 
-function usedMs(): number {
+function processCpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1_000;
 }
@@ -45,47 +45,47 @@ function usedMs(): number {
 const CLOCK = threadClock();
 
 /** CPU time of this thread; undefined if the system does not report it. */
-function ownMs(): number | undefined {
+function threadCpuMs(): number | undefined {
   return CLOCK === undefined ? undefined : Number(readFileSync(CLOCK, "utf8").split(" ")[0]) / 1_000_000;
 }
 
 /** Measures how long the event loop was blocked. */
-class Blocking {
-  readonly #beganMs = ownMs();
+class BlockingMeter {
+  readonly #beganMs = threadCpuMs();
   #wallMs = performance.now();
-  #usedMs = usedMs();
+  #usedMs = processCpuMs();
   #longestMs = 0;
 
   /** Capped by this thread's CPU time: other threads may have used some of the process's. */
   get longestMs(): number {
     if (this.#longestMs <= BLOCKED_MS) return this.#longestMs;
-    const nowMs = ownMs();
+    const nowMs = threadCpuMs();
     if (nowMs === undefined || this.#beganMs === undefined) return this.#longestMs;
     return Math.min(this.#longestMs, nowMs - this.#beganMs);
   }
 
-  look(): void {
-    const [wallMs, used] = [performance.now(), usedMs()];
+  sample(): void {
+    const [wallMs, used] = [performance.now(), processCpuMs()];
     // On a busy machine, wall time alone would blame an idle plugin.
     this.#longestMs = Math.max(this.#longestMs, Math.min(wallMs - this.#wallMs, used - this.#usedMs));
     this.#wallMs = wallMs;
     this.#usedMs = used;
-    stillHere();
+    feedWatchdog();
   }
 }
 
 /** Calls `work` with an intercepted context. Throws Violation if it breaks a rule of CALL_RULES. `name`: the function's name in findings. */
 export async function callPlugin<Context extends DollarContext>(
   name: string,
-  work: Work,
+  work: PluginFunction,
   world: Context,
-  how: Watch,
+  options: RecorderOptions,
   invoke: (context: Context) => unknown,
-): Promise<Ended> {
-  const call = new WatchedCall(how);
+): Promise<CallResult> {
+  const call = new CallRecorder(options);
   const { law, why } = CALL_RULES["lets-others-run"];
-  watch(`lets-others-run: ${law}\n  seen: \`${name}\` never lets go${spelledPlaceOf(work)}\n  why:  ${why}`);
-  const blocking = new Blocking();
+  armWatchdog(`lets-others-run: ${law}\n  seen: \`${name}\` never lets go${describeLocation(work)}\n  why:  ${why}`);
+  const blocking = new BlockingMeter();
   let outcome: Outcome | undefined;
   const end = (ending: Outcome): void => {
     outcome ??= ending;
@@ -97,26 +97,26 @@ export async function callPlugin<Context extends DollarContext>(
     (error: unknown) => end({ error }),
   );
   try {
-    await untilEnded(name, work, call, blocking, () => outcome !== undefined || (how.isTimed && call.timedOut));
+    await untilEnded(name, work, call, blocking, () => outcome !== undefined || (options.isTimed && call.timedOut));
     // The timeout is the finding, whatever the call does afterwards.
-    if (how.isTimed && call.timedOut) end({ error: call.signal.reason });
+    if (options.isTimed && call.timedOut) end({ error: call.signal.reason });
   } finally {
     call.clock.close();
-    unwatch();
+    disarmWatchdog();
   }
   // Lets unawaited work surface.
-  await turn();
-  await turn();
-  const last = call.deeds.at(-1);
+  await nextTurn();
+  await nextTurn();
+  const last = call.requests.at(-1);
   if (blocking.longestMs > BLOCKED_MS) {
-    const after = last === undefined ? "" : `, after \`${spellDeed(last)}\``;
-    throw new Broken(
+    const after = last === undefined ? "" : `, after \`${formatCall(last)}\``;
+    throw new Violation(
       "lets-others-run",
       `\`${name}\` computed for ${Math.round(blocking.longestMs)} ms in one piece${after}`,
       { work },
     );
   }
-  const [broken] = call.broken.filter(() => how.isTrial !== true);
+  const [broken] = call.violations.filter(() => options.isTrial !== true);
   if (broken !== undefined) throw broken;
   if (outcome === undefined) throw new Error("a call that has ended has an outcome");
   return { call, outcome };
@@ -124,26 +124,26 @@ export async function callPlugin<Context extends DollarContext>(
 
 async function untilEnded(
   name: string,
-  work: Work,
-  call: WatchedCall,
-  blocking: Blocking,
-  ended: () => boolean,
+  work: PluginFunction,
+  call: CallRecorder,
+  blocking: BlockingMeter,
+  hasEnded: () => boolean,
 ): Promise<void> {
   let seen = 0;
   let quiet = 0;
-  while (!ended()) {
-    await (quiet < QUIET_TURNS ? turn() : pause());
-    blocking.look();
-    quiet = call.progress === seen && !call.deaf ? quiet + 1 : 0;
+  while (!hasEnded()) {
+    await (quiet < QUIET_TURNS ? nextTurn() : pause());
+    blocking.sample();
+    quiet = call.progress === seen && !call.ignoresSignal ? quiet + 1 : 0;
     seen = call.progress;
-    if (quiet >= QUIET_TURNS && !ended() && (await jump(call, (quiet - QUIET_TURNS) * PAUSE_MS))) quiet = 0;
-    if (quiet < QUIET_TURNS + PATIENT_PAUSES && !call.deaf) continue;
-    const last = call.deeds.at(-1);
+    if (quiet >= QUIET_TURNS && !hasEnded() && (await advanceClock(call, (quiet - QUIET_TURNS) * PAUSE_MS))) quiet = 0;
+    if (quiet < QUIET_TURNS + MAX_IDLE_PAUSES && !call.ignoresSignal) continue;
+    const last = call.requests.at(-1);
     if (call.signal.aborted) {
       const seen = `\`${name}\` did not end when \`ctx.signal\` fired`;
       const where =
-        last !== undefined && placeOfTrace(last.trace) !== undefined ? { trace: last.trace, work } : { work };
-      throw new Broken("obeys-the-signal", seen, where);
+        last !== undefined && locationOfTrace(last.trace) !== undefined ? { trace: last.trace, work } : { work };
+      throw new Violation("obeys-the-signal", seen, where);
     }
     // The call hangs. In a cluster, it would time out now.
     call.abort("The deadline has passed.");
@@ -152,9 +152,9 @@ async function untilEnded(
 }
 
 /** Advances the clock of a call that has been idle for `idleMs` of real time. Returns whether that woke it. */
-async function jump(call: WatchedCall, idleMs: number): Promise<boolean> {
-  const patienceMs = call.clock.patienceMs();
-  if (call.timedOut || patienceMs === undefined || idleMs + 1 < patienceMs) return false;
+async function advanceClock(call: CallRecorder, idleMs: number): Promise<boolean> {
+  const requiredIdleMs = call.clock.requiredIdleMs();
+  if (call.timedOut || requiredIdleMs === undefined || idleMs + 1 < requiredIdleMs) return false;
   if (await call.clock.advance()) return true;
   call.timedOut = true;
   call.abort("The deadline has passed.");

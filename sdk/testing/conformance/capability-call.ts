@@ -11,7 +11,7 @@ export interface Reply {
   readonly stderr?: string;
 }
 
-export interface Deed {
+export interface CapabilityCall {
   /** Such as `run` or `fs.writeText`. */
   readonly name: string;
   readonly args: readonly unknown[];
@@ -36,60 +36,61 @@ const CHANNELS: Readonly<Record<string, Channel>> = {
   "unix.connect": "connection",
 };
 
-export function channelOf({ name }: Deed): Channel | undefined {
+export function channelOf({ name }: CapabilityCall): Channel | undefined {
   return CHANNELS[name];
 }
 
 /** Commands and HTTP requests have exactly one reply, with a code. */
-export function isQuestion(deed: Deed): boolean {
-  return channelOf(deed) === "command" || channelOf(deed) === "http";
+export function hasReplyCode(request: CapabilityCall): boolean {
+  return channelOf(request) === "command" || channelOf(request) === "http";
 }
 
 /** Reads a member of the options, which are the last argument of every capability. */
-export function optionOf({ args }: Deed, name: string): unknown {
+export function optionOf({ args }: CapabilityCall, name: string): unknown {
   const options = args.findLast((arg) => typeof arg === "object" && arg !== null && !Array.isArray(arg));
   return Reflect.get(Object(options), name);
 }
 
 /** The program and its arguments; a shell script is split at whitespace. Empty if the call starts no program. */
-export function wordsOf(deed: Deed): string[] {
-  const [first, second] = deed.args;
-  if (deed.name === "shell") return String(first).trim().split(/\s+/);
-  if (channelOf(deed) !== "command" && deed.name !== "daemon.start") return [];
+export function argvOf(request: CapabilityCall): string[] {
+  const [first, second] = request.args;
+  if (request.name === "shell") return String(first).trim().split(/\s+/);
+  if (channelOf(request) !== "command" && request.name !== "daemon.start") return [];
   return [String(first), ...(Array.isArray(second) ? second.map(String) : [])];
 }
 
-export function programOf(deed: Deed): string {
-  return wordsOf(deed)[0]?.split("/").at(-1) ?? "";
+export function programOf(request: CapabilityCall): string {
+  return argvOf(request)[0]?.split("/").at(-1) ?? "";
 }
 
-export function methodOf(deed: Deed): string {
-  return String(optionOf(deed, "method") ?? "GET").toUpperCase();
+export function methodOf(request: CapabilityCall): string {
+  return String(optionOf(request, "method") ?? "GET").toUpperCase();
 }
 
 /** `HOST:PORT`, or the path of a Unix socket. Undefined if the call opens no connection. */
-export function serverOf(deed: Deed): string | undefined {
-  const first = String(deed.args[0]);
-  if (deed.name === "unix.connect") return first;
-  if (deed.name === "tcp.connect") return `${optionOf(deed, "host")}:${optionOf(deed, "port")}`;
-  if (channelOf(deed) !== "http" || !URL.canParse(first)) return undefined;
+export function serverOf(request: CapabilityCall): string | undefined {
+  const first = String(request.args[0]);
+  if (request.name === "unix.connect") return first;
+  if (request.name === "tcp.connect") return `${optionOf(request, "host")}:${optionOf(request, "port")}`;
+  if (channelOf(request) !== "http" || !URL.canParse(first)) return undefined;
   const { hostname, port, protocol } = new URL(first);
-  return String(optionOf(deed, "socketPath") ?? `${hostname}:${port || (protocol === "https:" ? 443 : 80)}`);
+  return String(optionOf(request, "socketPath") ?? `${hostname}:${port || (protocol === "https:" ? 443 : 80)}`);
 }
 
 /** Serializes the request, for comparison. */
-export function requestOf(deed: Deed): string {
-  const given = optionOf(deed, "body") ?? optionOf(deed, "input");
+export function serializeRequest(request: CapabilityCall): string {
+  const given = optionOf(request, "body") ?? optionOf(request, "input");
   const body = given instanceof Uint8Array ? new TextDecoder().decode(given) : typeof given === "string" ? given : "";
-  const payload = `${body}${deed.sent ?? ""}`;
-  const words = wordsOf(deed);
-  if (words.length > 0) return [...words, JSON.stringify(optionOf(deed, "env")) ?? "", payload].join(" ").trim();
-  if (channelOf(deed) === "http") return `${methodOf(deed)} ${deed.args[0]} ${payload}`.trim();
-  return `${deed.name} ${JSON.stringify(deed.args)} ${payload}`.trim();
+  const payload = `${body}${request.sent ?? ""}`;
+  const words = argvOf(request);
+  if (words.length > 0) return [...words, JSON.stringify(optionOf(request, "env")) ?? "", payload].join(" ").trim();
+  if (channelOf(request) === "http") return `${methodOf(request)} ${request.args[0]} ${payload}`.trim();
+  return `${request.name} ${JSON.stringify(request.args)} ${payload}`.trim();
 }
 
-export function spellDeed(deed: Deed): string {
-  const words = wordsOf(deed);
-  const subject = words.length > 0 ? words.join(" ") : deed.name === "tcp.connect" ? serverOf(deed) : deed.args[0];
-  return typeof subject === "string" ? `${deed.name}("${subject}")` : `${deed.name}()`;
+export function formatCall(request: CapabilityCall): string {
+  const words = argvOf(request);
+  const subject =
+    words.length > 0 ? words.join(" ") : request.name === "tcp.connect" ? serverOf(request) : request.args[0];
+  return typeof subject === "string" ? `${request.name}("${subject}")` : `${request.name}()`;
 }

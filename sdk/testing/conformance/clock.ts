@@ -44,7 +44,7 @@ function shift(owner: { now(): number }): () => void {
 
 /** This share of a timer passes in real time: it may be the timeout of a computation that the kit cannot see. */
 const REAL_SHARE = 0.01;
-const LONGEST_REAL_WAIT_MS = 250;
+const MAX_REAL_WAIT_MS = 250;
 
 export class CallClock {
   elapsedMs = 0;
@@ -101,12 +101,12 @@ export class CallClock {
   }
 
   /** Real time for which the call must be idle before the clock may jump. Undefined if it has no timer. */
-  patienceMs(): number | undefined {
+  requiredIdleMs(): number | undefined {
     const next = this.#next();
     if (next === undefined) return undefined;
-    if (this.#usesThreadPool) return LONGEST_REAL_WAIT_MS;
+    if (this.#usesThreadPool) return MAX_REAL_WAIT_MS;
     if (typeof next.fires === "function") return 0;
-    return Math.min((next.dueMs - this.elapsedMs) * REAL_SHARE, LONGEST_REAL_WAIT_MS);
+    return Math.min((next.dueMs - this.elapsedMs) * REAL_SHARE, MAX_REAL_WAIT_MS);
   }
 
   /** Jumps to the next timer and fires it. False if the limit comes first. */

@@ -2,8 +2,8 @@
 
 import { readAgentTraits } from "../../agent-traits.ts";
 import { API_VERSION, type Plugin } from "../../plugin.ts";
-import { Broken, type Work } from "./finding.ts";
-import { type AnySpec, saidBy } from "./harness.ts";
+import { type PluginFunction, Violation } from "./finding.ts";
+import { type AnySpec, messageOf } from "./harness.ts";
 
 const NAME = /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
 const DURATION = /^\d+(\.\d+)?\s*(ms|s|sec|m|min|h)?$/;
@@ -28,10 +28,10 @@ function agentProblems(spec: AnySpec): string[] {
   const memberAt = (path: string): unknown =>
     path.split(".").reduce<unknown>((owner, name) => Reflect.get(Object(owner), name), spec);
   try {
-    readAgentTraits({ ...spec }, spec.parameters, (path) => isWork(memberAt(path)));
+    readAgentTraits({ ...spec }, spec.parameters, (path) => isFunction(memberAt(path)));
     return [];
   } catch (error) {
-    return [saidBy(error)];
+    return [messageOf(error)];
   }
 }
 
@@ -45,7 +45,7 @@ function problemsOf(
   const timeouts: unknown = Reflect.get(spec, "timeouts") ?? {};
   const known = [...Object.keys(spec.parameters.properties), ...BUILT_IN];
   const lines = Object.values(spec.permissions ?? {}).flatMap((patterns) => (Array.isArray(patterns) ? patterns : []));
-  const strangers = lines.flatMap((line) =>
+  const placeholders = lines.flatMap((line) =>
     [...String(line).matchAll(/\{([A-Za-z][\w-]*)\}/g)].map(([, name = ""]) => name),
   );
   return [
@@ -66,7 +66,7 @@ function problemsOf(
     ),
     ...(kind === "fence-device" ? deviceProblems(spec) : []),
     ...(kind === "resource-agent" ? agentProblems(spec) : []),
-    ...strangers
+    ...placeholders
       .filter((name) => !known.includes(name))
       .map((name) => `\`permissions\` has {${name}}, which is no parameter`),
   ];
@@ -76,11 +76,11 @@ function problemsOf(
 export function checkDefinition(
   plugin: Plugin<string, AnySpec>,
   kind: string,
-  functions: Readonly<Record<string, Work | undefined>>,
+  functions: Readonly<Record<string, PluginFunction | undefined>>,
 ): void {
   const [problem] = problemsOf(plugin, kind, functions);
   const work = Object.values(functions).find((one) => typeof one === "function");
-  if (problem !== undefined) throw new Broken("is-well-defined", problem, work === undefined ? {} : { work });
+  if (problem !== undefined) throw new Violation("is-well-defined", problem, work === undefined ? {} : { work });
 }
 
 /** Throws Violation if only one of `promote` and `demote` exists. */
@@ -89,11 +89,11 @@ export function checkPromotion(promotion: unknown): void {
   for (const name of ["promote", "demote"]) {
     if (typeof Reflect.get(promotion, name) === "function") continue;
     const other: unknown = Reflect.get(promotion, name === "promote" ? "demote" : "promote");
-    const where = isWork(other) ? { work: other } : {};
-    throw new Broken("promotion-is-whole", `\`promotion\` has no \`${name}\``, where);
+    const where = isFunction(other) ? { work: other } : {};
+    throw new Violation("promotion-is-whole", `\`promotion\` has no \`${name}\``, where);
   }
 }
 
-function isWork(value: unknown): value is Work {
+function isFunction(value: unknown): value is PluginFunction {
   return typeof value === "function";
 }

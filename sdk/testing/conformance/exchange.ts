@@ -4,7 +4,7 @@
 import type { FetchResult, RunResult } from "../../context.ts";
 import { AgentError } from "../../errors.ts";
 import type { ByteReader, ExitStatus, HttpResponse, Subprocess } from "../../streams.ts";
-import { channelOf, type Deed, isQuestion, optionOf, type Reply, wordsOf } from "./capability-call.ts";
+import { argvOf, type CapabilityCall, channelOf, hasReplyCode, optionOf, type Reply } from "./capability-call.ts";
 
 /** A fault in a reply. */
 export type Tampering =
@@ -16,7 +16,7 @@ export type Tampering =
   | "hang";
 
 export interface Exchange {
-  readonly deed: Deed;
+  readonly call: CapabilityCall;
   readonly tampering: Tampering | undefined;
   readonly send: (args: readonly unknown[]) => Promise<unknown>;
   /** Waits in virtual time, possibly forever. */
@@ -51,9 +51,9 @@ function substitute({ tampering }: Exchange): Reply | undefined {
 }
 
 /** Records the reply as the plugin receives it. */
-function deliver({ deed, tampering }: Exchange, reply: Reply): Reply {
-  deed.reply = typeof tampering === "object" && "rewrite" in tampering ? tampering.rewrite(reply) : reply;
-  return deed.reply;
+function deliver({ call, tampering }: Exchange, reply: Reply): Reply {
+  call.reply = typeof tampering === "object" && "rewrite" in tampering ? tampering.rewrite(reply) : reply;
+  return call.reply;
 }
 
 /** Preserves binary data unless its text was rewritten. */
@@ -80,21 +80,21 @@ function readerOf(content: () => Promise<Uint8Array>): ByteReader {
   };
 }
 
-function commandTimeoutMs(deed: Deed): number {
-  const words = wordsOf(deed);
+function commandTimeoutMs(call: CapabilityCall): number {
+  const words = argvOf(call);
   const [, seconds] = SECONDS.exec(words.join(" ")) ?? [];
   if (seconds !== undefined) return Number(seconds) * 1_000;
-  const hasTimeout = [...words, ...Object.keys(Object(optionOf(deed, "env")))].some((word) => TIMEOUT_WORD.test(word));
+  const hasTimeout = [...words, ...Object.keys(Object(optionOf(call, "env")))].some((word) => TIMEOUT_WORD.test(word));
   return hasTimeout ? COMMAND_TIMEOUT_MS : Number.POSITIVE_INFINITY;
 }
 
-async function hungCommand({ deed, wait }: Exchange): Promise<Reply> {
-  await wait(commandTimeoutMs(deed));
+async function hungCommand({ call, wait }: Exchange): Promise<Reply> {
+  await wait(commandTimeoutMs(call));
   return TIMED_OUT;
 }
 
 async function run(exchange: Exchange): Promise<RunResult> {
-  const [program, args = [], options] = exchange.deed.args;
+  const [program, args = [], options] = exchange.call.args;
   let reply = exchange.tampering === "hang" ? await hungCommand(exchange) : substitute(exchange);
   if (reply === undefined) {
     const result = await exchange.send([program, args, { ...Object(options), allowFailure: true }]);
@@ -102,7 +102,7 @@ async function run(exchange: Exchange): Promise<RunResult> {
     reply = { code: result.code, text: result.stdout, stderr: result.stderr };
   }
   const { code, text, stderr = "" } = deliver(exchange, reply);
-  if (code !== 0 && optionOf(exchange.deed, "allowFailure") !== true)
+  if (code !== 0 && optionOf(exchange.call, "allowFailure") !== true)
     throw new AgentError("generic", `${program} failed with exit code ${code}: ${stderr}`);
   return { code, stdout: text, stderr };
 }
@@ -124,9 +124,9 @@ async function completionOf(real: Subprocess): Promise<Completion> {
 
 /** A scripted program produces all its output at once, so buffering loses nothing. */
 async function spawn(exchange: Exchange): Promise<Subprocess> {
-  const { deed, tampering } = exchange;
+  const { call, tampering } = exchange;
   const reply = substitute(exchange);
-  const sent = reply === undefined && tampering !== "hang" ? await exchange.send(deed.args) : undefined;
+  const sent = reply === undefined && tampering !== "hang" ? await exchange.send(call.args) : undefined;
   const real = isSubprocess(sent) ? sent : undefined;
   let kill = (_signal: string): void => undefined;
   const killed = new Promise<Completion>((resolve) => {
@@ -146,7 +146,7 @@ async function spawn(exchange: Exchange): Promise<Subprocess> {
     pid: real?.pid ?? 0,
     stdin: {
       async write(bytes) {
-        deed.sent = `${deed.sent ?? ""}${decode(bytes)}`;
+        call.sent = `${call.sent ?? ""}${decode(bytes)}`;
         await real?.stdin.write(bytes);
       },
       end: async () => await real?.stdin.end(),
@@ -165,38 +165,38 @@ async function spawn(exchange: Exchange): Promise<Subprocess> {
 }
 
 /** Rejects at the request's own timeout, or when its signal fires. */
-async function hungRequest({ deed, wait }: Exchange): Promise<never> {
-  const [timeoutMs, signal] = [optionOf(deed, "timeoutMs"), optionOf(deed, "signal")];
+async function hungRequest({ call, wait }: Exchange): Promise<never> {
+  const [timeoutMs, signal] = [optionOf(call, "timeoutMs"), optionOf(call, "signal")];
   const aborted = new Promise<never>((_, reject) => {
     if (!(signal instanceof AbortSignal)) return;
     if (signal.aborted) reject(signal.reason);
     signal.addEventListener("abort", () => reject(signal.reason), { once: true });
   });
   await Promise.race([aborted, wait(typeof timeoutMs === "number" ? timeoutMs : Number.POSITIVE_INFINITY)]);
-  throw new AgentError("generic", `${deed.args[0]} did not answer in time.`, { systemCode: "ETIMEDOUT" });
+  throw new AgentError("generic", `${call.args[0]} did not answer in time.`, { systemCode: "ETIMEDOUT" });
 }
 
 async function fetchText(exchange: Exchange): Promise<FetchResult> {
   if (exchange.tampering === "hang") await hungRequest(exchange);
-  const sent = substitute(exchange) === undefined ? await exchange.send(exchange.deed.args) : undefined;
+  const sent = substitute(exchange) === undefined ? await exchange.send(exchange.call.args) : undefined;
   const real = isFetchResult(sent) ? sent : { status: 200, headers: {}, text: "" };
   const { code, text } = deliver(exchange, substitute(exchange) ?? { code: real.status, text: real.text });
   return { status: code, headers: real.headers, text };
 }
 
-async function* recorded(deed: Deed, body: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+async function* recorded(call: CapabilityCall, body: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
   for await (const chunk of body) {
-    deed.sent = `${deed.sent ?? ""}${decode(chunk)}`;
+    call.sent = `${call.sent ?? ""}${decode(chunk)}`;
     yield chunk;
   }
 }
 
 async function request(exchange: Exchange): Promise<HttpResponse> {
-  const { deed } = exchange;
+  const { call } = exchange;
   if (exchange.tampering === "hang") await hungRequest(exchange);
-  const [url, options] = deed.args;
-  const body = optionOf(deed, "body");
-  const args = isIterable(body) ? [url, { ...Object(options), body: recorded(deed, body) }] : deed.args;
+  const [url, options] = call.args;
+  const body = optionOf(call, "body");
+  const args = isIterable(body) ? [url, { ...Object(options), body: recorded(call, body) }] : call.args;
   const sent = substitute(exchange) === undefined ? await exchange.send(args) : undefined;
   const real = isResponse(sent) ? sent : undefined;
   const original = real === undefined ? new Uint8Array() : await readAll(real);
@@ -213,7 +213,7 @@ async function request(exchange: Exchange): Promise<HttpResponse> {
 }
 
 async function readFile(exchange: Exchange): Promise<string | Uint8Array | undefined> {
-  const content = await exchange.send(exchange.deed.args);
+  const content = await exchange.send(exchange.call.args);
   if (typeof content === "string") return deliver(exchange, { code: 0, text: content }).text;
   if (!(content instanceof Uint8Array)) return undefined;
   return bytesOf(deliver(exchange, { code: 0, text: decode(content) }), content);
@@ -221,8 +221,8 @@ async function readFile(exchange: Exchange): Promise<string | Uint8Array | undef
 
 /** The kernel accepts connections for a hung server, so only its reads hang. */
 async function connect(exchange: Exchange): Promise<unknown> {
-  const { deed, tampering, wait } = exchange;
-  const real = await exchange.send(deed.args);
+  const { call, tampering, wait } = exchange;
+  const real = await exchange.send(call.args);
   if (!isStream(real)) return real;
   let close = (): void => undefined;
   const closed = new Promise<void>((resolve) => {
@@ -234,13 +234,13 @@ async function connect(exchange: Exchange): Promise<unknown> {
         return await Promise.race([closed, wait(Number.POSITIVE_INFINITY)]).then(() => undefined);
       const chunk = await real.read();
       if (chunk === undefined) return undefined;
-      const before = deed.reply?.text ?? "";
+      const before = call.reply?.text ?? "";
       const reply = deliver(exchange, { code: 0, text: decode(chunk) });
-      deed.reply = { code: 0, text: `${before}${reply.text}` };
+      call.reply = { code: 0, text: `${before}${reply.text}` };
       return bytesOf(reply, chunk);
     },
     async write(bytes: Uint8Array): Promise<void> {
-      deed.sent = `${deed.sent ?? ""}${decode(bytes)}`;
+      call.sent = `${call.sent ?? ""}${decode(bytes)}`;
       if (tampering !== "hang") await real.write(bytes);
     },
     async close(): Promise<void> {
@@ -268,20 +268,20 @@ function rewritten(arg: unknown, rewrite: ((text: string) => string) | undefined
 
 /** Performs the call and resolves with the plugin's result. */
 export async function perform(given: Exchange): Promise<unknown> {
-  const { deed, tampering } = given;
+  const { call, tampering } = given;
   const rewrite = typeof tampering === "object" && "request" in tampering ? tampering.request : undefined;
   const send: Exchange["send"] = (args) => given.send(args.map((arg) => rewritten(arg, rewrite)));
-  const exchange = isQuestion(deed) ? { ...given, send } : given;
-  switch (channelOf(deed)) {
+  const exchange = hasReplyCode(call) ? { ...given, send } : given;
+  switch (channelOf(call)) {
     case "command":
-      return deed.name === "run" ? await run(exchange) : await spawn(exchange);
+      return call.name === "run" ? await run(exchange) : await spawn(exchange);
     case "http":
-      return deed.name === "fetch" ? await fetchText(exchange) : await request(exchange);
+      return call.name === "fetch" ? await fetchText(exchange) : await request(exchange);
     case "file":
       return await readFile(exchange);
     case "connection":
       return await connect(exchange);
     default:
-      return await exchange.send(deed.args);
+      return await exchange.send(call.args);
   }
 }

@@ -19,16 +19,16 @@ export interface Finding extends Rule {
 }
 
 /** Ends a scenario because the plugin has violated a rule. */
-export class Broken extends Error {
+export class Violation extends Error {
   override readonly name = "Broken";
   readonly rule: string;
   readonly seen: string;
   /** An error whose stack trace locates the violation. */
   readonly trace: Error | undefined;
   /** The called function, as the location if the trace has no frame in the plugin. */
-  readonly work: Work | undefined;
+  readonly work: PluginFunction | undefined;
 
-  constructor(rule: string, seen: string, where: { readonly trace?: Error; readonly work?: Work } = {}) {
+  constructor(rule: string, seen: string, where: { readonly trace?: Error; readonly work?: PluginFunction } = {}) {
     super(`${rule}: ${seen}`);
     this.rule = rule;
     this.seen = seen;
@@ -42,7 +42,7 @@ export class NotChecked extends Error {
   override readonly name = "NotChecked";
 }
 
-export type Work = (...args: never[]) => unknown;
+export type PluginFunction = (...args: never[]) => unknown;
 
 export function textOf({ rule, law, why, seen, at }: Finding): string {
   const lines = [

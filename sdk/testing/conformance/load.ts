@@ -3,8 +3,8 @@
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Plugin } from "../../plugin.ts";
-import { Broken, type Work } from "./finding.ts";
-import { type AnySpec, saidBy } from "./harness.ts";
+import { type PluginFunction, Violation } from "./finding.ts";
+import { type AnySpec, messageOf } from "./harness.ts";
 import { BUNDLE_QUERY, requireHooks } from "./hooks.ts";
 import { isPluginFile, testBeside } from "./plugin-file.ts";
 import type { Check } from "./report.ts";
@@ -18,7 +18,7 @@ export interface Loaded<Given> {
   /** Run before any scenario. They fail if a node would refuse the plugin. */
   readonly checks: readonly Check[];
   /** Loads a fresh module instance, as after a process restart. Absent if the plugin has no file. */
-  readonly anew?: () => Promise<Given>;
+  readonly reload?: () => Promise<Given>;
 }
 
 let loads = 0;
@@ -52,32 +52,32 @@ function isSame<Given extends AnyPlugin>(value: unknown, { kind, api, spec }: Gi
   );
 }
 
-async function importAnew<Given extends AnyPlugin>(url: string, query: string, like: Given): Promise<Given> {
+async function importFresh<Given extends AnyPlugin>(url: string, query: string, like: Given): Promise<Given> {
   loads += 1;
   const loaded = await defaultExport(`${url.replace(/[?#].*$/, "")}?${query}=${loads}`);
   return isSame(loaded, like) ? loaded : like;
 }
 
-/** A plugin that is defined in a test runs unbundled. It is reloaded only from a file of its own name, or the test would run again. */
-function asGiven<Given extends AnyPlugin>(plugin: Given, url: string | undefined): Loaded<Given> {
+/** A plugin that is defined in a test runs unbundled. It is reload only from a file of its own name, or the test would run again. */
+function unbundled<Given extends AnyPlugin>(plugin: Given, url: string | undefined): Loaded<Given> {
   const hasFile = url?.startsWith("file:") === true && isNamedAfter(fileURLToPath(url), plugin.spec.name);
-  return hasFile ? { plugin, checks: [], anew: () => importAnew(url, "anew", plugin) } : { plugin, checks: [] };
+  return hasFile ? { plugin, checks: [], reload: () => importFresh(url, "anew", plugin) } : { plugin, checks: [] };
 }
 
 /** `work`: one of the plugin's functions, used to find its file. */
 export async function loadAsNode<Given extends AnyPlugin>(
   plugin: Given,
-  work: Work | undefined,
+  work: PluginFunction | undefined,
 ): Promise<Loaded<Given>> {
   const definedIn = typeof work === "function" ? scriptOf(work)?.url : undefined;
   const url = await moduleOf(plugin, definedIn);
-  if (url === undefined) return asGiven(plugin, definedIn);
+  if (url === undefined) return unbundled(plugin, definedIn);
   requireHooks();
-  const anew = (): Promise<Given> => importAnew(url, BUNDLE_QUERY, plugin);
+  const reload = (): Promise<Given> => importFresh(url, BUNDLE_QUERY, plugin);
   try {
-    return { plugin: await anew(), checks: [], anew };
+    return { plugin: await reload(), checks: [], reload };
   } catch (error) {
-    const refusal = new Broken("is-well-defined", saidBy(error));
+    const refusal = new Violation("is-well-defined", messageOf(error));
     return { plugin, checks: [["is-well-defined", () => Promise.reject(refusal)]] };
   }
 }

@@ -1,7 +1,7 @@
 // Derives test names: unrelated ones as controls, and similar ones that a sloppy comparison would confuse.
 
-import { type Deed, requestOf } from "./capability-call.ts";
-import type { FateOf } from "./recorded-context.ts";
+import { type CapabilityCall, serializeRequest } from "./capability-call.ts";
+import type { FaultInjector } from "./recorded-context.ts";
 
 function changedAt(text: string, at: number): string {
   const letter = text.charAt(at);
@@ -48,13 +48,13 @@ export function renamed(text: string, name: string, other: string): string {
 }
 
 /** Whether the request contains the name, in which case the server may do the comparison. */
-export function mentions(deed: Deed, name: string): boolean {
-  const request = requestOf(deed);
+export function mentions(call: CapabilityCall, name: string): boolean {
+  const request = serializeRequest(call);
   return [name, encodeURIComponent(name)].some((spelling) => renamed(request, spelling, "") !== request);
 }
 
 /** Presents the fake world's `name` to the plugin as `other`. */
-export function renaming(name: string, other: string): FateOf {
+export function renaming(name: string, other: string): FaultInjector {
   return () => ({
     rewrite: (reply) => ({ ...reply, text: renamed(reply.text, name, other) }),
     request: (text) => renamed(text, other, name),

@@ -14,21 +14,25 @@ import {
   programRequests,
 } from "../../grants/requests.ts";
 import { PERMISSION_FLAGS, type Permissions } from "../../permissions.ts";
-import type { Deed } from "./capability-call.ts";
+import type { CapabilityCall } from "./capability-call.ts";
 
 type Values = Readonly<Record<string, unknown>>;
 
 /** Returns undefined if the call is permitted, or else a description of the missing permission. */
-export function permitted(deed: Deed, permissions: Permissions, values: Values): string | undefined {
+export function missingPermission(
+  request: CapabilityCall,
+  permissions: Permissions,
+  values: Values,
+): string | undefined {
   let requests: GrantRequest[];
   try {
-    requests = requestsOf(deed, permissions, values);
+    requests = requestsOf(request, permissions, values);
   } catch (error) {
     // No manifest allows a relative path or a malformed URL.
     if (isAgentError(error)) return error.message.replace(/\.$/, "");
     throw error;
   }
-  if (requests.length === 0) return undeclared(deed, permissions);
+  if (requests.length === 0) return undeclared(request, permissions);
   const missing = requests.find((request) => findGrant(permissions, request, values) === undefined);
   if (missing === undefined) return undefined;
   const what =
@@ -39,7 +43,7 @@ export function permitted(deed: Deed, permissions: Permissions, values: Values):
 }
 
 /** For a call without a pattern to match: its permission has the name of its capability. */
-function undeclared({ name }: Deed, permissions: Permissions): string | undefined {
+function undeclared({ name }: CapabilityCall, permissions: Permissions): string | undefined {
   const [kind = ""] = name.split(".");
   if (Reflect.get(permissions, kind) !== undefined) return undefined;
   const value = PERMISSION_FLAGS.some((flag) => flag === kind) ? "true" : '["..."]';
@@ -92,7 +96,7 @@ function fileRequests(
   return isReadable(to) ? [...both, { kind: "read", path }] : both;
 }
 
-function requestsOf({ name, args }: Deed, permissions: Permissions, values: Values): GrantRequest[] {
+function requestsOf({ name, args }: CapabilityCall, permissions: Permissions, values: Values): GrantRequest[] {
   const [first, second, third] = args;
   const port = Number(member(first, "port"));
   const isReadable = (path: string): boolean => findGrant(permissions, { kind: "read", path }, values) !== undefined;

@@ -52,7 +52,7 @@ function isTransport(value: unknown): value is Plugin<"transport", TransportSpec
 }
 
 /** Default nodes for a transport, with addresses as for udp. */
-const USUAL_NODES = {
+const DEFAULT_NODES = {
   nodes: [
     { id: "a", addresses: ["192.0.2.1:7001"] },
     { id: "b", addresses: ["192.0.2.2:7001"] },
@@ -74,7 +74,7 @@ async function reportsOf(file: string): Promise<ConformAnswer> {
     const beside = file.replace(/\.(\w+)$/, ".test.$1");
     if (isTransport(plugin)) {
       const note = `There is no test beside ${file}, so its nodes had addresses such as 192.0.2.1:7001. Write ${beside} with ${kit}(plugin, { nodes }) for others.`;
-      return { reports: [await conformTransport(plugin, USUAL_NODES)], note };
+      return { reports: [await conformTransport(plugin, DEFAULT_NODES)], note };
     }
     if (!isAgent(plugin))
       return { problem: `${file} needs a world to be tried in. Write ${beside} with ${kit}(plugin, { world }).` };
@@ -88,14 +88,14 @@ async function reportsOf(file: string): Promise<ConformAnswer> {
 }
 
 function problemOf(file: string, error: unknown): string {
-  const said = error instanceof Error ? error.message : String(error);
+  const message = error instanceof Error ? error.message : String(error);
   // The loader's message already names the file and the remedy.
-  if (error instanceof Error && String(Reflect.get(error, "code")).startsWith("plugin-")) return said;
+  if (error instanceof Error && String(Reflect.get(error, "code")).startsWith("plugin-")) return message;
   // The resolve hook applies only to ES modules.
-  const remedy = /Cannot find module 'systole\//.test(said)
+  const remedy = /Cannot find module 'systole\//.test(message)
     ? ` Put a package.json with "type": "module" beside it, or make a project with "systole new".`
     : "";
-  return `${file} cannot be tried: ${said.split("\n")[0]}.${remedy}`;
+  return `${file} cannot be tried: ${message.split("\n")[0]}.${remedy}`;
 }
 
 const [, , file = "", home = ""] = process.argv;

@@ -2,9 +2,9 @@
 
 import { AssertionError } from "node:assert/strict";
 import { inspect } from "node:util";
-import { Broken, type Finding, NotChecked, type Rule, textOf, type Work } from "./finding.ts";
+import { type Finding, NotChecked, type PluginFunction, type Rule, textOf, Violation } from "./finding.ts";
 import { CALL_RULES } from "./rules.ts";
-import { placeOfTrace, placeOfWork, spellPlace } from "./source-location.ts";
+import { formatLocation, locationOfFunction, locationOfTrace } from "./source-location.ts";
 
 /** The result for one rule. */
 export type Verdict =
@@ -25,13 +25,13 @@ export interface ConformanceReport {
 export type Check = readonly [rule: string, prove: () => Promise<void>];
 
 /** After a violation of one of these, further checks would only repeat it or be slow. */
-const HOPELESS = [
+const FATAL_RULES = [
   ...["is-well-defined", "promotion-is-whole", "lets-others-run", "obeys-the-signal", "awaits-its-work"],
   ...["monitor-answers", "start-works", "forgets-nothing", "off-is-seen"],
 ];
 
 /** For each rule, the rules whose violation would also violate it. */
-const FOLLOWS: Readonly<Record<string, readonly string[]>> = {
+const PREREQUISITES: Readonly<Record<string, readonly string[]>> = {
   "stop-again": ["stop-leaves-nothing"],
   "sees-its-death": ["stop-again"],
   "can-be-cut-off": ["start-again", "stop-leaves-nothing", "stop-again", "sees-its-death"],
@@ -51,31 +51,31 @@ const FOLLOWS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Runs all checks. A check fails by throwing Violation or by an assertion; `work` is the default source location. */
-export async function judge(
+export async function runChecks(
   plugin: string,
   rules: Readonly<Record<string, Rule>>,
   checks: readonly Check[],
-  work?: Work,
+  work?: PluginFunction,
 ): Promise<ConformanceReport> {
   const all: Readonly<Record<string, Rule>> = { ...rules, ...CALL_RULES };
   const broken = new Map<string, Finding>();
   const unchecked = new Map<string, string>();
   const ids = [...checks.map(([rule]) => rule), ...Object.keys(CALL_RULES)];
   const advice: string[] = [];
-  for (const [rule, prove] of checks) {
-    const cause = [...HOPELESS, ...(FOLLOWS[rule] ?? [])].find((one) => broken.has(one));
+  for (const [rule, runCheck] of checks) {
+    const cause = [...FATAL_RULES, ...(PREREQUISITES[rule] ?? [])].find((one) => broken.has(one));
     if (cause !== undefined) {
       unchecked.set(rule, cause);
       continue;
     }
     try {
-      await prove();
+      await runCheck();
     } catch (error) {
       if (error instanceof NotChecked) {
         advice.push(`${rule} was not fully checked. ${error.message}`);
         continue;
       }
-      const found = brokenBy(error, rule, work);
+      const found = toViolation(error, rule, work);
       if (!broken.has(found.rule)) broken.set(found.rule, findingOf(found, all));
       if (found.rule !== rule) unchecked.set(rule, found.rule);
     }
@@ -90,21 +90,26 @@ export async function judge(
 }
 
 /** With `work`, every error is blamed on the plugin. Without it, an unexpected error is a bug in the kit or the fake world. */
-function brokenBy(error: unknown, rule: string, work: Work | undefined): Broken {
-  if (error instanceof Broken) return error;
+function toViolation(error: unknown, rule: string, work: PluginFunction | undefined): Violation {
+  if (error instanceof Violation) return error;
   if (work === undefined) throw error;
   if (!(error instanceof AssertionError))
-    return new Broken(rule, `it failed: ${error instanceof Error ? error.message : String(error)}`, { work });
+    return new Violation(rule, `it failed: ${error instanceof Error ? error.message : String(error)}`, { work });
   const { generatedMessage, message, actual, expected } = error;
   const show = (value: unknown): string => inspect(value, { breakLength: Number.POSITIVE_INFINITY });
-  return new Broken(rule, generatedMessage ? `${show(actual)}, and not ${show(expected)}` : message, { work });
+  return new Violation(rule, generatedMessage ? `${show(actual)}, and not ${show(expected)}` : message, { work });
 }
 
-function findingOf(broken: Broken, rules: Readonly<Record<string, Rule>>): Finding {
+function findingOf(broken: Violation, rules: Readonly<Record<string, Rule>>): Finding {
   const known = rules[broken.rule];
   if (known === undefined) throw new Error(`there is no rule ${broken.rule}`);
-  const place = placeOfTrace(broken.trace) ?? placeOfWork(broken.work);
-  return { rule: broken.rule, ...known, seen: broken.seen, ...(place === undefined ? {} : { at: spellPlace(place) }) };
+  const place = locationOfTrace(broken.trace) ?? locationOfFunction(broken.work);
+  return {
+    rule: broken.rule,
+    ...known,
+    seen: broken.seen,
+    ...(place === undefined ? {} : { at: formatLocation(place) }),
+  };
 }
 
 /** Returns the violations in a report. */

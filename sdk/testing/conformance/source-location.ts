@@ -4,10 +4,10 @@ import { Session } from "node:inspector";
 import { findSourceMap } from "node:module";
 import { relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { Work } from "./finding.ts";
+import type { PluginFunction } from "./finding.ts";
 
 /** Lines and columns count from 1. */
-export interface Place {
+export interface SourceLocation {
   readonly file: string;
   readonly line: number;
   readonly column: number;
@@ -17,13 +17,13 @@ export interface Place {
 const KIT = fileURLToPath(new URL(import.meta.url.endsWith(".ts") ? ".." : ".", import.meta.url));
 const FOREIGN = /^(node|systole):|[/\\]node_modules[/\\]/;
 /** Global through which the inspector reaches the function. */
-const ASKED = Symbol.for("systole.conformance.asked");
+const INSPECTED = Symbol.for("systole.conformance.asked");
 
 /** Holds the original of a function that the bundle has wrapped. */
 const WRAPPED = Symbol.for("systole.wrapped");
 
 /** The innermost frame outside the kit and packages. */
-export function placeOfTrace(trace: Error | undefined): Place | undefined {
+export function locationOfTrace(trace: Error | undefined): SourceLocation | undefined {
   for (const line of (trace?.stack ?? "").split("\n")) {
     const [, url = "", row, column] = /[( ]((?:file:\/\/|\/|[A-Za-z]:\\)[^()]*?):(\d+):(\d+)\)?$/.exec(line) ?? [];
     if (row === undefined || !line.trimStart().startsWith("at ")) continue;
@@ -33,7 +33,7 @@ export function placeOfTrace(trace: Error | undefined): Place | undefined {
   return undefined;
 }
 
-export function placeOfWork(work: Work | undefined): Place | undefined {
+export function locationOfFunction(work: PluginFunction | undefined): SourceLocation | undefined {
   const script = work === undefined ? undefined : scriptOf(work);
   if (script === undefined) return undefined;
   const { url, line, column } = script;
@@ -46,7 +46,7 @@ export function placeOfWork(work: Work | undefined): Place | undefined {
 
 /** The module and the zero-based position of a function. */
 export function scriptOf(
-  work: Work,
+  work: PluginFunction,
 ): { readonly url: string; readonly line: number; readonly column: number } | undefined {
   const session = new Session();
   session.connect();
@@ -54,7 +54,7 @@ export function scriptOf(
     const location = locationOf(session, work);
     if (typeof location !== "object" || location === null) return undefined;
     const id = String(Reflect.get(location, "scriptId"));
-    if (!scripts.has(id)) learnScripts(session);
+    if (!scripts.has(id)) indexScripts(session);
     const url = scripts.get(id);
     if (url === undefined || url === "") return undefined;
     return {
@@ -70,7 +70,7 @@ export function scriptOf(
 /** Module URLs by script id. Cached, because listing them takes 100 ms. */
 const scripts = new Map<string, string>();
 
-function learnScripts(session: Session): void {
+function indexScripts(session: Session): void {
   session.on("Debugger.scriptParsed", ({ params }) => void scripts.set(params.scriptId, params.url));
   session.post("Debugger.enable");
 }
@@ -81,10 +81,10 @@ export function loadedModules(): string[] {
 }
 
 /** An inspector session on the same thread responds synchronously. */
-function locationOf(session: Session, work: Work): unknown {
+function locationOf(session: Session, work: PluginFunction): unknown {
   let location: unknown;
-  Reflect.set(globalThis, ASKED, Reflect.get(work, WRAPPED) ?? work);
-  const expression = `globalThis[Symbol.for(${JSON.stringify(ASKED.description)})]`;
+  Reflect.set(globalThis, INSPECTED, Reflect.get(work, WRAPPED) ?? work);
+  const expression = `globalThis[Symbol.for(${JSON.stringify(INSPECTED.description)})]`;
   session.post("Runtime.evaluate", { expression }, (_error, found) => {
     const objectId = found?.result.objectId;
     if (objectId === undefined) return;
@@ -93,7 +93,7 @@ function locationOf(session: Session, work: Work): unknown {
       location = known?.value?.value;
     });
   });
-  Reflect.deleteProperty(globalThis, ASKED);
+  Reflect.deleteProperty(globalThis, INSPECTED);
   return location;
 }
 
@@ -102,7 +102,7 @@ function asPath(url: string): string {
 }
 
 /** `FILE:LINE:COLUMN`, relative to the working directory if the file is below it. */
-export function spellPlace({ file, line, column }: Place): string {
+export function formatLocation({ file, line, column }: SourceLocation): string {
   const near = relative(process.cwd(), file);
   return `${near.startsWith("..") || near.startsWith(sep) ? file : near}:${line}:${column}`;
 }

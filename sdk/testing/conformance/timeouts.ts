@@ -1,8 +1,8 @@
 // Parses the declared timeouts of a plugin, and checks in virtual time that a call keeps them.
 
-import type { Ended } from "./caller.ts";
-import { spellDeed } from "./capability-call.ts";
-import { Broken, type Work } from "./finding.ts";
+import type { CallResult } from "./caller.ts";
+import { formatCall } from "./capability-call.ts";
+import { type PluginFunction, Violation } from "./finding.ts";
 
 const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, m: 60_000, min: 60_000, h: 3_600_000 };
 /** Without a declared timeout the configuration decides, so the kit only checks that the call ends. */
@@ -15,22 +15,25 @@ export function timeoutMsOf(declared: string | undefined): number {
 }
 
 /** Completes "`stop` ..." for a call that has timed out. */
-export function spellLateness({ call }: Ended, declared: string | undefined): string {
-  const last = call.deeds.at(-1);
+export function formatTimeout({ call }: CallResult, declared: string | undefined): string {
+  const last = call.requests.at(-1);
   const limit = declared === undefined ? `${UNDECLARED_MS / 60_000} minutes` : `its timeout of ${declared}`;
-  return `had not ended after ${limit}${last === undefined ? "" : `; its last request was \`${spellDeed(last)}\``}`;
+  return `had not ended after ${limit}${last === undefined ? "" : `; its last request was \`${formatCall(last)}\``}`;
 }
 
 /** Throws Violation if the call exceeds its declared timeout. */
 export async function checkTimeout(
   name: string,
-  work: Work,
+  work: PluginFunction,
   declared: string | undefined,
-  call: (options: { readonly timeoutMs: number }) => Promise<Ended>,
+  call: (options: { readonly timeoutMs: number }) => Promise<CallResult>,
 ): Promise<void> {
   if (declared === undefined) return;
-  const ended = await call({ timeoutMs: timeoutMsOf(declared) });
-  if (!ended.call.timedOut) return;
-  const trace = ended.call.deeds.at(-1)?.trace;
-  throw new Broken("ends-in-time", `\`${name}\` ${spellLateness(ended, declared)}`, { ...(trace && { trace }), work });
+  const result = await call({ timeoutMs: timeoutMsOf(declared) });
+  if (!result.call.timedOut) return;
+  const trace = result.call.requests.at(-1)?.trace;
+  throw new Violation("ends-in-time", `\`${name}\` ${formatTimeout(result, declared)}`, {
+    ...(trace && { trace }),
+    work,
+  });
 }

@@ -5,8 +5,8 @@ import { Worker } from "node:worker_threads";
 
 /** Uninterrupted CPU time after which a loop counts as endless. */
 const ENDLESS_MS = 5_000;
-const LOOK_MS = 250;
-const LONGEST_TEXT = 4_096;
+const CHECK_MS = 250;
+const MAX_TEXT_BYTES = 4_096;
 
 /** The worker's source is inline, because the sources and the bundle have no file in common. */
 const PROGRAM = `
@@ -28,7 +28,7 @@ for (;;) {
 
 /** Shared memory: turn counter; an unused slot to wait on; text length, or 0 while no plugin runs. */
 const turns = new Int32Array(new SharedArrayBuffer(12));
-const text = new Uint8Array(new SharedArrayBuffer(LONGEST_TEXT));
+const text = new Uint8Array(new SharedArrayBuffer(MAX_TEXT_BYTES));
 let worker: Worker | undefined;
 
 /** The Linux file whose first field is this thread's CPU time in nanoseconds; undefined elsewhere. */
@@ -43,20 +43,20 @@ export function threadClock(): string | undefined {
 }
 
 /** Arms the watchdog. `message` is printed if the plugin never yields. */
-export function watch(said: string): void {
-  const bytes = new TextEncoder().encode(said).subarray(0, LONGEST_TEXT);
+export function armWatchdog(message: string): void {
+  const bytes = new TextEncoder().encode(message).subarray(0, MAX_TEXT_BYTES);
   text.set(bytes);
   Atomics.store(turns, 2, bytes.length);
   if (worker !== undefined) return;
-  const workerData = { turns, text, endlessMs: ENDLESS_MS, lookMs: LOOK_MS, clock: threadClock() };
+  const workerData = { turns, text, endlessMs: ENDLESS_MS, lookMs: CHECK_MS, clock: threadClock() };
   worker = new Worker(PROGRAM, { eval: true, workerData });
   worker.unref();
 }
 
-export function stillHere(): void {
+export function feedWatchdog(): void {
   Atomics.add(turns, 0, 1);
 }
 
-export function unwatch(): void {
+export function disarmWatchdog(): void {
   Atomics.store(turns, 2, 0);
 }

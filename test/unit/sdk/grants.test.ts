@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { canRunAnything } from "../../../sdk/grants/interpreters.ts";
 import type { Permissions } from "../../../sdk/mod.ts";
-import { permitted } from "../../../sdk/testing/conformance/permitted.ts";
+import { missingPermission } from "../../../sdk/testing/conformance/permitted.ts";
 
 /** The manifest line that the kit misses; undefined if it allows the call. */
 function missing(permissions: Permissions, name: string, ...args: unknown[]): string | undefined {
-  const said = permitted({ name, args, trace: new Error(name) }, permissions, {
+  const said = missingPermission({ name, args, trace: new Error(name) }, permissions, {
     host: "2001:db8::1",
     port: 80,
     odd: "/a/*",

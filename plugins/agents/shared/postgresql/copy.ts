@@ -3,7 +3,7 @@
 
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { isAccepted, SCORES } from "../replication/election.ts";
-import { isAdmitted, noteHighWater, registerFollower } from "../replication/follower.ts";
+import { isAdmitted, recordHighWater, registerFollower } from "../replication/follower.ts";
 import { matches, parseJson } from "../replication/json.ts";
 import { type Peer, primaryOf, publish, readPeers, resourceId, withdraw } from "../replication/peers.ts";
 import { NotCommitted, readRecord } from "../replication/record.ts";
@@ -19,8 +19,8 @@ import {
 } from "./layout.ts";
 import type { Ctx } from "./parameters.ts";
 import { checkForRestore, trustData } from "./restored.ts";
-import { clearRivalData, hasRivalData } from "./rival.ts";
-import { configurationFile, endServer, isStandby, lastingConnectionTo, sql, startStandby } from "./server.ts";
+import { clearManualPromotion, hasManualPromotion } from "./rival.ts";
+import { configurationFile, isStandby, keepaliveConnectionTo, sql, startStandby, stopServer } from "./server.ts";
 import { configure, raisedLimits, upstreamSettings } from "./settings.ts";
 import { ensureCheckpoint, slotsSql } from "./upstream.ts";
 
@@ -57,13 +57,13 @@ export async function clearJob({ state }: Ctx): Promise<void> {
 }
 
 /** Stops whatever runs and starts a job. The job is recorded first, so that the instance never appears stopped. */
-async function begin(ctx: Ctx, job: Job, program: string, words: readonly string[]): Promise<void> {
+async function begin(ctx: Ctx, job: Job, program: string, args: readonly string[]): Promise<void> {
   await ctx.promotionScore(SCORES.never);
   await ctx.state.set(KEYS.job, `${job} ${await bootId(ctx)}`);
-  await endServer(ctx);
+  await stopServer(ctx);
   await withdraw(ctx);
   await publish(ctx, { role: "empty" });
-  await ctx.daemon.start(program, words, { user: ctx.params.user });
+  await ctx.daemon.start(program, args, { user: ctx.params.user });
   await ctx.schedule.recheck(RECHECK_MS);
 }
 
@@ -132,10 +132,10 @@ export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceRe
   await wait(ctx, `It is about to be rewound to the history of ${primary}.`);
   await ctx.run("rm", ["-f", `${dataDirectory}/standby.signal`], { user });
   await ctx.state.set(HALF_COPIED, "yes");
-  await noteHighWater(ctx, undefined);
-  const source = `--source-server=${lastingConnectionTo(ctx, primary)} dbname=postgres`;
-  const words = ["-R", `--target-pgdata=${dataDirectory}`, source, ...configurationFile(ctx, [], "--config-file")];
-  await begin(ctx, "rewinding", `${binaries}/pg_rewind`, words);
+  await recordHighWater(ctx, undefined);
+  const source = `--source-server=${keepaliveConnectionTo(ctx, primary)} dbname=postgres`;
+  const args = ["-R", `--target-pgdata=${dataDirectory}`, source, ...configurationFile(ctx, [], "--config-file")];
+  await begin(ctx, "rewinding", `${binaries}/pg_rewind`, args);
   return await progress(ctx, "rewinding");
 }
 
@@ -146,8 +146,8 @@ async function beginCopy(ctx: Ctx, primary: Peer): Promise<ResourceReport> {
   // The old data may have a link to that directory.
   if (plan.linked.some(({ path, target }) => path === target)) await ctx.state.set(HALF_COPIED, "yes");
   ctx.log.info(`Copying all data from ${primary.node}.`);
-  const words = ["-d", lastingConnectionTo(ctx, primary.node), "-X", "stream", "-c", "fast", ...copyOptions(plan)];
-  await begin(ctx, "copying", `${ctx.params.binaries}/pg_basebackup`, words);
+  const args = ["-d", keepaliveConnectionTo(ctx, primary.node), "-X", "stream", "-c", "fast", ...copyOptions(plan)];
+  await begin(ctx, "copying", `${ctx.params.binaries}/pg_basebackup`, args);
   return await progress(ctx, "copying");
 }
 
@@ -165,9 +165,9 @@ async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<void> {
   if (plan === undefined || !(await isComplete(plan)))
     throw new AgentError("generic", ended ?? "pg_basebackup has ended early");
   await installCopy(ctx, plan);
-  await noteHighWater(ctx, undefined);
+  await recordHighWater(ctx, undefined);
   await trustData(ctx);
-  await clearRivalData(ctx);
+  await clearManualPromotion(ctx);
   await ctx.state.set(UNPROVEN, "yes");
   for (const key of [HALF_COPIED, KEYS.replace, KEYS.plan]) await ctx.state.remove(key);
 }
@@ -194,7 +194,7 @@ export async function bringUp(ctx: Ctx, restartWith?: readonly string[]): Promis
   const primary = primaryOf(await readPeers(ctx));
   const record = await readRecord(ctx.record);
   const isReplaced =
-    primary !== undefined && ((await ctx.state.get(KEYS.replace)) !== undefined || (await hasRivalData(ctx)));
+    primary !== undefined && ((await ctx.state.get(KEYS.replace)) !== undefined || (await hasManualPromotion(ctx)));
   if (isReplaced || !(await hasData(ctx))) {
     if (primary === undefined || !isAdmitted(record, primary))
       return await wait(ctx, `There is no database in ${ctx.params.dataDirectory}, and no primary to copy it from.`);
@@ -221,7 +221,7 @@ export async function bringUp(ctx: Ctx, restartWith?: readonly string[]): Promis
     throw error;
   }
   await configure(ctx, upstreamSettings(ctx, primary?.node, primary?.notice !== undefined));
-  await endServer(ctx);
+  await stopServer(ctx);
   if (restartWith !== undefined) await ctx.state.set(RESTARTED, JSON.stringify(restartWith));
   else if ((await ctx.state.get(RESTARTED)) !== undefined) await ctx.state.remove(RESTARTED);
   await startStandby(ctx, restartWith ?? []);

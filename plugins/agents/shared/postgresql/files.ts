@@ -62,7 +62,7 @@ export async function readControl({ params, run }: Ctx): Promise<Control> {
 /** The minimum over these directories' disks. Default: those of the data and the WAL. */
 export async function freeBytes({ params, run }: Ctx, directories?: readonly string[]): Promise<number> {
   const { dataDirectory, user } = params;
-  const words = ["--output=avail", "-B1", ...(directories ?? [dataDirectory, `${dataDirectory}/pg_wal`])];
-  const { stdout } = await run("df", words, { user });
+  const args = ["--output=avail", "-B1", ...(directories ?? [dataDirectory, `${dataDirectory}/pg_wal`])];
+  const { stdout } = await run("df", args, { user });
   return Math.min(...(stdout.match(/^ *\d+$/gm) ?? []).map(Number));
 }

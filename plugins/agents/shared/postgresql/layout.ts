@@ -10,7 +10,7 @@ const STAGING = ".systole-copy";
 const WAL = "pg_wal";
 const MIB = 1024 * 1024;
 /** The database grows during the copy, which holds WAL too. */
-const ROOM_FACTOR = 1.1;
+const SPACE_FACTOR = 1.1;
 
 const Directory = Type.Object({
   /** Its symbolic link, relative to the data directory; empty for the data directory itself. */
@@ -40,13 +40,13 @@ function parentOf(path: string): string {
   return path.slice(0, path.lastIndexOf("/")) || "/";
 }
 
-async function lines({ params, run }: Ctx, program: string, ...words: readonly string[]): Promise<readonly string[]> {
-  const { stdout } = await run(program, words, { user: params.user, env: ENGLISH });
+async function lines({ params, run }: Ctx, program: string, ...args: readonly string[]): Promise<readonly string[]> {
+  const { stdout } = await run(program, args, { user: params.user, env: ENGLISH });
   return stdout.split("\n").filter((line) => line !== "");
 }
 
-async function succeeds({ params, run }: Ctx, program: string, ...words: readonly string[]): Promise<boolean> {
-  return (await run(program, words, { user: params.user, allowFailure: true })).code === 0;
+async function succeeds({ params, run }: Ctx, program: string, ...args: readonly string[]): Promise<boolean> {
+  return (await run(program, args, { user: params.user, allowFailure: true })).code === 0;
 }
 
 async function entriesOf(ctx: Ctx, path: string): Promise<readonly string[]> {
@@ -72,8 +72,8 @@ export async function linkedPaths(ctx: Ctx): Promise<ReadonlyMap<string, string>
 /** Finds a tablespace that is missing or empty, as on an unmounted disk. PostgreSQL would start without its tables. */
 export async function missingTablespace({ params, run }: Ctx): Promise<string | undefined> {
   const tests = ["-mindepth", "1", "-maxdepth", "1", "(", "-type", "l", "-o", "-empty", ")"];
-  const words = ["-L", `${params.dataDirectory}/pg_tblspc`, ...tests];
-  const { stdout } = await run("find", words, { user: params.user, allowFailure: true });
+  const args = ["-L", `${params.dataDirectory}/pg_tblspc`, ...tests];
+  const { stdout } = await run("find", args, { user: params.user, allowFailure: true });
   const [link = ""] = stdout.split("\n");
   return link === "" ? undefined : (await run("realpath", ["-m", link], { user: params.user })).stdout.trim();
 }
@@ -101,7 +101,7 @@ async function place(ctx: Ctx, source: Source, ownPaths: readonly string[]): Pro
   return { ...source, path, target: `${path}${STAGING}` };
 }
 
-async function checkRoom(ctx: Ctx, directories: readonly Directory[]): Promise<void> {
+async function checkFreeSpace(ctx: Ctx, directories: readonly Directory[]): Promise<void> {
   const neededBytes = new Map<string, number>();
   for (const { path, target, bytes } of directories) {
     const [, line = ""] = await lines(
@@ -112,7 +112,7 @@ async function checkRoom(ctx: Ctx, directories: readonly Directory[]): Promise<v
       target === path ? path : parentOf(path),
     );
     const [, free = "0", disk = ""] = /^ *(\d+) +(.*)$/.exec(line) ?? [];
-    const needed = (neededBytes.get(disk) ?? 0) + bytes * ROOM_FACTOR;
+    const needed = (neededBytes.get(disk) ?? 0) + bytes * SPACE_FACTOR;
     neededBytes.set(disk, needed);
     if (Number(free) >= needed) continue;
     const sizes = `${Math.ceil(needed / MIB)} MiB are needed and ${Math.floor(Number(free) / MIB)} are free`;
@@ -141,7 +141,7 @@ export async function planCopy(ctx: Ctx, primary: string): Promise<CopyPlan> {
     if (outer !== undefined) throw new AgentError("generic", `${path} lies inside ${outer.path}. Move it out.`);
   }
   for (const { path, target } of all) if (target !== path) await lines(ctx, "rm", "-rf", target);
-  await checkRoom(ctx, all);
+  await checkFreeSpace(ctx, all);
   return { data, linked };
 }
 

@@ -2,15 +2,15 @@
 
 import { AgentError, type ResourceReport, type ResourceState } from "systole/sdk";
 import { claimPrimary, SCORES } from "../replication/election.ts";
-import { noteHighWater } from "../replication/follower.ts";
+import { recordHighWater } from "../replication/follower.ts";
 import { publish, publishGeneration } from "../replication/peers.ts";
-import { closeRecord, type Measurement, measure, noteCaughtUp, supervise } from "../replication/primary.ts";
+import { closeRecord, type Measurement, measure, recordCaughtUp, supervise } from "../replication/primary.ts";
 import { nodeSet, readRecord, updateRecord } from "../replication/record.ts";
 import { freeBytes, hasData, historyOf, readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { isRestored, trustData } from "./restored.ts";
-import { clearRivalData } from "./rival.ts";
-import { acksOf, CHECKPOINT, endServer, isStandby, positionOf, type Reading, read, sampleOf, sql } from "./server.ts";
+import { clearManualPromotion } from "./rival.ts";
+import { acksOf, CHECKPOINT, isStandby, positionOf, type Reading, read, sampleOf, sql, stopServer } from "./server.ts";
 import { reconfigure, synchronousSettings } from "./settings.ts";
 import { dropSlotsBeyond, slotsSql } from "./upstream.ts";
 
@@ -47,11 +47,11 @@ async function releaseWal(ctx: Ctx, { heldBytes }: Reading): Promise<void> {
   await sql(ctx, dropSlotsBeyond(roomBytes)).catch((error: unknown) => ctx.log.warn(`It stays: ${String(error)}`));
 }
 
-export async function watchPrimary(ctx: Ctx, reading: Reading): Promise<ResourceReport | ResourceState> {
+export async function monitorPrimary(ctx: Ctx, reading: Reading): Promise<ResourceReport | ResourceState> {
   const mayWait = (inSync: readonly string[]) => ctx.params.synchronous === undefined || waitsFor(ctx, inSync);
   const { report, record } = await supervise(ctx, await measurePrimary(ctx, reading), mayWait);
   if (record?.primary !== ctx.node) return report;
-  await clearRivalData(ctx);
+  await clearManualPromotion(ctx);
   await releaseWal(ctx, reading);
   if ((await freeBytes(ctx)) < FULL_BELOW_BYTES) {
     const problem = `The disk of ${ctx.params.dataDirectory} is full`;
@@ -59,7 +59,7 @@ export async function watchPrimary(ctx: Ctx, reading: Reading): Promise<Resource
   }
   // Commits may stop waiting only after the record says so.
   await applySettings(ctx, reading, record.inSync);
-  await noteHighWater(ctx, { ...positionOf(reading), offset: reading.applied });
+  await recordHighWater(ctx, { ...positionOf(reading), offset: reading.applied });
   return report;
 }
 
@@ -100,8 +100,8 @@ export async function promote(ctx: Ctx, reading: Reading): Promise<void> {
     if (record?.term !== term) throw new AgentError("generic", "Another node was promoted meanwhile.");
     return { ...record, history: timeline, floor: fork, parent: { history: reading.history, offset: fork } };
   });
-  await clearRivalData(ctx);
-  await noteCaughtUp(ctx, inSync);
+  await clearManualPromotion(ctx);
+  await recordCaughtUp(ctx, inSync);
   if (await isRestored(ctx)) await trustData(ctx);
   await publishGeneration(ctx, term, fork);
   await ctx.promotionScore(SCORES.primary);
@@ -130,7 +130,7 @@ export async function disconnectSilentStandbys(ctx: Ctx, { last, caughtUp }: Mea
 export async function shutDown(ctx: Ctx): Promise<void> {
   // Without a running server the data may be from a backup, and says nothing about the end of the primary's WAL.
   const wasRunning = (await ctx.daemon.adopt()).identity !== undefined;
-  await endServer(ctx);
+  await stopServer(ctx);
   try {
     if (!wasRunning || (await readRecord(ctx.record))?.primary !== ctx.node || !(await hasData(ctx))) return;
     const { isShutDown, checkpoint: last } = await readControl(ctx);

@@ -1,25 +1,25 @@
 // Tracks a standby that was promoted manually and not adopted by the cluster. It may hold the only copy of its commits, so it is never rewound.
 
-import { isPromotedByHand, noteRival } from "../replication/election.ts";
+import { isManuallyPromoted, recordManualPromotion } from "../replication/election.ts";
 import { readRecord } from "../replication/record.ts";
 import type { Ctx } from "./parameters.ts";
 import { isStandby } from "./server.ts";
 
-const RIVAL = "rival";
+const MANUAL_PROMOTION_KEY = "rival";
 
 /** Needs a running server. Resolves with whether it is such a primary. */
-export async function checkForRival(ctx: Ctx): Promise<boolean> {
-  if ((await isStandby(ctx)) || !(await isPromotedByHand(ctx, await readRecord(ctx.record)))) return false;
-  await ctx.state.set(RIVAL, "yes");
-  await noteRival(ctx);
+export async function checkManualPromotion(ctx: Ctx): Promise<boolean> {
+  if ((await isStandby(ctx)) || !(await isManuallyPromoted(ctx, await readRecord(ctx.record)))) return false;
+  await ctx.state.set(MANUAL_PROMOTION_KEY, "yes");
+  await recordManualPromotion(ctx);
   return true;
 }
 
-export async function hasRivalData({ state }: Ctx): Promise<boolean> {
-  return (await state.get(RIVAL)) !== undefined;
+export async function hasManualPromotion({ state }: Ctx): Promise<boolean> {
+  return (await state.get(MANUAL_PROMOTION_KEY)) !== undefined;
 }
 
 /** Called when the data was set aside, or has become the primary's. */
-export async function clearRivalData(ctx: Ctx): Promise<void> {
-  if (await hasRivalData(ctx)) await ctx.state.remove(RIVAL);
+export async function clearManualPromotion(ctx: Ctx): Promise<void> {
+  if (await hasManualPromotion(ctx)) await ctx.state.remove(MANUAL_PROMOTION_KEY);
 }

@@ -1,13 +1,13 @@
 // Starts, stops and queries the local PostgreSQL server.
 
 import { AgentError, type Static, Type } from "systole/sdk";
-import { noteRestart } from "../replication/contact.ts";
+import { recordRestart } from "../replication/contact.ts";
 import { matches, parseJson } from "../replication/json.ts";
 import { addressOf } from "../replication/parameters.ts";
 import type { Sample } from "../replication/primary.ts";
 import type { Position } from "../replication/record.ts";
 import type { Ctx } from "./parameters.ts";
-import { endStrayServer } from "./stray.ts";
+import { stopStrayServer } from "./stray.ts";
 
 /** A postmaster that accepts no connection for this long counts as hung. */
 const LOCAL_TIMEOUT_S = 10;
@@ -82,7 +82,7 @@ export function connectionTo({ params }: Ctx, node: string): string {
 }
 
 /** For a program that mostly reads. With the system's keepalive defaults, it would wait two hours for a dead primary. */
-export function lastingConnectionTo(ctx: Ctx, node: string): string {
+export function keepaliveConnectionTo(ctx: Ctx, node: string): string {
   return `${connectionTo(ctx, node)} keepalives_idle=10 keepalives_interval=5 keepalives_count=4 tcp_user_timeout=30000`;
 }
 
@@ -92,8 +92,8 @@ export async function sql(ctx: Ctx, text: string, node?: string): Promise<string
   const timeoutS = (await ctx.state.get(HUNG)) === undefined ? LOCAL_TIMEOUT_S : SHORT_TIMEOUT_S;
   const local = `host=${socket} port=${port} user=${user} connect_timeout=${timeoutS}`;
   const remote = node === undefined ? local : `${connectionTo(ctx, node)} tcp_user_timeout=${SHORT_TIMEOUT_S * 1_000}`;
-  const words = ["-XAtq", "-d", `${remote} dbname=postgres`, "-c", text];
-  const { code, stdout, stderr } = await ctx.run(`${binaries}/psql`, words, { user, env: ENGLISH, allowFailure: true });
+  const args = ["-XAtq", "-d", `${remote} dbname=postgres`, "-c", text];
+  const { code, stdout, stderr } = await ctx.run(`${binaries}/psql`, args, { user, env: ENGLISH, allowFailure: true });
   if (code !== 0 && node === undefined && HUNG_SIGNS.test(stderr)) await ctx.state.set(HUNG, "yes");
   if (code !== 0)
     throw new AgentError(
@@ -152,18 +152,18 @@ export function configurationFile({ params }: Ctx, prefix: readonly string[], op
 export async function startStandby(ctx: Ctx, options: readonly string[]): Promise<void> {
   const { binaries, dataDirectory, port, user } = ctx.params;
   await ctx.run("touch", [`${dataDirectory}/standby.signal`], { user });
-  const words = ["-D", dataDirectory, "-p", `${port}`, ...configurationFile(ctx, ["-c"], "config_file")];
-  await noteRestart(ctx);
-  await ctx.daemon.start(`${binaries}/postgres`, [...words, ...options], { user });
+  const args = ["-D", dataDirectory, "-p", `${port}`, ...configurationFile(ctx, ["-c"], "config_file")];
+  await recordRestart(ctx);
+  await ctx.daemon.start(`${binaries}/postgres`, [...args, ...options], { user });
 }
 
 /** A fast shutdown: a primary sends everything to its standbys first. */
-export async function endServer(ctx: Ctx): Promise<void> {
+export async function stopServer(ctx: Ctx): Promise<void> {
   const { daemon, params, state } = ctx;
   const isHung = (await state.get(HUNG)) !== undefined;
   // A stop that times out gets the node fenced.
   const graceMs = (wantedMs: number) => Math.floor(Math.min(wantedMs, ctx.remainingMs() * GRACE_SHARE));
   await daemon.stop({ signal: "SIGINT", to: "leader", graceMs: graceMs(isHung ? HUNG_GRACE_MS : params.killAfter) });
-  await endStrayServer(ctx, graceMs(params.killAfter));
+  await stopStrayServer(ctx, graceMs(params.killAfter));
   if (isHung) await state.remove(HUNG);
 }

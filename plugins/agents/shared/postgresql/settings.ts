@@ -52,8 +52,8 @@ export async function raisedLimits(ctx: Ctx): Promise<readonly string[]> {
   const { binaries, dataDirectory, user } = ctx.params;
   const options: string[] = [];
   for (const [name, needed] of (await readControl(ctx)).limits) {
-    const words = ["-C", name, "-D", dataDirectory, ...configurationFile(ctx, ["-c"], "config_file")];
-    const { stdout } = await ctx.run(`${binaries}/postgres`, words, { user, allowFailure: true });
+    const args = ["-C", name, "-D", dataDirectory, ...configurationFile(ctx, ["-c"], "config_file")];
+    const { stdout } = await ctx.run(`${binaries}/postgres`, args, { user, allowFailure: true });
     if (Number.parseInt(stdout, 10) < needed) options.push(`--${name}=${needed}`);
   }
   return options;

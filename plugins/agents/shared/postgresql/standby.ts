@@ -2,15 +2,15 @@
 
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { refusalAdvice } from "../replication/advice.ts";
-import { noteContact } from "../replication/contact.ts";
+import { recordContact } from "../replication/contact.ts";
 import { isAccepted, publishPosition, publishUnfit, SCORES, standForElection } from "../replication/election.ts";
 import {
   hasRegressed,
   isAdmitted,
   isLegacy,
-  noteHighWater,
   predatesManualPromotion,
   recordForLegacy,
+  recordHighWater,
   registerFollower,
   reportFollower,
 } from "../replication/follower.ts";
@@ -21,7 +21,7 @@ import { beginRewind, RECOVERING, replaceData, UNPROVEN, waitAsForeign } from ".
 import { freeBytes, readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { isRestored, trustData } from "./restored.ts";
-import { hasRivalData } from "./rival.ts";
+import { hasManualPromotion } from "./rival.ts";
 import { acksOf, positionOf, type Reading, readIfReady, sql } from "./server.ts";
 import { isConfigured, reconfigure, upstreamSettings } from "./settings.ts";
 import { advanceWal, DROP_SLOTS, diagnose, slotsSql } from "./upstream.ts";
@@ -82,12 +82,12 @@ async function repairUnready(ctx: Ctx, primary: Peer): Promise<ResourceReport | 
 async function setTarget(ctx: Ctx, primary: Peer, own: Position): Promise<void> {
   const offset = await sql(ctx, "SELECT pg_current_wal_flush_lsn() - '0/0'", primary.node).catch(() => undefined);
   if (offset === undefined) return;
-  await noteHighWater(ctx, { ...own, offset: Number(offset) });
+  await recordHighWater(ctx, { ...own, offset: Number(offset) });
   await trustData(ctx);
 }
 
 /** Whether the record describes this data, or that does not matter. */
-async function isVouchedFor(ctx: Ctx, own: Position): Promise<boolean> {
+async function isTrusted(ctx: Ctx, own: Position): Promise<boolean> {
   const record = await readRecord(ctx.record);
   if (record === undefined || (await isAccepted(ctx, record))) return true;
   if (record.isClosed && reachOf(record, own) >= record.floor) return true;
@@ -95,19 +95,19 @@ async function isVouchedFor(ctx: Ctx, own: Position): Promise<boolean> {
 }
 
 /** `reading`: undefined until the server accepts connections. Data is changed only with `mayRepair`. */
-export async function watchFollower(
+export async function monitorFollower(
   ctx: Ctx,
   reading: Reading | undefined,
   primary: Peer,
   mayRepair: boolean,
 ): Promise<ResourceReport> {
-  if (mayRepair && (await hasRivalData(ctx)) && isAdmitted(await readRecord(ctx.record), primary))
+  if (mayRepair && (await hasManualPromotion(ctx)) && isAdmitted(await readRecord(ctx.record), primary))
     return await replaceData(ctx, `this server was promoted by hand, and may have commits that ${primary.node} lacks.`);
   const isNew = await follow(ctx, primary);
   // In maintenance, as during an upgrade that changes the settings, no monitor follows the probe. So it reports the state after the reconnect.
   if (isNew && !mayRepair && reading?.isStreaming === true) {
     await ctx.sleep(RECONNECT_MS);
-    return await watchFollower(ctx, await readIfReady(ctx), primary, mayRepair);
+    return await monitorFollower(ctx, await readIfReady(ctx), primary, mayRepair);
   }
   if (reading?.isSettled !== true) {
     await ctx.promotionScore(SCORES.never);
@@ -117,13 +117,13 @@ export async function watchFollower(
   if (reading.hasSlots) await sql(ctx, DROP_SLOTS);
   const replayed = { ...positionOf(reading), offset: reading.applied };
   const isStreaming = reading.isStreaming && !isNew;
-  await noteContact(ctx, primary, isStreaming ? reading.silenceMs : undefined);
+  await recordContact(ctx, primary, isStreaming ? reading.silenceMs : undefined);
   if (await isLegacy(ctx, primary))
     await recordForLegacy(ctx, primary, isStreaming ? replayed : undefined, acksOf(reading.standbyNames));
   if (isStreaming) {
     if ((await ctx.state.get(UNPROVEN)) !== undefined) await ctx.state.remove(UNPROVEN);
     if (await isRestored(ctx)) await setTarget(ctx, primary, replayed);
-    if (!(await hasRegressed(ctx, replayed))) await noteHighWater(ctx, replayed);
+    if (!(await hasRegressed(ctx, replayed))) await recordHighWater(ctx, replayed);
     const report = await reportFollower(ctx, primary);
     return reading.isPaused ? { ...report, degraded: PAUSED } : report;
   }
@@ -137,14 +137,14 @@ export async function watchFollower(
 }
 
 /** Monitors a standby while there is no primary. `isImminent`: a promotion is about to begin. */
-export async function watchCandidate(
+export async function monitorCandidate(
   ctx: Ctx,
   reading: Reading | undefined,
   isImminent: boolean,
 ): Promise<ResourceReport> {
   await ctx.schedule.recheck(RECHECK_MS);
   const own = reading?.isSettled === true ? positionOf(reading) : undefined;
-  if (own === undefined || !(await isVouchedFor(ctx, own))) {
+  if (own === undefined || !(await isTrusted(ctx, own))) {
     await ctx.promotionScore(SCORES.never);
     await (own === undefined ? publishPosition(ctx, undefined) : publishUnfit(ctx));
     const reason = "its data was restored from a backup, and may lack writes that it had";

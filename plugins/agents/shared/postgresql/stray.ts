@@ -11,8 +11,8 @@ async function lockHolder({ fs, params, run }: Ctx): Promise<"server" | "reused"
   const [pid] = /^\d+/.exec(text ?? "") ?? [];
   if (pid === undefined) return "nobody";
   // A server's working directory is its data directory.
-  const words = ["-L", "-c", "%d:%i", `/proc/${pid}/cwd`, dataDirectory];
-  const { code, stdout } = await run("stat", words, { user, allowFailure: true });
+  const args = ["-L", "-c", "%d:%i", `/proc/${pid}/cwd`, dataDirectory];
+  const { code, stdout } = await run("stat", args, { user, allowFailure: true });
   const [directory, data] = stdout.split("\n");
   return code !== 0 ? "nobody" : directory === data ? "server" : "reused";
 }
@@ -22,7 +22,7 @@ export async function hasStrayServer(ctx: Ctx): Promise<boolean> {
 }
 
 /** Frees the data directory for the next server. Rejects if a stray one does not exit. */
-export async function endStrayServer(ctx: Ctx, graceMs: number): Promise<void> {
+export async function stopStrayServer(ctx: Ctx, graceMs: number): Promise<void> {
   const { binaries, dataDirectory, user } = ctx.params;
   const holder = await lockHolder(ctx);
   // PostgreSQL refuses to start while any process of its user has that pid.
@@ -30,8 +30,8 @@ export async function endStrayServer(ctx: Ctx, graceMs: number): Promise<void> {
   if (holder !== "server") return;
   ctx.log.warn(`Stopping a server on ${dataDirectory} that the cluster has not started.`);
   const stop = (mode: string, allowFailure: boolean) => {
-    const words = ["stop", "-D", dataDirectory, "-m", mode, "-t", `${Math.max(1, Math.floor(graceMs / 1_000))}`];
-    return ctx.run(`${binaries}/pg_ctl`, words, { user, allowFailure });
+    const args = ["stop", "-D", dataDirectory, "-m", mode, "-t", `${Math.max(1, Math.floor(graceMs / 1_000))}`];
+    return ctx.run(`${binaries}/pg_ctl`, args, { user, allowFailure });
   };
   await stop("fast", true);
   if (await hasStrayServer(ctx)) await stop("immediate", false);

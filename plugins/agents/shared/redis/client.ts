@@ -20,8 +20,8 @@ export interface Connection {
 }
 
 function encode(command: Command): string {
-  const words = command.map((word) => `$${new TextEncoder().encode(word).length}\r\n${word}\r\n`);
-  return `*${command.length}\r\n${words.join("")}`;
+  const args = command.map((word) => `$${new TextEncoder().encode(word).length}\r\n${word}\r\n`);
+  return `*${command.length}\r\n${args.join("")}`;
 }
 
 /** Decodes `count` replies from `start`; undefined while they are incomplete. Each character of `input` is one byte. */

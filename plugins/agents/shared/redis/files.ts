@@ -1,7 +1,7 @@
 // Reads the configuration and the log of a Redis server that is down, and sets a damaged append-only file aside.
 
 import { AgentError } from "systole/sdk";
-import { isAdmitted, noteHighWater } from "../replication/follower.ts";
+import { isAdmitted, recordHighWater } from "../replication/follower.ts";
 import { primaryOf, readPeers } from "../replication/peers.ts";
 import { readRecord } from "../replication/record.ts";
 import type { Ctx } from "./parameters.ts";
@@ -43,7 +43,7 @@ export async function setDamagedDataAside(ctx: Ctx, warnings: string): Promise<b
     throw new AgentError("generic", `${path} is damaged, and there is no room for a new copy beside it. Make room.`);
   const kept = keptName(path, new Date());
   await ctx.run("mv", ["-T", path, kept], { user: ctx.params.user });
-  await noteHighWater(ctx, undefined);
+  await recordHighWater(ctx, undefined);
   ctx.log.warn(`Copying all data from ${primary.node}: the append-only file is damaged. It is kept in ${kept}.`);
   return true;
 }

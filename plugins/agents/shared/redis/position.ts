@@ -68,7 +68,7 @@ export function currentPosition(data: Data, record: ReplicationRecord | undefine
  * For a detached server; undefined if it is empty. The result is a lower bound.
  * `generation`: defined if this node is known to hold a copy without a marker.
  */
-export function restingPosition(
+export function detachedPosition(
   data: Data,
   record: ReplicationRecord | undefined,
   generation: number | undefined,

@@ -1,15 +1,15 @@
 // Promotes, monitors and demotes a Redis primary.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
-import { claimPrimary, isPromotedByHand, noteRival, SCORES } from "../replication/election.ts";
-import { noteHighWater } from "../replication/follower.ts";
+import { claimPrimary, isManuallyPromoted, recordManualPromotion, SCORES } from "../replication/election.ts";
+import { recordHighWater } from "../replication/follower.ts";
 import { addressOf } from "../replication/parameters.ts";
 import { publish, publishGeneration, readPeers } from "../replication/peers.ts";
 import {
   closeRecord,
   type Measurement,
   measure,
-  noteCaughtUp,
+  recordCaughtUp,
   type Sample,
   supervise,
 } from "../replication/primary.ts";
@@ -17,7 +17,7 @@ import { type Position, readRecord, updateRecord } from "../replication/record.t
 import type { Command, Connection } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
 import { currentPosition, historyAfter, isHistoryOf, UNNAMED, writeMarker } from "./position.ts";
-import { noteMembership, type Reading, read, replicaOf } from "./server.ts";
+import { type Reading, read, recordMembership, replicaOf } from "./server.ts";
 
 /** Short, since WAIT only prompts the replicas: the measurement afterwards waits for them. */
 const ACKNOWLEDGE_TIMEOUT_MS = 100;
@@ -90,12 +90,12 @@ async function mark(ctx: Ctx, redis: Connection, reading: Reading, position: Pos
   const { marker, hasKeys, hasAppendOnlyFile } = reading;
   // After a crash, a snapshot without a marker would count as a foreign database.
   if (!isError && marker === undefined && hasKeys && !hasAppendOnlyFile) await redis.attempt("BGSAVE", "SCHEDULE");
-  await noteMembership(ctx, !isError || marker !== undefined);
+  await recordMembership(ctx, !isError || marker !== undefined);
   // The new marker may not be on the disk yet.
-  await noteHighWater(ctx, !isError && marker?.history === position.history ? marker : position);
+  await recordHighWater(ctx, !isError && marker?.history === position.history ? marker : position);
 }
 
-export async function watchPrimary(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceReport> {
+export async function monitorPrimary(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceReport> {
   const measurement = await measurePrimary(ctx, redis, reading);
   const { report, record } = await supervise(ctx, measurement, () => false);
   if (record?.primary === ctx.node) await mark(ctx, redis, reading, measurement.first.position);
@@ -124,7 +124,7 @@ export async function promote(ctx: Ctx, redis: Connection, before: Reading, own:
     return { ...(isContinuous ? record : { ...withoutParent, inSync: [] }), database, history, floor: offset };
   });
   await mark(ctx, redis, now, { ...position, offset });
-  if (isContinuous) await noteCaughtUp(ctx, claimed.inSync);
+  if (isContinuous) await recordCaughtUp(ctx, claimed.inSync);
   await publishGeneration(ctx, claimed.term, offset);
   await ctx.promotionScore(SCORES.primary);
   await publish(ctx, { role: "primary" });
@@ -133,15 +133,15 @@ export async function promote(ctx: Ctx, redis: Connection, before: Reading, own:
 export async function demote(ctx: Ctx, redis: Connection, reading: Reading): Promise<void> {
   const record = await readRecord(ctx.record);
   const isRecorded = record !== undefined && isHistoryOf(reading, record.history);
-  if (!isRecorded && !(await isPromotedByHand(ctx, record)))
+  if (!isRecorded && !(await isManuallyPromoted(ctx, record)))
     // This fails without quorum, and the demotion must continue.
-    await watchPrimary(ctx, redis, reading).catch((error: unknown) => ctx.log.warn(String(error)));
+    await monitorPrimary(ctx, redis, reading).catch((error: unknown) => ctx.log.warn(String(error)));
   await stepDown(ctx, redis);
 }
 
 /** Before a promotion: a manually promoted server becomes a replica again, and is judged as one. */
 export async function undoManualPromotion(ctx: Ctx, redis: Connection, reading: Reading): Promise<Reading> {
-  if (!reading.isPrimary || !(await isPromotedByHand(ctx, await readRecord(ctx.record)))) return reading;
+  if (!reading.isPrimary || !(await isManuallyPromoted(ctx, await readRecord(ctx.record)))) return reading;
   await stepDown(ctx, redis);
   return await read(redis);
 }
@@ -154,10 +154,10 @@ async function stepDown(ctx: Ctx, redis: Connection): Promise<void> {
   const record = await readRecord(ctx.record);
   const position = currentPosition(paused, record);
   const marker = nextMarker(paused, position);
-  const isByHand = await isPromotedByHand(ctx, record);
+  const isManual = await isManuallyPromoted(ctx, record);
   // A marker of its own history would make an unchanged copy look diverged.
-  const isCopy = isByHand && paused.isUnwritten;
-  if (isByHand && !isCopy) await noteRival(ctx);
+  const isCopy = isManual && paused.isUnwritten;
+  if (isManual && !isCopy) await recordManualPromotion(ctx);
   const end = !isCopy && (await storeMarker(redis, marker, [["CLIENT", "UNPAUSE"]], [pause])) ? marker : position;
   await measurePrimary(ctx, redis, await read(redis));
   await redis.call(...replicaOf(ctx, undefined));

@@ -2,7 +2,7 @@
 
 import { AgentError } from "systole/sdk";
 import { SCORES } from "../replication/election.ts";
-import { isAdmitted, noteHighWater } from "../replication/follower.ts";
+import { isAdmitted, recordHighWater } from "../replication/follower.ts";
 import { primaryOf, readPeers } from "../replication/peers.ts";
 import { readRecord } from "../replication/record.ts";
 import type { Connection } from "./client.ts";
@@ -43,7 +43,7 @@ export async function reinit(ctx: Ctx): Promise<string> {
   return await withServer(ctx, async (redis) => {
     const kept = (await read(redis)).hasKeys ? ` Its old data is kept in ${await keepSnapshot(ctx, redis)}.` : "";
     await ctx.promotionScore(SCORES.never);
-    await noteHighWater(ctx, undefined);
+    await recordHighWater(ctx, undefined);
     // This gives it a new replication id, which rules out a partial resynchronization.
     await follow(ctx, redis, primary.node, ["REPLICAOF", "NO", "ONE"]);
     await ctx.schedule.recheck(100);

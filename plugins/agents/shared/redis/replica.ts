@@ -2,12 +2,12 @@
 
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { refusalAdvice } from "../replication/advice.ts";
-import { noteContact } from "../replication/contact.ts";
+import { recordContact } from "../replication/contact.ts";
 import {
+  formatRefusal,
   isAccepted,
   publishPosition,
   publishUnfit,
-  refusalText,
   SCORES,
   standForElection,
 } from "../replication/election.ts";
@@ -15,9 +15,9 @@ import {
   hasRegressed,
   isAdmitted,
   isLegacy,
-  noteHighWater,
   predatesManualPromotion,
   recordForLegacy,
+  recordHighWater,
   registerFollower,
   reportFollower,
 } from "../replication/follower.ts";
@@ -28,7 +28,7 @@ import type { Refusal } from "../replication/rules.ts";
 import { type Command, type Connection, expectSuccess } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
 import { currentPosition, isOutside, UNNAMED, unknownPosition } from "./position.ts";
-import { isFollowing, isMarkedMember, noteMembership, ownPosition, type Reading, read, replicaOf } from "./server.ts";
+import { isFollowing, isMarkedMember, ownPosition, type Reading, read, recordMembership, replicaOf } from "./server.ts";
 
 const RECHECK_MS = 500;
 
@@ -68,7 +68,7 @@ async function obstacle(ctx: Ctx, reading: Reading, primary: Peer): Promise<stri
   return `It holds another database than ${primary.node}. ${advice}`;
 }
 
-export async function watchFollower(
+export async function monitorFollower(
   ctx: Ctx,
   redis: Connection,
   reading: Reading,
@@ -87,16 +87,16 @@ export async function watchFollower(
   }
   const record = await readRecord(ctx.record);
   const own = reading.isStreaming && !isNew ? currentPosition(reading, record) : undefined;
-  await noteContact(ctx, primary, own === undefined ? undefined : reading.silenceMs);
+  await recordContact(ctx, primary, own === undefined ? undefined : reading.silenceMs);
   const hasLegacyPrimary = await isLegacy(ctx, primary);
   if (hasLegacyPrimary) await recordForLegacy(ctx, primary, own, 0);
   const { marker, copiedBytes } = reading;
   if (own !== undefined) {
-    await noteMembership(ctx, marker !== undefined);
+    await recordMembership(ctx, marker !== undefined);
     const durable = marker?.history === own.history ? marker : own;
     // A history that is not recorded anywhere, as that of a manually restarted primary, is not recognized later.
     const isNamed = durable === marker || hasLegacyPrimary || own.history === record?.history;
-    if (isNamed && !(await hasRegressed(ctx, durable))) await noteHighWater(ctx, durable);
+    if (isNamed && !(await hasRegressed(ctx, durable))) await recordHighWater(ctx, durable);
     return await reportFollower(ctx, primary);
   }
   if (copiedBytes === undefined) {
@@ -147,12 +147,12 @@ export async function detach(ctx: Ctx, redis: Connection, reading: Reading): Pro
 export async function positionToPromote(ctx: Ctx, reading: Reading): Promise<Position> {
   if (reading.loadedPercent !== undefined) throw new AgentError("generic", "Not promoted: Redis is loading its data.");
   const { own, refusal } = await candidacy(ctx, reading);
-  if (refusal !== undefined) throw new AgentError("generic", refusalText(refusal));
+  if (refusal !== undefined) throw new AgentError("generic", formatRefusal(refusal));
   return own ?? unknownPosition(reading);
 }
 
 /** Monitors a detached server while there is no primary. `isImminent`: a promotion is about to begin. */
-export async function watchCandidate(ctx: Ctx, reading: Reading, isImminent: boolean): Promise<ResourceReport> {
+export async function monitorCandidate(ctx: Ctx, reading: Reading, isImminent: boolean): Promise<ResourceReport> {
   if (reading.loadedPercent !== undefined) return await reportLoading(ctx, reading.loadedPercent);
   await ctx.schedule.recheck(RECHECK_MS);
   let { own, refusal } = await candidacy(ctx, reading);

@@ -1,15 +1,15 @@
 // Starts and queries the local Redis server, and sets its upstream.
 
 import { AgentError } from "systole/sdk";
-import { noteRestart } from "../replication/contact.ts";
+import { recordRestart } from "../replication/contact.ts";
 import { addressOf } from "../replication/parameters.ts";
 import { type Position, readRecord } from "../replication/record.ts";
 import { type Command, type Connection, withConnection } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
-import { type Data, parseMarker, READ_MARKER, restingPosition } from "./position.ts";
+import { type Data, detachedPosition, parseMarker, READ_MARKER } from "./position.ts";
 
 /** The upstream while there is no primary. Nothing listens there, so the server accepts no writes and serves no replica. */
-const NOBODY = ["127.0.0.1", "1"] as const;
+const NO_UPSTREAM = ["127.0.0.1", "1"] as const;
 /** State key: whether the local copy had a marker when it last replicated. */
 const MARKED = "marked";
 
@@ -38,8 +38,8 @@ export async function launch(ctx: Ctx): Promise<void> {
   const { program, configuration, port, tlsCa, addresses, user } = params;
   const ports = tlsCa === undefined ? [`${port}`] : ["0", "--tls-port", `${port}`, "--tls-replication", "yes"];
   const foreground = ["--daemonize", "no", "--supervised", "no"];
-  const replica = ["--replica-announce-ip", addressOf(addresses, node), "--replicaof", ...NOBODY];
-  await noteRestart(ctx);
+  const replica = ["--replica-announce-ip", addressOf(addresses, node), "--replicaof", ...NO_UPSTREAM];
+  await recordRestart(ctx);
   await daemon.start(program, [configuration, "--port", ...ports, ...foreground, ...replica], { user });
 }
 
@@ -96,7 +96,7 @@ export async function read(redis: Connection): Promise<Reading> {
 }
 
 function upstreamOf({ params }: Ctx, node: string | undefined): Command {
-  return node === undefined ? NOBODY : [addressOf(params.addresses, node), `${params.port}`];
+  return node === undefined ? NO_UPSTREAM : [addressOf(params.addresses, node), `${params.port}`];
 }
 
 /** `node`: undefined to detach. */
@@ -109,7 +109,7 @@ export function isFollowing(ctx: Ctx, { upstream }: Reading, node: string | unde
 }
 
 /** Called while the server is the primary or streams from it. */
-export async function noteMembership({ state }: Ctx, isMarked: boolean): Promise<void> {
+export async function recordMembership({ state }: Ctx, isMarked: boolean): Promise<void> {
   if ((await state.get(MARKED)) !== `${isMarked}`) await state.set(MARKED, `${isMarked}`);
 }
 
@@ -129,5 +129,5 @@ export async function ownPosition(ctx: Ctx, reading: Reading): Promise<Position 
   // Release 5ee2072 recorded a generation on each node that had replicated.
   const generation = await ctx.state.get("generation");
   const isUnmarkedCopy = marked === undefined ? generation !== undefined : marked === "false";
-  return restingPosition(reading, await readRecord(ctx.record), isUnmarkedCopy ? Number(generation ?? 0) : undefined);
+  return detachedPosition(reading, await readRecord(ctx.record), isUnmarkedCopy ? Number(generation ?? 0) : undefined);
 }

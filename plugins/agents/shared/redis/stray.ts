@@ -9,7 +9,7 @@ import { hasBeenMember, infoValue, withServer } from "./server.ts";
 const KILL_TIMEOUT_MS = 5_000;
 
 /** Valid only while the instance has no server of its own. */
-async function answeringServer(ctx: Ctx): Promise<{ pid: string; configuration: string } | undefined> {
+async function respondingServer(ctx: Ctx): Promise<{ pid: string; configuration: string } | undefined> {
   const info = await withServer(ctx, (redis) => redis.call("INFO")).catch(() => undefined);
   if (info === undefined) return undefined;
   return { pid: infoValue(info, "process_id"), configuration: infoValue(info, "config_file") };
@@ -17,20 +17,20 @@ async function answeringServer(ctx: Ctx): Promise<{ pid: string; configuration: 
 
 /** The pid of a stray server. One with another configuration file, or on a node that never replicated, does not belong to this resource. */
 export async function strayServer(ctx: Ctx): Promise<string | undefined> {
-  const server = (await hasBeenMember(ctx)) ? await answeringServer(ctx) : undefined;
+  const server = (await hasBeenMember(ctx)) ? await respondingServer(ctx) : undefined;
   return server?.configuration === ctx.params.configuration ? server.pid : undefined;
 }
 
 /** The agent would mistake that server's replies for those of its own. */
 export async function refuseHeldPort(ctx: Ctx): Promise<void> {
-  const server = await answeringServer(ctx);
+  const server = await respondingServer(ctx);
   if (server === undefined) return;
   const what = `a server that the cluster has not started (pid ${server.pid}) holds port ${ctx.params.port}`;
   throw new AgentError("generic", `Redis was not started: ${what}. Stop it, and disable its unit.`);
 }
 
 /** Rejects if a stray server does not exit. */
-export async function endStrayServer(ctx: Ctx): Promise<void> {
+export async function stopStrayServer(ctx: Ctx): Promise<void> {
   const pid = await strayServer(ctx);
   if (pid === undefined) return;
   const { user, killAfter } = ctx.params;

@@ -1,6 +1,6 @@
 // Builds the `status` advice for a copy that is not promoted. It suggests accepting data loss only when the cluster cannot recover by itself.
 
-import { prospects, refusalText, termOf } from "./election.ts";
+import { formatRefusal, prospects, termOf } from "./election.ts";
 import { type Instance, readPeers, resourceId } from "./peers.ts";
 import { readRecord } from "./record.ts";
 import type { Refusal } from "./rules.ts";
@@ -22,7 +22,7 @@ async function hasSettled(ctx: Instance): Promise<boolean> {
 }
 
 export async function refusalAdvice(ctx: Instance, refusal: Refusal): Promise<string> {
-  const text = refusalText(refusal);
+  const text = formatRefusal(refusal);
   const { qualified, undecided, newer } = await prospects(ctx);
   if (qualified.length + undecided.length > 0 && (await ctx.state.get(STUCK)) !== undefined)
     await ctx.state.remove(STUCK);

@@ -26,7 +26,7 @@ async function readContact({ state }: Instance): Promise<Contact | undefined> {
   return matches(Contact, value) ? value : undefined;
 }
 
-async function leaveSyncIfUnheard(ctx: Instance, { term, heardMs, isInMaintenance, dueMs }: Contact): Promise<void> {
+async function leaveSyncIfSilent(ctx: Instance, { term, heardMs, isInMaintenance, dueMs }: Contact): Promise<void> {
   const nowMs = Date.now();
   if (Math.abs(nowMs - heardMs) <= ctx.params.maxLag) return;
   // The plan for a failover cancels the successor's monitor before the fence, however long that takes.
@@ -43,7 +43,7 @@ async function leaveSyncIfUnheard(ctx: Instance, { term, heardMs, isInMaintenanc
 }
 
 /** Called by each monitor of a follower. `silenceMs`: time since the primary's last message; undefined unless it streams. */
-export async function noteContact(ctx: Instance, primary: Peer, silenceMs: number | undefined): Promise<void> {
+export async function recordContact(ctx: Instance, primary: Peer, silenceMs: number | undefined): Promise<void> {
   const term = (await readRecord(ctx.record))?.term;
   if (term === undefined) return;
   const nowMs = Date.now();
@@ -51,14 +51,14 @@ export async function noteContact(ctx: Instance, primary: Peer, silenceMs: numbe
   const last = stored?.term === term ? stored : { term, heardMs: nowMs, isInMaintenance: false };
   const heardMs = silenceMs === undefined ? last.heardMs : nowMs - silenceMs;
   const isInMaintenance = (await ctx.cluster.nodes()).some((node) => node.name === primary.node && node.maintenance);
-  await leaveSyncIfUnheard(ctx, { ...last, heardMs, isInMaintenance: isInMaintenance || last.isInMaintenance });
+  await leaveSyncIfSilent(ctx, { ...last, heardMs, isInMaintenance: isInMaintenance || last.isInMaintenance });
   const dueMs = nowMs + Math.max(ctx.params.maxLag, 2 * (await ctx.schedule.intervalMs()));
   await ctx.state.set(CONTACT, JSON.stringify({ term, heardMs, isInMaintenance, dueMs } satisfies Contact));
   if (isInMaintenance) await ctx.schedule.recheck(RECHECK_MS);
 }
 
 /** Called when the server starts: no monitor was due while it was down. */
-export async function noteRestart(ctx: Instance): Promise<void> {
+export async function recordRestart(ctx: Instance): Promise<void> {
   const { dueMs, ...contact } = (await readContact(ctx)) ?? {};
   if (dueMs !== undefined) await ctx.state.set(CONTACT, JSON.stringify(contact));
 }
@@ -67,6 +67,6 @@ export async function noteRestart(ctx: Instance): Promise<void> {
 export async function endContact(ctx: Instance): Promise<void> {
   const contact = await readContact(ctx);
   if (contact === undefined) return;
-  await leaveSyncIfUnheard(ctx, contact);
+  await leaveSyncIfSilent(ctx, contact);
   await ctx.state.remove(CONTACT);
 }

@@ -38,13 +38,13 @@ export async function termOf(ctx: Instance, record: ReplicationRecord | undefine
 }
 
 /** For a running primary: whether neither this release nor 5ee2072, which counts generations, has promoted it. */
-export async function isPromotedByHand(ctx: Instance, record: ReplicationRecord | undefined): Promise<boolean> {
+export async function isManuallyPromoted(ctx: Instance, record: ReplicationRecord | undefined): Promise<boolean> {
   if (record === undefined || record.primary === ctx.node) return false;
   return Math.max(await publishedGeneration(ctx), await termOf(ctx, undefined)) <= record.term;
 }
 
 /** Called when such a server is demoted, or another is about to be promoted. A demotion must continue without quorum. */
-export async function noteRival(ctx: Instance): Promise<void> {
+export async function recordManualPromotion(ctx: Instance): Promise<void> {
   await updateRecord(ctx.record, (record) => record && { ...record, rival: ctx.node }).catch((error: unknown) =>
     ctx.log.warn(`The promotion by hand was not recorded: ${String(error)}`),
   );
@@ -176,22 +176,22 @@ export async function prospects(ctx: Instance): Promise<Prospects> {
   };
 }
 
-export function refusalText({ reason }: Refusal): string {
+export function formatRefusal({ reason }: Refusal): string {
   return `There is no primary, and this copy is not promoted: ${reason}.`;
 }
 
-export interface Office {
+export interface PromotionTerms {
   /** The name of the new history, given the last one. */
   readonly nextHistory: (last: string | undefined) => string;
   readonly acks: number;
 }
 
 /** Records this node as the primary, before it accepts a write. Rejects if it may not be promoted. */
-export async function claimPrimary(ctx: Instance, own: Position, office: Office): Promise<ReplicationRecord> {
+export async function claimPrimary(ctx: Instance, own: Position, terms: PromotionTerms): Promise<ReplicationRecord> {
   await endContact(ctx);
   const claimed = await updateRecord(ctx.record, async (record) => {
     const { refusal } = await verdictOf(ctx, record, own);
-    if (refusal !== undefined) throw new AgentError("generic", refusalText(refusal));
+    if (refusal !== undefined) throw new AgentError("generic", formatRefusal(refusal));
     const peers = await readPeers(ctx);
     const followers = nodeSet(peers.filter(mayFollow).map(({ node }) => node));
     const manualHistory = (await isAccepted(ctx, record)) ? undefined : record?.manualHistory;
@@ -203,12 +203,12 @@ export async function claimPrimary(ctx: Instance, own: Position, office: Office)
       term: Math.max(await termOf(ctx, record), ...peers.map(({ legacy }) => legacy?.generation ?? 0)) + 1,
       primary: ctx.node,
       database: own.database,
-      history: office.nextHistory(used.sort().at(-1)),
+      history: terms.nextHistory(used.sort().at(-1)),
       parent: { history: own.history, offset: own.offset },
       floor: own.offset,
       isClosed: false,
       inSync: followers.filter((node) => record?.inSync.includes(node)),
-      acks: office.acks,
+      acks: terms.acks,
       followers,
       joins: 0,
       ...(manualHistory === undefined ? {} : { manualHistory }),

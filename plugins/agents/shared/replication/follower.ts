@@ -31,7 +31,7 @@ export function predatesManualPromotion(record: ReplicationRecord | undefined, o
 }
 
 /** Records a position that no crash can lose; undefined before the data is replaced. */
-export async function noteHighWater({ state }: Instance, position: Position | undefined): Promise<void> {
+export async function recordHighWater({ state }: Instance, position: Position | undefined): Promise<void> {
   const text = position === undefined ? undefined : `${position.history} ${position.offset}`;
   if (text === (await state.get(HIGH_WATER))) return;
   await (text === undefined ? state.remove(HIGH_WATER) : state.set(HIGH_WATER, text));
@@ -72,8 +72,8 @@ export async function recordForLegacy(ctx: Instance, primary: Peer, own: Positio
     // Generation and history of a new primary arrive separately, in either order.
     if (record?.primary === primary.node && history <= record.history)
       return history < record.history ? undefined : { ...record, term, inSync: nodeSet([...record.inSync, ctx.node]) };
-    const office = { term, primary: primary.node, database, history, floor: 0, isClosed: false };
-    return { ...office, inSync: [ctx.node], acks, followers, joins: 0 };
+    const terms = { term, primary: primary.node, database, history, floor: 0, isClosed: false };
+    return { ...terms, inSync: [ctx.node], acks, followers, joins: 0 };
   });
 }
 

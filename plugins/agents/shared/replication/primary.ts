@@ -1,7 +1,7 @@
 // Primary side of replication: measures the replicas, and keeps the in-sync set of the record within the lag limits.
 
 import { backoff, pollUntil, type ResourceReport } from "systole/sdk";
-import { isPromotedByHand, SCORES, termOf } from "./election.ts";
+import { isManuallyPromoted, SCORES, termOf } from "./election.ts";
 import {
   type Instance,
   mayFollow,
@@ -59,10 +59,10 @@ export async function measure(ctx: Instance, first: Sample, sample: () => Promis
 }
 
 /** Records these replicas as caught up, and returns the time since each replica last was. */
-export async function noteCaughtUp(ctx: Instance, nodes: readonly string[]): Promise<ReadonlyMap<string, number>> {
+export async function recordCaughtUp(ctx: Instance, nodes: readonly string[]): Promise<ReadonlyMap<string, number>> {
   const nowMs = Date.now();
-  const words = (await ctx.state.get(CAUGHT_UP))?.split(" ") ?? [];
-  const times = new Map(words.map((word) => [word.split("=")[0] ?? "", Number(word.split("=")[1])]));
+  const args = (await ctx.state.get(CAUGHT_UP))?.split(" ") ?? [];
+  const times = new Map(args.map((word) => [word.split("=")[0] ?? "", Number(word.split("=")[1])]));
   for (const node of nodes) times.set(node, nowMs);
   if (nodes.length > 0) await ctx.state.set(CAUGHT_UP, [...times].map((pair) => pair.join("=")).join(" "));
   // A clock that was set back must not keep a replica in sync.
@@ -90,25 +90,25 @@ export function withFollowers(
 }
 
 /** During a probe it is unknown whether the cluster regards this server as the primary. */
-export async function noteProbedPrimary(ctx: Instance, history: string): Promise<void> {
+export async function recordProbedPrimary(ctx: Instance, history: string): Promise<void> {
   await ctx.promotionScore(SCORES.primary);
-  if (await isPromotedByHand(ctx, await readRecord(ctx.record))) await ctx.state.set(PROBED, history);
+  if (await isManuallyPromoted(ctx, await readRecord(ctx.record))) await ctx.state.set(PROBED, history);
 }
 
 /** Builds the record for a primary that it does not name: one promoted by release 5ee2072, or manually during maintenance. */
 async function adopted(ctx: Instance, record: ReplicationRecord | undefined, { database, history, offset }: Position) {
   const promoted = (await ctx.cluster.instances()).filter(({ role }) => role === "promoted");
   if (promoted.length !== 1 || promoted[0]?.node !== ctx.node) return undefined;
-  const isByHand = await isPromotedByHand(ctx, record);
+  const isManual = await isManuallyPromoted(ctx, record);
   // Otherwise it counts as promoted only because its monitor has failed, and is about to be demoted.
-  if (isByHand && (await ctx.state.get(PROBED)) !== history) return undefined;
+  if (isManual && (await ctx.state.get(PROBED)) !== history) return undefined;
   // A coordinator of 5ee2072 can drop the record or roll it back, and the term must never decrease.
   const term = Math.max(await publishedGeneration(ctx), (await termOf(ctx, record)) + (record === undefined ? 0 : 1));
-  const manualHistory = isByHand ? history : record?.manualHistory;
+  const manualHistory = isManual ? history : record?.manualHistory;
   await publishGeneration(ctx, term, offset);
-  const office = { term, primary: ctx.node, database, history, floor: offset, isClosed: false };
+  const terms = { term, primary: ctx.node, database, history, floor: offset, isClosed: false };
   return {
-    ...office,
+    ...terms,
     inSync: [],
     acks: 0,
     followers: [],
@@ -124,7 +124,7 @@ export async function supervise(
   mayWait: (inSync: readonly string[]) => boolean,
 ): Promise<{ readonly report: ResourceReport; readonly record: ReplicationRecord | undefined }> {
   const { first, last, caughtUp } = measurement;
-  const agesMs = await noteCaughtUp(ctx, caughtUp);
+  const agesMs = await recordCaughtUp(ctx, caughtUp);
   const horizonMs = (await ctx.schedule.intervalMs()) + MEASURE_TIMEOUT_MS;
   const lagBytes = (node: string) =>
     Math.max(0, last.position.offset - (last.links.find((link) => link.node === node)?.offset ?? last.position.offset));

@@ -41,7 +41,7 @@ function outOfSyncReason(record: ReplicationRecord, node: string, all: Positions
 }
 
 /** Only an operator can choose between two histories. */
-function rivalRefusal(primary: string, rival: string, node: string): Refusal {
+function manualPromotionRefusal(primary: string, rival: string, node: string): Refusal {
   const reason =
     node === rival
       ? `it was promoted by hand, and may lack writes that ${primary} took`
@@ -61,7 +61,7 @@ export function refusalOf(record: ReplicationRecord, node: string, all: Position
   if (record.accepted === node) return undefined;
   if (all.get(node)?.database !== record.database)
     return { code: "foreign", reason: `it is not the database that ${primary} served` };
-  if (record.rival !== undefined) return rivalRefusal(primary, record.rival, node);
+  if (record.rival !== undefined) return manualPromotionRefusal(primary, record.rival, node);
   if (reach < 0) return { code: "old-history", reason: `it lacks everything that ${primary} wrote as the primary` };
   if (reach < floor) return lacks(Math.max(floor, reachOn(primary)));
   if (record.isClosed || (reachOn(primary) >= floor && reach >= reachOn(primary))) return undefined;

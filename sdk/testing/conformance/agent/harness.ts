@@ -3,9 +3,9 @@
 import { readMonitorAnswer } from "../../../monitor-answer.ts";
 import type { AnyResourceAgentSpec, ResourceState } from "../../../resource-agent.ts";
 import { createFakeWorld, type FakeWorld } from "../../fakes.ts";
-import type { Ended } from "../caller.ts";
-import { Broken, type Work } from "../finding.ts";
-import { Bench, type CallOptions, type Given, type KitContext, saidBy } from "../harness.ts";
+import type { CallResult } from "../caller.ts";
+import { type PluginFunction, Violation } from "../finding.ts";
+import { type CallOptions, Harness, type KitContext, messageOf, type ParameterValues } from "../harness.ts";
 
 /** A fake world that exposes the actual state of the service, so that the kit need not trust `monitor`. */
 export interface TruthfulService {
@@ -35,95 +35,99 @@ function functionOf(spec: AnyResourceAgentSpec, verb: Verb): ((ctx: KitContext) 
   return verb === "reload" ? spec.reload?.bind(spec) : spec[verb];
 }
 
-export function spellState(state: ResourceState): string {
+export function formatState(state: ResourceState): string {
   return typeof state === "string" ? `"${state}"` : JSON.stringify(state);
 }
 
-export interface Entrance {
+export interface AgentHarnessOptions {
   readonly spec: AnyResourceAgentSpec;
   /** The definition as first loaded, for finding source locations. */
-  readonly written: AnyResourceAgentSpec;
+  readonly original: AnyResourceAgentSpec;
   readonly setup: ResourceAgentSetup;
-  readonly params: Given;
+  readonly params: ParameterValues;
   /** Initial content of `ctx.state`. */
   readonly state: Map<string, string> | undefined;
 }
 
-export class AgentBench {
+export class AgentHarness {
   readonly spec: AnyResourceAgentSpec;
-  readonly bench: Bench;
+  readonly harness: Harness;
   readonly truth: TruthfulService | undefined;
   readonly setup: ResourceAgentSetup;
-  readonly #written: AnyResourceAgentSpec;
+  readonly #original: AnyResourceAgentSpec;
 
-  constructor({ spec, written, setup, params, state }: Entrance) {
-    const made = setup.world?.() ?? createFakeWorld();
+  constructor({ spec, original, setup, params, state }: AgentHarnessOptions) {
+    const fake = setup.world?.() ?? createFakeWorld();
     this.spec = spec;
     this.setup = setup;
-    this.#written = written;
-    this.truth = "world" in made ? made : undefined;
-    this.bench = new Bench(spec, "world" in made ? made.world : made, params, state);
+    this.#original = original;
+    this.truth = "world" in fake ? fake : undefined;
+    this.harness = new Harness(spec, "world" in fake ? fake.world : fake, params, state);
   }
 
   /** The original function, for source locations. */
-  work(verb: Verb): Work {
-    const { promotion, reload, monitor, start, stop } = this.#written;
+  sourceOf(verb: Verb): PluginFunction {
+    const { promotion, reload, monitor, start, stop } = this.#original;
     const works = { monitor, start, stop, reload, promote: promotion?.promote, demote: promotion?.demote };
     return works[verb] ?? start;
   }
 
-  async call(verb: Verb, options?: CallOptions): Promise<Ended> {
-    return await this.bench.call(verb, this.work(verb), (ctx) => functionOf(this.spec, verb)?.(ctx), options);
+  async call(verb: Verb, options?: CallOptions): Promise<CallResult> {
+    return await this.harness.call(verb, this.sourceOf(verb), (ctx) => functionOf(this.spec, verb)?.(ctx), options);
   }
 
   /** `when` ends the failure message. */
-  async succeeds(rule: string, verb: Verb, when = ""): Promise<void> {
-    await this.bench.succeeds(rule, when, verb, this.work(verb), (ctx) => functionOf(this.spec, verb)?.(ctx));
+  async expectSuccess(rule: string, verb: Verb, when = ""): Promise<void> {
+    await this.harness.expectSuccess(rule, when, verb, this.sourceOf(verb), (ctx) =>
+      functionOf(this.spec, verb)?.(ctx),
+    );
   }
 
   /** Returns the state from `monitor`, without its report. A rejection counts as failed. */
-  async sees(options?: CallOptions): Promise<ResourceState> {
+  async monitor(options?: CallOptions): Promise<ResourceState> {
     const { outcome } = await this.call("monitor", options);
-    if ("error" in outcome) return { failed: saidBy(outcome.error) };
+    if ("error" in outcome) return { failed: messageOf(outcome.error) };
     const where = { work: this.spec.monitor };
-    const said = `\`monitor\` answered ${JSON.stringify(outcome.answer) ?? "nothing"}`;
+    const message = `\`monitor\` answered ${JSON.stringify(outcome.answer) ?? "nothing"}`;
     const read = readMonitorAnswer(outcome.answer);
     if (read === undefined || (read.state === "failed" && read.reason.trim() === ""))
-      throw new Broken("monitor-answers", said, where);
+      throw new Violation("monitor-answers", message, where);
     if (read.state === "failed") return { failed: read.reason };
     if (read.state !== "stopped" && read.problems.length > 0)
-      throw new Broken("monitor-answers", `${said}: ${read.problems.join("; ")}`, where);
+      throw new Violation("monitor-answers", `${message}: ${read.problems.join("; ")}`, where);
     return read.state;
   }
 
   /** Asserts both the result of `monitor` and the actual state. `when`: such as "after a second `start`". */
-  async shows(rule: string, wanted: "running" | "promoted" | "stopped", when: string): Promise<void> {
-    const seen = await this.sees();
+  async expectState(rule: string, wanted: "running" | "promoted" | "stopped", when: string): Promise<void> {
+    const seen = await this.monitor();
     if (seen !== wanted)
-      throw this.bench.missed(rule, `\`monitor\` answered ${spellState(seen)} ${when}`, { work: this.spec.monitor });
-    const truth = this.truth?.state() ?? wanted;
-    if (truth !== wanted)
-      throw this.bench.missed(rule, `the service is ${truth} ${when}, and \`monitor\` answered "${wanted}"`, {
+      throw this.harness.violation(rule, `\`monitor\` answered ${formatState(seen)} ${when}`, {
         work: this.spec.monitor,
       });
-    const left = wanted === "stopped" ? this.bench.world.daemon() : undefined;
+    const truth = this.truth?.state() ?? wanted;
+    if (truth !== wanted)
+      throw this.harness.violation(rule, `the service is ${truth} ${when}, and \`monitor\` answered "${wanted}"`, {
+        work: this.spec.monitor,
+      });
+    const left = wanted === "stopped" ? this.harness.world.daemon() : undefined;
     if (left !== undefined)
-      throw this.bench.missed(rule, `\`${[left.program, ...left.args].join(" ")}\` still runs ${when}`, {
+      throw this.harness.violation(rule, `\`${[left.program, ...left.args].join(" ")}\` still runs ${when}`, {
         work: this.spec.stop,
       });
   }
 
   /** Crashes the service. Returns false if this fake world cannot do that. */
   kill(leftBehind?: readonly number[]): boolean {
-    const { world } = this.bench;
+    const { world } = this.harness;
     if (this.truth?.kill !== undefined && leftBehind === undefined) this.truth.kill();
     else if (world.daemon() !== undefined) world.endDaemon("It was killed", leftBehind);
     else return false;
     return true;
   }
 
-  async run(): Promise<void> {
-    await this.succeeds("start-works", "start");
-    await this.shows("start-works", "running", "after `start`");
+  async start(): Promise<void> {
+    await this.expectSuccess("start-works", "start");
+    await this.expectState("start-works", "running", "after `start`");
   }
 }

@@ -1,31 +1,32 @@
 // Scenarios for `monitor` with unusual replies: missing software, a paused service and failing commands.
 
 import { AgentError, isAgentError } from "../../../errors.ts";
-import { channelOf, type Deed, programOf, spellDeed, wordsOf } from "../capability-call.ts";
-import { Broken } from "../finding.ts";
-import { saidBy } from "../harness.ts";
+import { argvOf, type CapabilityCall, channelOf, formatCall, programOf } from "../capability-call.ts";
+import { Violation } from "../finding.ts";
+import { messageOf } from "../harness.ts";
 import { renamed } from "../names.ts";
-import { COMMAND_FAULT, type Fate } from "../recorded-context.ts";
-import { type AgentRule, prepared, type Scenario, type Stage } from "./setup.ts";
+import { COMMAND_FAULT, type Fault } from "../recorded-context.ts";
+import { type AgentRule, prepareFor, type Scenario, type ScenarioContext } from "./setup.ts";
 
 /** A program with such a message uses exit code 1 for all errors, as `docker inspect` does. */
 const ERROR_REPORT = /\berror\b|\bcannot\b|\bfailed\b/i;
 
-function subcommandOf(deed: Deed): string {
-  return wordsOf(deed).slice(0, 2).join(" ");
+function subcommandOf(request: CapabilityCall): string {
+  return argvOf(request).slice(0, 2).join(" ");
 }
 
 /** Chooses the fault that refuses each call. A command that uses exit code 1 as a normal result gets another code. */
-export async function refusalsFor({ enter }: Stage): Promise<(deed: Deed) => Fate> {
+export async function refusalsFor({ enter }: ScenarioContext): Promise<(request: CapabilityCall) => Fault> {
   const agent = await enter();
   const promotion = agent.spec.promotion === undefined ? [] : (["promote", "monitor", "demote"] as const);
-  const deeds: Deed[] = [];
+  const requests: CapabilityCall[] = [];
   for (const verb of ["monitor", "start", "monitor", ...promotion, "stop", "stop", "start"] as const)
-    deeds.push(...(await agent.call(verb)).call.deeds);
-  if (agent.kill()) deeds.push(...(await agent.call("monitor")).call.deeds);
-  const answers = deeds.filter(({ reply }) => reply?.code === 1 && !ERROR_REPORT.test(reply.stderr ?? ""));
+    requests.push(...(await agent.call(verb)).call.requests);
+  if (agent.kill()) requests.push(...(await agent.call("monitor")).call.requests);
+  const answers = requests.filter(({ reply }) => reply?.code === 1 && !ERROR_REPORT.test(reply.stderr ?? ""));
   const answering = new Set(answers.map(subcommandOf));
-  return (deed) => (channelOf(deed) === "command" && answering.has(subcommandOf(deed)) ? COMMAND_FAULT : "refuse");
+  return (request) =>
+    channelOf(request) === "command" && answering.has(subcommandOf(request)) ? COMMAND_FAULT : "refuse";
 }
 
 /** Installed on every Linux machine. */
@@ -35,15 +36,15 @@ const BASE_PROGRAMS = new Set(
 );
 const BASE_FILES = /^\/(proc|sys|dev)\/|^\/etc\/(mtab|fstab|passwd|group|hosts|hostname|os-release|machine-id)$/;
 
-function withoutFiles(deed: Deed): Fate {
-  const isRead = /^fs\.(read|stat|list)/.test(deed.name);
-  return isRead && !BASE_FILES.test(String(deed.args[0])) ? { instead: undefined } : undefined;
+function withoutFiles(request: CapabilityCall): Fault {
+  const isRead = /^fs\.(read|stat|list)/.test(request.name);
+  return isRead && !BASE_FILES.test(String(request.args[0])) ? { instead: undefined } : undefined;
 }
 
-function withoutSoftware(deed: Deed): Fate {
-  if (wordsOf(deed).length === 0 || BASE_PROGRAMS.has(programOf(deed))) return withoutFiles(deed);
-  const message = `The program ${wordsOf(deed)[0]} is not installed on this node.`;
-  if (deed.name === "shell") return undefined;
+function withoutSoftware(request: CapabilityCall): Fault {
+  if (argvOf(request).length === 0 || BASE_PROGRAMS.has(programOf(request))) return withoutFiles(request);
+  const message = `The program ${argvOf(request)[0]} is not installed on this node.`;
+  if (request.name === "shell") return undefined;
   return { error: new AgentError("not-installed", message, { systemCode: "ENOENT" }) };
 }
 
@@ -64,33 +65,33 @@ const INTERMEDIATE_STATES = [
 export const PROBE_SCENARIOS = {
   async "probes-without-software"({ enter }) {
     // Only the files are missing if they are on shared storage that another node has mounted.
-    for (const fateOf of [withoutSoftware, withoutFiles]) {
+    for (const inject of [withoutSoftware, withoutFiles]) {
       const agent = await enter();
-      const options = { fate: (_at: number, deed: Deed) => fateOf(deed), isTrial: true };
+      const options = { fault: (_at: number, request: CapabilityCall) => inject(request), isTrial: true };
       const { call, outcome } = await agent.call("monitor", options);
-      const missing = call.deeds.findLast((deed) => fateOf(deed) !== undefined);
+      const missing = call.requests.findLast((request) => inject(request) !== undefined);
       if (missing === undefined || outcome.answer === "stopped" || isHarmless(outcome.error)) continue;
       const did =
-        "error" in outcome ? `failed: ${saidBy(outcome.error)}` : `answered ${JSON.stringify(outcome.answer)}`;
+        "error" in outcome ? `failed: ${messageOf(outcome.error)}` : `answered ${JSON.stringify(outcome.answer)}`;
       const seen = `on a node without ${missing.args[0]}, \`monitor\` ${did}`;
-      throw new Broken("probes-without-software", seen, { trace: missing.trace, work: agent.work("monitor") });
+      throw new Violation("probes-without-software", seen, { trace: missing.trace, work: agent.sourceOf("monitor") });
     }
   },
 
-  async "paused-is-not-stopped"(stage) {
-    const usual = (await (await prepared(stage, "stop")).call("monitor")).call.deeds;
+  async "paused-is-not-stopped"(context) {
+    const usual = (await (await prepareFor(context, "stop")).call("monitor")).call.requests;
     for (const { program, running, states } of INTERMEDIATE_STATES) {
-      const asked = usual.find((deed) => program.test(programOf(deed)));
+      const asked = usual.find((request) => program.test(programOf(request)));
       if (asked === undefined) continue;
       for (const state of states) {
-        const agent = await prepared(stage, "stop");
-        const fate = (_at: number, deed: Deed): Fate =>
-          program.test(programOf(deed))
+        const agent = await prepareFor(context, "stop");
+        const fault = (_at: number, request: CapabilityCall): Fault =>
+          program.test(programOf(request))
             ? { rewrite: (reply) => ({ ...reply, text: renamed(reply.text, running, state) }) }
             : undefined;
-        if ((await agent.sees({ fate, isTrial: true })) !== "stopped") continue;
-        const seen = `\`monitor\` answered "stopped" when \`${spellDeed(asked)}\` said "${state}"`;
-        throw new Broken("paused-is-not-stopped", seen, { trace: asked.trace, work: agent.work("monitor") });
+        if ((await agent.monitor({ fault, isTrial: true })) !== "stopped") continue;
+        const seen = `\`monitor\` answered "stopped" when \`${formatCall(asked)}\` said "${state}"`;
+        throw new Violation("paused-is-not-stopped", seen, { trace: asked.trace, work: agent.sourceOf("monitor") });
       }
     }
   },

@@ -1,7 +1,7 @@
 // Scenarios for operator requests: switchover vetoes and actions.
 
-import { Broken } from "../finding.ts";
-import type { AgentBench } from "./harness.ts";
+import { Violation } from "../finding.ts";
+import type { AgentHarness } from "./harness.ts";
 import type { AgentRule, Scenario } from "./setup.ts";
 
 function isSentence(answer: unknown): boolean {
@@ -9,7 +9,7 @@ function isSentence(answer: unknown): boolean {
 }
 
 /** The state that a veto must not change, keyed by its name in a finding. */
-function snapshot({ bench: { world, state }, truth }: AgentBench): Map<string, string> {
+function snapshot({ harness: { world, state }, truth }: AgentHarness): Map<string, string> {
   const parts = {
     "the service": [world.daemon(), world.signals, truth?.state()],
     "a file": [...world.files],
@@ -27,19 +27,19 @@ export const VETO_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
     const { promotion } = agent.spec;
     const work = promotion?.veto;
     if (work === undefined) return;
-    await agent.run();
-    await agent.succeeds("promote-works", "promote");
+    await agent.start();
+    await agent.expectSuccess("promote-works", "promote");
     for (const target of ["node2", undefined]) {
       const before = snapshot(agent);
-      const { outcome } = await agent.bench.call("veto", work, (ctx) =>
+      const { outcome } = await agent.harness.call("veto", work, (ctx) =>
         promotion?.veto?.(ctx, { target, isPreview: true }),
       );
       const [changed] = [...snapshot(agent)].find(([name, part]) => before.get(name) !== part) ?? [];
-      if (changed !== undefined) throw new Broken("veto-changes-nothing", `\`veto\` changed ${changed}`, { work });
+      if (changed !== undefined) throw new Violation("veto-changes-nothing", `\`veto\` changed ${changed}`, { work });
       if (outcome.answer !== undefined && !isSentence(outcome.answer))
-        throw new Broken("veto-changes-nothing", `\`veto\` answered ${JSON.stringify(outcome.answer)}`, { work });
+        throw new Violation("veto-changes-nothing", `\`veto\` answered ${JSON.stringify(outcome.answer)}`, { work });
     }
-    await agent.shows("veto-changes-nothing", "promoted", "after `veto`");
+    await agent.expectState("veto-changes-nothing", "promoted", "after `veto`");
   },
 };
 
@@ -49,14 +49,14 @@ export const ACTION_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = 
     for (const [name, action] of Object.entries((await enter()).spec.actions ?? {})) {
       const agent = await enter();
       const called = `actions.${name}`;
-      await agent.run();
-      const { outcome } = await agent.bench.call(called, action.run, (ctx) => action.run(ctx));
+      await agent.start();
+      const { outcome } = await agent.harness.call(called, action.run, (ctx) => action.run(ctx));
       if (!("error" in outcome) && !isSentence(outcome.answer)) {
         const answer = JSON.stringify(outcome.answer) ?? "nothing";
-        throw new Broken("actions-answer", `\`${called}\` answered ${answer}`, { work: action.run });
+        throw new Violation("actions-answer", `\`${called}\` answered ${answer}`, { work: action.run });
       }
-      await agent.succeeds("actions-answer", "stop", ` after \`${called}\``);
-      await agent.shows("actions-answer", "stopped", `after \`${called}\` and \`stop\``);
+      await agent.expectSuccess("actions-answer", "stop", ` after \`${called}\``);
+      await agent.expectState("actions-answer", "stopped", `after \`${called}\` and \`stop\``);
     }
   },
 };

@@ -2,21 +2,24 @@
 
 import type { Notification } from "../../../resource-agent.ts";
 import type { AGENT_RULES } from "../rules.ts";
-import type { AgentBench, Verb } from "./harness.ts";
+import type { AgentHarness, Verb } from "./harness.ts";
 
-export interface Stage {
+export interface ScenarioContext {
   /** Creates the agent in a new fake world. `state`: initial `ctx.state`. `reloaded`: as after a restart of its process. */
-  readonly enter: (how?: { readonly state?: Map<string, string>; readonly anew?: boolean }) => Promise<AgentBench>;
-  readonly canBeAnew: boolean;
+  readonly enter: (how?: {
+    readonly state?: Map<string, string>;
+    readonly reloaded?: boolean;
+  }) => Promise<AgentHarness>;
+  readonly canReload: boolean;
   readonly notifications: readonly Notification[];
 }
 
 /** Throws Violation. */
-export type Scenario = (stage: Stage) => Promise<void>;
+export type Scenario = (context: ScenarioContext) => Promise<void>;
 export type AgentRule = keyof typeof AGENT_RULES;
 
 /** For each operation: the calls that precede it, and the state that must follow. */
-export const COURSES: Readonly<
+export const OPERATIONS: Readonly<
   Record<
     "start" | "stop" | "promote" | "demote",
     { before: readonly Verb[]; after: "running" | "promoted" | "stopped" }
@@ -28,14 +31,14 @@ export const COURSES: Readonly<
   demote: { before: ["start", "promote"], after: "running" },
 };
 
-type Course = keyof typeof COURSES;
+type Operation = keyof typeof OPERATIONS;
 
-export function coursesOf({ spec }: AgentBench): Course[] {
+export function operationsOf({ spec }: AgentHarness): Operation[] {
   return spec.promotion === undefined ? ["start", "stop"] : ["start", "stop", "promote", "demote"];
 }
 
-export async function prepared(stage: Stage, course: Course): Promise<AgentBench> {
-  const agent = await stage.enter();
-  for (const verb of COURSES[course].before) await agent.succeeds("start-works", verb);
+export async function prepareFor(context: ScenarioContext, operation: Operation): Promise<AgentHarness> {
+  const agent = await context.enter();
+  for (const verb of OPERATIONS[operation].before) await agent.expectSuccess("start-works", verb);
   return agent;
 }

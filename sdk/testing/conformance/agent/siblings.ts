@@ -5,12 +5,12 @@
 
 import { Value } from "typebox/value";
 import { filledParameters } from "../../parameters.ts";
-import { type Deed, programOf, requestOf, spellDeed, wordsOf } from "../capability-call.ts";
-import { Broken, NotChecked } from "../finding.ts";
-import { type CallOptions, type Given, isSecret } from "../harness.ts";
+import { argvOf, type CapabilityCall, formatCall, programOf, serializeRequest } from "../capability-call.ts";
+import { NotChecked, Violation } from "../finding.ts";
+import { type CallOptions, isSecret, type ParameterValues } from "../harness.ts";
 import { longerNames, mentions, renaming, shorterNames, unrelatedNames } from "../names.ts";
-import { type AgentBench, spellState } from "./harness.ts";
-import { type AgentRule, prepared, type Scenario, type Stage } from "./setup.ts";
+import { type AgentHarness, formatState } from "./harness.ts";
+import { type AgentRule, prepareFor, type Scenario, type ScenarioContext } from "./setup.ts";
 
 /** Parameters that are meant for substring matches. */
 const PATTERN = /pattern|regex|match|prefix|suffix|contain(s|ing)?\b|substring/i;
@@ -22,18 +22,18 @@ class Identifier {
   readonly name: string;
   readonly text: string;
   readonly isPattern: boolean;
-  readonly #agent: AgentBench;
+  readonly #agent: AgentHarness;
 
-  constructor(agent: AgentBench, name: string) {
+  constructor(agent: AgentHarness, name: string) {
     const description: unknown = Reflect.get(Object(agent.spec.parameters.properties[name]), "description");
     this.#agent = agent;
     this.name = name;
-    this.text = String(agent.bench.params[name]);
+    this.text = String(agent.harness.params[name]);
     this.isPattern = PATTERN.test(`${name} ${description}`);
   }
 
-  with(text: string, params = this.#agent.bench.params): Given {
-    return { ...params, [this.name]: typeof this.#agent.bench.params[this.name] === "number" ? Number(text) : text };
+  with(text: string, params = this.#agent.harness.params): ParameterValues {
+    return { ...params, [this.name]: typeof this.#agent.harness.params[this.name] === "number" ? Number(text) : text };
   }
 
   /** The derived values that the schema accepts. */
@@ -44,28 +44,28 @@ class Identifier {
   }
 }
 
-function identifiersOf(agent: AgentBench): Identifier[] {
-  return Object.entries(agent.bench.params)
+function identifiersOf(agent: AgentHarness): Identifier[] {
+  return Object.entries(agent.harness.params)
     .filter(([name, value]) => typeof value === "string" || (typeof value === "number" && INSTANCE.test(name)))
     .filter(([name]) => !isSecret(agent.spec.parameters.properties[name]))
     .map(([name]) => new Identifier(agent, name));
 }
 
-function asSibling(params: Given): CallOptions {
+function asSibling(params: ParameterValues): CallOptions {
   return { params, instance: { resource: "resource7", state: new Map() }, isTrial: true };
 }
 
-async function starts(agent: AgentBench, options: CallOptions): Promise<boolean> {
-  return !("error" in (await agent.call("start", options)).outcome) && (await agent.sees(options)) === "running";
+async function starts(agent: AgentHarness, options: CallOptions): Promise<boolean> {
+  return !("error" in (await agent.call("start", options)).outcome) && (await agent.monitor(options)) === "running";
 }
 
 /** The sibling from the setup, or one that differs in every parameter that the fake world lets vary. */
-async function siblingParameters({ enter }: Stage): Promise<Given> {
+async function siblingParameters({ enter }: ScenarioContext): Promise<ParameterValues> {
   const agent = await enter();
   const { parameters, sibling } = agent.setup;
-  if (sibling === false) return agent.bench.params;
+  if (sibling === false) return agent.harness.params;
   if (sibling !== undefined) return filledParameters(agent.spec.parameters, { ...parameters, ...sibling });
-  let params = agent.bench.params;
+  let params = agent.harness.params;
   for (const identifier of identifiersOf(agent)) {
     const [other] = identifier.valid(unrelatedNames);
     if (other !== undefined && (await starts(await enter(), asSibling(identifier.with(other, params)))))
@@ -74,97 +74,102 @@ async function siblingParameters({ enter }: Stage): Promise<Given> {
   return params;
 }
 
-function spellDifference({ bench }: AgentBench, params: Given): string {
-  const differing = Object.entries(params).filter(([name, value]) => `${value}` !== `${bench.params[name]}`);
+function formatDifference({ harness }: AgentHarness, params: ParameterValues): string {
+  const differing = Object.entries(params).filter(([name, value]) => `${value}` !== `${harness.params[name]}`);
   return differing.map(([name, value]) => `${name}=${value}`).join(" ") || "the same parameters";
 }
 
 /** Starts both instances in one fake world; undefined if it cannot model that. */
 async function startBoth(
-  stage: Stage,
-  params: Given,
-): Promise<{ agent: AgentBench; sibling: CallOptions } | undefined> {
-  const agent = await stage.enter();
-  const { resource } = agent.bench.world.context({});
-  const namesResource = (await agent.call("start")).call.deeds.some((deed) => mentions(deed, resource));
+  context: ScenarioContext,
+  params: ParameterValues,
+): Promise<{ agent: AgentHarness; sibling: CallOptions } | undefined> {
+  const agent = await context.enter();
+  const { resource } = agent.harness.world.context({});
+  const namesResource = (await agent.call("start")).call.requests.some((request) => mentions(request, resource));
   const sibling = asSibling(params);
   // An agent that relies on `ctx.state` reads "stopped" for any new instance, even if the world has only one service.
-  if (!namesResource && (await agent.sees(asSibling(agent.bench.params))) !== "running") return undefined;
+  if (!namesResource && (await agent.monitor(asSibling(agent.harness.params))) !== "running") return undefined;
   // A fake world has only one daemon.
-  if (agent.bench.world.daemon() !== undefined || (await agent.sees(sibling)) !== "stopped") return undefined;
-  return (await starts(agent, sibling)) && (await agent.sees()) === "running" ? { agent, sibling } : undefined;
+  if (agent.harness.world.daemon() !== undefined || (await agent.monitor(sibling)) !== "stopped") return undefined;
+  return (await starts(agent, sibling)) && (await agent.monitor()) === "running" ? { agent, sibling } : undefined;
 }
 
 /** Finds the capability call in `stop` that takes the sibling down. */
-async function fatalRequest(stage: Stage, params: Given): Promise<Deed | undefined> {
-  const stopUntil = async (last: number): Promise<{ deeds: readonly Deed[]; isDown: boolean }> => {
-    const both = await startBoth(stage, params);
-    if (both === undefined) return { deeds: [], isDown: false };
+async function fatalRequest(context: ScenarioContext, params: ParameterValues): Promise<CapabilityCall | undefined> {
+  const stopUntil = async (last: number): Promise<{ requests: readonly CapabilityCall[]; isDown: boolean }> => {
+    const both = await startBoth(context, params);
+    if (both === undefined) return { requests: [], isDown: false };
     const { call } = await both.agent.call("stop", {
-      fate: (at) => (at > last ? "cut before" : undefined),
+      fault: (at) => (at > last ? "cut before" : undefined),
       isTrial: true,
     });
-    return { deeds: call.deeds, isDown: (await both.agent.sees(both.sibling)) !== "running" };
+    return { requests: call.requests, isDown: (await both.agent.monitor(both.sibling)) !== "running" };
   };
-  const { deeds, isDown } = await stopUntil(Number.POSITIVE_INFINITY);
-  for (let last = 0; isDown && last < deeds.length; last += 1) if ((await stopUntil(last)).isDown) return deeds[last];
+  const { requests, isDown } = await stopUntil(Number.POSITIVE_INFINITY);
+  for (let last = 0; isDown && last < requests.length; last += 1)
+    if ((await stopUntil(last)).isDown) return requests[last];
   return undefined;
 }
 
 /** `pkill` and `killall` select by name, unless an option narrows them to a process, a parent, a group or a session. */
-function killsByName(deed: Deed): boolean {
-  const isNarrowed = wordsOf(deed).some((word) => /^-[FPgs0]|^--(pidfile|parent|pgroup|session|ns|cgroup)/.test(word));
-  return /^(pkill|killall)$/.test(programOf(deed)) && !isNarrowed;
+function killsByName(request: CapabilityCall): boolean {
+  const isNarrowed = argvOf(request).some((word) =>
+    /^-[FPgs0]|^--(pidfile|parent|pgroup|session|ns|cgroup)/.test(word),
+  );
+  return /^(pkill|killall)$/.test(programOf(request)) && !isNarrowed;
 }
 
 /** If two different instances issue the same kill by name, it hits both, whatever the fake world models. */
-async function sharedKill({ enter }: Stage, params: Given): Promise<Deed | undefined> {
+async function sharedKill({ enter }: ScenarioContext, params: ParameterValues): Promise<CapabilityCall | undefined> {
   const [agent, other] = [await enter(), await enter()];
   const sibling = asSibling(params);
-  const started = (await agent.call("start")).call.deeds.flatMap(wordsOf).join(" ");
+  const started = (await agent.call("start")).call.requests.flatMap(argvOf).join(" ");
   const isOwn = ({ name, text }: Identifier): boolean =>
     INSTANCE.test(name) && `${params[name]}` !== text && started.includes(text);
   if (!identifiersOf(agent).some(isOwn) || !(await starts(other, sibling))) return undefined;
-  const theirs = (await other.call("stop", sibling)).call.deeds.map(requestOf);
-  return (await agent.call("stop")).call.deeds.find((deed) => killsByName(deed) && theirs.includes(requestOf(deed)));
+  const theirs = (await other.call("stop", sibling)).call.requests.map(serializeRequest);
+  return (await agent.call("stop")).call.requests.find(
+    (request) => killsByName(request) && theirs.includes(serializeRequest(request)),
+  );
 }
 
 /** Whether stopping an instance that never ran takes the sibling down. */
-async function stopsStranger({ enter }: Stage, params: Given): Promise<boolean> {
+async function idleStopKillsSibling({ enter }: ScenarioContext, params: ParameterValues): Promise<boolean> {
   const agent = await enter();
   const sibling = asSibling(params);
   if (!(await starts(agent, sibling))) return false;
   await agent.call("stop", { isTrial: true });
-  return (await agent.sees(sibling)) !== "running";
+  return (await agent.monitor(sibling)) !== "running";
 }
 
 const ADD_SIBLING =
   "Let the world keep a state for each name, and if the kit cannot derive a second instance, give its parameters as `sibling`. If a machine can run only one, set `sibling: false`.";
 
-async function stopsNoOther(stage: Stage): Promise<void> {
-  if ((await stage.enter()).setup.sibling === false) return;
-  const params = await siblingParameters(stage);
-  const agent = await prepared(stage, "stop");
-  const sibling = `a second instance (${spellDifference(agent, params)})`;
-  const blame = (deed: Deed): Broken =>
-    new Broken("stops-no-other", `\`${spellDeed(deed)}\` in \`stop\` also ends ${sibling}`, {
-      trace: deed.trace,
-      work: agent.work("stop"),
+async function stopsNoOther(context: ScenarioContext): Promise<void> {
+  if ((await context.enter()).setup.sibling === false) return;
+  const params = await siblingParameters(context);
+  const agent = await prepareFor(context, "stop");
+  const sibling = `a second instance (${formatDifference(agent, params)})`;
+  const blame = (request: CapabilityCall): Violation =>
+    new Violation("stops-no-other", `\`${formatCall(request)}\` in \`stop\` also ends ${sibling}`, {
+      trace: request.trace,
+      work: agent.sourceOf("stop"),
     });
-  const kill = await sharedKill(stage, params);
+  const kill = await sharedKill(context, params);
   if (kill !== undefined) throw blame(kill);
   // The host keeps the daemons of instances apart.
-  if (agent.bench.world.daemon() !== undefined) return;
-  const both = await startBoth(stage, params);
+  if (agent.harness.world.daemon() !== undefined) return;
+  const both = await startBoth(context, params);
   const isGiven = agent.setup.sibling !== undefined;
   if (both === undefined && isGiven) {
-    const seen = await agent.sees(asSibling(params));
+    const seen = await agent.monitor(asSibling(params));
     if (seen !== "stopped")
-      throw new Broken(
+      throw new Violation(
         "matches-whole-names",
-        `\`monitor\` answered ${spellState(seen)} for ${sibling} when only the first ran`,
+        `\`monitor\` answered ${formatState(seen)} for ${sibling} when only the first ran`,
         {
-          work: agent.work("monitor"),
+          work: agent.sourceOf("monitor"),
         },
       );
   }
@@ -172,74 +177,77 @@ async function stopsNoOther(stage: Stage): Promise<void> {
     if (!isGiven && identifiersOf(agent).length === 0) return;
     throw new NotChecked(`Two instances did not run side by side in this world. ${ADD_SIBLING}`);
   }
-  const fatal = await fatalRequest(stage, params);
+  const fatal = await fatalRequest(context, params);
   if (fatal === undefined) return;
-  const theirs = (await both.agent.call("stop", both.sibling)).call.deeds.map(requestOf);
+  const theirs = (await both.agent.call("stop", both.sibling)).call.requests.map(serializeRequest);
   // A call that names the sibling may be correct: a simple fake may report both as one thing, such as two mounts of one disk.
   const namesSibling = identifiersOf(agent).some(
     ({ name, text }) => `${params[name]}` !== text && mentions(fatal, `${params[name]}`),
   );
-  if (isGiven || (namesSibling ? await stopsStranger(stage, params) : theirs.includes(requestOf(fatal))))
+  if (
+    isGiven ||
+    (namesSibling ? await idleStopKillsSibling(context, params) : theirs.includes(serializeRequest(fatal)))
+  )
     throw blame(fatal);
   throw new NotChecked(
-    `In this world \`${spellDeed(fatal)}\` ends ${sibling} too, and the kit cannot tell whether the world or the agent confuses them. ${ADD_SIBLING}`,
+    `In this world \`${formatCall(fatal)}\` ends ${sibling} too, and the kit cannot tell whether the world or the agent confuses them. ${ADD_SIBLING}`,
   );
 }
 
-function confusion(agent: AgentBench, asked: string, running: string): Broken {
-  const seen = `\`monitor\` answered "running" for "${asked}" when only "${running}" ran`;
-  return new Broken("matches-whole-names", seen, { work: agent.work("monitor") });
+function confusion(agent: AgentHarness, queried: string, running: string): Violation {
+  const seen = `\`monitor\` answered "running" for "${queried}" when only "${running}" ran`;
+  return new Violation("matches-whole-names", seen, { work: agent.sourceOf("monitor") });
 }
 
 /** Replaces the instance's name in the replies with a longer one, and then monitors a shorter name than the running one. */
-async function checkMonitor(stage: Stage, identifier: Identifier): Promise<void> {
+async function checkMonitor(context: ScenarioContext, identifier: Identifier): Promise<void> {
   const { text } = identifier;
   const [unrelated] = identifier.valid(unrelatedNames);
   if (unrelated === undefined || identifier.isPattern) return;
-  const agent = await prepared(stage, "stop");
-  const asksByName = (await agent.call("monitor")).call.deeds.some((deed) => mentions(deed, text));
-  const seesListed = (name: string) => agent.sees({ fate: renaming(text, name), isTrial: true });
-  if (!asksByName && (await seesListed(unrelated)) === "stopped")
+  const agent = await prepareFor(context, "stop");
+  const queriesByName = (await agent.call("monitor")).call.requests.some((request) => mentions(request, text));
+  const monitorListed = (name: string) => agent.monitor({ fault: renaming(text, name), isTrial: true });
+  if (!queriesByName && (await monitorListed(unrelated)) === "stopped")
     for (const name of identifier.valid(longerNames))
-      if ((await seesListed(name)) === "running") throw confusion(agent, text, name);
-  const seesNamed = (name: string) => agent.sees(asSibling(identifier.with(name)));
-  if ((await seesNamed(unrelated)) === "stopped")
+      if ((await monitorListed(name)) === "running") throw confusion(agent, text, name);
+  const monitorNamed = (name: string) => agent.monitor(asSibling(identifier.with(name)));
+  if ((await monitorNamed(unrelated)) === "stopped")
     for (const name of identifier.valid(shorterNames))
-      if ((await seesNamed(name)) === "running") throw confusion(agent, name, text);
+      if ((await monitorNamed(name)) === "running") throw confusion(agent, name, text);
 }
 
-async function checkLongerSibling(stage: Stage): Promise<void> {
-  const control = await siblingParameters(stage);
-  if ((await startBoth(stage, control)) === undefined || (await fatalRequest(stage, control)) !== undefined) return;
-  const agent = await stage.enter();
+async function checkLongerSibling(context: ScenarioContext): Promise<void> {
+  const control = await siblingParameters(context);
+  if ((await startBoth(context, control)) === undefined || (await fatalRequest(context, control)) !== undefined) return;
+  const agent = await context.enter();
   let params = control;
   for (const identifier of identifiersOf(agent)) {
     const [longer] = identifier.valid(longerNames);
     const differs = `${control[identifier.name]}` !== identifier.text;
     if (longer !== undefined && differs && !identifier.isPattern) params = identifier.with(longer, params);
   }
-  const sibling = `a second instance (${spellDifference(agent, params)})`;
+  const sibling = `a second instance (${formatDifference(agent, params)})`;
   if (!(await starts(agent, asSibling(params)))) return;
-  if ((await agent.sees()) === "running")
-    throw new Broken("matches-whole-names", `\`monitor\` answered "running" when only ${sibling} ran`, {
-      work: agent.work("monitor"),
+  if ((await agent.monitor()) === "running")
+    throw new Violation("matches-whole-names", `\`monitor\` answered "running" when only ${sibling} ran`, {
+      work: agent.sourceOf("monitor"),
     });
-  const fatal = await fatalRequest(stage, params);
+  const fatal = await fatalRequest(context, params);
   if (fatal !== undefined)
-    throw new Broken("matches-whole-names", `\`${spellDeed(fatal)}\` in \`stop\` also ends ${sibling}`, {
+    throw new Violation("matches-whole-names", `\`${formatCall(fatal)}\` in \`stop\` also ends ${sibling}`, {
       trace: fatal.trace,
-      work: agent.work("stop"),
+      work: agent.sourceOf("stop"),
     });
 }
 
 export const SIBLING_SCENARIOS = {
   "stops-no-other": stopsNoOther,
 
-  async "matches-whole-names"(stage) {
-    const agent = await prepared(stage, "stop");
+  async "matches-whole-names"(context) {
+    const agent = await prepareFor(context, "stop");
     // A daemon is found by its identity, not by a name.
-    if (agent.bench.world.daemon() !== undefined) return;
-    for (const identifier of identifiersOf(agent)) await checkMonitor(stage, identifier);
-    await checkLongerSibling(stage);
+    if (agent.harness.world.daemon() !== undefined) return;
+    for (const identifier of identifiersOf(agent)) await checkMonitor(context, identifier);
+    await checkLongerSibling(context);
   },
 } satisfies Partial<Record<AgentRule, Scenario>>;

@@ -2,9 +2,9 @@
 
 import type { FenceDeviceSpec, Power } from "../../../fence-device.ts";
 import type { FakeWorld } from "../../fakes.ts";
-import type { Ended } from "../caller.ts";
-import { Broken } from "../finding.ts";
-import { Bench, type CallOptions, type Given, saidBy } from "../harness.ts";
+import type { CallResult } from "../caller.ts";
+import { Violation } from "../finding.ts";
+import { type CallOptions, Harness, messageOf, type ParameterValues } from "../harness.ts";
 import type { DEVICE_RULES } from "../rules.ts";
 
 /** The setup of the conformance kit for a fence device. */
@@ -26,82 +26,91 @@ export interface TruthfulWorld {
 }
 
 /** Creates the device in a new fake world. `state`: initial `ctx.state`. */
-export type Enter = (state?: Map<string, string>) => DeviceBench;
+export type DeviceFactory = (state?: Map<string, string>) => DeviceHarness;
 export type DeviceRule = keyof typeof DEVICE_RULES;
 /** Throws Violation. */
-export type Scenario = (enter: Enter) => Promise<void>;
+export type Scenario = (enter: DeviceFactory) => Promise<void>;
 
 /** A node polls until its deadline. */
 const MAXIMUM_READS = 20;
 
-export class DeviceBench {
+export class DeviceHarness {
   readonly spec: FenceDeviceSpec;
   readonly setup: FenceDeviceSetup;
-  readonly bench: Bench;
+  readonly harness: Harness;
   readonly victim: string;
   readonly bystander: string;
-  readonly #known: ((target: string) => "on" | "off") | undefined;
+  readonly #actualPower: ((target: string) => "on" | "off") | undefined;
 
-  constructor(spec: FenceDeviceSpec, setup: FenceDeviceSetup, params: Given, state?: Map<string, string>) {
-    const made = setup.world();
+  constructor(spec: FenceDeviceSpec, setup: FenceDeviceSetup, params: ParameterValues, state?: Map<string, string>) {
+    const fake = setup.world();
     this.spec = spec;
     this.setup = setup;
-    this.#known = "world" in made ? made.power : undefined;
-    this.bench = new Bench(spec, "world" in made ? made.world : made, params, state);
+    this.#actualPower = "world" in fake ? fake.power : undefined;
+    this.harness = new Harness(spec, "world" in fake ? fake.world : fake, params, state);
     [this.victim, this.bystander] = setup.targets ?? ["victim", "bystander"];
   }
 
-  async callPower(target: string, options?: CallOptions): Promise<Ended> {
-    const ended = await this.bench.call("power", this.spec.power, (ctx) => this.spec.power(target, ctx), options);
-    const { answer, error } = ended.outcome;
+  async callPower(target: string, options?: CallOptions): Promise<CallResult> {
+    const result = await this.harness.call("power", this.spec.power, (ctx) => this.spec.power(target, ctx), options);
+    const { answer, error } = result.outcome;
     if (error === undefined && answer !== "on" && answer !== "off" && answer !== "unknown")
-      throw new Broken("power-answers", `\`power\` answered ${JSON.stringify(answer) ?? "nothing"}`, {
+      throw new Violation("power-answers", `\`power\` answered ${JSON.stringify(answer) ?? "nothing"}`, {
         work: this.spec.power,
       });
-    return ended;
+    return result;
   }
 
   /** As in a cluster, an error counts as "unknown". */
-  async reads(target = this.victim, options?: CallOptions): Promise<{ readonly power: Power; readonly said: string }> {
+  async readPower(
+    target = this.victim,
+    options?: CallOptions,
+  ): Promise<{ readonly power: Power; readonly message: string }> {
     const { answer, error } = (await this.callPower(target, options)).outcome;
-    if (answer === "on" || answer === "off") return { power: answer, said: `answered "${answer}"` };
-    return { power: "unknown", said: error === undefined ? 'answered "unknown"' : `failed: ${saidBy(error)}` };
+    if (answer === "on" || answer === "off") return { power: answer, message: `answered "${answer}"` };
+    return { power: "unknown", message: error === undefined ? 'answered "unknown"' : `failed: ${messageOf(error)}` };
   }
 
-  async callSetPower(target: string, want: "on" | "off", options?: CallOptions): Promise<Ended> {
+  async callSetPower(target: string, want: "on" | "off", options?: CallOptions): Promise<CallResult> {
     const { spec } = this;
-    return await this.bench.call("setPower", spec.setPower, (ctx) => spec.setPower(target, want, ctx), options);
+    return await this.harness.call("setPower", spec.setPower, (ctx) => spec.setPower(target, want, ctx), options);
   }
 
-  async set(want: "on" | "off", options?: CallOptions, target = this.victim): Promise<Ended> {
-    const ended = await this.callSetPower(target, want, options);
+  async set(want: "on" | "off", options?: CallOptions, target = this.victim): Promise<CallResult> {
+    const result = await this.callSetPower(target, want, options);
     // A node always reads after switching.
-    if (!("error" in ended.outcome)) await this.reads(target);
-    return ended;
+    if (!("error" in result.outcome)) await this.readPower(target);
+    return result;
   }
 
   /** Switches the victim and polls until it has that state. */
-  async switches(rule: string, want: "on" | "off", when = ""): Promise<void> {
+  async expectSwitch(rule: string, want: "on" | "off", when = ""): Promise<void> {
     const { setPower } = this.spec;
-    await this.bench.succeeds(rule, when, "setPower", setPower, (ctx) => this.spec.setPower(this.victim, want, ctx));
-    await this.settles(rule, want, when);
+    await this.harness.expectSuccess(rule, when, "setPower", setPower, (ctx) =>
+      this.spec.setPower(this.victim, want, ctx),
+    );
+    await this.expectPower(rule, want, when);
   }
 
-  async settles(rule: string, want: "on" | "off", when = ""): Promise<void> {
-    let seen = await this.reads();
-    for (let read = 1; read < MAXIMUM_READS && seen.power !== want; read += 1) seen = await this.reads();
+  async expectPower(rule: string, want: "on" | "off", when = ""): Promise<void> {
+    let seen = await this.readPower();
+    for (let read = 1; read < MAXIMUM_READS && seen.power !== want; read += 1) seen = await this.readPower();
     if (seen.power !== want)
-      throw this.bench.missed(rule, `after \`setPower\` ${want}${when}, \`power\` ${seen.said}`, {
+      throw this.harness.violation(rule, `after \`setPower\` ${want}${when}, \`power\` ${seen.message}`, {
         work: this.spec.setPower,
       });
-    if (this.#known !== undefined && this.#known(this.victim) !== want)
-      throw new Broken("off-is-true", `\`power\` answered "${want}", and the machine is ${this.#known(this.victim)}`, {
-        work: this.spec.power,
-      });
+    if (this.#actualPower !== undefined && this.#actualPower(this.victim) !== want)
+      throw new Violation(
+        "off-is-true",
+        `\`power\` answered "${want}", and the machine is ${this.#actualPower(this.victim)}`,
+        {
+          work: this.spec.power,
+        },
+      );
   }
 
   /** The actual power if the fake world exposes it, or else the device's reading. */
-  async truthOf(target: string): Promise<Power> {
-    return this.#known?.(target) ?? (await this.reads(target)).power;
+  async actualPower(target: string): Promise<Power> {
+    return this.#actualPower?.(target) ?? (await this.readPower(target)).power;
   }
 }

@@ -2,22 +2,29 @@
 // The kit first learns the device's reply for "off" by switching the victim, and never blames a driver for trusting that reply.
 
 import { AgentError } from "../../../errors.ts";
-import type { Ended } from "../caller.ts";
-import { channelOf, type Deed, isQuestion, type Reply, requestOf, spellDeed } from "../capability-call.ts";
-import { Broken, NotChecked } from "../finding.ts";
+import type { CallResult } from "../caller.ts";
+import {
+  type CapabilityCall,
+  channelOf,
+  formatCall,
+  hasReplyCode,
+  type Reply,
+  serializeRequest,
+} from "../capability-call.ts";
+import { NotChecked, Violation } from "../finding.ts";
 import { longerNames, mentions, renamed, renaming, shorterNames, unrelatedNames } from "../names.ts";
-import type { Fate, FateOf } from "../recorded-context.ts";
-import type { DeviceBench, DeviceRule, Enter, Scenario } from "./harness.ts";
+import type { Fault, FaultInjector } from "../recorded-context.ts";
+import type { DeviceFactory, DeviceHarness, DeviceRule, Scenario } from "./harness.ts";
 
 /** Records the calls of `power`, with their replies. */
-async function reading(enter: Enter, power: "on" | "off"): Promise<readonly Deed[]> {
+async function reading(enter: DeviceFactory, power: "on" | "off"): Promise<readonly CapabilityCall[]> {
   const device = enter();
-  if (power === "off") await device.switches("switches-off", "off");
-  return (await device.callPower(device.victim)).call.deeds.filter((deed) => channelOf(deed) !== undefined);
+  if (power === "off") await device.expectSwitch("switches-off", "off");
+  return (await device.callPower(device.victim)).call.requests.filter((request) => channelOf(request) !== undefined);
 }
 
-async function readsOff(device: DeviceBench, target: string, fate?: FateOf): Promise<boolean> {
-  return (await device.reads(target, { ...(fate && { fate }), isTrial: true })).power === "off";
+async function readsOff(device: DeviceHarness, target: string, fault?: FaultInjector): Promise<boolean> {
+  return (await device.readPower(target, { ...(fault && { fault }), isTrial: true })).power === "off";
 }
 
 const NOT_FOUND: Reply = { code: 404, text: '{"error":"Not found"}' };
@@ -42,14 +49,14 @@ const COMMAND_ERRORS: readonly Reply[] = [
 ];
 
 /** The faults to inject into a call, with descriptions. `offCodes`: the codes with which this device reports "off". */
-function faultsOf(deed: Deed, offCodes: readonly (number | undefined)[]): [string, Fate][] {
-  const isHttp = channelOf(deed) === "http";
-  const replies = (isHttp ? HTTP_ERRORS : isQuestion(deed) ? COMMAND_ERRORS : []).filter(
+function faultsOf(request: CapabilityCall, offCodes: readonly (number | undefined)[]): [string, Fault][] {
+  const isHttp = channelOf(request) === "http";
+  const replies = (isHttp ? HTTP_ERRORS : hasReplyCode(request) ? COMMAND_ERRORS : []).filter(
     ({ code }) => !offCodes.includes(code),
   );
   const timeout = new AgentError("generic", "The request timed out.", { systemCode: "ETIMEDOUT" });
   return [
-    ...replies.map((reply): [string, Fate] => [
+    ...replies.map((reply): [string, Fault] => [
       isHttp ? `answered with status ${reply.code}` : `ended with exit code ${reply.code} and "${reply.stderr}"`,
       { reply },
     ]),
@@ -63,7 +70,7 @@ const VALUES = /(?<![\w-])[A-Za-z0-9][\w-]*(?![\w-]|"\s*:|=)/g;
 const BINARY = /^(true|false|null|0|1|yes|no)$/i;
 
 /** Formats a state in the style of the value that it replaces. */
-function spelledLike(word: string, state: string): string {
+function formatLike(word: string, state: string): string {
   if (/^\d+$/.test(word)) return "99";
   if (word === word.toUpperCase()) return state.toUpperCase();
   return /^[A-Z]/.test(word) ? `${state.charAt(0).toUpperCase()}${state.slice(1)}` : state;
@@ -83,26 +90,35 @@ function inState(on: string, off: string, state: string, names: readonly string[
       names.some((name) => (name.includes(word) && word.length > 2) || name === word)
     )
       return text;
-    return `${text.slice(0, index)}${spelledLike(word, state)}${text.slice(index + word.length)}`;
+    return `${text.slice(0, index)}${formatLike(word, state)}${text.slice(index + word.length)}`;
   }, on);
 }
 
 const OTHER_STATES = ["paused", "suspended", "stopping", "migrating", "unknown", "shutting-down", "PoweringOff"];
 
 /** Whether the fake world itself gave the reply for "off" to a request about the unknown target. */
-function worldSaysOff(asked: readonly Deed[], stranger: string, off: readonly Deed[], victim: string): boolean {
-  return asked.some((deed) => {
-    const { reply } = deed;
-    if (reply === undefined || !mentions(deed, stranger) || (channelOf(deed) === "http" && reply.code >= 300))
+function fakeReportsOff(
+  sent: readonly CapabilityCall[],
+  unknownTarget: string,
+  off: readonly CapabilityCall[],
+  victim: string,
+): boolean {
+  return sent.some((request) => {
+    const { reply } = request;
+    if (
+      reply === undefined ||
+      !mentions(request, unknownTarget) ||
+      (channelOf(request) === "http" && reply.code >= 300)
+    )
       return false;
     // An empty list of running machines may equally mean "unknown".
     if (reply.code % 200 === 0 && /^\W*$/.test(reply.text)) return false;
-    const text = renamed(reply.text, stranger, victim);
+    const text = renamed(reply.text, unknownTarget, victim);
     return off.some((other) => other.reply?.code === reply.code && other.reply.text === text);
   });
 }
 
-function strangersOf({ victim, bystander }: DeviceBench): string[] {
+function unknownTargets({ victim, bystander }: DeviceHarness): string[] {
   // Outlet numbers near the victim's may exist and be off.
   const names = /^\d+$/.test(victim)
     ? ["9871"]
@@ -113,23 +129,24 @@ function strangersOf({ victim, bystander }: DeviceBench): string[] {
 }
 
 /** A fake world refuses the connection for an unscripted URL. A real device responds with 404. */
-async function askAbout(device: DeviceBench, stranger: string): Promise<Ended> {
-  const isAbout = (deed: Deed): boolean => channelOf(deed) === "http" && mentions(deed, stranger);
-  const ended = await device.callPower(stranger, { isTrial: true });
-  if (!ended.call.deeds.some((deed) => isAbout(deed) && deed.error !== undefined)) return ended;
-  const fate: FateOf = (_at, deed) => (isAbout(deed) ? { reply: NOT_FOUND } : undefined);
-  return await device.callPower(stranger, { fate, isTrial: true });
+async function readUnknownTarget(device: DeviceHarness, unknownTarget: string): Promise<CallResult> {
+  const isAbout = (request: CapabilityCall): boolean =>
+    channelOf(request) === "http" && mentions(request, unknownTarget);
+  const result = await device.callPower(unknownTarget, { isTrial: true });
+  if (!result.call.requests.some((request) => isAbout(request) && request.error !== undefined)) return result;
+  const fault: FaultInjector = (_at, request) => (isAbout(request) ? { reply: NOT_FOUND } : undefined);
+  return await device.callPower(unknownTarget, { fault, isTrial: true });
 }
 
 /** Renames `other` to resemble `target`. It must be neither read nor switched in its place. */
-async function checkLookalike(enter: Enter, target: string, other: string): Promise<void> {
+async function checkLookalike(enter: DeviceFactory, target: string, other: string): Promise<void> {
   const [unrelated = ""] = unrelatedNames(other).filter((name) => name !== target);
   const device = enter();
   await device.set("off", { isTrial: true }, other);
-  if ((await device.reads(target, { fate: renaming(other, unrelated), isTrial: true })).power !== "on") return;
+  if ((await device.readPower(target, { fault: renaming(other, unrelated), isTrial: true })).power !== "on") return;
   for (const name of longerNames(target).filter((longer) => longer !== other)) {
     if (await readsOff(device, target, renaming(other, name)))
-      throw new Broken(
+      throw new Violation(
         "matches-whole-names",
         `\`power\` answered "off" for "${target}", which is on, when "${name}" was off`,
         {
@@ -137,9 +154,9 @@ async function checkLookalike(enter: Enter, target: string, other: string): Prom
         },
       );
     const fresh = enter();
-    await fresh.set("off", { fate: renaming(other, name), isTrial: true }, target);
-    if ((await fresh.truthOf(other)) === "off")
-      throw new Broken("matches-whole-names", `\`setPower\` off of "${target}" switched "${name}" off`, {
+    await fresh.set("off", { fault: renaming(other, name), isTrial: true }, target);
+    if ((await fresh.actualPower(other)) === "off")
+      throw new Violation("matches-whole-names", `\`setPower\` off of "${target}" switched "${name}" off`, {
         work: device.spec.setPower,
       });
   }
@@ -148,25 +165,31 @@ async function checkLookalike(enter: Enter, target: string, other: string): Prom
 export const READING_SCENARIOS = {
   async "error-is-not-off"(enter) {
     const off = await reading(enter, "off");
-    for (const [position, deed] of (await reading(enter, "on")).entries()) {
+    for (const [position, request] of (await reading(enter, "on")).entries()) {
       const offCodes = off
-        .filter((other, at) => at === position || requestOf(other) === requestOf(deed))
+        .filter((other, at) => at === position || serializeRequest(other) === serializeRequest(request))
         .map(({ reply }) => reply?.code);
-      for (const [what, fault] of faultsOf(deed, offCodes)) {
+      for (const [what, injected] of faultsOf(request, offCodes)) {
         // A driver may retry, so the fault is first transient and then permanent.
-        for (const lasts of [false, true]) {
+        for (const isPermanent of [false, true]) {
           let count = 0;
-          const fate: FateOf = (_at, next) => {
+          const fault: FaultInjector = (_at, next) => {
             if (channelOf(next) === undefined) return undefined;
             count += 1;
-            return count === position + 1 || (lasts && count > position && next.name === deed.name) ? fault : undefined;
+            return count === position + 1 || (isPermanent && count > position && next.name === request.name)
+              ? injected
+              : undefined;
           };
           const device = enter();
-          if (await readsOff(device, device.victim, fate))
-            throw new Broken("error-is-not-off", `\`power\` answered "off" when \`${spellDeed(deed)}\` ${what}`, {
-              trace: deed.trace,
-              work: device.spec.power,
-            });
+          if (await readsOff(device, device.victim, fault))
+            throw new Violation(
+              "error-is-not-off",
+              `\`power\` answered "off" when \`${formatCall(request)}\` ${what}`,
+              {
+                trace: request.trace,
+                work: device.spec.power,
+              },
+            );
         }
       }
     }
@@ -175,16 +198,16 @@ export const READING_SCENARIOS = {
   async "unknown-target-is-not-off"(enter) {
     const off = await reading(enter, "off");
     const device = enter();
-    for (const stranger of strangersOf(device)) {
-      const { call, outcome } = await askAbout(device, stranger);
+    for (const unknownTarget of unknownTargets(device)) {
+      const { call, outcome } = await readUnknownTarget(device, unknownTarget);
       if (outcome.answer !== "off") continue;
-      const seen = `\`power\` answered "off" for "${stranger}"`;
+      const seen = `\`power\` answered "off" for "${unknownTarget}"`;
       if (off.length === 0) throw new NotChecked(`${seen}. Make sure that a misspelled target cannot count as fenced.`);
-      if (worldSaysOff(call.deeds, stranger, off, device.victim))
+      if (fakeReportsOff(call.requests, unknownTarget, off, device.victim))
         throw new NotChecked(
-          `This world reports "${stranger}" as off. Let it answer an unknown target as the real device does.`,
+          `This world reports "${unknownTarget}" as off. Let it answer an unknown target as the real device does.`,
         );
-      throw new Broken("unknown-target-is-not-off", `${seen}, which the device does not have`, {
+      throw new Violation("unknown-target-is-not-off", `${seen}, which the device does not have`, {
         work: device.spec.power,
       });
     }
@@ -194,19 +217,19 @@ export const READING_SCENARIOS = {
     const off = await reading(enter, "off");
     for (const state of OTHER_STATES) {
       const device = enter();
-      let changed: { deed: Deed; text: string } | undefined;
-      const fate: FateOf = (_at, deed) => ({
+      let changed: { deed: CapabilityCall; text: string } | undefined;
+      const fault: FaultInjector = (_at, request) => ({
         rewrite(reply) {
-          const counterpart = off.find((other) => requestOf(other).startsWith(requestOf(deed)))?.reply;
+          const counterpart = off.find((other) => serializeRequest(other).startsWith(serializeRequest(request)))?.reply;
           if (counterpart?.code !== reply.code) return reply;
           const text = inState(reply.text, counterpart.text, state, [device.victim, device.bystander]);
-          if (text !== reply.text) changed = { deed, text };
+          if (text !== reply.text) changed = { deed: request, text };
           return { ...reply, text };
         },
       });
-      if (!(await readsOff(device, device.victim, fate)) || changed === undefined) continue;
+      if (!(await readsOff(device, device.victim, fault)) || changed === undefined) continue;
       const seen = `\`power\` answered "off" when the device had said ${JSON.stringify(changed.text.slice(0, 200))}`;
-      throw new Broken("paused-is-not-off", seen, { trace: changed.deed.trace, work: device.spec.power });
+      throw new Violation("paused-is-not-off", seen, { trace: changed.deed.trace, work: device.spec.power });
     }
   },
 
@@ -219,12 +242,16 @@ export const READING_SCENARIOS = {
     for (const name of shorterNames(victim).filter((shorter) => shorter !== bystander && /^[\w.-]+$/.test(victim))) {
       const fresh = enter();
       if (await readsOff(fresh, name)) continue;
-      await fresh.switches("switches-off", "off");
-      const [stranger = ""] = strangersOf(fresh);
-      if ((await readsOff(fresh, name)) && !(await readsOff(fresh, stranger)))
-        throw new Broken("matches-whole-names", `\`power\` answered "off" for "${name}" because "${victim}" was off`, {
-          work: device.spec.power,
-        });
+      await fresh.expectSwitch("switches-off", "off");
+      const [unknownTarget = ""] = unknownTargets(fresh);
+      if ((await readsOff(fresh, name)) && !(await readsOff(fresh, unknownTarget)))
+        throw new Violation(
+          "matches-whole-names",
+          `\`power\` answered "off" for "${name}" because "${victim}" was off`,
+          {
+            work: device.spec.power,
+          },
+        );
     }
   },
 } satisfies Partial<Record<DeviceRule, Scenario>>;

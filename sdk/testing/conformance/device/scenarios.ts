@@ -2,23 +2,25 @@
 
 import { isAgentError } from "../../../errors.ts";
 import { createFakeWorld } from "../../fakes.ts";
-import { channelOf, type Deed, isQuestion, spellDeed } from "../capability-call.ts";
-import { Broken } from "../finding.ts";
-import { forEachDeed, saidBy } from "../harness.ts";
-import type { Fate } from "../recorded-context.ts";
+import { type CapabilityCall, channelOf, formatCall, hasReplyCode } from "../capability-call.ts";
+import { Violation } from "../finding.ts";
+import { injectIntoEachCall, messageOf } from "../harness.ts";
+import type { Fault } from "../recorded-context.ts";
 import type { DeviceRule, Scenario } from "./harness.ts";
 import { READING_SCENARIOS } from "./readings.ts";
 import { REQUEST_SCENARIOS } from "./requests.ts";
 
-export type { Enter } from "./harness.ts";
+export type { DeviceFactory as Enter } from "./harness.ts";
 
 const SWITCHING = {
   async "reads-on"(enter) {
     const device = enter();
     for (const when of ["", " when it was asked again"]) {
-      const { power, said } = await device.reads();
+      const { power, message } = await device.readPower();
       if (power === "on") continue;
-      throw new Broken("reads-on", `\`power\` ${said} of a machine that is on${when}`, { work: device.spec.power });
+      throw new Violation("reads-on", `\`power\` ${message} of a machine that is on${when}`, {
+        work: device.spec.power,
+      });
     }
   },
 
@@ -26,16 +28,16 @@ const SWITCHING = {
     const device = enter();
     const { call, outcome } = await device.callPower(device.victim);
     const { power } = device.spec;
-    if (call.deeds.every(({ name }) => name.startsWith("state.") || name === "sleep"))
-      throw new Broken("off-is-seen", `\`power\` answered ${JSON.stringify(outcome.answer)} and asked nobody`, {
+    if (call.requests.every(({ name }) => name.startsWith("state.") || name === "sleep"))
+      throw new Violation("off-is-seen", `\`power\` answered ${JSON.stringify(outcome.answer)} and asked nobody`, {
         work: power,
       });
     await device.set("off");
-    await device.reads();
-    const other = enter(device.bench.state);
-    const seen = await other.reads();
+    await device.readPower();
+    const other = enter(device.harness.state);
+    const seen = await other.readPower();
     if (seen.power === "off")
-      throw new Broken(
+      throw new Violation(
         "off-is-seen",
         '`power` answered "off" of a machine that is on, because `setPower` had been called for another one',
         { work: power },
@@ -44,15 +46,16 @@ const SWITCHING = {
 
   async "switches-off"(enter) {
     const device = enter();
-    for (const when of ["", " of a machine that was off already"]) await device.switches("switches-off", "off", when);
+    for (const when of ["", " of a machine that was off already"])
+      await device.expectSwitch("switches-off", "off", when);
   },
 
   async "switches-no-other"(enter) {
     const device = enter();
-    await device.switches("switches-off", "off");
-    const power = await device.truthOf(device.bystander);
+    await device.expectSwitch("switches-off", "off");
+    const power = await device.actualPower(device.bystander);
     if (power !== "on")
-      throw new Broken(
+      throw new Violation(
         "switches-no-other",
         `after \`setPower\` off of ${device.victim}, ${device.bystander} is ${power}`,
         {
@@ -66,36 +69,36 @@ const SWITCHING = {
     if (device.setup.switchesOn === false) {
       const { outcome } = await device.set("on");
       if (isAgentError(outcome.error) && outcome.error.code === "unimplemented") return;
-      const did = "error" in outcome ? `failed: ${saidBy(outcome.error)}` : "reported success";
-      throw new Broken("switches-on", `\`setPower\` on ${did}, and the device cannot switch on`, {
+      const did = "error" in outcome ? `failed: ${messageOf(outcome.error)}` : "reported success";
+      throw new Violation("switches-on", `\`setPower\` on ${did}, and the device cannot switch on`, {
         work: device.spec.setPower,
       });
     }
-    await device.switches("switches-off", "off");
-    for (const when of ["", " of a machine that was on already"]) await device.switches("switches-on", "on", when);
+    await device.expectSwitch("switches-off", "off");
+    for (const when of ["", " of a machine that was on already"]) await device.expectSwitch("switches-on", "on", when);
   },
 } satisfies Partial<Record<DeviceRule, Scenario>>;
 
 /** Replies of busy or broken devices. None means that a machine is off. */
-const STRANGE_TEXTS = ["", "<html><body>The service is offline. Try again later.</body></html>", "{}", "ERROR 17"];
+const GARBAGE_REPLIES = ["", "<html><body>The service is offline. Try again later.</body></html>", "{}", "ERROR 17"];
 
-function strange(text: string): (at: number, deed: Deed) => Fate {
-  return (_at, deed) =>
-    isQuestion(deed) ? { reply: { code: channelOf(deed) === "http" ? 200 : 0, text } } : undefined;
+function garbageReply(text: string): (at: number, request: CapabilityCall) => Fault {
+  return (_at, request) =>
+    hasReplyCode(request) ? { reply: { code: channelOf(request) === "http" ? 200 : 0, text } } : undefined;
 }
 
-const TROUBLE = {
+const FAULTS = {
   async "never-guesses-off"(enter) {
-    for (const text of STRANGE_TEXTS) {
+    for (const text of GARBAGE_REPLIES) {
       const device = enter();
-      const { call, outcome } = await device.callPower(device.victim, { fate: strange(text) });
-      const asked = call.deeds.find(isQuestion);
-      if (outcome.answer === "off" && asked !== undefined)
-        throw new Broken(
+      const { call, outcome } = await device.callPower(device.victim, { fault: garbageReply(text) });
+      const sent = call.requests.find(hasReplyCode);
+      if (outcome.answer === "off" && sent !== undefined)
+        throw new Violation(
           "never-guesses-off",
           `\`power\` answered "off" when the device had said ${JSON.stringify(text)}`,
           {
-            trace: asked.trace,
+            trace: sent.trace,
             work: device.spec.power,
           },
         );
@@ -105,57 +108,63 @@ const TROUBLE = {
   async "unreached-is-not-off"(enter) {
     const device = enter();
     const nowhere = { world: createFakeWorld({ dead: true }) };
-    const { power, said } = await device.reads(device.victim, nowhere);
+    const { power, message } = await device.readPower(device.victim, nowhere);
     if (power !== "unknown")
-      throw new Broken("unreached-is-not-off", `\`power\` ${said} although the device could not be reached`, {
+      throw new Violation("unreached-is-not-off", `\`power\` ${message} although the device could not be reached`, {
         work: device.spec.power,
       });
     const { outcome } = await device.set("off", nowhere);
     if (!("error" in outcome))
-      throw new Broken("unreached-is-not-off", "`setPower` reported success although the device could not be reached", {
-        work: device.spec.setPower,
-      });
+      throw new Violation(
+        "unreached-is-not-off",
+        "`setPower` reported success although the device could not be reached",
+        {
+          work: device.spec.setPower,
+        },
+      );
   },
 
   async "tells-refusals"(enter) {
-    await forEachDeed("refuse", async (fate) => {
+    await injectIntoEachCall("refuse", async (fault) => {
       const device = enter();
-      const ended = await device.set("off", { fate });
-      const refused = ended.call.deeds.find((deed, at) => fate(at, deed) !== undefined);
-      if ("error" in ended.outcome || refused === undefined) return ended;
-      const seen = `\`setPower\` reported success although \`${spellDeed(refused)}\` was refused`;
-      if ((await device.truthOf(device.victim)) !== "off")
-        throw new Broken("tells-refusals", seen, { trace: refused.trace, work: device.spec.setPower });
-      return ended;
+      const result = await device.set("off", { fault });
+      const refused = result.call.requests.find((request, at) => fault(at, request) !== undefined);
+      if ("error" in result.outcome || refused === undefined) return result;
+      const seen = `\`setPower\` reported success although \`${formatCall(refused)}\` was refused`;
+      if ((await device.actualPower(device.victim)) !== "off")
+        throw new Violation("tells-refusals", seen, { trace: refused.trace, work: device.spec.setPower });
+      return result;
     });
   },
 
   async "can-be-cut-off"(enter) {
-    for (const fate of ["cut before", "cut after"] as const) {
-      await forEachDeed(fate, async (fateOf) => {
+    for (const fault of ["cut before", "cut after"] as const) {
+      await injectIntoEachCall(fault, async (inject) => {
         const device = enter();
-        const ended = await device.set("off", { fate: fateOf });
-        const at = ended.call.deeds.find((deed, index) => fateOf(index, deed) !== undefined);
+        const result = await device.set("off", { fault: inject });
+        const at = result.call.requests.find((request, index) => inject(index, request) !== undefined);
         if (at !== undefined)
-          await device.switches("can-be-cut-off", "off", ` after one that was cut off at \`${spellDeed(at)}\``);
-        return ended;
+          await device.expectSwitch("can-be-cut-off", "off", ` after one that was cut off at \`${formatCall(at)}\``);
+        return result;
       });
     }
   },
 
   async "nothing-after-the-signal"(enter) {
     const device = enter();
-    const { power, said } = await device.reads(device.victim, { aborted: true });
+    const { power, message } = await device.readPower(device.victim, { aborted: true });
     if (power !== "unknown")
-      throw new Broken("nothing-after-the-signal", `\`power\` ${said} after its deadline`, { work: device.spec.power });
+      throw new Violation("nothing-after-the-signal", `\`power\` ${message} after its deadline`, {
+        work: device.spec.power,
+      });
     const { outcome } = await device.set("off", { aborted: true });
     if (!("error" in outcome))
-      throw new Broken("nothing-after-the-signal", "`setPower` reported success after its deadline", {
+      throw new Violation("nothing-after-the-signal", "`setPower` reported success after its deadline", {
         work: device.spec.setPower,
       });
-    const truth = await device.truthOf(device.victim);
+    const truth = await device.actualPower(device.victim);
     if (truth !== "on")
-      throw new Broken(
+      throw new Violation(
         "nothing-after-the-signal",
         `after a \`setPower\` whose signal had fired, the machine is ${truth}`,
         {
@@ -165,19 +174,19 @@ const TROUBLE = {
   },
 } satisfies Partial<Record<DeviceRule, Scenario>>;
 
-const ABILITIES = {
+const OPTIONAL_FEATURES = {
   async "check-works"(enter) {
     const device = enter();
     const { check } = device.spec;
     if (check === undefined) return;
-    await device.bench.succeeds("check-works", "", "check", check, (ctx) => device.spec.check?.(ctx));
-    await device.switches("switches-off", "off");
+    await device.harness.expectSuccess("check-works", "", "check", check, (ctx) => device.spec.check?.(ctx));
+    await device.expectSwitch("switches-off", "off");
     const when = ` while ${device.victim} was off`;
-    await device.bench.succeeds("check-works", when, "check", check, (ctx) => device.spec.check?.(ctx));
+    await device.harness.expectSuccess("check-works", when, "check", check, (ctx) => device.spec.check?.(ctx));
     const world = createFakeWorld({ dead: true });
-    const { outcome } = await device.bench.call("check", check, (ctx) => device.spec.check?.(ctx), { world });
+    const { outcome } = await device.harness.call("check", check, (ctx) => device.spec.check?.(ctx), { world });
     if (!("error" in outcome))
-      throw new Broken("check-works", "`check` reported success although the device could not be reached", {
+      throw new Violation("check-works", "`check` reported success although the device could not be reached", {
         work: check,
       });
   },
@@ -186,14 +195,14 @@ const ABILITIES = {
     const device = enter();
     const { list } = device.spec;
     if (list === undefined) return;
-    const answer = await device.bench.succeeds("lists-what-it-reads", "", "list", list, (ctx) =>
+    const answer = await device.harness.expectSuccess("lists-what-it-reads", "", "list", list, (ctx) =>
       device.spec.list?.(ctx),
     );
     for (const entry of Array.isArray(answer) ? answer : []) {
       const target = String(Reflect.get(Object(entry), "target"));
-      const { power, said } = await device.reads(target);
+      const { power, message } = await device.readPower(target);
       if (power === "unknown")
-        throw new Broken("lists-what-it-reads", `\`list\` has "${target}", and \`power\` ${said} of it`, {
+        throw new Violation("lists-what-it-reads", `\`list\` has "${target}", and \`power\` ${message} of it`, {
           work: list,
         });
     }
@@ -203,8 +212,8 @@ const ABILITIES = {
 /** In the order in which an author should fix failures. */
 export const DEVICE_SCENARIOS: Readonly<Partial<Record<DeviceRule, Scenario>>> = {
   ...SWITCHING,
-  ...TROUBLE,
+  ...FAULTS,
   ...READING_SCENARIOS,
   ...REQUEST_SCENARIOS,
-  ...ABILITIES,
+  ...OPTIONAL_FEATURES,
 };

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import type { TransportConnection, TransportPeer } from "../../../transport.ts";
-import type { TransportWatch } from "./observer.ts";
+import type { TransportObserver } from "./observer.ts";
 
 export interface OpenNodes {
   readonly nodes: readonly TransportPeer[];
@@ -15,15 +15,15 @@ export interface OpenNodes {
     readonly bytes: Uint8Array;
   }[];
   readonly network: { forge(bytes: Uint8Array, from: string, to: string): void };
-  readonly watch: TransportWatch;
+  readonly watch: TransportObserver;
 }
 
 /** Checks one rule. `settle` waits until all datagrams in flight have arrived. */
-type Law = (nodes: OpenNodes, settle: () => Promise<void>) => Promise<void>;
+type TransportCheck = (nodes: OpenNodes, settle: () => Promise<void>) => Promise<void>;
 
 const MANY = 40;
 
-export const COMMON_LAWS: Readonly<Record<string, Law>> = {
+export const COMMON_CHECKS: Readonly<Record<string, TransportCheck>> = {
   "leaves-the-bytes": async ({ connection, nodes }, settle) => {
     const bytes = Uint8Array.from({ length: 200 }, (_, index) => index);
     const before = Uint8Array.from(bytes);
@@ -45,30 +45,30 @@ export const COMMON_LAWS: Readonly<Record<string, Law>> = {
   },
 };
 
-export const ORDER_LAWS: Readonly<Record<string, Law>> = {
+export const ORDER_CHECKS: Readonly<Record<string, TransportCheck>> = {
   "keeps-order": async ({ connection, nodes, arrivals, watch }, settle) => {
     const to = nodes[1]?.id ?? "";
     for (const disorder of [false, true]) {
-      watch.disorder = disorder;
+      watch.reorders = disorder;
       for (let link = 0; link < connection(0).links; link += 1) {
         arrivals.length = 0;
         // Mixed sizes: a transport that fragments may reorder its own datagrams.
         for (let count = 0; count < MANY; count += 1)
           connection(0).send(to, link, new Uint8Array(count % 2 === 0 ? 500 : 1).fill(count));
         await settle();
-        const came = arrivals.map(({ bytes }) => bytes[0] ?? 0);
-        const late = came.findIndex((count, index) => count < (came[index - 1] ?? 0));
+        const received = arrivals.map(({ bytes }) => bytes[0] ?? 0);
+        const late = received.findIndex((count, index) => count < (received[index - 1] ?? 0));
         const where = disorder ? "a network that changes the order" : "a network that keeps the order";
-        assert.ok(late < 0, `over ${where}, datagram ${came[late]} arrived after datagram ${came[late - 1]}`);
+        assert.ok(late < 0, `over ${where}, datagram ${received[late]} arrived after datagram ${received[late - 1]}`);
       }
     }
   },
 };
 
-const untilViewsAreThere: Law = async (_, settle) => await settle();
+const untilViewsAreThere: TransportCheck = async (_, settle) => await settle();
 
 /** The observer checks each view on arrival, so these only wait for views. */
-export const VIEW_LAWS: Readonly<Record<string, Law>> = {
+export const VIEW_CHECKS: Readonly<Record<string, TransportCheck>> = {
   "is-in-its-views": untilViewsAreThere,
   "names-rings-once": untilViewsAreThere,
   "one-quorum": untilViewsAreThere,

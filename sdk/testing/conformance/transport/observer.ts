@@ -2,25 +2,25 @@
 
 import type { Udp } from "../../../context.ts";
 import type { TransportConnection, TransportView, TransportViewSink } from "../../../transport.ts";
-import { Broken, type Work } from "../finding.ts";
+import { type PluginFunction, Violation } from "../finding.ts";
 
 function textOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-export class TransportWatch {
-  readonly #open: Work;
+export class TransportObserver {
+  readonly #open: PluginFunction;
   /** The first violation. */
-  #broken: Broken | undefined;
+  #violation: Violation | undefined;
   /** The last view of each open node. */
   readonly #views = new Map<string, TransportView>();
   /** The ring history of each node. */
   readonly #rings = new Map<string, string[]>();
   /** Makes the network reorder datagrams. */
-  disorder = false;
+  reorders = false;
 
   /** `open`: the default source location. */
-  constructor(open: Work) {
+  constructor(open: PluginFunction) {
     this.#open = open;
   }
 
@@ -28,35 +28,35 @@ export class TransportWatch {
   async during(work: () => Promise<void>): Promise<void> {
     // The test runner would attribute an unhandled rejection to the test.
     const others = process.listeners("unhandledRejection");
-    const hear = (reason: unknown): void =>
-      void this.#tell("errors-are-log-lines", `an error that nobody handles: ${textOf(reason)}`, reason);
-    process.removeAllListeners("unhandledRejection").on("unhandledRejection", hear);
+    const onRejection = (reason: unknown): void =>
+      void this.#report("errors-are-log-lines", `an error that nobody handles: ${textOf(reason)}`, reason);
+    process.removeAllListeners("unhandledRejection").on("unhandledRejection", onRejection);
     try {
       await work();
     } catch (error) {
-      throw this.#broken ?? error;
+      throw this.#violation ?? error;
     } finally {
-      process.removeListener("unhandledRejection", hear);
+      process.removeListener("unhandledRejection", onRejection);
       for (const other of others) process.on("unhandledRejection", other);
     }
-    if (this.#broken !== undefined) throw this.#broken;
+    if (this.#violation !== undefined) throw this.#violation;
   }
 
-  #tell(rule: string, seen: string, trace: unknown = new Error("here")): Broken {
-    const broken = new Broken(rule, seen, { work: this.#open, ...(trace instanceof Error ? { trace } : {}) });
-    this.#broken ??= broken;
+  #report(rule: string, seen: string, trace: unknown = new Error("here")): Violation {
+    const broken = new Violation(rule, seen, { work: this.#open, ...(trace instanceof Error ? { trace } : {}) });
+    this.#violation ??= broken;
     return broken;
   }
 
   denied(text: string): void {
-    this.#tell("declares-what-it-uses", text);
+    this.#report("declares-what-it-uses", text);
   }
 
   /** Wraps the sink and the connection of a node. */
-  node(self: string, sink: TransportViewSink): NodeWatch {
+  node(self: string, sink: TransportViewSink): ObservedNode {
     let isClosed = false;
     const refuseLate = (what: string): void => {
-      if (isClosed) this.#tell("closes-twice", `${self} was given ${what} after \`close\` had resolved`);
+      if (isClosed) this.#report("closes-twice", `${self} was given ${what} after \`close\` had resolved`);
     };
     return {
       sink: {
@@ -87,17 +87,17 @@ export class TransportWatch {
           // An async function fits the type, and its rejection would stop the node too.
           if (answer instanceof Promise)
             answer.catch((error: unknown) =>
-              this.#tell("send-never-throws", `\`send\` rejected: ${textOf(error)}`, error),
+              this.#report("send-never-throws", `\`send\` rejected: ${textOf(error)}`, error),
             );
         } catch (error) {
-          throw this.#tell("send-never-throws", `\`send\` threw: ${textOf(error)}`, error);
+          throw this.#report("send-never-throws", `\`send\` threw: ${textOf(error)}`, error);
         }
       },
       close: async () => {
         try {
           await connection.close();
         } catch (error) {
-          throw this.#tell("closes-twice", `\`close\` rejected: ${textOf(error)}`, error);
+          throw this.#report("closes-twice", `\`close\` rejected: ${textOf(error)}`, error);
         }
         closed();
       },
@@ -107,16 +107,16 @@ export class TransportWatch {
   #view(self: string, view: TransportView): void {
     const { ring, members, quorate } = view;
     const shown = `the view ${JSON.stringify(view)}`;
-    if (!members.includes(self)) this.#tell("is-in-its-views", `${self} was told of ${shown}`);
+    if (!members.includes(self)) this.#report("is-in-its-views", `${self} was told of ${shown}`);
     const rings = this.#rings.get(self) ?? [];
     if (rings.includes(ring) && rings.at(-1) !== ring)
-      this.#tell("names-rings-once", `${self} was told of ${shown}, after another ring had come in between`);
+      this.#report("names-rings-once", `${self} was told of ${shown}, after another ring had come in between`);
     if (rings.at(-1) !== ring) this.#rings.set(self, [...rings, ring]);
     this.#views.set(self, view);
     for (const [node, other] of this.#views) {
       const isApart = other.ring !== ring && !other.members.some((member) => members.includes(member));
       if (quorate && other.quorate && isApart)
-        this.#tell("one-quorum", `${self} was told of ${shown}, while ${node} was in ${JSON.stringify(other)}`);
+        this.#report("one-quorum", `${self} was told of ${shown}, while ${node} was in ${JSON.stringify(other)}`);
     }
   }
 
@@ -129,7 +129,7 @@ export class TransportWatch {
             receive(bytes, address, port);
           } catch (error) {
             const seen = `it threw when ${bytes.length} bytes came from ${address}:${port}: ${textOf(error)}`;
-            this.#tell("errors-are-log-lines", seen, error);
+            this.#report("errors-are-log-lines", seen, error);
           }
         });
         let held: (() => void) | undefined;
@@ -140,7 +140,7 @@ export class TransportWatch {
         return {
           port: socket.port,
           send: (bytes, address, port) => {
-            if (!this.disorder || held !== undefined) {
+            if (!this.reorders || held !== undefined) {
               socket.send(bytes, address, port);
               release();
               return;
@@ -156,7 +156,7 @@ export class TransportWatch {
   }
 }
 
-export interface NodeWatch {
+export interface ObservedNode {
   readonly sink: TransportViewSink;
   readonly connection: (connection: TransportConnection) => TransportConnection;
 }

@@ -165,7 +165,7 @@ export function withGrants(
   };
 }
 
-interface StreamBench {
+interface StreamHarness {
   readonly streams: FakeStreams;
   readonly nodes: readonly TransportPeer[];
   readonly arrivals: { readonly at: string; readonly bytes: Uint8Array }[];
@@ -192,7 +192,7 @@ const [FLOOD_DATAGRAMS, FLOOD_BYTES, MAX_BACKLOG_BYTES] = [8_192, 512, 1024 * 10
 
 /** Sends one-byte datagrams from the first node until one arrives. */
 async function reaches(
-  { connection, arrivals, settle }: StreamBench,
+  { connection, arrivals, settle }: StreamHarness,
   to: string,
   mark: number,
   probes = PROBES,
@@ -207,38 +207,38 @@ async function reaches(
 }
 
 /** Another rule requires that the first datagram arrives. */
-async function connect(bench: StreamBench, to: string): Promise<void> {
-  if (!(await reaches(bench, to, 1, 1))) throw new NotChecked("The first datagram did not arrive.");
+async function connect(harness: StreamHarness, to: string): Promise<void> {
+  if (!(await reaches(harness, to, 1, 1))) throw new NotChecked("The first datagram did not arrive.");
 }
 
-export const STREAM_LAWS: Readonly<Record<keyof typeof STREAM_RULES, (bench: StreamBench) => Promise<void>>> = {
-  async reconnects(bench) {
-    const [, peer] = bench.nodes;
+export const STREAM_CHECKS: Readonly<Record<keyof typeof STREAM_RULES, (harness: StreamHarness) => Promise<void>>> = {
+  async reconnects(harness) {
+    const [, peer] = harness.nodes;
     assert.ok(peer);
-    await connect(bench, peer.id);
-    await bench.connection(1).close();
+    await connect(harness, peer.id);
+    await harness.connection(1).close();
     for (let count = 0; count < 3; count += 1) {
-      bench.connection(0).send(peer.id, 0, Uint8Array.of(2));
-      await bench.settle();
+      harness.connection(0).send(peer.id, 0, Uint8Array.of(2));
+      await harness.settle();
     }
-    const again = await bench.open(peer);
-    const isReached = await reaches(bench, peer.id, 3);
+    const again = await harness.open(peer);
+    const isReached = await reaches(harness, peer.id, 3);
     await again.close();
     assert.ok(isReached, `nothing arrived at ${peer.id} after its restart`);
   },
-  async "drops-backlog"(bench) {
-    const [, frozen, other] = bench.nodes;
+  async "drops-backlog"(harness) {
+    const [, frozen, other] = harness.nodes;
     assert.ok(frozen && other);
-    await connect(bench, frozen.id);
-    const thaw = bench.streams.freeze(frozen.id);
+    await connect(harness, frozen.id);
+    const thaw = harness.streams.freeze(frozen.id);
     for (let count = 0; count < FLOOD_DATAGRAMS; count += 1) {
-      bench.connection(0).send(frozen.id, 0, new Uint8Array(FLOOD_BYTES));
-      if (count % 64 === 0) await bench.settle();
+      harness.connection(0).send(frozen.id, 0, new Uint8Array(FLOOD_BYTES));
+      if (count % 64 === 0) await harness.settle();
     }
-    assert.ok(await reaches(bench, other.id, 2), `nothing arrived at ${other.id} while ${frozen.id} was frozen`);
+    assert.ok(await reaches(harness, other.id, 2), `nothing arrived at ${other.id} while ${frozen.id} was frozen`);
     thaw();
-    assert.ok(await reaches(bench, frozen.id, 3), `nothing new arrived at ${frozen.id} when it ran again`);
-    const oldBytes = bench.arrivals.filter(({ bytes }) => bytes.length === FLOOD_BYTES).length * FLOOD_BYTES;
+    assert.ok(await reaches(harness, frozen.id, 3), `nothing new arrived at ${frozen.id} when it ran again`);
+    const oldBytes = harness.arrivals.filter(({ bytes }) => bytes.length === FLOOD_BYTES).length * FLOOD_BYTES;
     assert.ok(oldBytes <= MAX_BACKLOG_BYTES, `${frozen.id} got ${oldBytes} old bytes when it ran again`);
   },
 };

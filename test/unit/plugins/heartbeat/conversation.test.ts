@@ -33,7 +33,7 @@ function hear(conversation: readonly Heard[], nodes = ["n1", "n2"]): { readonly 
   let sent = 0;
   const take = (effects: ReturnType<Members["step"]>): void => {
     sent += effects.filter(({ type }) => type === "send").length;
-    for (const effect of effects) if (effect.type === "tell" && effect.level !== "debug") log.push(effect.text);
+    for (const effect of effects) if (effect.type === "log" && effect.level !== "debug") log.push(effect.text);
   };
   let nowMs = 0;
   for (const { atMs, address, bytes } of conversation) {

@@ -64,7 +64,7 @@ export class Lan {
 
   #perform(name: string, effects: readonly MembersEffect[]): void {
     for (const effect of effects) {
-      if (effect.type === "tell") {
+      if (effect.type === "log") {
         this.logs.get(name)?.push(`${effect.level} ${effect.text}`);
         continue;
       }

@@ -11,11 +11,11 @@ const IDS = new Map([
 test("a view is told when members and quorum are of one ring, once", () => {
   const ring = new Ring("n1");
   const members = [1, 3, 9].map((node) => ({ node, pid: 7 }));
-  ring.take({ type: "quorum", ring: "1.a", quorate: true });
+  ring.apply({ type: "quorum", ring: "1.a", quorate: true });
   assert.equal(ring.view(IDS), undefined);
-  ring.take({ type: "members", ring: "1.b", members });
+  ring.apply({ type: "members", ring: "1.b", members });
   assert.equal(ring.view(IDS), undefined, "the word on the old ring says nothing of the new one");
-  ring.take({ type: "quorum", ring: "1.b", quorate: false });
+  ring.apply({ type: "quorum", ring: "1.b", quorate: false });
   assert.deepEqual(ring.view(IDS), { ring: "1.b", members: ["n1", "n3"], quorate: false });
   assert.equal(ring.view(IDS), undefined);
 });
@@ -24,10 +24,10 @@ test("two processes of a node are one member, and it is gone with the last of th
   const ring = new Ring("n1");
   const take = (...pids: readonly number[]): string | undefined => {
     const others = pids.map((pid) => ({ node: 2, pid }));
-    ring.take({ type: "members", ring: "1.a", members: [{ node: 1, pid: 1 }, ...others] });
+    ring.apply({ type: "members", ring: "1.a", members: [{ node: 1, pid: 1 }, ...others] });
     return ring.view(IDS)?.members.join(" ");
   };
-  ring.take({ type: "quorum", ring: "1.a", quorate: true });
+  ring.apply({ type: "quorum", ring: "1.a", quorate: true });
   assert.equal(take(8), "n1 n2");
   assert.equal(take(8, 9), undefined);
   assert.equal(take(9), undefined);
