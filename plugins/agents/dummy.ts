@@ -4,7 +4,7 @@ import { Duration, defineResourceAgent, Type } from "systole/sdk";
 
 export default defineResourceAgent({
   name: "dummy",
-  summary: "A sleeping process that stands in for a service",
+  summary: "A sleeping process as a dummy service",
   parameters: Type.Object({
     delay: Duration("How long each start and stop takes", { defaultMs: 0 }),
   }),

@@ -33,7 +33,7 @@ export default defineResourceAgent({
   name: "haproxy",
   summary: "The load balancer HAProxy",
   parameters: Type.Object(
-    serverParameters("haproxy", "/etc/haproxy/haproxy.cfg", "When it stops, connections have this time to finish"),
+    serverParameters("haproxy", "/etc/haproxy/haproxy.cfg", "Time for connections to drain on stop"),
   ),
   permissions: {
     run: ["{program} -c -f {configuration}", WORKER_PERMISSIONS.run],

@@ -12,19 +12,19 @@ const REPORT_RESERVE_MS = 1_000;
 
 export default defineResourceAgent({
   name: "http-check",
-  summary: "Is healthy while an HTTP address answers as wanted",
+  summary: "Healthy while a URL responds as expected",
   parameters: Type.Object({
-    url: Url("The address to ask"),
+    url: Url("URL to check"),
     status: Type.String({
-      description: "Status codes that are good",
+      description: "Accepted status codes",
       title: "status codes such as 200 or 200-299,401",
       pattern: "^[1-5][0-9]{2}(-[1-5][0-9]{2})?(,[1-5][0-9]{2}(-[1-5][0-9]{2})?)*$",
       default: "200-399",
     }),
-    text: Type.Optional(Type.String({ description: "Text that the answer must have in it", minLength: 1 })),
-    timeout: Duration("The answer must be there after this time", { defaultMs: 5_000, minimumMs: 1 }),
+    text: Type.Optional(Type.String({ description: "Text that the response must contain", minLength: 1 })),
+    timeout: Duration("Timeout of each request", { defaultMs: 5_000, minimumMs: 1 }),
     tries: Type.Integer({
-      description: "So many questions in a row must fail before the resource counts as failed",
+      description: "Consecutive failed requests after which the resource counts as failed",
       default: 1,
       minimum: 1,
       maximum: 100,
@@ -32,7 +32,7 @@ export default defineResourceAgent({
     certificate: Type.Optional(
       Type.String({
         description:
-          "SHA-256 of the server's certificate, for one that no known authority has signed (`openssl x509 -fingerprint -sha256`)",
+          "SHA-256 of the server's certificate, for one that no trusted CA has signed (`openssl x509 -fingerprint -sha256`)",
         title: "the SHA-256 fingerprint of a certificate: 64 hexadecimal digits",
         pattern: "^([0-9A-Fa-f]{2}:?){32}$",
       }),

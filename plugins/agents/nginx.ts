@@ -43,9 +43,7 @@ async function checkConfiguration(
 export default defineResourceAgent({
   name: "nginx",
   summary: "The web server nginx",
-  parameters: Type.Object(
-    serverParameters("nginx", "/etc/nginx/nginx.conf", "When it stops, requests have this time to finish"),
-  ),
+  parameters: Type.Object(serverParameters("nginx", "/etc/nginx/nginx.conf", "Time for requests to finish on stop")),
   permissions: {
     run: [
       "{program} -t -q -c {configuration}",

@@ -15,9 +15,9 @@ interface Parameters {
 }
 
 const parameters = Type.Object({
-  hosts: Words("Names or addresses of hosts that answer to ping, such as gateways. Take several", { maxItems: 32 }),
+  hosts: Words("Names or addresses of hosts to ping, such as gateways. Use several", { maxItems: 32 }),
   multiplier: Type.Integer({
-    description: "The attribute is the number of hosts that answer, times this",
+    description: "The attribute is the number of reachable hosts multiplied by this",
     default: 1,
     minimum: 1,
     maximum: 1_000_000,
@@ -28,16 +28,16 @@ const parameters = Type.Object({
     pattern: "^[A-Za-z_][\\w.-]{0,127}$",
     default: "pingd",
   }),
-  dampening: Duration("The cluster waits so long before it acts on a change, so that it has the values of all nodes", {
+  dampening: Duration("Delay before the cluster acts on a change, to collect the values of all nodes", {
     defaultMs: 5_000,
   }),
   attempts: Type.Integer({
-    description: "A host counts as lost when so many packets in a row had no answer",
+    description: "Consecutive lost packets after which a host counts as unreachable",
     default: 3,
     minimum: 1,
     maximum: 20,
   }),
-  timeout: Duration("How long to wait for the answer to one packet", { defaultMs: 1_000, minimumMs: 100 }),
+  timeout: Duration("Timeout of each packet", { defaultMs: 1_000, minimumMs: 100 }),
 });
 
 const permissions = {
@@ -73,7 +73,7 @@ async function publishReachable({
 
 export default defineResourceAgent({
   name: "ping",
-  summary: "Says as a node attribute how many hosts this node reaches",
+  summary: "Publishes the number of reachable hosts as a node attribute",
   parameters,
   permissions,
   timeouts: { monitor: "60s", start: "60s", stop: "20s" },

@@ -22,23 +22,24 @@ function readEnvironment(args: readonly string[]): Record<string, string> {
 
 export default defineResourceAgent({
   name: "process",
-  summary: "Runs a program in the foreground and watches it",
+  summary: "Runs a program in the foreground and monitors it",
   parameters: Type.Object({
     program: Type.String({ description: "Absolute path of the program, or its name in PATH", minLength: 1 }),
-    arguments: Words("Its arguments", { default: [] }),
-    directory: Type.String({ description: "Its working directory", default: "/" }),
-    environment: Words("Variables for it, as NAME=value", { default: [] }),
+    arguments: Words("Arguments of the program", { default: [] }),
+    directory: Type.String({ description: "Working directory", default: "/" }),
+    environment: Words("Environment variables, as NAME=value", { default: [] }),
     readyUrl: Type.Optional(
       Type.String({
-        description: "It has started when this URL answers with a status below 400, and is well as long as it does",
+        description:
+          "Health check URL. The service counts as started and healthy while it responds with a status below 400",
         pattern: "^https?://",
       }),
     ),
-    stopSignal: Signal("Signal that asks it to end", { default: "SIGTERM" }),
-    killAfter: Duration("If it has not ended by then, it is killed", { defaultMs: 5_000 }),
+    stopSignal: Signal("Signal for a graceful stop", { default: "SIGTERM" }),
+    killAfter: Duration("Grace period before SIGKILL", { defaultMs: 5_000 }),
     logFile: Type.Optional(
       Type.String({
-        description: "File for its output, appended to; without it the last MiB is kept in the node's state directory",
+        description: "File to append the output to; by default the last MiB is kept in the node's state directory",
       }),
     ),
   }),

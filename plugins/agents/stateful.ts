@@ -14,7 +14,7 @@ async function isPromoted(state: State, identity: ProcessIdentity): Promise<bool
 
 export default defineResourceAgent({
   name: "stateful",
-  summary: "A sleeping process that can be promoted, standing in for a replicated service",
+  summary: "A sleeping process as a dummy promotable service",
   parameters: Type.Object({
     score: Type.Integer({
       description: "Promotion score of an unpromoted instance",

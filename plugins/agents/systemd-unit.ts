@@ -105,7 +105,7 @@ async function stopInTime(
 
 export default defineResourceAgent({
   name: "systemd-unit",
-  summary: "Runs a service that systemd knows",
+  summary: "Runs a systemd unit",
   parameters: Type.Object({
     unit: Type.String({
       description: "Name of the unit, such as `postfix.service`",

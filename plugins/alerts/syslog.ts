@@ -57,14 +57,14 @@ export default defineAlertSink({
   name: "syslog",
   summary: "Writes each alert to a syslog server (RFC 5424)",
   parameters: Type.Object({
-    address: Type.String({ description: "Of the server; for udp an IP address", minLength: 1 }),
+    address: Type.String({ description: "Address of the server; an IP address for udp", minLength: 1 }),
     port: Type.Integer({
-      description: "Of the server; usually 601 for tcp, 6514 for tls, 514 for udp",
+      description: "Port of the server; usually 601 for tcp, 6514 for tls, 514 for udp",
       minimum: 1,
       maximum: 65_535,
     }),
     transport: Type.Enum(["tcp", "tls", "udp"], {
-      description: "Over udp nobody notices what is lost",
+      description: "Protocol; udp does not detect lost messages",
       default: "tcp",
     }),
     facility: Type.Enum(Object.keys(FACILITIES), { description: "Facility of the messages", default: "daemon" }),
@@ -72,7 +72,7 @@ export default defineAlertSink({
       Type.String({ description: "Certificate authorities in PEM that are trusted instead of this machine's" }),
     ),
     pinSha256: Type.Optional(
-      Type.String({ description: "SHA-256 of the server's certificate in hexadecimal: this one, whoever signed it" }),
+      Type.String({ description: "SHA-256 fingerprint in hexadecimal that pins the server's certificate" }),
     ),
   }),
   permissions: { net: ["{address}:{port}/tcp", "{address}:{port}/udp", "0.0.0.0:0/udp", "[::]:0/udp"] },

@@ -39,7 +39,7 @@ export default defineAlertSink({
   parameters: Type.Object({
     url: Type.Optional(
       Type.String({
-        description: "Where to post to; without it, to the value of the recipient",
+        description: "Target URL; by default the value of the recipient",
         pattern: "^https?://",
       }),
     ),
@@ -51,7 +51,7 @@ export default defineAlertSink({
       Type.String({ description: "Certificate authorities in PEM that are trusted instead of this machine's" }),
     ),
     pinSha256: Type.Optional(
-      Type.String({ description: "SHA-256 of the server's certificate in hexadecimal: this one, whoever signed it" }),
+      Type.String({ description: "SHA-256 fingerprint in hexadecimal that pins the server's certificate" }),
     ),
   }),
   permissions: { net: ["{url}", "{recipient}"] },

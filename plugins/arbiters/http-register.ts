@@ -41,8 +41,7 @@ export default defineArbiter({
   summary: "A register on a web server, by PUT with If-Match",
   parameters: Type.Object({
     url: Type.String({
-      description:
-        "Of the register, another one for each cluster, such as https://third.example.net:7800/registers/shop",
+      description: "URL of the register, unique per cluster, such as https://third.example.net:7800/registers/shop",
       pattern: "^https?://",
     }),
     token: Type.Optional(Secret("Sent as authorization: Bearer TOKEN")),
@@ -50,7 +49,7 @@ export default defineArbiter({
       Type.String({ description: "Certificate authorities in PEM that are trusted instead of this machine's" }),
     ),
     pinSha256: Type.Optional(
-      Type.String({ description: "SHA-256 of the server's certificate in hexadecimal: this one, whoever signed it" }),
+      Type.String({ description: "SHA-256 fingerprint in hexadecimal that pins the server's certificate" }),
     ),
   }),
   permissions: { net: ["{url}"] },

@@ -17,12 +17,12 @@ async function writePower(files: WriteFiles, path: string, want: "on" | "off"): 
 
 export default defineFenceDevice({
   name: "dummy",
-  summary: "Writes the power of a node into a file; can be told to fail, lie or hang",
+  summary: "Dummy device that stores a node's power in a file; can fail, lie or hang on request",
   parameters: Type.Object({
-    directory: Type.String({ description: "Folder with one file NODE.power for each node, holding on or off" }),
+    directory: Type.String({ description: "Directory with one file NODE.power for each node, holding on or off" }),
     mode: Type.Enum(modes, {
       description:
-        "ok; fail: switching is refused; lie: switching is claimed and not done; hang: nothing ever answers; unknown: the power cannot be read",
+        "ok; fail: switching is refused; lie: switching is claimed and not done; hang: calls never return; unknown: the power cannot be read",
       default: "ok",
     }),
   }),

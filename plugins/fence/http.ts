@@ -8,30 +8,33 @@ const QUOTED_CHARACTERS = 200;
 const parameters = Type.Object({
   server: Type.String({
     description:
-      "Where the switch is, such as http://192.0.2.30 or https://pdu.example.net:8443, without a slash at its end",
+      "Base URL of the switch, such as http://192.0.2.30 or https://pdu.example.net:8443, without a trailing slash",
     pattern: "^https?://[^/?#]+$",
   }),
-  powerPath: Type.String({ description: "Path that tells the power; {target} in it is the plug", pattern: "^/" }),
+  powerPath: Type.String({
+    description: "Path that returns the power state; {target} stands for the plug",
+    pattern: "^/",
+  }),
   onText: Type.String({
-    description: "What the answer has in it only if the plug is on; {target} works here, too",
+    description: "Text that the response contains only if the plug is on; {target} works here, too",
     minLength: 1,
   }),
-  offText: Type.String({ description: "What it has in it only if the plug is off", minLength: 1 }),
-  onPath: Type.String({ description: "Path that switches on", pattern: "^/" }),
-  offPath: Type.String({ description: "Path that switches off", pattern: "^/" }),
+  offText: Type.String({ description: "Text that the response contains only if the plug is off", minLength: 1 }),
+  onPath: Type.String({ description: "Path for power on", pattern: "^/" }),
+  offPath: Type.String({ description: "Path for power off", pattern: "^/" }),
   method: Type.Enum(["GET", "POST", "PUT", "PATCH"], {
-    description: "Method with which it is switched",
+    description: "HTTP method for switching",
     default: "POST",
   }),
-  onBody: Type.Optional(Type.String({ description: "What is sent to switch on" })),
-  offBody: Type.Optional(Type.String({ description: "What is sent to switch off" })),
-  contentType: Type.String({ description: "What kind of text that is", default: "application/json" }),
+  onBody: Type.Optional(Type.String({ description: "Request body for power on" })),
+  offBody: Type.Optional(Type.String({ description: "Request body for power off" })),
+  contentType: Type.String({ description: "Content type of the request body", default: "application/json" }),
   username: Type.Optional(Type.String({ description: "User of the switch (HTTP Basic)" })),
   password: Type.Optional(Secret("Password of that user")),
   authorization: Type.Optional(
     Secret("Instead of a user: the value of the header Authorization, such as Bearer TOKEN"),
   ),
-  fingerprint: Type.Optional(Type.String({ description: "SHA-256 of its certificate: this one, whoever signed it" })),
+  fingerprint: Type.Optional(Type.String({ description: "SHA-256 fingerprint that pins the switch's certificate" })),
 });
 
 type Settings = Static<typeof parameters>;
@@ -91,7 +94,7 @@ function checkPlug({ powerPath, onText, offText, onPath, onBody = "", offPath, o
 
 export default defineFenceDevice({
   name: "http",
-  summary: "Switches plugs of any power switch that is asked over HTTP; parameters say how",
+  summary: "Switches plugs of any HTTP power switch, as described by the parameters",
   parameters,
   permissions: { net: ["{server}/*"] },
   timeouts: { power: "10s", setPower: "10s", check: "10s" },

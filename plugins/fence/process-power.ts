@@ -62,15 +62,15 @@ async function killAll(mark: string, processes: Processes, sleep: (ms: number) =
 
 export default defineFenceDevice({
   name: "process-power",
-  summary: "Kills every process of a node that runs on this same machine, and reads back that all are gone",
+  summary: "Kills all processes of a node on this same machine, and verifies that they are gone",
   parameters: Type.Object({
     marker: Type.String({
-      description: "Name of the environment variable that a node is started with, and known by",
+      description: "Name of the environment variable that identifies a node's processes",
       default: "SYSTOLE_POWER_DOMAIN",
       pattern: "^[A-Za-z_][A-Za-z0-9_]*$",
     }),
     value: Type.String({
-      description: "Its value for a victim; {node} stands for the victim's name",
+      description: "Its value for a target; {node} stands for the target's name",
       default: "{node}",
       minLength: 1,
     }),

@@ -43,12 +43,12 @@ const parameters = Type.Object({
   username: Type.String({ description: "User of the BMCs" }),
   password: Secret("Password of that user"),
   fingerprints: Type.Optional(
-    Words("SHA-256 of the certificates of the BMCs, in the order of their addresses: these, whoever signed them"),
+    Words("SHA-256 fingerprints that pin the certificates of the BMCs, in the order of their addresses"),
   ),
   ca: Type.Optional(
     Type.String({ description: "Certificate authorities in PEM that are trusted instead of this machine's" }),
   ),
-  answerTimeout: Duration("How long to wait for each answer", { defaultMs: 8_000 }),
+  answerTimeout: Duration("Timeout of each request", { defaultMs: 8_000 }),
 });
 
 type Settings = Static<typeof parameters>;

@@ -16,7 +16,7 @@ const NONDETERMINISTIC_GLOBALS = [
 ];
 
 function refuse(name: string): never {
-  throw new Error(`${name} is not there in a configuration: the same file must always say the same`);
+  throw new Error(`${name} is not available in a configuration, which must be deterministic`);
 }
 
 function removeNondeterminism(): void {

@@ -61,17 +61,17 @@ class SimulatedCluster implements TestCluster {
   }
 
   kill(node: string): void {
-    this.#node(node).switchPower("off", "as the story says");
+    this.#node(node).switchPower("off", "by the test");
   }
 
   boot(node: string): void {
-    this.#node(node).switchPower("on", "as the story says");
+    this.#node(node).switchPower("on", "by the test");
   }
 
   isolate(node: string): void {
     const { id } = this.#node(node);
     const others = this.#harness.names.map((each) => each.id).filter((each) => each !== id);
-    this.#harness.record(`${node} is cut off from the others`);
+    this.#harness.record(`${node} is isolated`);
     this.#partitions.get(node)?.();
     this.#partitions.set(node, this.#harness.network.partition([[id], others]));
   }
@@ -79,25 +79,25 @@ class SimulatedCluster implements TestCluster {
   heal(): void {
     for (const heal of this.#partitions.values()) heal();
     this.#partitions.clear();
-    this.#harness.record("The network is whole again");
+    this.#harness.record("The network is healed");
   }
 
   freeze(node: string): void {
     const thaw = this.#node(node).life?.stop("all");
-    this.#harness.record(`Systole stands still on ${node}`);
+    this.#harness.record(`Systole is frozen on ${node}`);
     if (thaw !== undefined) this.#frozen.set(node, thaw);
   }
 
   thaw(node: string): void {
     this.#frozen.get(node)?.();
     this.#frozen.delete(node);
-    this.#harness.record(`Systole moves again on ${node}`);
+    this.#harness.record(`Systole resumes on ${node}`);
   }
 
   crash(resource: string, node = this.where(resource)): void {
     const machine = this.#node(node ?? "");
     this.#service(resource);
-    this.#harness.record(`${resource} dies on ${machine.name}`);
+    this.#harness.record(`${resource} crashes on ${machine.name}`);
     machine.agents.crash(resource);
   }
 
@@ -165,7 +165,7 @@ class SimulatedCluster implements TestCluster {
       await this.#harness.advance(POLL_MS);
       this.#check();
       if (this.#harness.queue.nowMs > endMs)
-        throw this.#failure(this.#undetectedFailure() ?? "The cluster does not come to rest.");
+        throw this.#failure(this.#undetectedFailure() ?? "The cluster does not settle.");
     } while (!this.#isSettled() || this.#undetectedFailure() !== undefined);
   }
 
@@ -298,10 +298,10 @@ class SimulatedCluster implements TestCluster {
     const quorateNode = this.#quorateNode();
     const nodeMachine = quorateNode && this.#harness.nodeMachineOf(quorateNode);
     if (quorateNode === undefined || nodeMachine === undefined)
-      throw this.#failure(`Nobody can ${why}: no node may act.`);
+      throw this.#failure(`Cannot ${why}: no node has quorum.`);
     const result = edits(nodeMachine.cib);
     if ("refused" in result) throw new Error(result.refused);
-    this.#harness.record(`Somebody asks: ${why}`);
+    this.#harness.record(`Operator request: ${why}`);
     const edited = applyEdits(nodeMachine.cib, result.edits);
     if (edited.ok && options.force !== true) {
       const change = { at: quorateNode, cib: nodeMachine.cib, next: edited.cib, named: options.named };
@@ -310,7 +310,7 @@ class SimulatedCluster implements TestCluster {
     quorateNode.life?.input({ type: "change", request: { id, edits: result.edits, who: "story", why } });
     while (!this.#harness.changeOutcomes.has(id)) await this.advance(POLL_MS);
     const answer = this.#harness.changeOutcomes.get(id);
-    if (answer?.outcome !== "done") throw this.#failure(`To ${why} was not possible: ${answer?.reason}`);
+    if (answer?.outcome !== "done") throw this.#failure(`Could not ${why}: ${answer?.reason}`);
   }
 
   #check(): void {

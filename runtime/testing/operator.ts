@@ -53,7 +53,7 @@ export async function runAction(
   action: string,
   node: string,
 ): Promise<string> {
-  harness.record(`Somebody asks: ${action} of ${resource} on ${node}`);
+  harness.record(`Operator request: ${action} of ${resource} on ${node}`);
   const response = await requestAgent(harness, node, { resource, verb: "action", meta: { action } });
   if (response.outcome === "done") return response.text;
   throw new Refusal(response.code, `${action} of ${resource} on ${node} failed: ${response.reason}`);

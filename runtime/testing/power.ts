@@ -79,7 +79,7 @@ function outcomeOf({ verb, timeoutMs }: DeviceCall, result: CallResult, timing: 
   if ("error" in result) {
     const reason = result.error instanceof Error ? result.error.message : String(result.error);
     return result.late
-      ? { outcome: "timeout", reason: `${verb} had no end within ${timeoutMs} ms` }
+      ? { outcome: "timeout", reason: `${verb} timed out after ${timeoutMs} ms` }
       : { outcome: "error", reason };
   }
   if (verb === "identity") return { outcome: "identity" };

@@ -125,7 +125,7 @@ export class AgentRunner implements AgentHost {
       context: inCluster(context, this.#deps.node, call.resource.id),
       invoke: async (ctx) => {
         if (fault === "hang") await new Promise(() => undefined);
-        if (fault === "fail") throw new Error(`The ${call.verb} fails, as the story says.`);
+        if (fault === "fail") throw new Error(`The ${call.verb} fails (injected fault).`);
         return await invoke(service, call, ctx);
       },
       timeoutMs: call.timeoutMs,
@@ -229,7 +229,7 @@ async function invoke({ agent }: Service, call: AgentCall, ctx: AgentContext): P
 function outcomeOf({ verb, timeoutMs }: AgentCall, result: CallResult): AgentOutcome {
   if ("error" in result) {
     const reason = result.error instanceof Error ? result.error.message : String(result.error);
-    if (result.late) return { outcome: "timeout", reason: `${verb} had no end within ${timeoutMs} ms` };
+    if (result.late) return { outcome: "timeout", reason: `${verb} timed out after ${timeoutMs} ms` };
     return { outcome: "error", code: isAgentError(result.error) ? result.error.code : "generic", reason };
   }
   const { answer } = result;

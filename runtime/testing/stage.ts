@@ -103,13 +103,13 @@ export class ClusterHarness implements Surroundings {
     const { alerts: recipients, fencing } = this.#scenario;
     const worlds = new Map(Object.entries(recipients ?? {}).map(([id, { world }]) => [id, world()]));
     const onDelivery: AlertRunnerDeps["onDelivery"] = (node, id, { text }, outcome) =>
-      this.record(`${node} tells ${id}: ${text}${"reason" in outcome ? ` (in vain: ${outcome.reason})` : ""}`);
+      this.record(`${node} notifies ${id}: ${text}${"reason" in outcome ? ` (failed: ${outcome.reason})` : ""}`);
     const deps = recipients && {
       recipients,
       parameters: parameters.alerts,
       worlds,
       calls: this.calls,
-      told: onDelivery,
+      onDelivery,
     };
     return (home) => ({
       services: this.#services(home, parameters),
@@ -163,9 +163,9 @@ export class ClusterHarness implements Surroundings {
 
   observe(observation: Observation): void {
     if (observation.seen === "power")
-      this.record(`${observation.node.name} is switched ${observation.power}, ${observation.why}`);
+      this.record(`${observation.node.name} is powered ${observation.power}, ${observation.why}`);
     else if (observation.seen === "started") this.record(`Systole starts on ${observation.node.name}`);
-    else if (observation.seen === "ended") this.record(`Systole ends on ${observation.node.name}: ${observation.why}`);
+    else if (observation.seen === "ended") this.record(`Systole exits on ${observation.node.name}: ${observation.why}`);
     else if (observation.seen === "resource") this.#checkSingleInstance(observation.resource);
     else if (observation.seen === "cib") this.lastEventMs = this.queue.nowMs;
   }
@@ -194,7 +194,7 @@ export class ClusterHarness implements Surroundings {
   }
 
   violation(_checker: string, text: string): void {
-    this.record(`WRONG: ${text}`);
+    this.record(`VIOLATION: ${text}`);
     this.violations.push(text);
   }
 

@@ -39,7 +39,7 @@ export class VirtualCalls {
     const call = new VirtualCall(this.#queue, this.#random, plan, () => this.#running.delete(call));
     this.#running.add(call);
     call.begin();
-    return { abort: () => call.abort("The call is no longer wanted."), drop: () => call.drop() };
+    return { abort: () => call.abort("The call was cancelled."), drop: () => call.drop() };
   }
 
   /** Resolves when every function is waiting for virtual time. */

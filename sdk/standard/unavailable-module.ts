@@ -6,7 +6,7 @@ import { systemError, unavailable } from "./errors.ts";
 export function missingModule(name: string): never {
   const advice = name.endsWith(".node")
     ? "A native addon needs full trust."
-    : "A plugin has only the modules that it imports by a fixed name, from its own folder.";
+    : "A plugin has only the modules that it imports by a fixed name, from its own directory.";
   throw systemError("MODULE_NOT_FOUND", `Cannot find module '${name}'. ${advice}`);
 }
 

@@ -5,7 +5,12 @@ import type { AnyResourceAgentSpec, Notification } from "../resource-agent.ts";
 import { MIGRATION_SCENARIOS, PARAMETER_SCENARIOS, RELOAD_SCENARIOS } from "./conformance/agent/abilities.ts";
 import { AgentHarness, type ResourceAgentSetup } from "./conformance/agent/harness.ts";
 import { ACTION_SCENARIOS, VETO_SCENARIOS } from "./conformance/agent/requests.ts";
-import { AGENT_SCENARIOS, PROMOTION_SCENARIOS, type Scenario, type Stage } from "./conformance/agent/scenarios.ts";
+import {
+  AGENT_SCENARIOS,
+  PROMOTION_SCENARIOS,
+  type Scenario,
+  type ScenarioContext,
+} from "./conformance/agent/scenarios.ts";
 import { checkDefinition, checkPromotion } from "./conformance/definition.ts";
 import type { Rule } from "./conformance/finding.ts";
 import { loadAsNode } from "./conformance/load.ts";
@@ -86,7 +91,7 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const { monitor, start, stop } = spec;
   const load = async (): Promise<AnyResourceAgentSpec> => (await loaded.reload?.())?.spec ?? spec;
-  const context: Stage = {
+  const context: ScenarioContext = {
     enter: async ({ state, reloaded = false } = {}) =>
       new AgentHarness({ spec: reloaded ? await load() : spec, original: spec, setup, params, state }),
     canReload: loaded.reload !== undefined,

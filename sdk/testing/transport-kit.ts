@@ -135,7 +135,7 @@ function lastViewOf(reported: ReportedViews, node: string): TransportView | unde
 
 /** Waits until the last view of all these nodes is the same, and has exactly them as members. */
 async function untilViewOf(
-  { reported, settle }: Pick<Harness, "told" | "settle">,
+  { reported, settle }: Pick<Harness, "reported" | "settle">,
   nodes: readonly string[],
 ): Promise<void> {
   const wanted = [...nodes].sort();
@@ -148,37 +148,37 @@ async function untilViewOf(
   const last = nodes.map((node) => `${node}: ${JSON.stringify(lastViewOf(reported, node))}`);
   assert.ok(
     hasAgreed(),
-    `${wanted.join(", ")} should have been told of one view of just them, but last they heard: ${last.join("; ")}`,
+    `${wanted.join(", ")} should share one view of exactly these nodes, but their last views are: ${last.join("; ")}`,
   );
 }
 
 /** Asserts that common views arrived in the same order, and that no ring was reused. A late joiner lacks the first views, which may equal later ones. */
 function assertOneOrder(reported: ReportedViews): void {
-  const texts = [...reported].map(([node, views]) => ({ node, heard: views.map((view) => JSON.stringify(view)) }));
+  const texts = [...reported].map(([node, views]) => ({ node, received: views.map((view) => JSON.stringify(view)) }));
   for (const a of texts) {
     for (const b of texts) {
       const [common, others] = [
-        a.heard.filter((view) => b.heard.includes(view)),
-        b.heard.filter((view) => a.heard.includes(view)),
+        a.received.filter((view) => b.received.includes(view)),
+        b.received.filter((view) => a.received.includes(view)),
       ];
       const count = Math.min(common.length, others.length);
       assert.deepEqual(
         common.slice(common.length - count),
         others.slice(others.length - count),
-        `${a.node} and ${b.node} heard in another order`,
+        `${a.node} and ${b.node} got their views in different orders`,
       );
     }
   }
   for (const [node, views] of reported) {
     const rings = views.map(({ ring }) => ring).filter((ring, index, all) => ring !== all[index - 1]);
-    assert.equal(new Set(rings).size, rings.length, `${node} heard of a ring again that was over: ${rings.join(", ")}`);
-    for (const { members } of views) assert.ok(members.includes(node), `${node} heard of a view that it is not in`);
+    assert.equal(new Set(rings).size, rings.length, `${node} got a ring that had already ended: ${rings.join(", ")}`);
+    for (const { members } of views) assert.ok(members.includes(node), `${node} got a view without itself`);
   }
 }
 
 const VIEW_CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>> = {
   "views-agree": async ({ nodes, reported, connection, open, settle }) => {
-    const harness = { told: reported, settle };
+    const harness = { reported, settle };
     const ids = nodes.map(({ id }) => id);
     const [, , last] = nodes;
     assert.ok(last);
@@ -188,7 +188,7 @@ const VIEW_CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>>
     // An old view must not be mistaken for one after the restart.
     reported.set(last.id, []);
     await untilViewOf(harness, ids.slice(0, 2));
-    assert.equal(reported.get(last.id)?.length, 0, "it is told of nothing after close");
+    assert.equal(reported.get(last.id)?.length, 0, "it gets no view after close");
     const again = await open(last);
     await untilViewOf(harness, ids);
     reported.set(last.id, [...received, ...(reported.get(last.id) ?? [])]);

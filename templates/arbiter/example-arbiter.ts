@@ -26,8 +26,7 @@ export default defineArbiter({
   summary: "A register in Consul's store of keys, by check-and-set",
   parameters: Type.Object({
     url: Type.String({
-      description:
-        "Of the key, another one for each cluster, such as https://consul.example.net:8501/v1/kv/systole/shop",
+      description: "URL of the key, unique per cluster, such as https://consul.example.net:8501/v1/kv/systole/shop",
       pattern: "^https?://",
     }),
     // Redacted in all logs, status output and errors.

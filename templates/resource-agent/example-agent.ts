@@ -7,7 +7,7 @@ export default defineResourceAgent({
   summary: "Keeps a marker file in place",
   parameters: Type.Object({
     file: Type.String({ description: "Absolute path of the marker file", pattern: "^/" }),
-    text: Type.String({ description: "What stands in it", default: "here" }),
+    text: Type.String({ description: "Content of the marker file", default: "here" }),
   }),
   // ctx has only the capabilities that are declared here. Placeholders refer to parameters.
   permissions: { read: ["{file}"], write: ["{file}"] },
@@ -23,7 +23,7 @@ export default defineResourceAgent({
 
   // Resolve when the service works. Must also succeed if it is already running.
   async start({ fs, log, params }) {
-    if (params.file.endsWith("/")) throw new AgentError("not-configured", `${params.file} is a folder, not a file.`);
+    if (params.file.endsWith("/")) throw new AgentError("not-configured", `${params.file} is a directory, not a file.`);
     await fs.writeText(params.file, params.text);
     log.info(`${params.file} is in place.`);
   },

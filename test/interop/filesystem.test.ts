@@ -118,7 +118,7 @@ inOwnMounts("filesystem, in a mount namespace of its own", import.meta.url, () =
       ]);
       assert.ok(!isMounted(directory));
       const told = agents.said.filter((line) => line.includes(directory)).join("\n");
-      assert.match(told, new RegExp(`Asked to end.*\\b${polite.pid} \\(sh\\)[\\s\\S]*Killed.*\\b${deaf.pid} \\(sh\\)`));
+      assert.match(told, new RegExp(`Sent SIGTERM.*\\b${polite.pid} \\(sh\\)[\\s\\S]*Killed.*\\b${deaf.pid} \\(sh\\)`));
     });
 
     test("a stop does not end before a container has let go of the disk", async () => {

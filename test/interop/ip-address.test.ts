@@ -155,7 +155,7 @@ describe("ip-address with the real ip", { skip: lacking === undefined ? false : 
     await teaches("192.0.2.70", async () => await teaches("2001:db8::70", looks));
     assert.deepEqual(
       agents.said.filter((line) => line.includes("told again")),
-      [`info The neighbours of ${DEVICE} are told again where ${address} is: the link was lost meanwhile.`],
+      [`info Announcing ${address} again on ${DEVICE}: the link was lost meanwhile.`],
     );
     await looks();
     await resource.does("stop");

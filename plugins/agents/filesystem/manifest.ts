@@ -10,25 +10,25 @@ export const parameters = Type.Object({
     pattern: "^[^\\s-]\\S*$",
   }),
   directory: Type.String({
-    description: "Where to mount it. The directory is made if it is missing",
-    title: "an absolute path, such as /srv/data, without a slash at its end",
+    description: "Mount point. It is created if it is missing",
+    title: "an absolute path, such as /srv/data, without a trailing slash",
     pattern: "^(/(?!\\.{1,2}(/|$))[^/\\n]+)+$",
   }),
   type: Type.Optional(
     Type.String({
-      description: "Type of the filesystem, such as ext4, xfs, nfs or tmpfs; without it, `mount` finds out",
+      description: "Type of the filesystem, such as ext4, xfs, nfs or tmpfs; by default `mount` detects it",
       title: "the type of a filesystem, such as ext4",
       pattern: "^[a-z0-9][\\w.-]*$",
     }),
   ),
   options: Type.String({
-    description: "Options of `mount`, with commas between them, such as `noatime,ro`",
+    description: "Comma-separated options of `mount`, such as `noatime,ro`",
     title: "options of mount with commas between them, such as noatime,ro",
     pattern: "^([^\\s,-][^\\s]*)?$",
     default: "",
   }),
   killAfter: Duration(
-    "When it is stopped, processes that use it get SIGTERM; those that still run after this time are killed",
+    "Grace period on stop: processes that use the filesystem get SIGTERM, and SIGKILL after this time",
     { defaultMs: 5_000 },
   ),
   forceClone: Type.Optional(

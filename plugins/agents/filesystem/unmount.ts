@@ -50,7 +50,7 @@ class Eviction {
     );
     const fresh = pids.filter((pid) => !this.#signalledAtMs.has(pid) && !overdue.includes(pid));
     if (fresh.length > 0) {
-      ctx.log.info(`Asked to end, because they use ${directory}: ${await describeProcesses(ctx, fresh)}`);
+      ctx.log.info(`Sent SIGTERM, because they use ${directory}: ${await describeProcesses(ctx, fresh)}`);
       for (const pid of fresh) this.#signalledAtMs.set(pid, nowMs);
       await ctx.run("kill", ["-TERM", ...fresh], TOLERANT);
     }

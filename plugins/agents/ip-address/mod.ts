@@ -202,7 +202,7 @@ async function fullMonitor(
     const announced = (await state.get(STATE_KEY)) ?? now;
     const why = reannounceReason(now, announced);
     if (now !== announced) await state.set(STATE_KEY, now);
-    if (why !== undefined) log.info(`The neighbours of ${device} are told again where ${params.address} is: ${why}.`);
+    if (why !== undefined) log.info(`Announcing ${params.address} again on ${device}: ${why}.`);
     await announceDue(ctx, addresses, why !== undefined);
   }
   const ofSource = await keepSource(ctx, addresses, (await schedule.intervalMs()) === 0 ? "check" : "repair");
@@ -225,10 +225,10 @@ async function releaseAddresses(ctx: Ctx, found: Interface, addresses: readonly 
 
 export default defineResourceAgent({
   name: "ip-address",
-  summary: "Floating IPv4 and IPv6 addresses on a network interface",
+  summary: "Virtual IPs (IPv4 and IPv6) on a network interface",
   parameters: Type.Object({
     address: Type.String({
-      description: "IPv4 or IPv6 address, or several with blanks between them; each may have its prefix length (`/24`)",
+      description: "IPv4 or IPv6 address, or several separated by spaces; each may have its prefix length (`/24`)",
       title: "one or more addresses, such as 192.0.2.10/24 or 2001:db8::10/64, IPv4 without leading zeros",
       pattern: ADDRESSES_PATTERN,
     }),
@@ -246,7 +246,7 @@ export default defineResourceAgent({
     }),
     source: Type.Boolean({
       description:
-        "Connections that this node opens through the interface come from the first address (of IPv4 and of IPv6)",
+        "Use the first IPv4 and the first IPv6 address as the source of outgoing connections through the interface",
       default: false,
     }),
     announceFor: Duration("The time over which the start spreads its first IPv4 announcements", { defaultMs: 100 }),

@@ -40,18 +40,18 @@ export function Url(description: string) {
 export function serverParameters(name: string, file: string, finish: string) {
   return {
     configuration: Type.String({
-      description: "Its configuration file",
+      description: "Configuration file",
       title: `an absolute path, such as ${file}`,
       pattern: "^/\\S*$",
       default: file,
     }),
     url: Type.Optional(
-      Url("It has started when this URL answers with a status below 400, and is well as long as it does"),
+      Url("Health check URL. The service counts as started and healthy while it responds with a status below 400"),
     ),
     finishWithin: Duration(finish, { defaultMs: 5_000 }),
     revision: Type.Optional(
       Type.String({
-        description: "Any text. Change it after you changed its files: it reads them anew, and no request is lost",
+        description: "Any text. Change it after editing the server's files to trigger a reload that loses no request",
       }),
     ),
     program: Type.String({

@@ -11,7 +11,7 @@ export default defineTransport({
       default: "cluster",
       minLength: 1,
       maxLength: 64,
-      description: "Name of the group in which the nodes meet; another one for each cluster on the same daemons",
+      description: "Name of the process group; unique per cluster on the same daemons",
     }),
   }),
   permissions: { corosync: true },

@@ -110,7 +110,7 @@ export function readHaCf(file: string): HaCf | string {
     const [keyword = "", ...args] = line.replace(/#.*/, "").trim().split(/\s+/);
     if (!parseLine(draft, keyword, args)) return `line ${index + 1} is wrong: ${line.trim()}`;
   }
-  if (draft.media.length === 0) return "it has no line ucast, bcast or mcast, so there is no way to the other nodes";
+  if (draft.media.length === 0) return "it has no line ucast, bcast or mcast, so the other nodes are unreachable";
   const deadtimeMs = draft.deadtime ?? DEFAULT_DEADTIME_MS;
   const keepaliveMs = draft.keepalive ?? DEFAULT_KEEPALIVE_MS;
   if (keepaliveMs === 0 || deadtimeMs <= 2 * keepaliveMs) return "deadtime must be more than twice keepalive";

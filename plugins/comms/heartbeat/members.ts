@@ -158,7 +158,7 @@ export class Members {
       "warn",
       wasSeen
         ? `Heartbeat node ${peer.name} is dead: it has stopped, or the network is cut.`
-        : `Heartbeat node ${peer.name} was not heard since this node started. If it runs, compare ha.cf and authkeys there and here.`,
+        : `Heartbeat node ${peer.name} has sent nothing since this node started. If it runs, compare ha.cf and authkeys there and here.`,
     );
   }
 
@@ -264,7 +264,7 @@ export class Members {
     if (type !== "status" || seq <= peer.statusSeq) return false;
     this.#log(
       "warn",
-      `Heartbeat node ${peer.name} is heard again. It had not stopped: the network was cut, or one of the two machines hung.`,
+      `Heartbeat node ${peer.name} is reachable again. It had not stopped: the network was partitioned, or one of the two machines hung.`,
     );
     return true;
   }

@@ -26,14 +26,14 @@ const parameters = Type.Object({
     Secret("Key of the BMCs themselves (K_G), where they have one; in hexadecimal with 0x before it"),
   ),
   privilege: Type.Enum(["user", "operator", "administrator"], {
-    description: "With which the user logs in; operator is enough to switch, user only to read",
+    description: "Privilege level of the session; operator can switch, user can only read",
     default: "operator",
   }),
   cipherSuite: Type.Enum(["auto", "17", "3", "2", "1", "0"], {
-    description: "auto takes 17 or 3. The others do not protect the connection: 0 lets anybody switch",
+    description: "auto selects 17 or 3. The others do not protect the connection; 0 has no authentication",
     default: "auto",
   }),
-  answerTimeout: Duration("How long to wait for the first answer; each further try waits longer", { defaultMs: 1_000 }),
+  answerTimeout: Duration("Timeout of the first attempt; each retry waits longer", { defaultMs: 1_000 }),
 });
 
 function accountFor(target: string, params: Static<typeof parameters>): Account {

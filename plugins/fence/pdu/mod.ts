@@ -19,15 +19,15 @@ const DEFAULT_PORT = 161;
 
 const parameters = Type.Object({
   address: Type.String({ description: "IP address or host name of the power switch" }),
-  port: Type.Integer({ description: "Its UDP port for SNMP", default: DEFAULT_PORT, minimum: 1, maximum: 65_535 }),
+  port: Type.Integer({ description: "UDP port for SNMP", default: DEFAULT_PORT, minimum: 1, maximum: 65_535 }),
   username: Type.Optional(Type.String({ description: "User of SNMP version 3, the only one that is protected" })),
   password: Type.Optional(Secret("Password of that user, for authentication")),
   privacyPassword: Type.Optional(Secret("Password of that user, for encryption")),
-  authProtocol: Type.Enum([...HASHES], { description: "How that user is authenticated", default: "sha1" }),
-  privacyProtocol: Type.Enum([...CIPHERS], { description: "How that user encrypts", default: "aes" }),
+  authProtocol: Type.Enum([...HASHES], { description: "Authentication protocol of that user", default: "sha1" }),
+  privacyProtocol: Type.Enum([...CIPHERS], { description: "Encryption protocol of that user", default: "aes" }),
   community: Type.Optional(Secret("Without a user: the community that may write, of version 1 or 2c")),
   version: Type.Enum(["1", "2c"], { description: "Version of SNMP for a community", default: "1" }),
-  answerTimeout: Duration("How long to wait for the first answer; each further try waits longer", { defaultMs: 1_000 }),
+  answerTimeout: Duration("Timeout of the first attempt; each retry waits longer", { defaultMs: 1_000 }),
 });
 
 type Settings = Static<typeof parameters>;

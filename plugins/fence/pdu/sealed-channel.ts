@@ -21,7 +21,7 @@ import {
 const VERSION = 3;
 const USER_BASED = 3;
 const MAX_MESSAGE_BYTES = 65_507;
-const Flag = { Sealed: 1, Encrypted: 2, MayReport: 4 } as const;
+const Flag = { Authenticated: 1, Encrypted: 2, MayReport: 4 } as const;
 /** Prefix of the error counters, followed by NUMBER.0. */
 const USM_STATS = "1.3.6.1.6.3.15.1.1.";
 const NOT_IN_TIME = 2;
@@ -48,7 +48,8 @@ function messageBytes(
   data: Uint8Array,
   salt: Uint8Array = new Uint8Array(),
 ): Uint8Array {
-  const flags = Flag.MayReport | (keys === undefined ? 0 : Flag.Sealed) | (salt.length === 0 ? 0 : Flag.Encrypted);
+  const flags =
+    Flag.MayReport | (keys === undefined ? 0 : Flag.Authenticated) | (salt.length === 0 ? 0 : Flag.Encrypted);
   const head = item(
     Tag.Sequence,
     ...[numberItem(number), numberItem(MAX_MESSAGE_BYTES), textItem(Uint8Array.of(flags)), numberItem(USER_BASED)],
@@ -70,7 +71,7 @@ function readMessage(bytes: Uint8Array, { number, keys }: Envelope): Message | u
   const [id, first, second, , code, salt] = readItems(readFirst(security?.content ?? bytes)?.content ?? bytes) ?? [];
   const [boots, time] = [readNumber(first), readNumber(second)];
   if (!isOurs || data === undefined || id === undefined || boots === undefined || time === undefined) return undefined;
-  const claims = ((flags?.content[0] ?? 0) & Flag.Sealed) !== 0;
+  const claims = ((flags?.content[0] ?? 0) & Flag.Authenticated) !== 0;
   if (claims && (keys === undefined || code === undefined || !isAuthentic(keys, bytes, code.content))) return undefined;
   const engine = { id: id.content.slice(), boots, time };
   return { engine, isAuthenticated: claims, salt: salt?.content ?? new Uint8Array(), data };

@@ -83,7 +83,7 @@ export class Harness {
   /** Additional placeholder values. */
   readonly #placeholders: ParameterValues;
   /** A capability call that was still pending when the last mutating function returned. */
-  #unawaited: { readonly name: string; readonly deed: CapabilityCall } | undefined;
+  #unawaited: { readonly name: string; readonly request: CapabilityCall } | undefined;
 
   constructor(
     spec: AnySpec,
@@ -137,8 +137,7 @@ export class Harness {
     const { outcome, call } = result;
     const [request] = call.unawaited;
     // Read-only calls keep the pending work of the previous call on record.
-    if (name !== "monitor" && name !== "power")
-      this.#unawaited = request === undefined ? undefined : { name, deed: request };
+    if (name !== "monitor" && name !== "power") this.#unawaited = request === undefined ? undefined : { name, request };
     if ("error" in outcome && !call.signal.aborted && isTrial !== true) checkError(name, work, outcome.error);
     return result;
   }
@@ -164,7 +163,7 @@ export class Harness {
   /** Builds the violation for a wrong state. If the last call left work unawaited, that is blamed instead. */
   violation(rule: string, seen: string, where: { readonly trace?: Error; readonly work?: PluginFunction }): Violation {
     if (this.#unawaited === undefined) return new Violation(rule, seen, where);
-    const { name, deed: request } = this.#unawaited;
+    const { name, request } = this.#unawaited;
     return new Violation(
       "awaits-its-work",
       `\`${name}\` returned before \`${formatCall(request)}\` was done. Then ${seen}`,

@@ -77,13 +77,13 @@ async function reportsOf(file: string): Promise<ConformAnswer> {
       return { reports: [await conformTransport(plugin, DEFAULT_NODES)], note };
     }
     if (!isAgent(plugin))
-      return { problem: `${file} needs a world to be tried in. Write ${beside} with ${kit}(plugin, { world }).` };
+      return { problem: `${file} needs a fake world for the test. Write ${beside} with ${kit}(plugin, { world }).` };
     makers.push(async () => await conformResourceAgent(plugin));
   }
   if (makers.length === 0) return { problem: `${test} calls no kit such as ${KITS["resource-agent"]}.` };
   const reports: ConformanceReport[] = [];
   for (const make of makers) reports.push(await make());
-  const note = `There is no test beside ${file}, so the plugin was tried on a machine without programs and servers.`;
+  const note = `There is no test beside ${file}, so the plugin was tested on a machine without programs and servers.`;
   return test === undefined ? { reports, note } : { reports };
 }
 

@@ -19,7 +19,7 @@ test("n1 dies: the database is promoted on another node, and its address follows
   assert.equal(cluster.where("db"), "n1");
   assert.equal(cluster.where("ip"), "n1");
   cluster.kill("n1");
-  await cluster.calm();
+  await cluster.settle();
   assert.equal(cluster.where("db"), "n2");
   assert.equal(cluster.where("ip"), "n2");
   assert.deepEqual(cluster.roles("db"), { n2: "promoted", n3: "running" });
@@ -29,7 +29,7 @@ test("a stop that hangs costs the node its power, and the service moves all the 
   const cluster = await testCluster({ resources });
   cluster.hang("ip", "stop");
   await cluster.promote("db", "n3");
-  await cluster.calm();
+  await cluster.settle();
   assert.equal(cluster.isOn("n1"), false);
   assert.equal(cluster.where("ip"), "n3");
 });
@@ -39,28 +39,28 @@ test("a service that dies is started again, and one that cannot be promoted is t
   const commands = cluster.world("ip", "n1");
   cluster.crash("ip");
   assert.equal(commands.daemon(), undefined);
-  await cluster.calm();
+  await cluster.settle();
   assert.equal(cluster.where("ip"), "n1");
   assert.notEqual(commands.daemon(), undefined);
   cluster.fail("db", "promote");
   await cluster.promote("db", "n2");
-  await cluster.calm();
+  await cluster.settle();
   assert.equal(cluster.where("db"), "n2");
-  assert.ok(cluster.story.some((line) => line.includes("promote of db on n2 failed")));
+  assert.ok(cluster.log.some((line) => line.includes("promote of db on n2 failed")));
 });
 
 test("a node that is cut off, and one that stands still, are switched off before their services start elsewhere", async () => {
   for (const trouble of ["cut", "freeze"] as const) {
     const cluster = await testCluster({ resources });
     cluster[trouble]("n1");
-    await cluster.calm();
+    await cluster.settle();
     assert.equal(cluster.isOn("n1"), false, trouble);
     assert.equal(cluster.where("ip"), cluster.where("db"));
-    const at = (text: string) => cluster.story.findLastIndex((line) => line.includes(text));
-    assert.ok(at("n1 is off") < at(`db is promoted on ${cluster.where("db")}`), cluster.story.join("\n"));
-    cluster.mend();
+    const at = (text: string) => cluster.log.findLastIndex((line) => line.includes(text));
+    assert.ok(at("n1 is off") < at(`db is promoted on ${cluster.where("db")}`), cluster.log.join("\n"));
+    cluster.heal();
     cluster.boot("n1");
-    await cluster.calm();
+    await cluster.settle();
     assert.equal(cluster.where("db"), "n1", "it prefers n1");
   }
 });
@@ -68,17 +68,17 @@ test("a node that is cut off, and one that stands still, are switched off before
 test("an operator stops, starts, moves, and sends a node into standby", async () => {
   const cluster = await testCluster({ nodes: 2, resources: { web: { agent: dummy } } });
   await cluster.stop("web");
-  await cluster.calm();
+  await cluster.settle();
   assert.equal(cluster.where("web"), undefined);
   await cluster.start("web");
   await cluster.move("web", "n2");
-  await cluster.calm();
+  await cluster.settle();
   assert.equal(cluster.where("web"), "n2");
   await cluster.standby("n2");
-  await cluster.calm();
+  await cluster.settle();
   assert.equal(cluster.where("web"), "n1");
   await cluster.online("n2");
-  await cluster.calm();
+  await cluster.settle();
   assert.equal(cluster.where("web"), "n2");
 });
 
@@ -86,8 +86,8 @@ test("the same seed tells the same story, and another seed another one", async (
   const tell = async (seed: number) => {
     const cluster = await testCluster({ seed, resources });
     cluster.kill("n1");
-    await cluster.calm();
-    return cluster.story;
+    await cluster.settle();
+    return cluster.log;
   };
   const first = await tell(11);
   assert.deepEqual(await tell(11), first);
@@ -115,7 +115,7 @@ test("a monitor that does not see the death of its service is named", async () =
   const { default: agent, setup } = await import("../../conformance/planted/agents/running-after-a-kill.ts");
   const cluster = await testCluster({ nodes: 1, resources: { server: { agent, ...setup } } });
   cluster.crash("server");
-  await assert.rejects(cluster.calm(), /^Error: server does not run on n1, and its `monitor` does not see that\.\n/);
+  await assert.rejects(cluster.settle(), /^Error: server does not run on n1, and its `monitor` does not see that\.\n/);
 });
 
 /** The switch of the template, with an outlet for each node. */
@@ -137,8 +137,8 @@ test("the author's own fence device switches a lost node off", async () => {
   const parameters = { url: "http://pdu.example.net", password: "secret" };
   const fencing = { device: powerSwitch, parameters, world: outlets };
   const cluster = await testCluster({ resources, fencing });
-  cluster.cut("n1");
-  await cluster.calm();
+  cluster.isolate("n1");
+  await cluster.settle();
   assert.equal(cluster.isOn("n1"), false);
   assert.notEqual(cluster.where("db"), "n1");
 });

@@ -25,9 +25,9 @@ test("when n1 dies, web is back within 5 s and the database is promoted on n2", 
   assert.equal(story.where("database"), "n1");
   assert.deepEqual(story.roles("gateway"), { n1: "running", n2: "running", n3: "running" });
   story.kill("n1");
-  await story.pass(5_000);
-  assert.ok(story.where("web") !== undefined && story.where("web") !== "n1", story.story.join("\n"));
+  await story.advance(5_000);
+  assert.ok(story.where("web") !== undefined && story.where("web") !== "n1", story.log.join("\n"));
   assert.equal(story.where("address"), story.where("web"));
-  await story.calm();
+  await story.settle();
   assert.equal(story.where("database"), "n2");
 });

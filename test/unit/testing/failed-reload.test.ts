@@ -27,12 +27,12 @@ for (const mishap of ["fail", "hang"] as const) {
 
     cluster[mishap]("web", "reload");
     await cluster.reload("web");
-    await cluster.pass(60_000);
+    await cluster.advance(60_000);
     assert.deepEqual([cluster.where("web"), calls], [node, ["start"]]);
     assert.match(cluster.report("web", node).degraded ?? "", /reload/);
 
     await cluster.reload("web");
-    await cluster.pass(30_000);
+    await cluster.advance(30_000);
     assert.deepEqual([cluster.report("web", node).degraded, calls], [undefined, ["start", "reload"]]);
   });
 }

@@ -71,7 +71,7 @@ const db = { agent, promotable: true, prefers: "n1" };
 async function laggingCluster() {
   const cluster = await testCluster({ nodes: 2, resources: { db } });
   cluster.world("db", "n2").files.set(LAG, "4096");
-  await cluster.pass(15_000);
+  await cluster.advance(15_000);
   return cluster;
 }
 
@@ -83,11 +83,11 @@ test("the clone gets the meta attributes that its agent needs", async () => {
 test("the record is shared, compared, and survives the loss of all nodes", async () => {
   const cluster = await testCluster({ resources: { db } });
   await cluster.promote("db", "n3");
-  await cluster.calm();
+  await cluster.settle();
   assert.equal(await cluster.action("db", "claim", "n2"), "false");
   for (const node of cluster.nodes) cluster.kill(node);
   for (const node of cluster.nodes) cluster.boot(node);
-  await cluster.calm();
+  await cluster.settle();
   assert.equal(cluster.record("db"), "n1;n3;n3;");
 });
 
@@ -97,11 +97,11 @@ test("a degraded instance is seen and not restarted, and is monitored as early a
   assert.deepEqual(cluster.report("db", "n1"), {});
   for (const lagBytes of [3, 2, 1]) {
     cluster.world("db", "n2").files.set(LAG, `${lagBytes}`);
-    await cluster.pass(1_500);
+    await cluster.advance(1_500);
     assert.equal(cluster.report("db", "n2").figures?.["lagBytes"], lagBytes);
   }
   assert.deepEqual(cluster.roles("db"), { n1: "promoted", n2: "running" });
-  assert.ok(!cluster.story.some((line) => line.includes("stop of db")));
+  assert.ok(!cluster.log.some((line) => line.includes("stop of db")));
 });
 
 test("a veto refuses a planned switchover, until an action has repaired the replica", async () => {
@@ -111,16 +111,16 @@ test("a veto refuses a planned switchover, until an action has repaired the repl
   await assert.rejects(cluster.action("db", "reinit", "n1"), { code: "agent-refused" });
   await assert.rejects(cluster.action("db", "absent", "n2"), { code: "agent-refused" });
   assert.equal(await cluster.action("db", "reinit", "n2"), "Copied.");
-  await cluster.calm();
+  await cluster.settle();
   assert.deepEqual([cluster.where("db"), cluster.report("db", "n2")], ["n1", {}]);
   await cluster.standby("n1");
-  await cluster.calm();
+  await cluster.settle();
   assert.equal(cluster.where("db"), "n2");
 });
 
 test("force overrides a veto", async () => {
   const cluster = await laggingCluster();
   await cluster.standby("n1", { force: true });
-  await cluster.calm();
+  await cluster.settle();
   assert.equal(cluster.where("db"), "n2");
 });

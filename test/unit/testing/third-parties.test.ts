@@ -32,10 +32,10 @@ test("when a node dies, the alert says so once, also when the chat was down", as
     const alerts = { chat: { sink, parameters: chat, world: chatWith(lines, seed) } };
     const cluster = await testCluster({ seed, resources: { web }, alerts });
     cluster.kill("n1");
-    await cluster.calm();
+    await cluster.settle();
     const lost = lines.filter((line) => /^URGENT .*n1/.test(line));
-    assert.equal(lost.length, 1, cluster.story.join("\n"));
-    assert.match(cluster.story.join("\n"), / tells chat: .*n1.*\(in vain: The chat answered 503/);
+    assert.equal(lost.length, 1, cluster.log.join("\n"));
+    assert.match(cluster.log.join("\n"), / notifies chat: .*n1.*\(failed: The chat answered 503/);
   }
 });
 
@@ -73,10 +73,10 @@ const halves = (seed: number, world = consul): ClusterSetup => ({
 test("of two halves, only the one with the arbiter's vote goes on", async () => {
   for (const seed of SEEDS) {
     const cluster = await testCluster(halves(seed));
-    cluster.cut("n1");
-    await cluster.calm();
+    cluster.isolate("n1");
+    await cluster.settle();
     const on = cluster.nodes.filter((node) => cluster.isOn(node));
-    assert.equal(on.length, 1, cluster.story.join("\n"));
+    assert.equal(on.length, 1, cluster.log.join("\n"));
     assert.equal(cluster.where("web"), on[0]);
   }
 });
@@ -85,8 +85,8 @@ test("an arbiter that gives its vote to both halves is seen: the service is acti
   const tell = async (seed: number): Promise<void> => {
     const bad = { arbiter: compares, ...setup };
     const cluster = await testCluster({ ...halves(seed), arbiter: bad, fencing: "watchdog" });
-    cluster.cut("n1");
-    await cluster.calm();
+    cluster.isolate("n1");
+    await cluster.settle();
   };
   const ends = await Promise.allSettled(SEEDS.map(tell));
   const errors = ends.flatMap((end) => (end.status === "rejected" ? [String(end.reason)] : []));
@@ -94,8 +94,8 @@ test("an arbiter that gives its vote to both halves is seen: the service is acti
   for (const error of errors) assert.match(error, /^Error: web is active on n1 and n2\.\n/);
   for (const seed of SEEDS) {
     const cluster = await testCluster({ ...halves(seed), fencing: "watchdog" });
-    cluster.cut("n1");
-    await cluster.calm();
+    cluster.isolate("n1");
+    await cluster.settle();
   }
 });
 
@@ -103,11 +103,11 @@ test("a node without a power switch resets itself; its services wait until that 
   for (const seed of SEEDS) {
     const cluster = await testCluster({ seed, resources: { web }, fencing: "watchdog" });
     cluster.freeze("n1");
-    await cluster.pass(4_000);
+    await cluster.advance(4_000);
     assert.deepEqual(cluster.roles("web"), { n1: "running" }, "the others know that it is lost, and wait");
-    await cluster.calm();
-    const story = cluster.story.join("\n");
-    assert.match(story, /n1 is switched off, by its watchdog\n[\s\S]* web runs on n[23] /);
+    await cluster.settle();
+    const story = cluster.log.join("\n");
+    assert.match(story, /n1 is powered off, by its watchdog\n[\s\S]* web runs on n[23] /);
     assert.match(cluster.where("web") ?? "", /^n[23]$/);
   }
 });
@@ -116,9 +116,9 @@ test("the same seed tells the same story of all of them", async () => {
   const tell = async () => {
     const alerts = { chat: { sink, parameters: chat, world: chatWith([]) } };
     const cluster = await testCluster({ ...halves(7), alerts, fencing: "watchdog" });
-    cluster.cut("n2");
-    await cluster.calm();
-    return cluster.story;
+    cluster.isolate("n2");
+    await cluster.settle();
+    return cluster.log;
   };
   assert.deepEqual(await tell(), await tell());
 });

@@ -28,7 +28,7 @@ function path(description: string, example: string, preset?: string) {
 
 export const parameters = Type.Object({
   dataDirectory: path(
-    "Its data. Where there is none, the primary's data is copied. The folder above it must belong to the user",
+    "Data directory. If it is empty, the primary's data is copied. Its parent must belong to the user",
     "/var/lib/postgresql/15/main",
   ),
   walDirectory: Type.Optional(
@@ -37,15 +37,15 @@ export const parameters = Type.Object({
       "/srv/wal/main",
     ),
   ),
-  binaries: path("The folder with its programs", "/usr/lib/postgresql/15/bin", "/usr/lib/postgresql/15/bin"),
+  binaries: path("Directory of the PostgreSQL programs", "/usr/lib/postgresql/15/bin", "/usr/lib/postgresql/15/bin"),
   configuration: Type.Optional(
     path(
-      "Its configuration file, if it is not in the data directory (as on Debian)",
+      "Configuration file, if it is not in the data directory (as on Debian)",
       "/etc/postgresql/15/main/postgresql.conf",
     ),
   ),
-  port: Type.Integer({ description: "Its port", default: 5432, minimum: 1, maximum: 65_535 }),
-  socket: path("The folder of its local socket", "/var/run/postgresql", "/var/run/postgresql"),
+  port: Type.Integer({ description: "TCP port", default: 5432, minimum: 1, maximum: 65_535 }),
+  socket: path("Directory of the Unix socket", "/var/run/postgresql", "/var/run/postgresql"),
   addresses: addressParameter(),
   synchronous: Type.Optional(
     Type.Enum(["on", "preferred", "off"], {
@@ -64,12 +64,12 @@ export const parameters = Type.Object({
   takeDataOf: lossParameter(),
   user: Type.String({
     description:
-      "The user that it runs as, and the database user for replication: a superuser that can log in by the local socket, and from node to node (`pg_hba.conf`, `.pgpass`)",
+      "User to run as, and the database user for replication: a superuser that can log in by the local socket, and from node to node (`pg_hba.conf`, `.pgpass`)",
     title: "the name of a user",
     pattern: "^[A-Za-z_][\\w.-]*$",
     default: "postgres",
   }),
-  killAfter: Duration("When it stops, it has this time to write its data; then it is killed", { defaultMs: 30_000 }),
+  killAfter: Duration("Time for a clean shutdown, after which the server is killed", { defaultMs: 30_000 }),
 });
 
 export const permissions = {

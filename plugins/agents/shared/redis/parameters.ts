@@ -17,12 +17,12 @@ export interface Parameters extends ReplicationParameters {
 
 export const parameters = Type.Object({
   configuration: Type.String({
-    description: "Its configuration file. `bind` must cover 127.0.0.1, the node's address and the virtual IP",
+    description: "Configuration file. `bind` must cover 127.0.0.1, the node's address and the virtual IP",
     title: "an absolute path, such as /etc/redis/redis.conf",
     pattern: "^/\\S*$",
     default: "/etc/redis/redis.conf",
   }),
-  port: Type.Integer({ description: "Its port", default: 6379, minimum: 1, maximum: 65_535 }),
+  port: Type.Integer({ description: "TCP port", default: 6379, minimum: 1, maximum: 65_535 }),
   addresses: addressParameter(),
   maxLag: Duration("A replica that may lack writes older than this is not promoted", { defaultMs: 20_000 }),
   maxLagBytes: Type.Integer({
@@ -31,21 +31,21 @@ export const parameters = Type.Object({
     minimum: 0,
   }),
   takeDataOf: lossParameter(),
-  password: Type.Optional(Secret("Its password: `requirepass` in the configuration file")),
+  password: Type.Optional(Secret("Password: `requirepass` in the configuration file")),
   tlsCa: Type.Optional(
     Type.String({
-      description: "The file of the authority that signed its certificate. With it, `port` and replication use TLS",
+      description: "CA certificate file. With it, `port` and replication use TLS",
       title: "an absolute path, such as /etc/redis/ca.crt",
       pattern: "^/\\S*$",
     }),
   ),
   user: Type.String({
-    description: "The user that it runs as",
+    description: "User to run as",
     title: "the name of a user",
     pattern: "^[A-Za-z_][\\w.-]*$",
     default: "redis",
   }),
-  killAfter: Duration("When it stops, it saves its data; if it has not ended by then, it is killed", {
+  killAfter: Duration("Time for saving the data on stop, after which the server is killed", {
     defaultMs: 10_000,
   }),
   program: Type.String({

@@ -13,7 +13,7 @@ export function lossParameter() {
   return Type.Optional(
     Type.String({
       description:
-        "Only after a disaster, when no node with all data is left: the name of the node whose data is to be used all the same. Remove it afterwards",
+        "Only after a disaster, when no node with all data is left: the name of the node whose data is to be used despite the loss. Remove it afterwards",
       minLength: 1,
     }),
   );

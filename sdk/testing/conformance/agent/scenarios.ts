@@ -9,7 +9,7 @@ import { type AgentRule, OPERATIONS, operationsOf, prepareFor, type Scenario } f
 import { SIBLING_SCENARIOS } from "./siblings.ts";
 import { TIMEOUT_SCENARIOS } from "./timeouts.ts";
 
-export type { Scenario, ScenarioContext as Stage } from "./setup.ts";
+export type { Scenario, ScenarioContext } from "./setup.ts";
 
 const START_AND_STOP = {
   "stopped-at-first": async ({ enter }) =>

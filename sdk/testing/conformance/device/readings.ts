@@ -217,19 +217,19 @@ export const READING_SCENARIOS = {
     const off = await reading(enter, "off");
     for (const state of OTHER_STATES) {
       const device = enter();
-      let changed: { deed: CapabilityCall; text: string } | undefined;
+      let changed: { request: CapabilityCall; text: string } | undefined;
       const fault: FaultInjector = (_at, request) => ({
         rewrite(reply) {
           const counterpart = off.find((other) => serializeRequest(other).startsWith(serializeRequest(request)))?.reply;
           if (counterpart?.code !== reply.code) return reply;
           const text = inState(reply.text, counterpart.text, state, [device.victim, device.bystander]);
-          if (text !== reply.text) changed = { deed: request, text };
+          if (text !== reply.text) changed = { request, text };
           return { ...reply, text };
         },
       });
       if (!(await readsOff(device, device.victim, fault)) || changed === undefined) continue;
       const seen = `\`power\` answered "off" when the device had said ${JSON.stringify(changed.text.slice(0, 200))}`;
-      throw new Violation("paused-is-not-off", seen, { trace: changed.deed.trace, work: device.spec.power });
+      throw new Violation("paused-is-not-off", seen, { trace: changed.request.trace, work: device.spec.power });
     }
   },
 

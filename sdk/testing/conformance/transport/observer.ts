@@ -107,16 +107,16 @@ export class TransportObserver {
   #view(self: string, view: TransportView): void {
     const { ring, members, quorate } = view;
     const shown = `the view ${JSON.stringify(view)}`;
-    if (!members.includes(self)) this.#report("is-in-its-views", `${self} was told of ${shown}`);
+    if (!members.includes(self)) this.#report("is-in-its-views", `${self} got ${shown}`);
     const rings = this.#rings.get(self) ?? [];
     if (rings.includes(ring) && rings.at(-1) !== ring)
-      this.#report("names-rings-once", `${self} was told of ${shown}, after another ring had come in between`);
+      this.#report("names-rings-once", `${self} got ${shown}, after another ring had come in between`);
     if (rings.at(-1) !== ring) this.#rings.set(self, [...rings, ring]);
     this.#views.set(self, view);
     for (const [node, other] of this.#views) {
       const isApart = other.ring !== ring && !other.members.some((member) => members.includes(member));
       if (quorate && other.quorate && isApart)
-        this.#report("one-quorum", `${self} was told of ${shown}, while ${node} was in ${JSON.stringify(other)}`);
+        this.#report("one-quorum", `${self} got ${shown}, while ${node} was in ${JSON.stringify(other)}`);
     }
   }
 

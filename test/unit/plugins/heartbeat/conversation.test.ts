@@ -87,7 +87,7 @@ test("cut or changed, no message is taken for one", () => {
   for (const damaged of [cut, changed]) {
     const { log } = hear(damaged);
     assert.ok(
-      log.every((line) => /dropped|was not heard/.test(line)),
+      log.every((line) => /dropped|has sent nothing/.test(line)),
       log.join("\n"),
     );
     assert.ok(log.length < 20, "hundreds of messages are few lines");

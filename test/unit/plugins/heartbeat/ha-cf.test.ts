@@ -51,7 +51,7 @@ test("the defaults are those of Heartbeat", () => {
 
 test("what is wrong is said with its line", () => {
   const wrong = {
-    "node a": "it has no line ucast, bcast or mcast, so there is no way to the other nodes",
+    "node a": "it has no line ucast, bcast or mcast, so the other nodes are unreachable",
     "\nucast eth0 node2": "line 2 is wrong: ucast eth0 node2",
     "mcast eth0 225.0.0.1 x 1 0": "line 1 is wrong: mcast eth0 225.0.0.1 x 1 0",
     "deadtime soon": "line 1 is wrong: deadtime soon",

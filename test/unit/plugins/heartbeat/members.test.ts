@@ -51,8 +51,8 @@ test("a node alone is active after initdead, when it knows that nobody is there"
   lan.run(200);
   assert.equal(lan.said("n1"), "active");
   assert.deepEqual(lan.logs.get("n1"), [
-    "warn Heartbeat node n2 was not heard since this node started. If it runs, compare ha.cf and authkeys there and here.",
-    "warn Heartbeat node n3 was not heard since this node started. If it runs, compare ha.cf and authkeys there and here.",
+    "warn Heartbeat node n2 has sent nothing since this node started. If it runs, compare ha.cf and authkeys there and here.",
+    "warn Heartbeat node n3 has sent nothing since this node started. If it runs, compare ha.cf and authkeys there and here.",
   ]);
 });
 
@@ -246,7 +246,7 @@ test("a node that was cut off comes back in the same life; an old status brings 
   const lines = () => lan.logs.get("n1") ?? [];
   assert.match(String(lines().at(-1)), /^warn Heartbeat node n2 is dead/);
   hear(STATUS, 12);
-  assert.match(String(lines().at(-2)), /^warn Heartbeat node n2 is heard again\. It had not stopped/);
+  assert.match(String(lines().at(-2)), /^warn Heartbeat node n2 is reachable again\. It had not stopped/);
   assert.equal(lines().at(-1), "info Heartbeat node n2 is active.");
 });
 
