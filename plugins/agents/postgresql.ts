@@ -5,6 +5,7 @@
 import { AgentError, defineResourceAgent, pollUntil, type ResourceReport, type ResourceState } from "systole/sdk";
 import { advance, bringUp, clearJob, currentJob, progress, reinit, repairIfBroken } from "./shared/postgresql/copy.ts";
 import { hasData } from "./shared/postgresql/files.ts";
+import { checkManualPromotion } from "./shared/postgresql/manual-promotion.ts";
 import { type Ctx, parameters, permissions } from "./shared/postgresql/parameters.ts";
 import {
   checkpoint,
@@ -14,7 +15,6 @@ import {
   promote,
   shutDown,
 } from "./shared/postgresql/primary.ts";
-import { checkManualPromotion } from "./shared/postgresql/rival.ts";
 import { isStandby, type Reading, read, readIfReady } from "./shared/postgresql/server.ts";
 import { follow, monitorCandidate, monitorFollower } from "./shared/postgresql/standby.ts";
 import { hasStrayServer, stopStrayServer } from "./shared/postgresql/stray.ts";

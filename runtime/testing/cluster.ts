@@ -15,10 +15,10 @@ import type { Activity, ResourceStatus } from "../model/status/schema.ts";
 import { clusterStatus } from "../model/status.ts";
 import type { NodeMachine } from "../services/node.ts";
 import type { Promoted } from "../services/switchovers.ts";
-import type { SimulatedHost } from "./machine.ts";
+import { ClusterHarness } from "./harness.ts";
+import type { SimulatedHost } from "./host.ts";
 import { refuseIfVetoed, runAction } from "./operator.ts";
-import { buildScenario, type Scenario } from "./play.ts";
-import { ClusterHarness } from "./stage.ts";
+import { buildScenario, type Scenario } from "./scenario.ts";
 import type { ClusterSetup, ConfiguredCluster, Role, Service, SwitchoverOptions, TestCluster, Verb } from "./story.ts";
 
 /** The cluster has settled after this long without an event. */

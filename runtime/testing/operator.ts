@@ -6,8 +6,8 @@ import type { AgentRequest, RequestOutcome } from "../services/messages.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
 import { type Promoted, switchoversOf } from "../services/switchovers.ts";
 import { md5Hex } from "../sim/hashes.ts";
-import type { SimulatedHost } from "./machine.ts";
-import type { ClusterHarness } from "./stage.ts";
+import type { ClusterHarness } from "./harness.ts";
+import type { SimulatedHost } from "./host.ts";
 
 /** In virtual time. An action that hangs must fail its test. */
 const REQUEST_TIMEOUT_MS = 30_000;

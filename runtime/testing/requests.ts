@@ -2,7 +2,7 @@
 
 import type { NodeInput, RequestOutcome } from "../services/messages.ts";
 import type { EventQueue } from "../sim/queue.ts";
-import type { SimulatedHost } from "./machine.ts";
+import type { SimulatedHost } from "./host.ts";
 
 export class PendingRequests {
   readonly #queue: EventQueue;

@@ -2,7 +2,7 @@
 
 import type { Plugin } from "../plugin.ts";
 import type { AnyResourceAgentSpec, Notification } from "../resource-agent.ts";
-import { MIGRATION_SCENARIOS, PARAMETER_SCENARIOS, RELOAD_SCENARIOS } from "./conformance/agent/abilities.ts";
+import { MIGRATION_SCENARIOS, PARAMETER_SCENARIOS, RELOAD_SCENARIOS } from "./conformance/agent/features.ts";
 import { AgentHarness, type ResourceAgentSetup } from "./conformance/agent/harness.ts";
 import { ACTION_SCENARIOS, VETO_SCENARIOS } from "./conformance/agent/requests.ts";
 import {

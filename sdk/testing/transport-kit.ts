@@ -8,7 +8,7 @@ import { checkDefinition } from "./conformance/definition.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, runChecks } from "./conformance/report.ts";
 import { TRANSPORT_RULES } from "./conformance/rules.ts";
-import { COMMON_CHECKS, ORDER_CHECKS, VIEW_CHECKS as SEEN_VIEW_LAWS } from "./conformance/transport/laws.ts";
+import { COMMON_CHECKS, ORDER_CHECKS, VIEW_CHECKS as SEEN_VIEW_LAWS } from "./conformance/transport/checks.ts";
 import { TransportObserver } from "./conformance/transport/observer.ts";
 import { FakeStreams, STREAM_CHECKS, STREAM_RULES, withGrants } from "./conformance/transport/streams.ts";
 import { createFakeCorosync, type FakeCorosync } from "./fake-corosync.ts";

@@ -4,7 +4,7 @@
 import type { Run } from "systole/sdk";
 import type { Address } from "./addresses.ts";
 import { add, readInterface, remove, sysctl, sysctlName, tryRun } from "./interface.ts";
-import { withLock } from "./turns.ts";
+import { withLock } from "./lock.ts";
 
 /** Announcements per start, because any packet may be lost. */
 export const BURST = 3;

@@ -16,11 +16,11 @@ import {
 import { ADDRESSES_PATTERN, type Address, readAddresses } from "./addresses.ts";
 import { addVersion6, announceVersion4, announceVersion6, BURST, type Link, type Version6 } from "./announce.ts";
 import { clusterLinksAmong, LINK_PERMISSIONS, linkOfOtherNode, linkWarning, noteFloating } from "./cluster-link.ts";
+import { KERNEL_FILES, readFingerprint } from "./fingerprint.ts";
 import { add, find, type Interface, readInterface } from "./interface.ts";
-import { KERNEL_FILES, readFingerprint } from "./quick-look.ts";
+import { withLock } from "./lock.ts";
 import { removeAddresses } from "./removal.ts";
 import { type Claim, claimSource, releaseSource, sourcesOf } from "./source.ts";
-import { withLock } from "./turns.ts";
 
 /** The link and member state at the last announcement; see reannounceReason. */
 const STATE_KEY = "announced";

@@ -3,10 +3,10 @@
 import { AgentError, connectUdp, type DatagramContext, type HostCrypto, type Power } from "systole/sdk";
 import { type Access, refusal } from "./access.ts";
 import { readNumber, Tag } from "./ber.ts";
+import { type Channel, communityChannel } from "./community-channel.ts";
 import { MODELS, type Model } from "./models.ts";
-import { type Channel, communityChannel } from "./open-channel.ts";
 import { Kind, type Variable } from "./request.ts";
-import { usmChannel } from "./sealed-channel.ts";
+import { usmChannel } from "./usm-channel.ts";
 
 const MAX_OUTLETS = 500;
 const READABLE = /^[\P{C}]*$/u;

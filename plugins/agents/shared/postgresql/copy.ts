@@ -17,9 +17,9 @@ import {
   missingTablespace,
   planCopy,
 } from "./layout.ts";
+import { clearManualPromotion, hasManualPromotion } from "./manual-promotion.ts";
 import type { Ctx } from "./parameters.ts";
 import { checkForRestore, trustData } from "./restored.ts";
-import { clearManualPromotion, hasManualPromotion } from "./rival.ts";
 import { configurationFile, isStandby, keepaliveConnectionTo, sql, startStandby, stopServer } from "./server.ts";
 import { configure, raisedLimits, upstreamSettings } from "./settings.ts";
 import { ensureCheckpoint, slotsSql } from "./upstream.ts";

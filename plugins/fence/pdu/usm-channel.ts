@@ -4,7 +4,7 @@
 import type { HostCrypto, UdpClient } from "systole/sdk";
 import { type Access, loginFault, timeoutError } from "./access.ts";
 import { type Item, item, numberItem, readFirst, readItems, readNumber, Tag, textItem } from "./ber.ts";
-import type { Channel } from "./open-channel.ts";
+import type { Channel } from "./community-channel.ts";
 import { emptyRequest, Kind, newRequestId, readResponse, requestBytes, type SnmpResponse } from "./request.ts";
 import {
   decrypt,

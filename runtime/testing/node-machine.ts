@@ -6,7 +6,7 @@ import { createJudge, quorumUnder, type VoteSettings, wantedVoters } from "../se
 import { createNode, type NodeMachine } from "../services/node.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
 import { md5Hex, quickHex } from "../sim/hashes.ts";
-import type { SimulatedHost } from "./machine.ts";
+import type { SimulatedHost } from "./host.ts";
 
 /** One vote per node. Two nodes without an arbiter use two-node mode and wait for each other at startup. */
 function voteSettings(

@@ -10,8 +10,8 @@ import { Process } from "../sim/process.ts";
 import type { Random } from "../sim/random.ts";
 import type { Home, Surroundings } from "../sim/surroundings.ts";
 import { Watchdog } from "../sim/watchdog.ts";
-import type { AlertRunner } from "./recipients.ts";
-import type { AgentRunner } from "./services.ts";
+import type { AgentRunner } from "./agent-runner.ts";
+import type { AlertRunner } from "./alert-runner.ts";
 
 /** Mean time from power-on to the start of Systole. */
 const BOOT_MS = 1_000;
