@@ -157,7 +157,7 @@ function fakeDaemon({ options, world, daemon, guard }: FakeDeps) {
     },
     async stop(): Promise<void> {
       await guard();
-      Object.assign(daemon, { living: undefined, ended: undefined, leftBehind: [] });
+      Object.assign(daemon, { running: undefined, ended: undefined, leftBehind: [] });
     },
   };
 }
@@ -339,7 +339,7 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
     rechecks: [],
     daemon: () => daemon.running,
     endDaemon(how, leftBehind = []) {
-      Object.assign(daemon, { living: undefined, ended: how, leftBehind });
+      Object.assign(daemon, { running: undefined, ended: how, leftBehind });
     },
   };
   return world;
