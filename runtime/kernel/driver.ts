@@ -1,64 +1,61 @@
-// The one loop: takes inputs in order, steps a machine, performs its effects in order, and wakes it at its deadline.
-// Whatever throws in here is a bug: the node stops at once, and its peers fence it.
+// Event loop for a state machine: steps it with each input, performs its effects in order, and ticks it at its deadline.
+// Any exception is a bug: the node terminates and its peers fence it.
 
 import { BugError } from "./assert.ts";
 import type { Machine, Tick } from "./machine.ts";
 
-/** Inputs that wait; so many mean that the machine does not keep up with the world, which nothing can mend. */
+/** A longer queue means that the machine cannot keep up, which is fatal. */
 const MAX_QUEUED_INPUTS = 1_000_000;
 
-/** Inputs that are taken in one go before sockets and timers get their turn. */
+/** Inputs processed before yielding to sockets and timers. */
 const INPUTS_A_TURN = 256;
 
-/** Ticks in a row without the deadline moving into the future. */
+/** Livelock guard: consecutive ticks without the deadline advancing. */
 const MAX_TICKS_IN_A_ROW = 1_000;
 
-/** A timer that fires so much later than it should: this thread could not run, and what came meanwhile waits unread. */
+/** A timer this late means that the thread was blocked, and inputs may be waiting unread. */
 const LATE_MS = 20;
 
-/** Inputs that were there before a deadline are stepped as of so long before it. */
+/** Inputs that arrived before a missed deadline are backdated to this long before it. */
 const BEFORE_MS = 1;
 
-/** setTimeout takes no more; the loop arms it again. */
+/** The maximum of setTimeout; the loop re-arms. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 const TICK: Tick = { type: "tick" };
 
-/** Where time comes from and where it wakes us; the real one by default. */
 export interface Timers {
   nowMs(): number;
-  /** Calls back after so many milliseconds; returns what cancels it. */
+  /** Returns a function that cancels the timer. */
   after(delayMs: number, call: () => void): () => void;
-  /** Calls back once sockets have had their turn. */
+  /** Calls back after pending I/O. */
   soon(call: () => void): void;
 }
 
-/** What to do when the process did not turn for long: it was stopped, or its thread was busy. */
+/** Detects that the process was stopped or its thread blocked. */
 export interface GapGuard<Input> {
-  /** The driver is woken more often than this, so a longer pause is a gap. */
+  /** The driver is woken more often than this, so a longer interval is a pause. */
   readonly longerThanMs: number;
-  /** Called before the first step after a gap; the driver is held until somebody releases it. */
+  /** Called before the first step after a pause. The driver is held until `release`. */
   readonly onGap: (gapMs: number) => void;
-  /** Time that never stands still, if that of the timers does. */
+  /** A clock that includes pauses, if the timers' clock does not. */
   readonly realMs?: () => number;
-  /** What is taken before all others after a gap, in the order in which it came: how things stand now. All is the same when absent. */
+  /** Selects the inputs that go first after a pause because they describe the current state. */
   first?(input: Input): boolean;
 }
 
-/** What a driver needs. */
 export interface DriverOptions<Input, Effect> {
   readonly machine: Machine<Input | Tick, Effect>;
-  /** Does one effect. Must not throw; what fails comes back as an input. */
+  /** Must not throw; failures return as inputs. */
   readonly perform: (effect: Effect, nowMs: number) => void;
-  /** Something threw. The driver has stopped. */
+  /** Called after an exception has stopped the driver. */
   readonly onBug: (error: unknown) => void;
   readonly timers: Timers;
   readonly gapGuard?: GapGuard<Input>;
-  /** When a deadline is noticed later than this, the machine is to know before all else how late it is. Never when absent. */
+  /** If a deadline is missed by more than this, the tick goes first and inputs are not backdated. */
   readonly longestExcuseMs?: number;
 }
 
-/** Drives one machine in real time. */
 export class Driver<Input, Effect> {
   readonly #options: DriverOptions<Input, Effect>;
   #queue: Input[] = [];
@@ -67,24 +64,24 @@ export class Driver<Input, Effect> {
   #stopped = false;
   #held = false;
   #continuing = false;
-  /** Inputs that came before a deadline which this thread has noticed too late. */
+  /** The number of queued inputs that arrived before a missed deadline. */
   #earlier: number | undefined;
   #ticksInARow = 0;
   #steppedMs = Number.NEGATIVE_INFINITY;
   #turnedMs: number | undefined;
-  /** The last one; after it has fired it tells how late that was. */
+  /** Kept after it fires, to measure how late it was. */
   #timer: { readonly atMs: number; fired: boolean; cancel: () => void } | undefined;
 
   constructor(options: DriverOptions<Input, Effect>) {
     this.#options = options;
   }
 
-  /** Takes a turn now: what is due, or waits, is done. Also the start. */
+  /** Processes whatever is due or queued. Also starts the driver. */
   wake(): void {
     this.#run();
   }
 
-  /** Adds an input; steps at once unless a step is under way or the driver is held. */
+  /** Queues an input, and steps at once unless the driver is running or held. */
   input(input: Input): void {
     if (this.#stopped) return;
     if (this.#queue.length - this.#next >= MAX_QUEUED_INPUTS) {
@@ -95,7 +92,7 @@ export class Driver<Input, Effect> {
     this.#run();
   }
 
-  /** Goes on after a gap with what waited. */
+  /** Resumes after a pause. */
   release(): void {
     if (!this.#held) return;
     this.#held = false;
@@ -111,7 +108,7 @@ export class Driver<Input, Effect> {
     return this.#held;
   }
 
-  /** Steps no more. May be called twice. */
+  /** Idempotent. */
   stop(): void {
     this.#stopped = true;
     this.#queue = [];
@@ -167,7 +164,7 @@ export class Driver<Input, Effect> {
         return;
       }
       if (due && (this.#earlier ?? 0) === 0) {
-        // What a step of this turn has made due waits for the next: what the step has sent goes out first.
+        // A deadline set in this turn waits for the next, so that outgoing messages are sent first.
         if (taken > 0 && deadlineMs >= beganMs) {
           this.#continueSoon();
           return;
@@ -190,13 +187,13 @@ export class Driver<Input, Effect> {
     }
   }
 
-  /** This thread has noticed a deadline late that it had a timer for: what has come before it may lie unread. */
+  /** True if the timer for this deadline fired late, so earlier inputs may still be unread. */
   #isExcused(deadlineMs: number, nowMs: number): boolean {
     const lateMs = this.#timer === undefined ? 0 : nowMs - Math.max(deadlineMs, this.#timer.atMs);
     return lateMs > LATE_MS && lateMs <= (this.#options.longestExcuseMs ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Now and then, because taking the first of a long array moves all the others. */
+  /** Compacts the queue only occasionally, because that copies it. */
   #forgetTaken(): void {
     if (this.#next < INPUTS_A_TURN && this.#next < this.#queue.length) return;
     this.#queue = this.#queue.slice(this.#next);
@@ -218,7 +215,7 @@ export class Driver<Input, Effect> {
     });
   }
 
-  /** A timer that is already there and comes earlier is left: it arms the right one when it fires. */
+  /** Keeps an earlier timer, which re-arms when it fires. */
   #arm(deadlineMs: number | undefined): void {
     const { timers } = this.#options;
     const before = this.#timer;

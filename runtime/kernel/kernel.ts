@@ -1,27 +1,21 @@
-// The kernel of one node above the pulse: quorum and the replicated CIB, joined over the views that the pulse agrees on.
+// The replication kernel: quorum and the replicated CIB on top of agreed membership views. Routes inputs to view formation (cib/formation.ts), log replication
+// (cib/replication.ts) and the pending requests (cib/pending-changes.ts).
 //
-// Three parts take turns. Formation (cib/formation.ts) turns a new view into an established one; Replication
-// (cib/replication.ts) makes changes flow in it; Clients (cib/clients.ts) remembers what was asked for here and has no answer.
-// Under them is the log (cib/log.ts), which alone knows what is on the disk. This file routes inputs to them.
-//
-// A view can change at any moment. What makes each case safe:
-// - Messages of an older view are dropped, so nobody acts on two views at once; those of a newer view wait until it is here.
-// - While a write is under way, nobody knows where the log ends: `state` waits for it. Entries that were not handed to the disk
-//   yet are forgotten; nobody was told that they are stored.
-// - An entry that some members stored and others did not: never acknowledged. The next primary view has it on all members, if one of
-//   those that stored it has the best log there, or on none, and then its number is higher than that of every log that has it.
-// - The coordinator dies after the commit, before anybody hears of it: the entry is on the disk of every member, so it is in every
-//   best log; the client's node asks the next coordinator under the same id and is told "done".
-// - It dies before the commit: same as the entry above; the request is carried out again if it is in no log, never if it is.
-// - It dies during formation: promised numbers stay promised (the next attempt takes a higher one). Members that adopted and
-//   members that did not have equal logs, or the adopted one is better and contains all that was acknowledged.
-// - The view shrinks or grows during formation: a new view, everything from the start. Formation keeps nothing but what is on disk.
-// - A partition: one side at most is primary; the other side's coordinator refuses configuration changes. A coordinator that has not
-//   noticed yet cannot commit: a member that has left its view says "stored" no more.
-// - A node restarts quickly: a new incarnation is a new view, in which it begins with what its disk has.
-// - The disk fails or is slow: step-out; clients here are told what can be told, the others form a view without this node.
-// - A fence is confirmed after the view was formed: formation's second half runs in the same view, while status changes go on.
-// - The store is damaged: the position says so, the node counts no vote, and gets everything (`whole`) when a primary view adopts.
+// A view can change at any moment. Each case is safe:
+// - Messages of older views are dropped, and those of newer views are buffered, so no node acts in two views.
+// - The state exchange waits for a pending write. Queued writes are dropped; they were never acknowledged.
+// - An entry stored by only some members was never acknowledged. The next primary view has it on all members or on none; in the
+//   latter case its number exceeds that of every log with the entry.
+// - The coordinator dies after a commit: the entry is on every disk, so the retry under the same id is answered "done".
+// - It dies before the commit: the retry is executed only if the request is in no log.
+// - It dies during formation: promises stand, and the next attempt takes a higher number. An adopted log contains all acknowledged entries.
+// - Membership changes during formation: formation restarts from what is on disk.
+// - Split brain: at most one partition is primary, and the others refuse configuration changes. A stale coordinator cannot commit,
+//   because members that left its view no longer acknowledge.
+// - A quick restart is a new incarnation, and so a new view.
+// - A failed or slow disk: the node answers its clients and exits.
+// - A fence is confirmed after formation: promise and adoption run in the same view, while status changes continue.
+// - A damaged store: the node has no vote, and receives a snapshot when a primary view adopts.
 
 import { assert, unreachable } from "./assert.ts";
 import { type Carried, noteFenced } from "./cib/carried.ts";
@@ -54,63 +48,58 @@ import type { QuorumConfig } from "./quorum/terms.ts";
 
 /** The default of the setting `persistTimeoutMs`. */
 const PERSIST_TIMEOUT_MS = 2000;
-/** A change that is undecided by then is answered as unknown, so that its client can go on. It outlasts several changes of view. */
+/** A change still pending by then is answered "unknown". Long enough for several view changes. */
 const REQUEST_TIMEOUT_MS = 10_000;
-/** Who falls behind in a view joins it anew. Who does so again within this time has something wrong that this does not mend. */
+/** A node that falls behind forms a new view. Falling behind again within this time is fatal. */
 const FALL_BEHIND_AGAIN_MS = 60_000;
-/** Messages to itself that a node handles in one step: far more than any step makes, so that a loop is found. */
+/** Loop guard for the messages that a node sends itself in one step. */
 const MAX_OWN_MESSAGES = 100_000;
 
-/** How the kernel is set up. */
 export interface KernelConfig extends Plantable {
   readonly self: NodeId;
-  /** How votes are counted, read from a CIB (and from what the host knows besides). Must depend on nothing else. */
+  /** Derives the quorum settings from a CIB and the host's configuration, and from nothing else. */
   readonly quorum: (cib: Element) => QuorumConfig;
-  /** A collision-resistant hash of a text, in hexadecimal (sha256 in production). */
+  /** A collision-resistant hexadecimal hash (SHA-256 in production). */
   readonly hash: (text: string) => string;
-  /** Everything that is wrong with a new CIB; empty when it may be used. `previous` shares every subtree that did not change. */
+  /** Returns all problems of a new CIB. `previous` shares its unchanged subtrees. */
   readonly validateConfiguration: ReplicationParts["validate"];
   readonly guard?: ReplicationParts["guard"];
-  /**
-   * What the status shall say of a member that came from the same view as the coordinator, given what it says and what the member says of
-   * itself. Absent: the status stays as it is.
-   */
+  /** Merges a member's own node state into the recorded one, for members from the coordinator's previous view. Default: keep the recorded one. */
   readonly mergeNodeState?: (recorded: Element, own: Element) => Element;
-  /** A disk that takes longer than this is a broken disk: the node steps out. Default 2,000. */
+  /** A slower disk counts as failed, and the node exits. Default 2,000. */
   readonly persistTimeoutMs?: number;
-  /** A member whose main thread stands still falls silent after this time. */
+  /** A member whose main thread hangs stops its heartbeats after this time. */
   readonly mainSilenceMs?: number;
-  /** A change that has no result after this time is answered "unknown" (or refused, when it was never sent). Default 10,000. */
+  /** A change still pending after this time is answered "unknown", or refused if it was never sent. Default 10,000. */
   readonly requestTimeoutMs?: number;
 }
 
-/** What the store knows at the start. `cib` is the document of the store, or the founding one when the store is empty or damaged. */
+/** State recovered from the store. `cib` is the empty CIB if the store is empty or damaged. */
 export interface KernelInitial {
   readonly cib: Element;
   readonly position: LogPosition;
   /** Oldest first. */
   readonly recentRequests: readonly CompletedRequest[];
-  /** The last entries of the log, so that others can be caught up by entries. */
+  /** The retained log entries, for catching up other nodes. */
   readonly entries: readonly LogEntry[];
   /** Oldest first. */
   readonly history: readonly PastChange[];
 }
 
-/** The kernel of one node above the pulse: quorum, and the replicated CIB. */
 export interface Kernel extends Machine<KernelInput, KernelEffect> {
-  /** The committed CIB, as last given by the effect `cib`. */
+  /** The committed CIB. */
   readonly cib: Element;
-  /** As last given; undefined before the first view. */
+  /** Undefined before the first view. */
   readonly standing: Standing | undefined;
-  /** Messages that were dropped: of older views, of no member, or beyond a bound. */
+  /** Count of messages dropped as stale, from non-members, or over a limit. */
   readonly dropped: number;
-  /** For the pulse at the start; later by the effect `chain`. */
+  /** Initial value for the membership worker; updates come as the effect `chain`. */
   readonly chain: ChainPosition;
-  /** What this node has on its disk: the configuration, its history, where its log ends. */
+  /** A snapshot of the persisted log. */
   readonly stored: LogSnapshot;
 }
 
-/** Makes the kernel of one node. It does nothing until the first view. */
+/** The kernel is idle until its first view. */
 export function createKernel(config: KernelConfig, initial: KernelInitial): Kernel {
   return new NodeKernel(config, initial);
 }
@@ -229,7 +218,7 @@ class NodeKernel implements Kernel {
     }
   }
 
-  // --- out -----------------------------------------------------------------------------------------------------------------
+  // --- output ---
 
   #send(to: NodeId, message: KernelMessage): void {
     if (this.#stopped) return;
@@ -253,7 +242,7 @@ class NodeKernel implements Kernel {
     this.#own = [];
   }
 
-  /** What the view does cannot be followed from here: in a new view of the same members, this node gets everything that it lacks. */
+  /** Forces a new view of the same members, whose formation catches this node up. */
   #fallBehind(text: string): void {
     const again = this.#nowMs - this.#fellBehindMs < FALL_BEHIND_AGAIN_MS;
     this.#fellBehindMs = this.#nowMs;
@@ -265,7 +254,7 @@ class NodeKernel implements Kernel {
     this.#emit({ type: "shun", node: this.#config.self });
   }
 
-  /** What this node told itself goes the same way as what others told it. */
+  /** Delivers loopback messages like those from other nodes. */
   #handleOwn(): void {
     for (let handled = 0; this.#own.length > 0; handled += 1) {
       assert(handled < MAX_OWN_MESSAGES, "a node talks to itself without end");
@@ -277,7 +266,7 @@ class NodeKernel implements Kernel {
     }
   }
 
-  // --- views and messages --------------------------------------------------------------------------------------------------
+  // --- views and messages ---
 
   #install(view: View): void {
     const isNewer = this.#view === undefined || compareViewIds(view.id, this.#view.id) > 0;
@@ -364,11 +353,11 @@ class NodeKernel implements Kernel {
   }
 
   #epochMs(): number {
-    // The monotonic clock has fractions; what goes to other nodes and to disk is whole milliseconds.
+    // The monotonic clock has fractions; the wire and the disk take whole milliseconds.
     return Math.floor(this.#wallClock.epochMs + Math.max(0, this.#nowMs - this.#wallClock.atMs));
   }
 
-  // --- formation's results -------------------------------------------------------------------------------------------------
+  // --- formation results ---
 
   #adopted(view: View, primaryNumber: number): void {
     const newest = Math.max(...view.members.map((member) => member.primaryNumber));
@@ -424,14 +413,14 @@ class NodeKernel implements Kernel {
   #reconsider(): void {
     if (this.#replication === undefined) return;
     this.#formation?.reconsider(this.#replication.head);
-    // What is missing may be something else now: whoever does one step after the other must see it.
+    // Publish a changed reason, so that an operator who recovers step by step sees what is still missing.
     const [reason, standing] = [this.#formation?.obstacle, this.standing];
     if (reason === undefined || standing?.established !== true || standing.reason === reason) return;
     this.#replication.stillNotPrimary(reason);
     this.#emit({ type: "standing", standing: { ...standing, reason } });
   }
 
-  // --- the other inputs ----------------------------------------------------------------------------------------------------
+  // --- other inputs ---
 
   #tick(): void {
     const { busySinceMs } = this.#log;

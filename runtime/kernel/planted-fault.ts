@@ -1,10 +1,9 @@
-// Mistakes that can be planted in the product on purpose, so that it can be seen that the simulator finds such mistakes.
+// Deliberate bugs that prove the simulator's checkers effective (mutation testing).
 //
-// Each name stands at the one place where a programmer would make that mistake, behind `isBugInjected`. Which one is planted, if any, is a
-// value of the machines' configuration that only the simulator gives: no file, no datagram, no environment and no option of the program
-// leads to it, and a test looks after that. Where it is absent, each place costs the comparison of two references.
+// Each is guarded by `isBugInjected` where a programmer would make that mistake. Only the simulator can enable one: no file, datagram, environment variable or
+// option does, and a test enforces that.
 
-/** The mistakes; `test/sim/planted.ts` says of each what it is and who finds it. */
+/** `test/sim/injected-bugs.ts` describes each, and names the checker that finds it. */
 export type PlantedFault =
   | "ack-before-persist"
   | "ack-by-coordinator-alone"
@@ -51,13 +50,11 @@ export type PlantedFault =
   | "watchdog-ignores-backend-quorum"
   | "watchdog-not-awaited";
 
-/** A part of a machine's configuration. */
 export interface Plantable {
-  /** Only the simulator sets it. */
+  /** Set only by the simulator. */
   readonly planted?: PlantedFault | undefined;
 }
 
-/** Whether this mistake is to be made here. */
 export function isBugInjected(config: Plantable, fault: PlantedFault): boolean {
   return config.planted === fault;
 }

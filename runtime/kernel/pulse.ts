@@ -1,9 +1,7 @@
-// The pulse: membership and the reliable channel between members as one machine. It runs in a worker thread of its own,
-// so a busy main thread delays neither a heartbeat nor an agreement; and it stops by itself when the main thread has not
-// turned for a bounded time, so a hung node is not reported alive.
+// The state machine of the network thread: membership, the reliable channel and the watchdog lease. Its own thread keeps heartbeats on time when the main
+// thread is busy. It stops sending them when the main thread hangs, so a hung node is not reported alive.
 //
-// After a sleep, and for as long as it is in doubt whether the others have gone on without this node, nothing is delivered and
-// nobody is told how things stand. The channel knows nothing of such times: they are no sign that it is broken.
+// While the node is in doubt after a pause, nothing is delivered or confirmed. Pauses are hidden from the channel's clock.
 
 import { assert } from "./assert.ts";
 import { Channel, type ChannelInput } from "./channel/channel.ts";
@@ -17,56 +15,53 @@ import type { Watched } from "./membership/watch.ts";
 import { Keeper, type KeeperEffect } from "./watchdog/keeper.ts";
 import type { SlotReading, WatchdogTerms, WatchdogWord } from "./watchdog/terms.ts";
 
-/** How the pulse is set up: membership, and how large a piece of a message may be. */
 export interface PulseConfig extends MembershipConfig {
-  /** Largest `bytes` of a fragment. */
+  /** Maximum payload of a fragment. */
   readonly fragmentBytes: number;
 }
 
 export type PulseInput =
   | Tick
   | { readonly type: "datagram"; readonly from: NodeId; readonly link: number; readonly datagram: Datagram }
-  /** The transport's backend has another view, or judges its quorum otherwise. */
+  /** The backend's ring or quorum has changed. */
   | { readonly type: "backend-view"; readonly view: BackendView }
-  /** The main thread has turned. */
+  /** The main thread's event loop is running. */
   | { readonly type: "alive" }
-  /** A message for a member of the current view (or this node itself, which is delivered back); dropped if it is no member. */
+  /** A message to a member of the current view, which may be this node. Dropped for non-members. */
   | { readonly type: "submit"; readonly to: NodeId; readonly bytes: Uint8Array }
-  /** The configured nodes besides this one have changed. */
+  /** The other configured nodes. */
   | { readonly type: "peers"; readonly peers: readonly NodeId[] }
-  /** Where this node stands in the chain of primary views, from the kernel. */
+  /** This node's position in the chain of primary views. */
   | { readonly type: "chain"; readonly chain: ChainPosition }
-  /** The kernel cannot go on with this member: form a view without it This node itself: form a view of the same members anew. */
+  /** Evicts a member. For this node itself: forms a new view of the same members. */
   | { readonly type: "shun"; readonly node: NodeId }
-  /** Is this life of the node still heard? Answered by `watched`, once or twice (see membership/watch.ts). */
+  /** Liveness query for an incarnation, answered once or twice by `watched` (membership/watch.ts). */
   | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }
-  /** Is the view still what was said last? Answered by `confirmed` with the same id, after everything that has changed. The last question counts. */
+  /** A barrier: `confirmed` follows with the same id, after any view change. Only the latest id is confirmed. */
   | { readonly type: "confirm"; readonly id: number }
-  /** The watchdog of this machine is armed with this timeout, and is to be fed under these terms. */
+  /** The watchdog is armed with this timeout, to be fed under these terms. */
   | { readonly type: "watchdog"; readonly terms: WatchdogTerms; readonly timeoutMs: number }
   | ({ readonly type: "slot" } & SlotReading)
-  /** Everything here has stopped: deliver what was submitted, tell the others and be gone. Answered by the effect `gone`. */
+  /** All resources have stopped: flush the channel and leave. Answered by `gone`. */
   | { readonly type: "leave" };
 
 export type PulseEffect =
   | { readonly type: "send"; readonly to: NodeId; readonly link: number; readonly datagram: Datagram }
-  /** A new view is installed. Messages delivered after this are from members of it. */
+  /** Messages delivered after this come from members of this view. */
   | { readonly type: "view"; readonly view: View; readonly lastHeardMs: Readonly<Record<string, number>> }
-  /** A whole message, in the order in which its sender submitted it, each once, as long as both stay in a common chain of views. */
+  /** Exactly once and in FIFO order, while both nodes share a chain of views. */
   | { readonly type: "deliver"; readonly from: NodeId; readonly incarnation: Incarnation; readonly bytes: Uint8Array }
-  /** Something worth a line in the log or the status. */
   | { readonly type: "note"; readonly code: string; readonly text: string; readonly node?: NodeId }
   | ({ readonly type: "watched" } & Watched)
-  /** The main thread hangs: heartbeats have stopped. */
+  /** The main thread hangs, so heartbeats have stopped. */
   | { readonly type: "hung"; readonly silenceMs: number }
   | { readonly type: "confirmed"; readonly id: number }
-  /** Feed the watchdog, now. */
   | { readonly type: "feed" }
   | ({ readonly type: "watchdog" } & WatchdogWord)
-  /** The leave was heard by the others, or waiting for that has ended. */
+  /** The leave was acknowledged or has timed out. */
   | { readonly type: "gone" };
 
-/** Makes the machine. Its first step, of whatever input, installs the view of this node alone. */
+/** The first step installs a singleton view. */
 export function createPulse(config: PulseConfig): Machine<PulseInput, PulseEffect> {
   assert(config.links >= 1, "a pulse needs at least one link");
   assert(config.fragmentBytes >= 1, "a fragment must hold at least one byte");
@@ -81,16 +76,15 @@ class Pulse implements Machine<PulseInput, PulseEffect> {
   readonly #membership: Membership;
   readonly #channel: Channel;
   readonly #keeper: Keeper;
-  /** While the main thread hangs, and for ever once this node has left. */
+  /** True while the main thread hangs, and after leaving. */
   #silent = false;
   #gone = false;
-  /** A question that is not answered yet. */
   #question: number | undefined;
-  /** This node is to leave as soon as its messages are acknowledged, and then at the latest. */
+  /** Deadline for draining the channel before leaving. */
   #leaveByMs: number | undefined;
   readonly #longestPauseMs: number;
   readonly #links: number;
-  /** When the channel could last work, and for how long in all it could not. */
+  /** When the channel last ran, and the total time that it was paused. */
   #workedMs: number | undefined;
   #lostMs = 0;
 
@@ -104,8 +98,8 @@ class Pulse implements Machine<PulseInput, PulseEffect> {
 
   step(input: PulseInput, nowMs: number): PulseEffect[] {
     const out: PulseEffect[] = [];
-    // A message to submit still lets membership see the time first: a node that slept knows that it is in doubt before it speaks. After a
-    // hang it may come before the word that the main thread turns, and says so itself: dropped, the others would wait for it for ever.
+    // Membership sees the time first, so that a paused node knows that it is in doubt before it sends. After a hang, an input from the main thread may overtake
+    // `alive`, so it counts as one: if it were dropped, the others would wait forever.
     const turned = input.type === "submit" || input.type === "confirm" || input.type === "leave";
     const foreign =
       input.type === "watchdog" ||
@@ -139,7 +133,7 @@ class Pulse implements Machine<PulseInput, PulseEffect> {
     }
   }
 
-  /** The last entries of a coordinator say that its own services have stopped. If the leave overtook them, the others would fence it. */
+  /** A coordinator's last entries record that its resources have stopped. If the leave overtook them, the others would fence it. */
   #leaveWhenDrained(out: PulseEffect[], nowMs: number): void {
     if (this.#leaveByMs === undefined || (nowMs < this.#leaveByMs && this.#channel.deadlineMs() !== undefined)) return;
     this.#leaveByMs = undefined;
@@ -158,7 +152,7 @@ class Pulse implements Machine<PulseInput, PulseEffect> {
     );
   }
 
-  /** Goes on while the main thread hangs: then nobody vouches for this node for long. */
+  /** Also runs while the main thread hangs, so that the lease expires. */
   #stepKeeper(input: PulseInput, out: PulseEffect[], nowMs: number): void {
     if (this.#gone) return;
     const around = { view: this.#membership.view, mute: this.#silent || this.#membership.inDoubt };
@@ -178,7 +172,7 @@ class Pulse implements Machine<PulseInput, PulseEffect> {
     tell(this.#keeper.step(around, nowMs));
   }
 
-  /** Steps come at least with every heartbeat; after a longer pause the channel goes on where it was. */
+  /** Steps come at least once per heartbeat interval, so a longer gap is a pause, which the channel's clock skips. */
   #excusePause(nowMs: number): void {
     const pauseMs = nowMs - (this.#workedMs ?? nowMs);
     if (pauseMs > this.#longestPauseMs) this.#lostMs += pauseMs;
@@ -201,7 +195,6 @@ class Pulse implements Machine<PulseInput, PulseEffect> {
     }
   }
 
-  /** Over the link on which the peer is heard best, or over all of them. */
   #send(to: NodeId, datagram: Datagram, everywhere: boolean, out: PulseEffect[]): void {
     if (!everywhere) out.push({ type: "send", to, link: this.#membership.linkTo(to), datagram });
     else for (let link = 0; link < this.#links; link += 1) out.push({ type: "send", to, link, datagram });
@@ -225,7 +218,7 @@ class Pulse implements Machine<PulseInput, PulseEffect> {
   }
 }
 
-/** The channel's time is this one less what was lost: when its deadline has come here, it must have come there, too. */
+/** Guards against rounding: a deadline that is due on this clock must also be due on the channel's. */
 const ROUNDING_MS = 1e-6;
 
 const TICK: Tick = { type: "tick" };

@@ -1,12 +1,8 @@
-// Time for a thread that may be kept from running.
+// A clock that stops while its thread is stopped, starved or blocked, so that local pauses never expire a deadline that is set for others.
 
-/** A turn that comes later than this after it was due is late. */
+/** Tolerated delay of an announced turn. */
 const LATE_MS = 50;
 
-/**
- * Time in which a thread could run. It stands still while a turn that was announced is overdue: then the thread was stopped, was
- * kept from the processor, or was busy, and nobody else is to blame for what it did not notice. Deadlines are kept in this time.
- */
 export class RunClock {
   readonly #realMs: () => number;
   #dueMs = Number.POSITIVE_INFINITY;
@@ -26,7 +22,7 @@ export class RunClock {
     return realMs - this.#lostMs;
   }
 
-  /** The thread turns now, and will again within this time if it can. */
+  /** Announces that the thread will run again within this time. */
   turn(nextWithinMs: number): void {
     this.nowMs();
     this.#dueMs = this.#realMs() + nextWithinMs;

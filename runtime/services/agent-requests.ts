@@ -1,4 +1,4 @@
-// An operator's request for an agent, on its way to the local executor.
+// Prepares an operator's agent request for the local executor.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { configurationAt } from "../model/cib/configuration.ts";

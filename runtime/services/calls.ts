@@ -1,27 +1,21 @@
-// Single calls of plugins that the services ask the host to perform, and what comes back. Deadlines, retries and read-back are decided
-// in the services' machines; the host performs one call and reports one outcome for it, always.
-//
-// All kinds of plugin are called in one way: `plugin-call`, perhaps `plugin-abort`, then `plugin-outcome`. The kind says which call and
-// which outcome that is; `PluginCalls` has a line for each.
+// Plugin calls and their outcomes. The services decide deadlines, retries and read-back; the host performs each call and reports exactly one outcome.
+// Every kind of plugin uses the same sequence: `plugin-call`, optionally `plugin-abort`, then `plugin-outcome`.
 
 import type { Alert } from "../../sdk/mod.ts";
 import type { Incarnation } from "../kernel/membership/view.ts";
 import type { ArbiterCall, ArbiterOutcome } from "../kernel/messages.ts";
 
-/** Calls for which each life of a node has numbers of its own, for each millisecond by which the next life is younger. */
+/** Call ids reserved per millisecond between two incarnations. */
 const NUMBERS_PER_MS = 1024;
-/** Incarnations are milliseconds since 1970: until the year 2109 all are below this, and the numbers stay exact. */
+/** Incarnations are epoch milliseconds. Until 2109 they stay below this, and the ids stay exact. */
 const INCARNATIONS = 2 ** 42;
 
-/**
- * The number after which a life of a node begins to count its calls: above those of all its earlier lives. Other nodes make some of the calls, and
- * may answer so late that another life is there; of the release ebed24a they do not look who that is.
- */
+/** Call ids start above those of all earlier incarnations: a remote call may be answered after a restart, and feature level 1 does not check by whom. */
 export function callNumbersBegin(incarnation: Incarnation): number {
   return (incarnation % INCARNATIONS) * NUMBERS_PER_MS;
 }
 
-/** A resource as an operation names it: `class:provider:type`, under its id (an instance of a clone has its number: `db:0`). */
+/** A resource and its agent (`class:provider:type`). A clone instance's id has its number: `db:0`. */
 export interface ResourceIdentity {
   readonly id: string;
   readonly class: string;
@@ -29,7 +23,6 @@ export interface ResourceIdentity {
   readonly type: string;
 }
 
-/** What can be asked of an agent. `monitor` observes; the others change. */
 export type AgentVerb =
   | "monitor"
   | "start"
@@ -43,31 +36,29 @@ export type AgentVerb =
   | RequestVerb;
 
 /**
- * What an operator asks of an agent. Neither is an operation: it is not in the history, and its failure is no failure of the resource.
- * - `action`: the meta attribute `action` names it. "done" has the sentence for the operator as its `reason`.
- * - `veto`: the meta attribute `target` names the node that would be promoted, if any; `preview` is set if no change follows.
- *   "done" allows the switchover, also for an agent without a veto
- *   and for a script; "error" refuses it.
+ * Operator requests. They are not operations: they leave no history, and cannot fail the resource.
+ * - `action`: named by the meta attribute `action`. The `reason` of "done" is the message for the operator.
+ * - `veto`: `target` names the node to be promoted, if any; `preview` is set if no change follows. "error" refuses the switchover, and "done" allows it, as
+ * it does for scripts and agents without a veto.
  */
 export type RequestVerb = "action" | "veto";
 
-/** One call of one agent. */
 export interface AgentCall {
-  /** Unique in this life of the node; the outcome carries it. */
+  /** Unique within this incarnation. */
   readonly id: number;
   readonly resource: ResourceIdentity;
   readonly verb: AgentVerb;
-  /** Instance parameters as they stand in the CIB: strings. The loader validates them against the agent's schema. */
+  /** Raw instance parameters. The loader validates them against the agent's schema. */
   readonly parameters: Readonly<Record<string, string>>;
-  /** Meta attributes (CRM_meta_NAME in Pacemaker) under their plain names. */
+  /** Without Pacemaker's CRM_meta_ prefix. */
   readonly meta: Readonly<Record<string, string>>;
-  /** What is left until the operation's deadline: the agent's AbortSignal fires then. */
+  /** Time left until the operation's deadline, when the agent's AbortSignal fires. */
   readonly timeoutMs: number;
-  /** Interval of a recurring monitor; 0 for a probe and for everything else. */
+  /** 0 except for a recurring monitor. */
   readonly intervalMs: number;
 }
 
-/** Why an agent refuses or fails, in the terms of OCF exit codes: generic 1, arguments 2, unimplemented 3, privileges 4, not-installed 5, not-configured 6. */
+/** The OCF exit codes 1 to 6, in this order. */
 export type AgentErrorCode =
   | "generic"
   | "arguments"
@@ -76,95 +67,91 @@ export type AgentErrorCode =
   | "not-installed"
   | "not-configured";
 
-/** What an agent says of its parameters, as far as the scheduler has to know it when they change. */
+/** Parameter metadata that the scheduler needs to handle a change. */
 export interface ParameterNotes {
-  /** Only a restart makes these take effect. Absent: that is so for all, since the agent cannot reload. */
+  /** Parameters that need a restart. Absent if the agent cannot reload. */
   readonly restart?: readonly string[];
-  /** Secrets, such as passwords. */
   readonly secret?: readonly string[];
 }
 
-/** The call was not begun, because the plugin's sandbox is still starting. Only the executor gets this answer, and repeats the call. */
+/** The plugin's sandbox is still starting. Only the executor gets this outcome, and retries. */
 export interface StillStarting {
   readonly outcome: "timeout";
   readonly reason: string;
   readonly isStarting: true;
 }
 
-/** The meta attribute that marks the probe of a resource which is no longer configured. It has no parameters: the host knows those of the start. */
+/** Marks the probe of a deleted resource. It has no parameters: the host remembers those of the start. */
 export const DELETED_PROBE = "systole_deleted";
 
-/** Of a probe: the service runs, but was started with other parameters or another agent than the call has. */
+/** A probe found the service running with other parameters or another agent than configured. */
 export interface Outdated {
-  /** As they stood in the CIB: references to secrets are not resolved. */
+  /** As in the CIB, with secret references unresolved. */
   readonly parameters: Readonly<Record<string, string>>;
   /** Only if the agent differs. */
   readonly resource?: ResourceIdentity;
-  /** What the agent has read, where the answer is "failed" only because of the change. */
+  /** The observed state, if the outcome is "failed" only because of the difference. */
   readonly state?: "running" | "promoted";
 }
 
 export type AgentOutcome = AgentAnswer & { readonly notes?: ParameterNotes; readonly outdated?: Outdated };
 
 type AgentAnswer =
-  /** Of an agent that is a script: its exit code is its whole answer, and stands in the history as it is. */
+  /** A script's exit code, recorded in the history as it is. */
   | { readonly outcome: "exit"; readonly code: number; readonly reason: string }
-  /** Of a monitor: what is true. `failed` = it runs, or half of it, but not well. Of a stop: "stopped" by the host's own word, since it was never started here. */
+  /** A monitor's result. For a stop, the host itself answers "stopped" if the resource never started here. */
   | {
       readonly outcome: "state";
       readonly state: "running" | "promoted" | "stopped" | "failed";
       readonly reason?: string;
-      /** The failure will not pass by itself. */
+      /** The failure is permanent. */
       readonly final?: true;
     }
   | { readonly outcome: "done"; readonly reason?: string }
   | { readonly outcome: "error"; readonly code: AgentErrorCode; readonly reason: string }
-  /** The call was aborted at its deadline. */
   | { readonly outcome: "timeout"; readonly reason: string }
   | StillStarting
-  /** The plugin died or spoke nonsense: nothing is known, least of all "stopped". */
+  /** The plugin crashed or broke the protocol. The state is unknown, and never counts as stopped. */
   | { readonly outcome: "unknown"; readonly reason: string };
 
-/** One call of one fence device. */
 export interface DeviceCall {
   readonly id: number;
-  /** The stonith resource's id, its type (`systole:NAME` or a fence agent's name) and its parameters. */
+  /** `type` is `systole:NAME` or the name of a fence agent. */
   readonly device: {
     readonly id: string;
     readonly type: string;
     readonly parameters: Readonly<Record<string, string>>;
   };
-  /** `power` reads, `setPower` switches, `check` asks whether the device itself answers (the stonith resource's start and monitor), `identity` which machine it would switch. */
+  /** `power` reads and `setPower` switches. `check` tests the device (its start and monitor), and `identity` names the machine that it controls. */
   readonly verb: "power" | "setPower" | "check" | "identity";
   readonly want?: "on" | "off";
-  /** The victim, by node name; absent for `check`. */
+  /** The target's node name; absent for `check`. */
   readonly target?: string;
   readonly timeoutMs: number;
-  /** A reading for the readiness board: like `check` and `identity`, it gives way to a fence. Never sent to another node. */
+  /** A readiness check, which yields to a fence like `check` and `identity`. Never sent to another node. */
   readonly isMonitor?: true;
 }
 
-/** What a device declares about switching off, counted from the moment it reads "off". */
+/** Delays that a device declares, counted from when it first reads "off". */
 export interface OffTiming {
-  /** The machine may run on for so long. */
+  /** The machine may keep running for this long. */
   readonly settleMs: number;
-  /** In a reboot, the power stays off for so long. */
+  /** Minimum off time in a reboot. */
   readonly minOffMs: number;
 }
 
 export type DeviceOutcome =
   | { readonly outcome: "identity"; readonly uuid?: string; readonly hostName?: string }
-  /** `timing`: with "off", where the device declares one. Only to members of level 5. */
+  /** `timing` accompanies "off". Only sent to members of level 5. */
   | { readonly outcome: "power"; readonly power: "on" | "off" | "unknown"; readonly timing?: OffTiming }
   | { readonly outcome: "done" }
-  /** `isPermanent`: the device cannot do that at all, so a retry is useless. Only to members of level 5. */
+  /** `isPermanent`: a retry is useless. Only sent to members of level 5. */
   | { readonly outcome: "error"; readonly reason: string; readonly isPermanent?: true }
-  /** The call was cut short, by its deadline or by an abort: nothing is known of what it has done. */
+  /** Timed out or aborted; the effect is unknown. */
   | { readonly outcome: "timeout"; readonly reason: string };
 
-/** Where alerts go, as the CIB says: a recipient of an alert, or an alert that has none. */
+/** An alert recipient from the CIB, or an alert without recipients. */
 export interface AlertSink {
-  /** Of the recipient, or of the alert. */
   readonly id: string;
   /** `systole:NAME`, or the path of a program. */
   readonly path: string;
@@ -173,7 +160,7 @@ export interface AlertSink {
   readonly recipient?: string;
 }
 
-/** One call of one alert sink. `check` looks whether anything could be delivered from here at all. */
+/** `check` tests whether delivery from this node is possible. */
 export type AlertCall = {
   readonly id: number;
   readonly sink: AlertSink;
@@ -182,18 +169,14 @@ export type AlertCall = {
 
 export type AlertOutcome =
   | { readonly outcome: "done" }
-  /** Trying again is of no use: the plugin is not here, its parameters are wrong, or it says so itself. */
+  /** A retry is useless: the plugin is missing, misconfigured, or says so. */
   | { readonly outcome: "refused"; readonly reason: string }
-  /** There is nobody any more, until the recipient's configuration changes. */
+  /** The endpoint is gone until the recipient's configuration changes. */
   | { readonly outcome: "gone"; readonly reason: string }
-  /** `retryAfterMs`: the recipient wants to be left alone for so long. */
   | { readonly outcome: "error"; readonly reason: string; readonly retryAfterMs?: number }
   | { readonly outcome: "timeout"; readonly reason: string };
 
-/**
- * The kinds of plugin that services call: what is asked, and what comes of it. Each call has a verb and a time, and an id that no other
- * call of its kind has in this life of the node.
- */
+/** Call and outcome types by plugin kind. Call ids are unique per kind and incarnation. */
 export interface PluginCalls {
   readonly "resource-agent": { readonly call: AgentCall; readonly outcome: AgentOutcome };
   readonly "fence-device": { readonly call: DeviceCall; readonly outcome: DeviceOutcome };
@@ -207,12 +190,12 @@ export interface PluginCalls {
 export type CalledKind = keyof PluginCalls;
 export type CallId = PluginCalls[CalledKind]["call"]["id"];
 
-/** Call a plugin; exactly one outcome comes back, when the call's time is over at the latest. */
+/** Exactly one outcome follows, by the call's timeout at the latest. */
 export type PluginCall<Kind extends CalledKind = CalledKind> = {
   [K in Kind]: { readonly type: "plugin-call"; readonly kind: K; readonly call: PluginCalls[K]["call"] };
 }[Kind];
 
-/** Nobody wants it any more: abort the call now. Its outcome still comes. */
+/** An aborted call still has an outcome. */
 export type PluginAbort<Kind extends CalledKind = CalledKind> = {
   [K in Kind]: {
     readonly type: "plugin-abort";
@@ -222,7 +205,6 @@ export type PluginAbort<Kind extends CalledKind = CalledKind> = {
   };
 }[Kind];
 
-/** What came of the call with this id. */
 export type PluginOutcome<Kind extends CalledKind = CalledKind> = {
   [K in Kind]: {
     readonly type: "plugin-outcome";

@@ -1,4 +1,4 @@
-// Which nodes no device can fence, even with all other nodes present. It asks the fencer's own choice of devices, so the two cannot differ.
+// Finds nodes that no device can fence even with all others present. Uses the fencer's own device selection, so the two agree.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
@@ -12,12 +12,12 @@ import { mayCall } from "./fencer/callers.ts";
 import { type FenceDevice, readDevices, readLevels, readStoppedDevices, serves } from "./fencer/devices.ts";
 import { waysFor } from "./fencer/fence.ts";
 
-/** The reason with what to do, by name of the node. */
+/** Reason and remedy, by node name. */
 type Gaps = ReadonlyMap<string, string>;
 
 const known = new WeakMap<Configuration, { readonly nodes: string; readonly gaps: Gaps }>();
 
-/** Empty where fencing is disabled, and in a cluster of one node, which has nobody to take over. */
+/** Empty if fencing is disabled or there is only one node. */
 export function* unfenceableNodes(cib: Element, moment: Moment, nodes: readonly string[]): Steps<Gaps> {
   const configuration = configurationAt(cib, moment);
   const gaps = new Map<string, string>();
@@ -62,7 +62,7 @@ function gapOf(cib: Element, moment: Moment, target: string, nodes: readonly str
     : `Its device ${stopped} is stopped. Start it with "systole resource start ${stopped}".`;
 }
 
-/** Fence agents with a fixed plug that are used for several nodes, in sentences. */
+/** Warnings about fence agents that use one fixed plug for several nodes. */
 export function sharedPlugs(cib: Element, moment: Moment, nodes: readonly string[]): string[] {
   if (!propertiesIn(configurationAt(cib, moment)).fencingEnabled) return [];
   return readDevices(cib, moment).flatMap((device) => {
@@ -83,7 +83,7 @@ export function sharedPlugWords(parameter: string, nodes: string): string {
   return `${parameter} is set, so this device switches the same plug for ${nodes}: a fence can switch off the wrong machine, and the victim runs on. Remove ${parameter} and give each node its plug in pcmk_host_map, or name the one node in pcmk_host_list.`;
 }
 
-/** Why a level of these devices would not be used for the node. */
+/** Why a level with these devices cannot fence the node, if so. */
 export function levelObjection(
   cib: Element,
   target: string,

@@ -1,8 +1,7 @@
-// The guard between clients and the state that safety depends on. The coordinator passes every change through it that is not the cluster's own, so
-// no client, of whatever release, can skip it.
+// Admission control for client changes, on the coordinator, so that no client of any release can bypass it.
 //
-// A configuration that replaces the running one is accepted, with the running safety state (model/safety-state.ts) in it. An edit that is aimed at
-// what only the cluster may write is refused, because ignoring it would report a success that did not happen.
+// A replaced configuration keeps the current safety state (model/safety-state.ts). An edit aimed directly at that state is refused, because ignoring it would
+// report a false success.
 
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
@@ -32,7 +31,7 @@ export interface GuardConfig extends Plantable {
   readonly nodes: readonly ConfiguredNode[];
 }
 
-/** The CIB that the change may lead to, or why it is refused. */
+/** Returns the CIB to use, or a refusal. */
 export function guardChange(config: GuardConfig, change: ProposedChange): Element | ConfigurationProblem {
   const { previous, next } = change;
   const isSame = childNamed(next, "configuration") === childNamed(previous, "configuration");
@@ -46,7 +45,7 @@ function guardConfiguration(
 ): Element | string {
   if (holdsServices(previous) && holdOf(next) !== undefined && !holdsServices(next))
     return 'The cluster is stopped, and nodes that are absent are not fenced meanwhile. Start the services with "systole cluster start".';
-  // Records belong to node ids, so those have to be right first. A node that only this node's file has would be fenced if it were listed.
+  // Records belong to node ids, so fix those first. A node that only this node's file has would be fenced if it were listed.
   const listed = applyEdits(next, missingNodes(next, rosterOf(previous)?.nodes ?? nodes));
   const wanted = listed.ok ? listed.cib : next;
   const aimedAt = new Set(request.edits.flatMap((edit) => namesAimedAt(edit, previous, next)));
@@ -76,7 +75,7 @@ function isListed(cib: Element, id: string): boolean {
   return childNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node", id) !== undefined;
 }
 
-/** The names of the nvpairs that an edit addresses by themselves: by their path, or as the only content of a new set. */
+/** The nvpairs that an edit targets directly: by path, or as the only content of a new set. */
 function namesAimedAt(edit: CibEdit, previous: Element, next: Element): string[] {
   if (edit.edit === "replace-configuration") return [];
   const put = edit.edit === "put" && edit.element.children.length === 1 ? edit.element.children[0] : undefined;
@@ -85,7 +84,7 @@ function namesAimedAt(edit: CibEdit, previous: Element, next: Element): string[]
   return targets.flatMap((target) => (target?.name === "nvpair" ? (target.attributes["name"] ?? []) : []));
 }
 
-/** What a <node_state> says of membership. */
+/** The membership attributes of <node_state>. */
 const MEMBERSHIP = [...Object.keys(DOWN), "uname", INCARNATION, BOOT];
 
 /** Only a fence, a confirmation or the node itself may show that a node runs nothing. A node without <node_state> is unclean. */
@@ -104,10 +103,10 @@ function refusedStatus(config: GuardConfig, previous: Element, next: Element): s
 function mayChangeState(config: GuardConfig, id: string, previous: Element, next: Element): boolean {
   const [before, after] = [nodeState(previous, id), nodeState(next, id)];
   if (before === after) return true;
-  // `cluster start` without a node that has ended with all others.
+  // Allows `cluster start` without a node that stopped with the cluster.
   if (before === undefined)
     return emptyLifeOf(previous, id) !== undefined || isBugInjected(config, "unseen-node-taken-as-down");
-  // A member is probed again if its history goes; nobody can probe a node that is away.
+  // A member is probed again if its history is deleted; an absent node cannot be.
   const leftRunning = before.attributes["in_ccm"] === "true" ? [] : activeResources(previous, id);
   if (after === undefined) return isDown(before) && leftRunning.length === 0;
   const stillRunning = new Set(leftRunning.length === 0 ? [] : activeResources(next, id));

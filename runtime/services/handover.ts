@@ -1,4 +1,4 @@
-// The parts of a node by name, the input that each takes, and what they need of the node around them. parts.ts routes between them.
+// The components of a node by name, their inputs, and the node's interface to them (see router.ts).
 
 import type { NodeId } from "../kernel/membership/view.ts";
 import type { KernelInput, Standing } from "../kernel/messages.ts";
@@ -14,16 +14,15 @@ import type { UntimedEvent } from "./node-events.ts";
 import type { RosterInput } from "./roster/roster.ts";
 import type { WatchdogsInput } from "./watchdog/watchdogs.ts";
 
-/** What the parts need of the node around them. */
 export interface Surroundings {
   emit(effect: NodeEffect): void;
-  /** To any node; this one gets it at once. */
+  /** A message to this node is delivered at once. */
   send(to: NodeId, message: ServiceMessage): void;
   answer(to: NodeId, requestId: string, outcome: RequestOutcome): void;
   tell(event: UntimedEvent): void;
   standingChanged(standing: Standing): void;
   deviceAnswered(id: number, outcome: DeviceOutcome): void;
-  /** The kernel cannot go on. */
+  /** Terminates the node. */
   stepOut(code: string, text: string, farewell: boolean): void;
 }
 
@@ -38,10 +37,10 @@ export type Handover =
   | { readonly part: "watchdogs"; readonly input: WatchdogsInput }
   | { readonly part: "roster"; readonly input: RosterInput };
 
-/** The parts that ask the kernel for changes. */
+/** The components that request CIB changes. */
 export type Asker = "controller" | "attributes" | "arbiter" | "watchdogs" | "roster";
 
-/** In the order in which they get their ticks. */
+/** In tick order. */
 export const PARTS = [
   "kernel",
   "executor",

@@ -1,4 +1,4 @@
-// What the kernel asks about a CIB: how votes are counted with it, and whether it may be used.
+// Derives the quorum settings from a CIB, and validates new configurations, for the kernel.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { ConfigurationProblem, Standing } from "../kernel/messages.ts";
@@ -27,25 +27,22 @@ import {
   votesBetween,
 } from "./controller/voters.ts";
 
-/** The cluster property by which expected votes are a committed entry of the log; the nodes' configuration counts without it. */
+/** The cluster property that overrides the expected votes of the configuration files. */
 export const EXPECTED_VOTES = "systole-expected-votes";
 
-/** What a node's own configuration says of votes. Whether there is a fence device, and which votes are committed, is in the CIB. */
+/** The quorum settings from the node's configuration file. */
 export type VoteSettings = Omit<QuorumConfig, "fencing" | "arbiter">;
 
-/**
- * How votes are counted under this CIB: by the node's configuration, with the expected votes and the arbiter that the CIB has committed, and
- * with fencing when the CIB has a device and uses it.
- */
+/** Combines the node's settings with the CIB's voters, expected votes, arbiter and fencing. */
 export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastWritten(cib)): QuorumConfig {
   const committed = expectedVotesText(cib);
-  // What is no number was refused when it came; one that came with an old store counts as not set.
+  // A malformed value can only come from an old store, and is ignored.
   const expected = committed !== undefined && /^\d{1,5}$/.test(committed) ? { expectedVotes: Number(committed) } : {};
   const arbiter = given({ arbiter: committedArbiter(cib) });
   return { ...settings, nodes: votersUnder(cib, settings), ...expected, fencing: hasFencing(cib, moment), ...arbiter };
 }
 
-/** For people: votes are counted when a view forms, and a node that has just been added gets its vote afterwards. */
+/** Refreshes the vote count for display: it dates from view formation, and a newly added node gets its vote later. */
 export function recounted(standing: Standing, cib: Element, settings: VoteSettings): Standing {
   if (!standing.primary) return standing;
   // In a primary view, every member has the whole log.
@@ -66,10 +63,10 @@ export function recounted(standing: Standing, cib: Element, settings: VoteSettin
   return primary && expectedVotes !== standing.expectedVotes ? { ...standing, votes, expectedVotes, reason } : standing;
 }
 
-/** Whose votes are to count, by this node's configuration; `arbiter`: in which cluster one is to have a vote, if it names one. */
+/** The voters according to this node's configuration. */
 export function wantedVoters(settings: VoteSettings, arbiter?: WantedVoters["arbiter"]): WantedVoters {
   return {
-    // The list of nodes may change.
+    // A getter, because the node list may change.
     get votes() {
       return wantedVotes(settings);
     },
@@ -82,7 +79,7 @@ function wantedVotes(settings: VoteSettings): Votes {
   return new Map(settings.nodes.map(({ id, votes }) => [id, votes]));
 }
 
-/** The nodes with the votes that the CIB has committed; by the node's configuration alone where it has none. */
+/** The nodes with their committed votes, or the configured ones if the CIB has none. */
 function votersUnder(cib: Element, settings: VoteSettings): readonly QuorumNode[] {
   const committed = committedVoters(cib);
   const { nodes } = settings;
@@ -94,7 +91,7 @@ function votersUnder(cib: Element, settings: VoteSettings): readonly QuorumNode[
   return all.map((node) => ({ ...node, votes: committed.get(node.id) ?? 0 }));
 }
 
-/** Why the list of votes may not go from what it is to what a change says; undefined when it may. */
+/** Refuses a change of more than one vote. */
 function refusedVoters(next: Element, previous: Element, settings: VoteSettings): string | undefined {
   const [before, after] = [votersText(previous), votersText(next)];
   if (before === after || settings.acceptLoss) return undefined;
@@ -107,10 +104,7 @@ function refusedVoters(next: Element, previous: Element, settings: VoteSettings)
   return `${VOTERS} would go from "${before ?? formatVoters(wanted)}" to "${after ?? formatVoters(wanted)}", more than one vote at once, and two halves of a cluster that counts in two ways could both have a majority. ${how}`;
 }
 
-/**
- * Why the arbiter's vote may not go from what it is to what a change says; undefined when it may. It is one vote of the list, so it does not
- * change together with the others, nor they while it counts.
- */
+/** The arbiter's vote must not change together with the voter list, nor the list while the arbiter has a vote. */
 function refusedArbiter(next: Element, previous: Element, settings: VoteSettings): string | undefined {
   const [before, after] = [committedArbiter(previous), committedArbiter(next)];
   const sameVoters = votersText(previous) === votersText(next);
@@ -123,7 +117,6 @@ function refusedArbiter(next: Element, previous: Element, settings: VoteSettings
   return `${what}, and two halves of a cluster that counts in two ways could both have a majority. The cluster changes both by itself, after "nodes" and "quorum.arbiter" in the configuration files.`;
 }
 
-/** What is wrong with the expected votes that a CIB wants to commit. */
 function impossibleVotes(cib: Element, settings: VoteSettings): string | undefined {
   const wanted = expectedVotesText(cib);
   if (wanted === undefined) return undefined;
@@ -131,7 +124,7 @@ function impossibleVotes(cib: Element, settings: VoteSettings): string | undefin
   return refuseImpossible(quorumUnder(cib, settings));
 }
 
-/** As written: all nodes must count alike, whatever their release and their clock. */
+/** Read literally, without rules: all nodes must count alike, whatever their release and clock. */
 function expectedVotesText(cib: Element): string | undefined {
   return literalValue(
     childNamed(childNamed(cib, "configuration"), "crm_config"),
@@ -145,7 +138,7 @@ function hasFencing(cib: Element, moment: Moment): boolean {
   return watchdogUse(cib, moment) !== undefined || fenceDevicesOf(configurationAt(cib, moment)).length > 0;
 }
 
-/** Makes the check that says everything that forbids the use of `next` in place of `previous`. */
+/** Creates the validator for replacing `previous` by `next`. */
 export function createJudge(
   settings: VoteSettings,
   now?: () => Moment,

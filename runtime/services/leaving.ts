@@ -1,4 +1,4 @@
-// How a node that was asked to stop leaves: whom and what it waits for, and when it goes without a farewell.
+// Graceful shutdown: decides when a node that was asked to stop may leave, and whether it leaves cleanly.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { earliest } from "../kernel/machine.ts";
@@ -14,31 +14,27 @@ import { busyNodes, INCARNATION, isLeaving } from "./controller/status/node-stat
 import type { Parts } from "./parts.ts";
 import type { ScheduleOptions } from "./scheduler/result.ts";
 
-/** A node that leaves waits so long for what it has still to tell: the stops of its own resources, mostly. */
+/** How long a leaving node waits for its queued alerts. */
 export const LAST_ALERTS_MS = 2_000;
 
-/**
- * Nodes that are asked to stop within this time are planned for together. Otherwise services would move to a node that stops a moment later.
- */
+/** Shutdown requests within this time are planned together, so that services do not move to a node that stops a moment later. */
 export const STOPPED_TOGETHER_MS = 1000;
 
-/** Which node leaves. */
 export interface LeavingConfig extends Plantable {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   readonly schedule: Scheduler;
 }
 
-/** How a node ends. Without a farewell the others fence it before they recover anything. */
+/** How a node exits. Without `farewell`, the others fence it before they recover anything. */
 export interface Departure {
   readonly code: number;
   readonly text: string;
   readonly farewell: boolean;
-  /** What has not stopped here is killed with it. */
+  /** Kill the services that are still running. */
   readonly withServices?: boolean;
 }
 
-/** What it looks at. */
 export interface LeavingParts {
   readonly kernel: Pick<Parts["kernel"], "cib" | "standing">;
   readonly controller: Pick<Parts["controller"], "letsGo">;
@@ -47,16 +43,15 @@ export interface LeavingParts {
   readonly watchdogs: Pick<Parts["watchdogs"], "wouldStrand">;
 }
 
-/** Decides when this node may go. */
 export class Leaving {
   readonly #config: LeavingConfig;
   readonly #name: string;
   readonly #parts: LeavingParts;
   #askedSinceMs: number | undefined;
-  /** When nothing but alerts was left to be done before it leaves. */
+  /** Since when only alerts delay the exit. */
   #lastAlertsSinceMs: number | undefined;
   readonly #options: () => ScheduleOptions;
-  /** Whether something here is to be stopped, by the last CIB that this was asked of. */
+  /** Caches whether the plan for this CIB stops something here. */
   #planned: { readonly cib: Element; readonly isBusy: boolean } | undefined;
 
   constructor(config: LeavingConfig, name: string, parts: LeavingParts, options: () => ScheduleOptions) {
@@ -66,20 +61,20 @@ export class Leaving {
     this.#options = options;
   }
 
-  /** The node was asked to stop; false when it was asked before. */
+  /** Returns false if a shutdown was already requested. */
   begin(nowMs: number): boolean {
     if (this.#askedSinceMs !== undefined) return false;
     this.#askedSinceMs = nowMs;
     return true;
   }
 
-  /** It ends with all others (`systole cluster stop`), and nobody has asked it by itself. */
+  /** True if `systole cluster stop` requires this node to shut down, and it has not begun. */
   get isDue(): boolean {
     const { self, incarnation } = this.#config;
     return this.#askedSinceMs === undefined && endsWithAll(this.#parts.kernel.cib, self, incarnation);
   }
 
-  /** The coordinator clears the request of a node that it has lost. When the node is back, it has to ask again. */
+  /** The coordinator clears the shutdown request of a node that it has lost, so a node that returns must repeat it. */
   get isForgotten(): boolean {
     if (this.#askedSinceMs === undefined) return false;
     const { kernel } = this.#parts;
@@ -94,9 +89,8 @@ export class Leaving {
   }
 
   /**
-   * The coordinator lets a node go by what it writes into its <node_state>, once it has had everything there looked for. Nobody else can
-   * vouch for the node: of what an earlier life of it left running it does not know itself. Without that it goes without a farewell: at
-   * once where nobody counts on it, because no other shares its view, all others there end as well, or none has taken it in.
+   * Only the coordinator can release a node, through its <node_state> and after probing it: the node cannot know what an earlier incarnation left running.
+   * Without a release it exits uncleanly, and at once if no other node depends on it.
    */
   decide(nowMs: number): Departure | undefined {
     const { kernel, executor, watchdogs } = this.#parts;
@@ -123,10 +117,7 @@ export class Leaving {
     return (this.#escalationMs() ?? Number.POSITIVE_INFINITY) > nowMs ? undefined : this.#givenUp(active);
   }
 
-  /**
-   * In maintenance nothing is stopped. When the coordinator lets the node go all the same, what runs there stays, if the status names it: that is
-   * how the others know.
-   */
+  /** In maintenance, services may keep running, provided that the status lists them for the others. */
   #runsOnlyWhatStays(active: readonly string[]): boolean {
     const { kernel, controller, executor } = this.#parts;
     if (active.length === 0) return true;
@@ -137,7 +128,7 @@ export class Leaving {
     return active.every((resource) => known.has(resource)) && !this.#hasToStop(kernel.cib, id);
   }
 
-  /** The maintenance may have ended since the coordinator let the node go: then it wants everything stopped first, and will say so. */
+  /** Maintenance may have ended since the release; then the coordinator will stop the services first. */
   #hasToStop(cib: Element, id: string): boolean {
     if (this.#planned?.cib !== cib) {
       this.#planned = { cib, isBusy: busyNodes(this.#config.schedule(cib, this.#options()).graph).has(id) };
@@ -162,7 +153,7 @@ export class Leaving {
     );
   }
 
-  /** Until when it waits for its last alerts; undefined while, or once, it does not. */
+  /** The end of the wait for alerts, while it lasts. */
   #lastAlertsMs(nowMs: number): number | undefined {
     const untilMs = this.#lastAlertsSinceMs === undefined ? undefined : this.#lastAlertsSinceMs + LAST_ALERTS_MS;
     return untilMs !== undefined && untilMs > nowMs ? untilMs : undefined;

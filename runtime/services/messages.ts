@@ -1,5 +1,4 @@
-// What the services of the nodes say to one another over the reliable channel, and what surrounds the whole node machine
-// (kernel and services) on its node: runtime/services/node.ts.
+// Wire messages between the services, and the inputs and effects of the node state machine (node.ts).
 
 import type { Element } from "../kernel/cib/element.ts";
 import type { Tick } from "../kernel/machine.ts";
@@ -19,7 +18,6 @@ import type { DevicesInUse, FencerMessage } from "./fencer/terms.ts";
 import type { RosterHostEffect, RosterHostInput, RosterMessage, RosterRequest } from "./roster/contract.ts";
 import type { Schedule } from "./scheduler/result.ts";
 
-/** An operation that the coordinator wants run on a node. */
 export interface Operation {
   /** Pacemaker's transition key: `ACTION:TRANSITION:TARGET_RC:UUID`; also the operation's identity. */
   readonly transitionKey: string;
@@ -30,21 +28,21 @@ export interface Operation {
   readonly action: string;
   readonly intervalMs: number;
   readonly timeoutMs: number;
-  /** Wait this long before the first run of a recurring operation (start-delay, interval-origin). */
+  /** Delay before the first run of a recurring operation (start-delay, interval-origin). */
   readonly startDelayMs: number;
   readonly parameters: Readonly<Record<string, string>>;
   readonly meta: Readonly<Record<string, string>>;
 }
 
-/** Pacemaker's op-status values that are used here. `cancelled`: not begun, because the node is in no primary view any more; leaves no trace. */
+/** A subset of Pacemaker's op-status. `cancelled` operations never started and leave no history. */
 export type OperationStatus = "done" | "cancelled" | "timeout" | "error" | "not-installed";
 
-/** How an operation ended; for a recurring one, each time its result changes. */
+/** A recurring operation reports one whenever its result changes. */
 export interface OperationResult {
   readonly operation: Operation;
   readonly node: NodeId;
   readonly incarnation: Incarnation;
-  /** Counts the calls of this node's life. */
+  /** Counts the results of this incarnation. */
   readonly callId: number;
   /** OCF exit code: 0 ok, 7 not running, 8 running promoted, 9 failed promoted, 1 to 6 errors. */
   readonly rc: number;
@@ -55,7 +53,6 @@ export interface OperationResult {
   readonly queueTimeMs: number;
 }
 
-/** Service to service. */
 export type ServiceMessage =
   | { readonly type: "operation"; readonly operation: Operation }
   | {
@@ -65,26 +62,23 @@ export type ServiceMessage =
       readonly operationKey: string;
     }
   | { readonly type: "operation-result"; readonly result: OperationResult }
-  /** The coordinator has written these results to the CIB: they need not be reported again. */
+  /** Acknowledges a committed result, which need not be resent. */
   | { readonly type: "operation-noted"; readonly callId: number }
-  /**
-   * What a node is doing, or is to do, of what any coordinator has asked for; to the coordinator when a view was established (that of
-   * this number), after the results that are reported again. What the coordinator waits for and is not among it never arrived.
-   */
+  /** Sent to the coordinator of a new view, after the resent results. A dispatched operation that is not listed never arrived. */
   | {
       readonly type: "operations-under-way";
       readonly viewNumber: number;
-      /** Those that have no result yet; of a recurring one the first counts. */
+      /** Those without a result. For a recurring one, only the first result counts. */
       readonly operations: readonly Operation[];
     }
-  /** Forget what is known of a resource here (cleanup), so that it is probed afresh. */
+  /** Clears a resource's history (cleanup), so that it is probed again. */
   | { readonly type: "history-clear"; readonly resource: string }
-  /** A device call performed on another node than the coordinator. */
+  /** A device call delegated by the coordinator. */
   | { readonly type: "device-call"; readonly call: DeviceCall }
   | { readonly type: "device-outcome"; readonly id: number; readonly outcome: DeviceOutcome }
-  /** To a life that counted as off, on the word of these devices: it is to obey fence-reaction. Only to members of level 2. */
+  /** Tells an incarnation that was reported off to obey fence-reaction. Only sent to members of level 2. */
   | { readonly type: "fence-survived"; readonly incarnation: Incarnation; readonly device: string }
-  /** To a life whose watchdog is to reset its machine, because that is how it is fenced. */
+  /** Tells an incarnation to let its watchdog reset the machine. */
   | { readonly type: "reset"; readonly incarnation: Incarnation }
   | FencerMessage
   | RosterMessage
@@ -98,7 +92,7 @@ export type ServiceMessage =
   | { readonly type: "request"; readonly request: CoordinatorRequest }
   | { readonly type: "request-answer"; readonly requestId: string; readonly outcome: RequestOutcome };
 
-/** What a person or a program asks of the services, beyond a change of the CIB. Forwarded to the coordinator. */
+/** A client request other than a CIB change. Forwarded to the coordinator. */
 export type ServiceRequest =
   | {
       readonly id: string;
@@ -107,9 +101,9 @@ export type ServiceRequest =
       readonly action: "off" | "on" | "reboot";
       readonly who: string;
     }
-  /** A person has seen to it that the node is off: counts like a fence. Refused for a member of the view. */
+  /** An operator confirms that the node is off, which counts as a fence. Refused for a member. */
   | { readonly id: string; readonly request: "fence-confirm"; readonly node: string; readonly who: string }
-  /** Forgets failures and history, so that the resource is probed again; everywhere, or on one node. */
+  /** Clears failures and history, on one node or all, so that the resource is probed again. */
   | {
       readonly id: string;
       readonly request: "cleanup";
@@ -155,20 +149,20 @@ export interface RecordReplacement {
   readonly value: string;
 }
 
-/** An agent on this node wants its next recurring monitor after this time at the latest. */
+/** An agent on this node requests its next recurring monitor within this time. */
 export interface Recheck {
   readonly type: "recheck";
   readonly resource: string;
   readonly afterMs: number;
 }
 
-/** Something that happened, for the log, `status` and the live view. */
+/** An event for the log, `status` and the live view. */
 export interface ClusterEvent {
   readonly epochMs: number;
   /** view, standing, transition, operation, fence, change, disk, plugin, denied, alert, note. */
   readonly kind: string;
   readonly code: string;
-  /** One sentence: what happened, to what, because of what. */
+  /** One sentence: what happened, to what, and why. */
   readonly text: string;
   readonly severity: "info" | "warning" | "error";
   readonly node?: string;
@@ -176,16 +170,15 @@ export interface ClusterEvent {
   readonly durationMs?: number;
 }
 
-/** Everything that goes between the main threads of two nodes. */
 export type Message = KernelMessage | ServiceMessage;
 
-/** What the coordinator needs of the scheduler's answer. */
+/** The part of the scheduler's result that the controller needs. */
 export interface Plan extends Pick<Schedule, "graph" | "problems"> {
-  /** How long it took, where that is measured: plans are not to take all the time there is. */
+  /** The computation time, if measured, for rate limiting. */
   readonly tookMs?: number;
 }
 
-/** Another thread is to make a plan. */
+/** A request to the scheduler thread. */
 export interface PlanWish {
   readonly type: "plan";
   readonly id: number;
@@ -193,7 +186,7 @@ export interface PlanWish {
   readonly nowEpochSeconds: number;
 }
 
-/** Its answer. Without a plan: it could not. */
+/** Its response; without a plan if it failed. */
 export interface Planned {
   readonly type: "planned";
   readonly id: number;
@@ -213,24 +206,24 @@ export type NodeInput =
   | RecordReplacement
   | Recheck
   | PluginOutcome
-  /** The answer to `watch`: that life is silent; or, instead or later, it lives. */
+  /** The response to `watch`: the incarnation is silent or alive. */
   | { readonly type: "watched"; readonly node: NodeId; readonly incarnation: Incarnation; readonly heard: boolean }
   | WatchdogReport
   | RosterHostInput
   | { readonly type: "wall-clock"; readonly epochMs: number }
-  /** An agent on this node sets (or, null, takes back) an attribute of this node: the promotion score `master-RESOURCE`. */
+  /** A local agent sets an attribute of this node, such as its promotion score; null removes it. */
   | {
       readonly type: "attribute";
       readonly name: string;
       readonly value: string | null;
       readonly dampeningMs?: number;
     }
-  /** The operator accepts that acknowledged changes may be missing (START_OVERRIDE_COMMAND). */
+  /** The operator accepts data loss (START_OVERRIDE_COMMAND). */
   | { readonly type: "start-override" }
-  /** Stop this node gracefully: move everything away, leave the view, exit. */
+  /** Graceful shutdown: move the resources away, leave the view, exit. */
   | { readonly type: "shutdown" };
 
-/** The coordinator has made a plan that stops something: whoever wants to know why can ask the scheduler, with the same CIB. */
+/** A plan has begun to stop something. The scheduler can explain it from the same CIB. */
 export interface DisturbingPlan {
   readonly type: "disturbing-plan";
   readonly cib: Element;
@@ -241,9 +234,9 @@ export type NodeEffect =
   | { readonly type: "send"; readonly to: NodeId; readonly message: Message }
   | { readonly type: "persist"; readonly id: number; readonly records: readonly StoreRecord[] }
   | { readonly type: "chain"; readonly chain: ChainPosition }
-  /** Tell the pulse to form a view without this member. */
+  /** Tells the network thread to evict this member. */
   | { readonly type: "shun"; readonly node: NodeId }
-  /** Ask the pulse whether this life of the node is still heard. */
+  /** Asks the network thread whether this incarnation is alive. */
   | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }
   | PluginCall
   | PluginAbort
@@ -253,24 +246,24 @@ export type NodeEffect =
   | RosterHostEffect
   | { readonly type: "change-answer"; readonly requestId: string; readonly outcome: ChangeOutcome }
   | { readonly type: "request-answer"; readonly requestId: string; readonly outcome: RequestOutcome }
-  /** For everyone who looks on: API clients, the live view. */
+  /** For API clients and the live view. */
   | { readonly type: "cib"; readonly cib: Element }
   | { readonly type: "standing"; readonly standing: Standing }
   | { readonly type: "event"; readonly event: ClusterEvent }
-  /** For the metrics. The same result may come again. */
+  /** For the metrics. The same result may be repeated. */
   | { readonly type: "operation-result"; readonly result: OperationResult }
   | PlanWish
   | DisturbingPlan
-  /** Reboot the machine at once: the others count it as off. */
+  /** Reboots the machine at once, because the others count it as off. */
   | { readonly type: "panic"; readonly text: string }
-  /** Tell the pulse to leave; then exit. */
+  /** Tells the network thread to leave the view; `exit` follows. */
   | { readonly type: "leave" }
   | {
       readonly type: "exit";
       readonly code: number;
       readonly text: string;
-      /** Everything that the node has started is killed with it. */
+      /** Kills everything that the node has started. */
       readonly withServices?: boolean;
-      /** The pulse goes on for so long, to deliver what was sent last. */
+      /** Keeps the network thread running this long, to deliver the last messages. */
       readonly lingerMs?: number;
     };

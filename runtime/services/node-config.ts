@@ -1,4 +1,4 @@
-// What a node and its parts are made from.
+// Configuration of the node state machine.
 
 import type { Element } from "../kernel/cib/element.ts";
 import type { KernelConfig } from "../kernel/kernel.ts";
@@ -7,37 +7,31 @@ import type { Plantable } from "../kernel/planted-fault.ts";
 import type { ZoneOffset } from "../model/values/iso8601.ts";
 import type { Scheduler, WantedVoters } from "./controller/effects.ts";
 
-/** How a node is set up. */
 export interface NodeMachineConfig extends Plantable {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
-  /** All configured nodes, this one among them. Who changes this list does it in place, between two steps. */
+  /** All configured nodes, including this one. Updated in place, between steps. */
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
   readonly kernel: Omit<KernelConfig, "self" | "mergeNodeState">;
-  /** The scheduler (runtime/services/scheduler/schedule.ts). */
   readonly schedule: Scheduler;
-  /** Whether plans of this CIB are asked for by the effect `plan` instead. Absent: never. */
+  /** Selects the CIBs that are planned in the background, by the effect `plan`. Default: none. */
   readonly plansAside?: (cib: Element) => boolean;
   readonly voters?: WantedVoters;
   readonly md5Hex: (text: string) => string;
   /** The cluster's name, for alerts. */
   readonly cluster?: string;
-  /** A number from 0 up to 1, for random fencing delays. */
+  /** In [0, 1), for fencing delays. */
   readonly random: () => number;
-  /** After which a silent node counts as lost. */
   readonly detectionTimeoutMs: number;
-  /** Identifies this life of the node in transition keys: a UUID, 36 characters. */
+  /** A UUID that identifies this incarnation in transition keys. */
   readonly runId: string;
-  /**
-   * MACHINE.BOOT: names the machine and this boot of it. A later life on the same machine with another boot proves that nothing of the earlier one runs any
-   * more. Absent: not known.
-   */
+  /** MACHINE.BOOT, if known. Another boot of the same machine proves that nothing of an earlier incarnation still runs. */
   readonly boot?: string | undefined;
-  /** The release that this node runs, for the others' status. */
+  /** This node's release, for the status. */
   readonly version?: string | undefined;
-  /** Wall clock at the start, epoch milliseconds; afterwards the input `wall-clock` keeps it right. */
+  /** The wall clock at the start; updated by the input `wall-clock`. */
   readonly epochMs: number;
   readonly timeZoneOffsetMinutes?: ZoneOffset;
-  /** Whether recurring monitors that are due at nearly the same time start together. */
+  /** Enables timer coalescing for recurring monitors. */
   readonly gatherMonitors?: boolean;
 }

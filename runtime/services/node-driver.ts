@@ -1,43 +1,41 @@
-// The node machine in time: its driver, the clock that it lives in, and what happens after its thread could not run for a while.
-// Then others may have given this node up, so nothing is decided before the pulse has said how things stand.
+// Drives the node state machine on the main thread. After a pause the node may have been evicted, so it is held until the network thread has confirmed the
+// view.
 
 import { Driver, type Timers } from "../kernel/driver.ts";
 import type { Machine } from "../kernel/machine.ts";
 import type { RunClock } from "../kernel/run-clock.ts";
 import type { NodeEffect, NodeInput } from "./messages.ts";
 
-/** So many turns fit into the time after which the pulse takes the main thread for hung. */
+/** Turns per `mainSilenceMs`. */
 const TURNS_IN_SILENCE = 6;
 
 const LONGEST_TURN_MS = 500;
 
-/** The machine is told the wall clock again when it has moved by this against its own. */
+/** A larger drift of the wall clock is reported to the machine. */
 const WALL_CLOCK_STEP_MS = 20;
 
-/** Inputs in which the pulse says how things stand; their order among one another always stays. */
+/** Inputs from the network thread. After a pause they go first, in their original order. */
 const SAID_BY_PULSE: ReadonlySet<NodeInput["type"]> = new Set<NodeInput["type"]>(["view", "message", "watched"]);
 
-/** What a node is driven with. */
 export interface NodeDriverOptions {
   readonly machine: Machine<NodeInput, NodeEffect>;
   readonly perform: (effect: NodeEffect) => void;
-  /** Something threw. The node has stopped. */
+  /** Called after an exception has stopped the node. */
   readonly onBug: (error: unknown) => void;
   /** Real time. */
   readonly timers: Timers;
-  /** Time in which this thread could run. All deadlines of the machine are kept in it. */
+  /** Stops during pauses of this thread. All deadlines of the machine use it. */
   readonly clock: RunClock;
-  /** After so long without a word the pulse takes this thread for hung. */
+  /** After this silence, the network thread considers this thread hung. */
   readonly mainSilenceMs: number;
-  /** Asks the pulse whether the view still holds. Its answer comes to `confirmed`. */
+  /** Asks the network thread to confirm the view; the response goes to `confirmed`. */
   readonly confirm: (id: number) => void;
-  /** This thread did not run for so long; the node is held back from now on. */
+  /** Called after a pause, when the node is held. */
   readonly onGap: (gapMs: number) => void;
 }
 
-/** Drives a node. */
 export class NodeDriver {
-  /** `turn` is to be called as often as this. */
+  /** How often `turn` must be called. */
   readonly turnIntervalMs: number;
   readonly #options: NodeDriverOptions;
   readonly #driver: Driver<NodeInput, NodeEffect>;
@@ -64,12 +62,11 @@ export class NodeDriver {
     });
   }
 
-  /** Since when the node is held back after a gap, in real time; undefined when it is not. */
+  /** In real time; undefined unless the node is held after a pause. */
   get heldSinceMs(): number | undefined {
     return this.#heldSinceMs;
   }
 
-  /** The first step. */
   start(): void {
     this.#driver.wake();
   }
@@ -78,12 +75,12 @@ export class NodeDriver {
     this.#driver.input(input);
   }
 
-  /** The thread runs, and will again within this time if it can. While the node is held back no time passes for it. */
+  /** Announces the next turn. No time passes for a held node. */
   expectTurn(withinMs: number): void {
     if (this.#heldSinceMs === undefined) this.#options.clock.turn(withinMs);
   }
 
-  /** Regularly, and first thing after a pause. */
+  /** Call regularly, and first after a pause. */
   turn(epochMs: number): void {
     const wallAheadMs = epochMs - this.#options.clock.nowMs();
     if (Math.abs(wallAheadMs - this.#wallAheadMs) > WALL_CLOCK_STEP_MS) {
@@ -92,7 +89,7 @@ export class NodeDriver {
     } else this.#driver.wake();
   }
 
-  /** The pulse has answered: what it said before is how things stand. Only the last question counts. */
+  /** Releases the node if this answers the latest request. */
   confirmed(id: number): void {
     if (this.#heldSinceMs === undefined || id !== this.#question) return;
     this.#heldSinceMs = undefined;
@@ -100,7 +97,7 @@ export class NodeDriver {
     this.#driver.release();
   }
 
-  /** Steps no more. May be called twice. */
+  /** Idempotent. */
   stop(): void {
     this.#driver.stop();
   }

@@ -1,4 +1,4 @@
-// What happens to a node and its view, in sentences for the log and for those who look on.
+// Builds the events for view, quorum and fencing changes.
 
 import type { View } from "../kernel/membership/view.ts";
 import type { Standing } from "../kernel/messages.ts";
@@ -7,12 +7,11 @@ import { hasRunningMember } from "../kernel/quorum/effective.ts";
 import type { ClusterEvent } from "./messages.ts";
 import type { Cause } from "./transition.ts";
 
-/** An event before the time is put on it. */
 export type UntimedEvent = Omit<ClusterEvent, "epochMs">;
 
 type NameOf = (id: number) => string;
 
-/** A new view: who went, how, and after how long that was noticed, an event each; then who is in it. */
+/** One event per departed node, then one with the new members. */
 export function viewEvents(
   view: View,
   before: View | undefined,
@@ -39,7 +38,6 @@ export function viewEvents(
   return [...departed, { kind: "view", code: "view", text: `members are ${here}`, severity }];
 }
 
-/** Who coordinates, and whether this view may act. */
 export function standingEvent(
   standing: Standing,
   self: number,
@@ -47,7 +45,7 @@ export function standingEvent(
   nameOf: NameOf,
 ): UntimedEvent {
   const role = standing.coordinator === self ? "this node" : nameOf(standing.coordinator);
-  // Every node starts alone, also one that was removed from the cluster: too early for advice on how to go on without the others.
+  // Every node starts alone, even a removed one, so it is too early for recovery advice.
   const { view } = standing;
   const absent = nodes.filter(({ id }) => !view.members.some((member) => member.id === id)).map(({ id }) => nameOf(id));
   const isStarting = !standing.primary && !hasRunningMember(view) && absent.length > 0;
@@ -61,7 +59,6 @@ export function standingEvent(
   };
 }
 
-/** A fence begins. */
 export function fenceEvent(target: string, action: string, why: string): UntimedEvent {
   if (action === "on") {
     const text = `${target} is being switched on, or let in to its storage, because ${why}`;
@@ -71,7 +68,6 @@ export function fenceEvent(target: string, action: string, why: string): Untimed
   return { kind: "fence", code: "fence-begins", text, severity: "warning", node: target };
 }
 
-/** Another node has said why it ends. */
 export function failingEvent(node: string, { text: why }: Cause): UntimedEvent {
   const text = `${node} has ended without stopping its services, because ${why}`;
   return { kind: "view", code: "node-failing", text, severity: "error", node };

@@ -1,4 +1,4 @@
-// Requests of people and programs: forwarded to the coordinator, handed to the part that serves them there, and answered exactly once.
+// Forwards client requests to the coordinator, dispatches them there, and answers each exactly once.
 
 import type { NodeId } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";
@@ -9,7 +9,6 @@ import type { CoordinatorRequest, RequestOutcome } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import type { Parts } from "./parts.ts";
 
-/** Requests of one node that wait for an answer of the coordinator. */
 export const MAX_ASKED_REQUESTS = 1024;
 
 type RequestParts = Pick<Parts, "kernel" | "attributes" | "hand">;
@@ -18,7 +17,7 @@ export class NodeRequests {
   readonly #config: Pick<NodeMachineConfig, "self" | "nodes">;
   readonly #parts: RequestParts;
   readonly #around: Pick<Surroundings, "emit" | "send">;
-  /** Requests made here that the coordinator, perhaps this node, has not answered. */
+  /** Local requests that the coordinator has not answered. */
   readonly #asked = new Set<string>();
   #lastCoordinator: NodeId | undefined;
 
@@ -32,7 +31,6 @@ export class NodeRequests {
     this.#around = around;
   }
 
-  /** A request that is made on this node. */
   ask(request: CoordinatorRequest): void {
     const { standing } = this.#parts.kernel;
     const refuse = (code: string, reason: string) =>
@@ -53,7 +51,7 @@ export class NodeRequests {
     }
   }
 
-  /** A request that has reached the coordinator. */
+  /** Handles a request on the coordinator. */
   coordinate(from: NodeId, request: CoordinatorRequest): void {
     if (request.request === "roster") {
       this.#parts.hand({ part: "roster", input: { type: "request", from, request } });
@@ -97,7 +95,7 @@ export class NodeRequests {
     else if (this.#asked.delete(requestId)) this.#around.emit({ type: "request-answer", requestId, outcome });
   }
 
-  /** Another coordinator knows nothing of what was asked of the one before. */
+  /** A new coordinator does not know the pending requests, so they fail. */
   coordinatorIs(coordinator: NodeId): void {
     if (this.#lastCoordinator !== undefined && this.#lastCoordinator !== coordinator) {
       const reason =

@@ -1,8 +1,6 @@
-// The node as one machine: the kernel, and the services above it (controller, executor, fencer, attributes).
+// The node state machine: the kernel and all services. Dispatches external inputs and messages, and handles shutdown.
 //
-// What one part asks of another is handed over inside the same step (see parts.ts), so between a fence outcome or the result of an
-// operation and the next request there is no timer, no tick and no way through the host. Here is what concerns the node as a whole:
-// what comes in from outside, what nodes and people ask, and how a node leaves.
+// Components exchange inputs within one step (router.ts), so no timer or host round trip lies between a result and the next request.
 
 import { readable } from "../kernel/cib/content.ts";
 import type { Element } from "../kernel/cib/element.ts";
@@ -31,47 +29,44 @@ import { SharedRecords } from "./shared-records.ts";
 import { Survivor } from "./survivor.ts";
 import { askedOfWatchdogs } from "./watchdog/watchdogs.ts";
 
-/** The process ends with this when its configuration is wrong (EXIT.config of the host, after sysexits.h). */
+/** EX_CONFIG of sysexits.h. */
 const CONFIG_EXIT = 78;
 
-/** In which the last message of a failing node is sent, and repeated if it was lost. Its fence comes so much later. */
+/** Time to deliver a failing node's last message. It delays the fence by as much. */
 const LINGER_MS = 250;
 
-/** Something that is under way, for `status`: hung calls have names. */
+/** An operation in progress, for `status`. */
 export interface OperationInFlight {
-  /** In words: "start of web on n2". */
+  /** "start of web on n2" */
   readonly what: string;
   readonly sinceMs: number;
 }
 
-/** A node. */
 export interface NodeMachine extends Machine<NodeInput, NodeEffect> {
   /** The committed CIB. */
   readonly cib: Element;
   readonly standing: Standing | undefined;
-  /** What this node has on its disk: the configuration, its history, where its log ends. */
+  /** A snapshot of the persisted log. */
   readonly stored: LogSnapshot;
-  /** For the pulse at the start; later by the effect `chain`. */
+  /** Initial value for the network thread; updates come as the effect `chain`. */
   readonly chain: ChainPosition;
-  /** The plan that the coordinator is carrying out; undefined on other nodes and while idle. */
+  /** Undefined unless this node is the coordinator and has a transition in progress. */
   readonly transition: TransitionStatus | undefined;
-  /** What this node is doing itself, and what it waits for as the coordinator; oldest first. */
+  /** Local operations, and those that it awaits as coordinator; oldest first. */
   readonly inFlight: readonly OperationInFlight[];
-  /** So many operations are under way that nobody waits for a single one. */
+  /** So many operations are pending that the latency of a single one does not matter. */
   readonly isCrowded: boolean;
-  /** Recipients of alerts that cannot be told from here, in sentences. */
+  /** Messages about failing alert recipients. */
   readonly alertProblems: readonly string[];
-  /** In sentences: fence devices that are not believed any more (on the coordinator), nodes that have to reboot, what this node's watchdog lacks. */
+  /** Messages about distrusted devices, nodes that must reboot, and this node's watchdog. */
   readonly fencingProblems: readonly string[];
-  /** What was fenced from here, oldest first. */
+  /** Oldest first. */
   readonly fencingHistory: readonly FenceRecord[];
-  /** As this node sees it; undefined where there is none. */
   readonly arbiter: ArbiterStatus | undefined;
-  /** An attribute of this node that is on its way into the CIB (null: removed); undefined when it is not. */
+  /** This node's uncommitted attribute value: null if removed, undefined if nothing is pending. */
   pendingAttribute(name: string): string | null | undefined;
 }
 
-/** Makes a node from its configuration and what the store knows. */
 export function createNode(config: NodeMachineConfig, initial: KernelInitial): NodeMachine {
   return new ClusterNode(config, initial);
 }
@@ -109,7 +104,7 @@ class ClusterNode implements NodeMachine {
         }
         this.#tell({ kind: "disk", code, text, severity: "error" });
         const lingerMs = this.#announceFailure(code) ? LINGER_MS : undefined;
-        // Without a farewell: what runs here still runs, and only a fence can tell the others that it does not.
+        // No clean leave: the services still run, so the others must fence this node.
         this.#stop({ code: 1, text, farewell: false }, lingerMs);
       },
     });
@@ -220,7 +215,7 @@ class ClusterNode implements NodeMachine {
     return this.#effects;
   }
 
-  // --- inputs ---------------------------------------------------------------------------------------------------------------
+  // --- inputs ---
 
   #take(input: NodeInput): void {
     switch (input.type) {
@@ -268,7 +263,7 @@ class ClusterNode implements NodeMachine {
         break;
       case "roster":
         this.#parts.hand({ part: "roster", input });
-        // The list of nodes may have changed.
+        // The node list may have changed.
         this.#parts.hand({ part: "controller", input: { type: "tick" } });
         break;
       case "wall-clock":
@@ -301,7 +296,7 @@ class ClusterNode implements NodeMachine {
   }
 
   #setOwnAttribute(name: string, value: string | null, dampeningMs: number): void {
-    // What a program says is written down as well as it can be.
+    // Agent output is sanitized rather than refused.
     const said = value === null ? null : readable(value);
     this.#parts.hand({ part: "attributes", input: { type: "own", name: readable(name), value: said, dampeningMs } });
   }
@@ -314,7 +309,6 @@ class ClusterNode implements NodeMachine {
     });
   }
 
-  /** To whoever has asked. */
   #pluginOutcome(input: PluginOutcome): void {
     switch (input.kind) {
       case "resource-agent":
@@ -339,7 +333,7 @@ class ClusterNode implements NodeMachine {
   }
 
   #message(from: NodeId, incarnation: Incarnation, message: Message): void {
-    // The kernel's messages name their view; the services' do not.
+    // Only kernel messages have a view.
     if ("view" in message) this.#parts.hand({ part: "kernel", input: { type: "message", from, message } });
     else this.#serviceMessage(from, incarnation, message);
   }
@@ -352,7 +346,7 @@ class ClusterNode implements NodeMachine {
       case "operation-cancel":
       case "operation-noted":
       case "history-clear":
-        // An order of a node that is no longer the coordinator is out of date.
+        // Orders from a former coordinator are stale.
         if (fromCoordinator && !this.#survivor.isEnding) this.#parts.hand({ part: "executor", input: message });
         break;
       case "operation-result":
@@ -420,7 +414,7 @@ class ClusterNode implements NodeMachine {
     this.#requests.coordinatorIs(standing.coordinator);
   }
 
-  // --- ending ----------------------------------------------------------------------------------------------------------------
+  // --- shutdown ---
 
   #shutDown(): void {
     if (!this.#leaving.begin(this.#nowMs)) return;
@@ -436,7 +430,7 @@ class ClusterNode implements NodeMachine {
     this.#parts.hand({ part: "attributes", input: { type: "own", name: "shutdown", value, dampeningMs } });
   }
 
-  /** Without it the others only know that this node fell silent. False if no member would understand. */
+  /** Sends the cause of this node's failure to the others. Returns false if no member would understand it. */
   #announceFailure(code: string): boolean {
     const members = this.#previousView?.members ?? [];
     const others = members.filter(({ id, featureLevel }) => id !== this.#config.self && featureLevel >= FENCING_LEVEL);
@@ -448,7 +442,7 @@ class ClusterNode implements NodeMachine {
     if (this.#isStopped) return;
     const departure = this.#survivor.isEnding ? this.#survivor.decide(this.#nowMs) : this.#leaving.decide(this.#nowMs);
     if (departure === undefined) return;
-    // What goes on running here nothing will end: that must be known before.
+    // If services keep running, the watchdog promise must be withdrawn first.
     if (departure.farewell && this.#parts.retreats()) this.#parts.settle(this.#nowMs);
     else this.#stop(departure);
   }
@@ -461,7 +455,7 @@ class ClusterNode implements NodeMachine {
     this.#parts.drop();
   }
 
-  /** Nothing follows the exit. */
+  /** No effect follows the exit. */
   #emit(effect: NodeEffect): void {
     if (this.#isStopped) return;
     if (effect.type === "change-answer" && this.#records.answered(effect.requestId, effect.outcome)) return;

@@ -1,4 +1,4 @@
-// What a notification says, from the cluster's lists of names (padded text under Pacemaker's names) to lists of instances.
+// Parses Pacemaker's notify_* meta attributes into the SDK's notification.
 
 import type { CloneInstance, Notification } from "../../sdk/mod.ts";
 import { baseId } from "../model/cib/resources.ts";
@@ -9,10 +9,10 @@ function words(text = ""): string[] {
   return text.split(" ").filter((word) => word !== "");
 }
 
-/** Names and nodes stand in two lists of the same order. */
+/** Resources and nodes are parallel lists. */
 function instancesIn({ meta, resource }: AgentCall, kind: string): CloneInstance[] {
   const nodes = words(meta[`notify_${kind}_uname`]);
-  // Only where instances differ do they have a number of their own; elsewhere it changes from plan to plan.
+  // Only unique clones have stable instance numbers.
   const isUnique = resource.id !== baseId(resource.id);
   const found = words(meta[`notify_${kind}_resource`]).flatMap((instance, index) => {
     const node = nodes[index];
@@ -21,7 +21,7 @@ function instancesIn({ meta, resource }: AgentCall, kind: string): CloneInstance
   return found.sort((a, b) => compareText(a.node, b.node) || compareText(a.instance, b.instance));
 }
 
-/** The notification that a call is; undefined if it is none. */
+/** Undefined if the call is not a notification. */
 export function notificationOf(call: AgentCall): Notification | undefined {
   const { notify_type: type, notify_operation: operation } = call.meta;
   if (type !== "pre" && type !== "post") return undefined;

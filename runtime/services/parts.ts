@@ -1,7 +1,4 @@
-// The parts of a node (kernel, controller, executor, fencer, attributes, alerts) and what they hand to one another within one step.
-//
-// An effect of one part that is an input of another goes into one queue, first come, first served, until nobody has anything for
-// anybody. What goes out of the node, or needs the node as a whole, is left to its surroundings.
+// Routes effects and inputs between the components of a node within one step, through one FIFO queue, until it is empty.
 
 import { assert } from "../kernel/assert.ts";
 import type { Element } from "../kernel/cib/element.ts";
@@ -27,10 +24,10 @@ import type { WatchdogsEffect } from "./watchdog/watchdogs.ts";
 
 export type { Surroundings } from "./handover.ts";
 
-/** Hand-overs between the parts in one step; more would be two parts talking to one another without end. */
+/** Loop guard. */
 export const MAX_HANDOVERS_PER_STEP = 1_000_000;
 
-/** Members of this level end when they learn that they have survived their fence; others stay, and are looked at like newcomers. */
+/** Members of this level terminate when told that they survived their fence; older ones stay and are probed again. */
 const LEVEL_OF_SURVIVORS = 2;
 
 export class Parts extends Components {
@@ -40,7 +37,7 @@ export class Parts extends Components {
   /** An incarnation that leaves services running withdraws its watchdog promise or is reset. So if the promise still stands, it left nothing. */
   readonly #startedEmpty: boolean;
   #nowMs = 0;
-  /** Lives that were read as off and live, and do not know it yet. */
+  /** Incarnations that were read as off but are alive, and have not been told yet. */
   readonly #survivors = new Map<NodeId, { readonly incarnation: Incarnation; readonly device: string }>();
 
   constructor(config: NodeMachineConfig, initial: KernelInitial, around: Surroundings) {
@@ -52,7 +49,7 @@ export class Parts extends Components {
     }
   }
 
-  /** Gives a tick to those whose time has come. */
+  /** Ticks the components whose deadline is due. */
   tick(nowMs: number): void {
     for (const part of PARTS) {
       const deadlineMs = this[part].deadlineMs();
@@ -64,7 +61,7 @@ export class Parts extends Components {
     this.#handovers.push(handover);
   }
 
-  /** Hands over until nobody has anything for anybody. */
+  /** Delivers until the queue is empty. */
   settle(nowMs: number): void {
     this.#nowMs = nowMs;
     if (nowMs >= (this.rules.deadlineMs() ?? Number.POSITIVE_INFINITY)) this.#checkRules();
@@ -88,7 +85,6 @@ export class Parts extends Components {
     this.hand({ part: "watchdogs", input: { type: "quiet", isQuiet } });
   }
 
-  /** Nothing more is handed over. */
   drop(): void {
     this.#handovers = [];
   }
@@ -135,7 +131,7 @@ export class Parts extends Components {
       this.hand({ part, input });
   }
 
-  /** The same CIB means something else when a date rule has changed its result. */
+  /** Redistributes the CIB when a date rule has changed its result. */
   #checkRules(): void {
     if (this.rules.read(this.kernel.cib, this.#nowMs)) this.#handCib(this.kernel.cib);
   }
@@ -187,7 +183,7 @@ export class Parts extends Components {
     this.#around.standingChanged(standing);
   }
 
-  /** Whether anything may be made active here. */
+  /** Tells the executor whether it may activate resources. */
   #openGate({ established, primary }: Standing): void {
     const allowed = this.watchdogs.gate(established ? primary : undefined);
     this.hand({ part: "executor", input: { type: "activation", allowed } });
@@ -211,7 +207,7 @@ export class Parts extends Components {
         this.#around.send(effect.to, effect.message);
         break;
       case "change":
-        // The status as it is in this view: in the next one the members themselves say better.
+        // Status edits are valid only in this view: in the next one, the members report for themselves.
         this.#change("controller", { ...effect, thisViewOnly: true });
         break;
       case "fenced":
@@ -244,7 +240,7 @@ export class Parts extends Components {
       case "operation-result":
         this.hand({ part: "alerts", input: effect });
         this.#around.emit(effect);
-        // Without a coordinator it is kept, and reported when there is one.
+        // Without a coordinator, the executor resends it later.
         if (standing?.established === true) this.#around.send(standing.coordinator, effect);
         break;
       case "operations-under-way":
@@ -301,7 +297,7 @@ export class Parts extends Components {
     }
   }
 
-  /** Who counted as off and lives is told so as soon as it is a member again. */
+  /** Notifies each survivor of a fence as soon as it is a member again. */
   #tellSurvivors(): void {
     const { standing } = this.kernel;
     if (standing?.established !== true) return;
@@ -365,23 +361,20 @@ export class Parts extends Components {
     else this.#around.stepOut(effect.code, effect.text, true);
   }
 
-  /** Takes back what the others count on, where something would go on running without this node; whether there is anything to take back. */
+  /** Withdraws the watchdog promise if services would keep running. Returns true if there is one to withdraw. */
   retreats(): boolean {
     const mustWait = this.watchdogs.binds && !this.executor.isQuiet;
     if (mustWait) this.hand({ part: "watchdogs", input: { type: "retreat" } });
     return mustWait;
   }
 
-  /** The kernel asks for a vote, and the watch looks after the register. */
+  /** Both the kernel and the arbiter monitor call the arbiter. */
   arbiterOutcome(input: PluginOutcome<"arbiter">): void {
     if (this.arbiter.owns(input.id)) this.hand({ part: "arbiter", input });
     else this.hand({ part: "kernel", input: { type: "arbiter-outcome", id: input.id, outcome: input.outcome } });
   }
 
-  /**
-   * What this node says of itself in the next exchange of states: its history, with what is under way, and its attributes. The next
-   * coordinator knows of that from nowhere else.
-   */
+  /** Gives the kernel this node's history, pending operations and attributes for the next state exchange. */
   tellKernelOfItself(): void {
     this.hand({ part: "kernel", input: { type: "node-state", element: this.ownState } });
   }

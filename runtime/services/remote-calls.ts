@@ -1,8 +1,7 @@
-// Device calls that this node makes for the coordinator on another node: a device may be out of the coordinator's reach.
+// Performs fence device calls for a coordinator that may not use the device itself.
 //
-// Whoever asks numbers his calls, and waits for the answer in one life only. An answer that comes later would be taken for that of a call
-// which the next life has given the same number: an old "off" would count for a new fence. So it goes to the life that has asked, or nowhere;
-// and what an earlier life has asked for is aborted when the next one is here, since that one decides anew whom to fence.
+// An outcome goes only to the incarnation that requested it: a later one may reuse the id, and would take an old "off" for a new fence. The calls of an earlier
+// incarnation are aborted when the next one joins.
 
 import type { Incarnation, NodeId, View, ViewMember } from "../kernel/membership/view.ts";
 import { isBugInjected, type Plantable } from "../kernel/planted-fault.ts";
@@ -10,26 +9,22 @@ import type { DeviceCall, DeviceOutcome } from "./calls.ts";
 import { FENCING_LEVEL } from "./fencer/terms.ts";
 import type { NodeEffect } from "./messages.ts";
 
-/** Device calls that are made here for the coordinator on another node at once. */
 export const MAX_REMOTE_DEVICE_CALLS = 256;
 
-/** Who waits for the outcome, and under which number. */
 interface Asker {
   readonly from: NodeId;
   readonly incarnation: Incarnation;
   readonly id: number;
-  /** To let a node in to its storage: nobody may go on with that alone. */
+  /** A power-on or unfencing, which is aborted when its requester leaves. */
   readonly isOn?: boolean;
 }
 
 export interface RemoteCallsConfig extends Plantable {
   readonly name: string;
-  /** Numbers for calls, unique on this node. */
   readonly nextCallId: () => number;
   readonly emit: (effect: NodeEffect) => void;
 }
 
-/** The calls under way here for others. */
 export class RemoteCalls {
   readonly #config: RemoteCallsConfig;
   readonly #askers = new Map<number, Asker>();
@@ -50,7 +45,6 @@ export class RemoteCalls {
     this.#config.emit({ type: "plugin-call", kind: "fence-device", call: { ...call, id } });
   }
 
-  /** The asker does not want its call of this number any more. */
   abort(from: NodeId, incarnation: Incarnation, askedId: number, why: string): void {
     for (const [id, asker] of this.#askers) {
       if (asker.from === from && asker.incarnation === incarnation && asker.id === askedId)
@@ -58,7 +52,7 @@ export class RemoteCalls {
     }
   }
 
-  /** Says whether the call was one of these. */
+  /** Returns false if the call was not a remote one. */
   ended(id: number, outcome: DeviceOutcome): boolean {
     const asker = this.#askers.get(id);
     if (asker === undefined) return false;
@@ -91,7 +85,7 @@ export class RemoteCalls {
   }
 }
 
-/** Without the members that an earlier release does not know: it would drop the answer. */
+/** Strips the members that would make an earlier release drop the message. */
 function beforeLevel5(outcome: DeviceOutcome): DeviceOutcome {
   if (outcome.outcome === "power") return { outcome: "power", power: outcome.power };
   return outcome.outcome === "error" ? { outcome: "error", reason: outcome.reason } : outcome;

@@ -1,5 +1,4 @@
-// The time of a node for date rules. When a rule of an attribute set changes its result, the same CIB means something else, and the
-// parts of the node get it again: so none of them needs a clock or a deadline for this, and all change over in the same step.
+// The clock for date rules. When a rule changes its result, the CIB is redistributed, so all components switch in the same step and none needs a timer.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { type Configuration, configurationAt, nextRuleChange } from "../model/cib/configuration.ts";
@@ -12,7 +11,7 @@ export class RuleClock {
   #reading: Configuration;
   #deadlineMs: number | undefined;
 
-  /** Until they get a moment, the parts read the CIB as of its last change. */
+  /** Until they get a time, the components read the CIB as of its last change. */
   constructor(zone: ZoneOffset, cib: Element) {
     this.#zone = zone;
     this.#reading = configurationAt(cib, lastWritten(cib));
@@ -26,12 +25,12 @@ export class RuleClock {
     return momentAt(nowMs + this.#epochOffsetMs, this.#zone);
   }
 
-  /** `read` is due no later than this. */
+  /** When `read` is next due. */
   deadlineMs(): number | undefined {
     return this.#deadlineMs;
   }
 
-  /** Reads the CIB as of now; whether its configuration means something else than at the last call. */
+  /** Returns true if the effective configuration has changed since the last call. */
   read(cib: Element, nowMs: number): boolean {
     const moment = this.momentAt(nowMs);
     const before = this.#reading;

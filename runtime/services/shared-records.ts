@@ -1,8 +1,7 @@
-// Compare and swap of a resource's shared record, on the node that asks.
+// Compare-and-swap on a resource's shared record, by optimistic concurrency.
 //
-// The comparison is made with this node's CIB, and the change names that CIB's version as its base. So the coordinator, of whatever release, commits it
-// only if nothing was written in between. Otherwise this node waits for the newer CIB and compares again. A mismatch is confirmed in the same way, by a
-// change that changes nothing.
+// The comparison uses the local CIB, whose version is the change's base; on a conflict it is repeated with the newer CIB. This works with a coordinator of any
+// release. A mismatch is confirmed in the same way, by a no-op change.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
@@ -14,7 +13,7 @@ import type { RecordReplacement, RequestOutcome } from "./messages.ts";
 
 /** The SDK promises an answer within 5 s. */
 export const REPLACE_TIMEOUT_MS = 4500;
-/** The code of the refusal that means "the record was not as expected". */
+/** The refusal code for a mismatch. */
 export const RECORD_DIFFERS = "record-differs";
 
 export interface SharedRecordsParts {
@@ -28,7 +27,7 @@ export interface SharedRecordsParts {
 interface Attempt {
   readonly request: ChangeRequest & { readonly base: CibVersion };
   readonly matches: boolean;
-  /** Undefined while the answer is awaited. */
+  /** Undefined while pending. */
   outcome: ChangeOutcome | undefined;
 }
 
@@ -57,17 +56,17 @@ export class SharedRecords {
     this.#proceed(pending);
   }
 
-  /** False if that change was not asked for here, or is not awaited any more. */
+  /** Returns false if the change is not a pending one of this class. */
   answered(requestId: string, outcome: ChangeOutcome): boolean {
     const pending = [...this.#pending].find(({ attempt }) => attempt?.request.id === requestId);
     if (pending?.attempt === undefined) return false;
     pending.attempt.outcome = outcome;
-    // An unknown outcome is asked for again when the cluster has moved on, not in a loop.
+    // An unknown outcome is retried when the cluster changes, not in a loop.
     if (outcome.outcome !== "unknown") this.#proceed(pending);
     return true;
   }
 
-  /** The CIB or the standing has changed. */
+  /** Call when the CIB or the quorum state has changed. */
   clusterChanged(): void {
     for (const pending of this.#pending) this.#proceed(pending);
   }
@@ -137,7 +136,7 @@ export class SharedRecords {
   }
 }
 
-/** Of the configuration; changes of the status do not count. */
+/** Ignores status changes. */
 function isNewer(one: CibVersion, other: CibVersion): boolean {
   return one.adminEpoch === other.adminEpoch ? one.epoch > other.epoch : one.adminEpoch > other.adminEpoch;
 }

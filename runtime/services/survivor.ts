@@ -1,9 +1,7 @@
-// What a node does that learns that it was fenced and lives: its fence device has lied, or has switched another machine, or it switches no
-// power and has cut the node off from its storage.
+// Reaction of a node that learns that it was fenced but is still running (Pacemaker's fence-reaction).
 //
-// The others count it as off and may have started its services already. So it ends them at once, each with its own stop and none waiting for another,
-// and then itself with an error; what does not stop in time is killed. With fence-reaction=panic the machine is
-// rebooted first, where that can be done. Source of the property: Pacemaker Explained, "Cluster Options".
+// The others may already have started its services. So it stops them all in parallel, kills what does not stop in time, and exits with an error. With
+// fence-reaction=panic it reboots the machine first, if it can.
 
 import { childNamed, type Element, element, withChildren } from "../kernel/cib/element.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
@@ -15,10 +13,9 @@ import type { NodeEffect, Operation } from "./messages.ts";
 import type { Parts } from "./parts.ts";
 import type { ScheduleOptions } from "./scheduler/result.ts";
 
-/** So long its services have to stop. */
 export const FORCED_STOP_MS = 10_000;
 
-/** Under these everything that runs is to be stopped, whatever else is configured. */
+/** Properties that make the scheduler stop everything. */
 const STOP_EVERYTHING = {
   "stop-all-resources": "true",
   "stonith-enabled": "false",
@@ -34,7 +31,6 @@ export interface SurvivorConfig {
   readonly emit: (effect: NodeEffect) => void;
 }
 
-/** Nothing, until the node learns of it. */
 export class Survivor {
   readonly #config: SurvivorConfig;
   readonly #parts: Pick<Parts, "kernel" | "executor" | "hand" | "ownState">;
@@ -47,7 +43,7 @@ export class Survivor {
     this.#parts = parts;
   }
 
-  /** From now on it obeys no coordinator: what is asked of it was meant for a node that is not off. */
+  /** From then on, the node obeys no coordinator. */
   get isEnding(): boolean {
     return this.#untilMs !== undefined;
   }
@@ -56,7 +52,7 @@ export class Survivor {
     return this.#untilMs;
   }
 
-  /** `device` said that this node is off. */
+  /** `device` reported this node as off. */
   begin(device: string, nowMs: number): void {
     if (this.isEnding) return;
     const { name } = this.#config;
@@ -76,12 +72,12 @@ export class Survivor {
       this.#parts.hand({ part: "executor", input: { type: "operation", operation } });
   }
 
-  /** It goes when nothing runs any more, or its time is over; only then without a farewell, so that the others know. */
+  /** Exits once nothing runs, or on timeout; in that case without a clean leave. */
   decide(nowMs: number): Departure | undefined {
     if (this.#untilMs === undefined) return undefined;
     const { active } = this.#parts.executor;
     if (active.length === 0 && this.#isCutOff) {
-      // What an earlier life has left behind ends, too. And the others are to see a fence, which says that the machine has to reboot, not a farewell.
+      // Also kill what earlier incarnations left. No clean leave: the others must record a fence, which requires a reboot.
       const text = `${this.#why}. Everything that this node has started is ended now.`;
       return { code: 1, text, farewell: false, withServices: true };
     }
@@ -91,7 +87,7 @@ export class Survivor {
     return { code: 1, text, farewell: false, withServices: true };
   }
 
-  /** The scheduler knows how each is stopped; in which order does not matter now. */
+  /** The scheduler provides the stop operations; their order no longer matters. */
   #stops(cib: Element): readonly Operation[] {
     const { schedule, options, name, runId } = this.#config;
     const { graph } = schedule(withOnly(cib, this.#parts.ownState), options());
@@ -101,7 +97,7 @@ export class Survivor {
   }
 }
 
-/** The cluster as if there were nothing but this node, and nothing were to run. */
+/** A CIB with only this node's state, in which everything must stop. */
 function withOnly(cib: Element, state: Element): Element {
   const pairs = Object.entries(STOP_EVERYTHING).map(([name, value]) => element("nvpair", { id: name, name, value }));
   const options = element("crm_config", {}, [element("cluster_property_set", { id: "stop-everything" }, pairs)]);

@@ -1,4 +1,4 @@
-// Which promoted instances a change would demote, and in favour of whom. The scheduler says so, so constraints on other resources count too.
+// Predicts the switchovers that a change would cause. It asks the scheduler, so constraints on other resources count too.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { baseId } from "../model/cib/resources.ts";
@@ -16,13 +16,13 @@ export interface Switchover extends Promoted {
   readonly target: string | undefined;
 }
 
-/** The operator has said where this resource shall be promoted. */
+/** The node on which the operator wants a resource promoted. */
 export interface NamedTarget {
   readonly resource: string;
   readonly node: string;
 }
 
-/** The switchovers of these instances that follow if `next` replaces `cib`. One that is planned anyway does not. */
+/** The switchovers caused by replacing `cib` with `next`, excluding those that are planned anyway. */
 export function switchoversOf(
   cib: Element,
   next: Element,

@@ -1,29 +1,26 @@
-// What the scheduler gives to the controller: a graph of actions, in the terms of Pacemaker's transition graph.
-// Source of the form: the <transition_graph> that Pacemaker's scheduler writes (crm_simulate --save-graph).
+// The transition graph that the scheduler gives to the controller, modelled on Pacemaker's <transition_graph> (crm_simulate --save-graph).
 
-/** A resource as an action names it: what to load, and under which id to run it. */
 export interface GraphPrimitive {
   readonly id: string;
-  /** The instance's id with its number when that differs from `id` (anonymous clones, `long-id` in Pacemaker). */
+  /** The id with its instance number, for anonymous clones (Pacemaker's `long-id`). */
   readonly longId?: string | undefined;
   readonly class: string;
   readonly provider?: string | undefined;
   readonly type: string;
 }
 
-/** A cause, as data: code for programs, text in words for people ("because ..."). */
+/** `text` completes "because ...". */
 export interface Cause {
   readonly code: string;
   readonly text: string;
 }
 
-/** A remote node whose maintenance mode has to be written down anew. */
+/** A remote node whose maintenance mode must be recorded. */
 export interface MaintenanceChange {
   readonly id: string;
   readonly attributes: Readonly<Record<string, string>>;
 }
 
-/** One action of a transition. */
 export interface GraphAction {
   readonly id: number;
   /** `resource` = rsc_op, `pseudo` = pseudo_event (nothing to do but order), `cluster` = crm_event (fencing, clearing, shutdown). */
@@ -34,58 +31,51 @@ export interface GraphAction {
   readonly operationKey: string;
   /** Key of the operation in the history, where it differs from operationKey (an anonymous clone's). */
   readonly internalOperationKey?: string | undefined;
-  /** Where: node name (uname) and node id (uuid). */
+  /** The node's uname and uuid. */
   readonly node?: string | undefined;
   readonly nodeId?: string | undefined;
-  /** Node whose executor runs it, when that is another (remote nodes). */
+  /** The node whose executor runs it, for remote nodes. */
   readonly routerNode?: string | undefined;
   readonly primitive?: GraphPrimitive | undefined;
-  /**
-   * Instance parameters as they are, and meta attributes as CRM_meta_NAME; sorted by name. Where it happens stands in `node`
-   * and `nodeId` alone, so that actions that differ in nothing else share this; `attributesOnNode` has it too.
-   */
+  /** Instance parameters and CRM_meta_NAME attributes, sorted by name. The node is left out so that actions can share the object (see `attributesOnNode`). */
   readonly attributes: Readonly<Record<string, string>>;
   /** Ids of the nodes that this action takes down (fencing). */
   readonly downed?: readonly string[] | undefined;
-  /** Of a fence: the priorities of what runs on the nodes say which of two is fenced later (priority-fencing-delay). */
+  /** Of a fence: resource priorities decide the fence race (priority-fencing-delay). */
   readonly priorityDecides?: true;
   /** Ids of nodes for `maintenance_nodes`, with their attributes. */
   readonly maintenance?: readonly MaintenanceChange[] | undefined;
-  /** Why this action is in the plan, and because of which resource. A fence always has it, other actions when the plan is explained. */
+  /** Always set for a fence; for other actions only when the plan is explained. */
   readonly cause?: (Cause & { readonly resource?: string | undefined }) | undefined;
 }
 
-/** All attributes of an action with those that say where it happens: what an agent is told. */
+/** The attributes that an agent receives, including the node. */
 export function attributesOnNode(action: GraphAction): Readonly<Record<string, string>> {
   const { node, nodeId } = action;
   if (node === undefined || nodeId === undefined) return action.attributes;
   return { CRM_meta_on_node: node, CRM_meta_on_node_uuid: nodeId, ...action.attributes };
 }
 
-/** An action and what must have happened before it. */
+/** An action and its prerequisites. */
 export interface Synapse {
   readonly id: number;
-  /** Higher first; 0 is ordinary. */
+  /** Higher first; the default is 0. */
   readonly priority: number;
   readonly action: GraphAction;
   /** Ids of the actions that must have been confirmed before this one starts. */
   readonly inputs: readonly number[];
 }
 
-/** Everything that is to be done to come from the present state to the wanted one. */
 export interface TransitionGraph {
   readonly clusterDelayMs: number;
   readonly stonithTimeoutMs: number;
   readonly batchLimit: number;
   readonly migrationLimit?: number;
-  /** Attributes of <transition_graph> besides those (failed-stop-offset, ...), for the XML form. */
+  /** Other attributes of <transition_graph>, such as failed-stop-offset. */
   readonly attributes: Readonly<Record<string, string>>;
   readonly synapses: readonly Synapse[];
-  /**
-   * What was wanted, but waits for something that never happens: not to be carried out, though Pacemaker's text of the graph
-   * has it. `awaited` are actions that inputs name and that are not in the plan at all (they cannot be done).
-   */
+  /** Blocked actions, which are not executed although Pacemaker's XML lists them. `awaited` are their unrunnable inputs. */
   readonly never?: { readonly synapses: readonly Synapse[]; readonly awaited: readonly GraphAction[] };
-  /** Epoch seconds at which the state should be looked at again although nothing happens (a rule, a failure-timeout). */
+  /** When to plan again without any event, for a rule or a failure-timeout. */
   readonly recheckAtEpochSeconds?: number;
 }

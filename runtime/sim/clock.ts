@@ -1,9 +1,7 @@
-// The clocks of one machine. Nobody in the cluster sees world time: each has a monotonic clock that begins at an arbitrary
-// value with each boot and runs a little too fast or too slow, and a wall clock that is wrong by some seconds.
+// Simulated clocks of one machine: a drifting monotonic clock that restarts at an arbitrary value on each boot, and a wall clock with an offset.
 
-/** The clocks of a machine; all times in milliseconds. */
 export class Clock {
-  /** Local milliseconds in a millisecond of the world: 1 is exact, 1.0002 is 200 ppm fast. */
+  /** 1 is exact, 1.0002 is 200 ppm fast. */
   readonly #rate: number;
   #wallOffsetMs: number;
   #bootWorldMs = 0;
@@ -14,7 +12,6 @@ export class Clock {
     this.#wallOffsetMs = wallOffsetMs;
   }
 
-  /** The machine boots: its monotonic clock begins again. */
   boot(worldMs: number, localMs: number): void {
     this.#bootWorldMs = worldMs;
     this.#bootLocalMs = localMs;
@@ -24,12 +21,11 @@ export class Clock {
     return this.#bootLocalMs + (worldMs - this.#bootWorldMs) * this.#rate;
   }
 
-  /** When the monotonic clock will show this; rounded up, so that a deadline has really been reached then. */
+  /** The simulation time at which the monotonic clock shows this; rounded up, so that the deadline has really passed. */
   worldMs(monotonicMs: number): number {
     return this.#bootWorldMs + (monotonicMs - this.#bootLocalMs) / this.#rate + 1e-6;
   }
 
-  /** Somebody sets the wall clock wrong, or right again. */
   setWallOffset(offsetMs: number): void {
     this.#wallOffsetMs = offsetMs;
   }
@@ -39,5 +35,5 @@ export class Clock {
   }
 }
 
-/** When the simulated world begins: an arbitrary Monday, 2026-01-05T00:00:00Z. */
+/** The start of every simulation: 2026-01-05T00:00:00Z, a Monday. */
 export const WORLD_EPOCH_MS = 1_767_571_200_000;

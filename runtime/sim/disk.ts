@@ -1,6 +1,5 @@
-// The disk of one computer. In most seeds it is at the level of the store's records: what was persisted is there after a crash; of what was
-// being written when the power went, a part may be there, in order, and its last record may be torn (which the store cuts off). One
-// batch is written and synced at a time; the others wait. In the other seeds the product's real store runs on simulated files (files.ts).
+// Simulated disk at the level of store records. Persisted records survive a crash; of an interrupted batch, any prefix may.
+// Some seeds run the real store on simulated files instead (test/sim/files.ts).
 
 import { NOTHING } from "../kernel/cib/choice.ts";
 import type { Element } from "../kernel/cib/element.ts";
@@ -12,22 +11,21 @@ import type { DiskDials } from "./dials.ts";
 import type { EventQueue } from "./queue.ts";
 import type { Random } from "./random.ts";
 
-/** What a planted disk, which acknowledges before it has written, may lose with its power. */
+/** The most that a disk with the `forgetful` bug loses with its power. */
 const FORGOTTEN_RECORDS = 12;
 
-/** How a batch ended. */
 export type PersistResult =
   | { readonly ok: true }
   | { readonly ok: false; readonly code: string; readonly text: string };
 
-/** How it goes with a disk while faults last. */
+/** Injected disk faults and sync latency. */
 export class DiskTrouble {
   readonly #queue: EventQueue;
   readonly #random: Random;
   readonly #dials: DiskDials;
-  /** A code of errno with which all that is written fails: ENOSPC, EIO, EROFS. */
+  /** The errno with which all writes fail: ENOSPC, EIO, EROFS. */
   failure: string | undefined;
-  /** Factor on every sync. */
+  /** Multiplies the duration of every sync. */
   slowness = 1;
 
   constructor(queue: EventQueue, random: Random, dials: DiskDials) {
@@ -36,25 +34,23 @@ export class DiskTrouble {
     this.#dials = dials;
   }
 
-  /** Calls `done` when a sync that begins now has ended. */
   sync(done: () => void): void {
     const slow = this.#random.chance(this.#dials.slowRate) ? this.#random.exponential(this.#dials.slowMs) : 0;
     this.#queue.after((this.#random.exponential(this.#dials.syncMs) + slow) * this.slowness, done);
   }
 }
 
-/** One disk, with the store on it. */
 export interface Disk {
   readonly trouble: DiskTrouble;
-  /** A process starts: gives it what is there, now or in a while. */
+  /** Recovers the store for a starting process, possibly after a delay. */
   open(founding: Element, done: (initial: KernelInitial) => void): void;
-  /** Writes and syncs; `done` is called once, unless the process ends before. */
+  /** `done` is called once, unless the process exits first. */
   persist(records: readonly StoreRecord[], done: (result: PersistResult) => void): void;
-  /** The process ends, or the power does: of what was being written, some is there. */
+  /** A crash or power loss: pending writes survive in part. */
   interrupt(powerLost: boolean): void;
-  /** The store is gone or cannot be read. */
+  /** Destroys the store. */
   lose(): void;
-  /** Some bits of it are others; says where. */
+  /** Corrupts some bits, and returns where. */
   rot(): string | undefined;
 }
 
@@ -63,23 +59,22 @@ interface Batch {
   readonly done: (result: PersistResult) => void;
 }
 
-/** A disk that keeps records. */
 export class RecordDisk implements Disk {
   readonly trouble: DiskTrouble;
   readonly #random: Random;
   readonly #dials: DiskDials;
   #records: StoreRecord[] = [];
-  /** What the first of the records have led to when they were last read, so that the next start reads only what came since. */
+  /** Caches the replayed prefix, so that the next start reads only newer records. */
   #read: { readonly log: DurableLog; count: number } | undefined;
   #waiting: Batch[] = [];
   #busy = false;
   #damaged = false;
-  /** Invalidates what is under way when the process ends. */
+  /** Invalidates pending writes when the process exits. */
   #life = 0;
 
   readonly #tell: (text: string) => void;
 
-  /** @param tell is told when the records do not make a log: nothing that a disk does can bring that about. */
+  /** `report` is called if the records do not form a log, which no disk fault can cause. */
   constructor(queue: EventQueue, random: Random, dials: DiskDials, tell: (text: string) => void) {
     this.#random = random;
     this.#dials = dials;
@@ -112,7 +107,7 @@ export class RecordDisk implements Disk {
 
   #write(records: readonly StoreRecord[], count: number): void {
     for (const record of records.slice(0, count)) {
-      // A whole replaces everything before it; the real store does that by an atomic rename.
+      // A snapshot replaces all earlier records, as the real store does by an atomic rename.
       if (record.record === "whole") {
         this.#records = [];
         this.#read = undefined;
@@ -150,14 +145,14 @@ export class RecordDisk implements Disk {
     this.#read = undefined;
   }
 
-  /** At this level the store sees it, and sets everything aside. */
+  /** At this level, the store detects corruption and discards everything. */
   rot(): string | undefined {
     if (this.#records.length === 0) return undefined;
     this.lose();
     return "its records";
   }
 
-  /** The records in their order, through the kernel's own log. Damaged until a whole document has been written again. */
+  /** Replays the records through the kernel's own log. The store stays damaged until a snapshot is written. */
   open(founding: Element, done: (initial: KernelInitial) => void): void {
     if (this.#records.some((record) => record.record === "whole")) this.#damaged = false;
     const log = this.#readRecords(founding);
@@ -188,7 +183,7 @@ export class RecordDisk implements Disk {
         log.advance({ record, after: patched.cib });
       }
     }
-    // Of an empty disk there is nothing to remember, and the next reading may begin otherwise.
+    // An empty disk is not cached, because its initial position may change.
     if (!empty && this.#records.length > 0) this.#read = read;
     return log;
   }

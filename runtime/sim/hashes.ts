@@ -1,9 +1,7 @@
-// The hashes that kernel and services are given. Digests of operations are MD5 as in production, with a memory, because a simulation hashes
-// the same texts over and over. What the nodes compare documents by is a hash of 64 bits: quick, and nobody here wants to find two alike.
+// Hash functions for simulations: cached MD5 for operation digests, and a fast non-cryptographic 64-bit hash for documents.
 
 import { createHash } from "node:crypto";
 
-/** So many texts are remembered. */
 const REMEMBERED = 20_000;
 
 const known = new Map<string, string>();
@@ -17,7 +15,7 @@ export function md5Hex(text: string): string {
   return digest;
 }
 
-/** Two multiplicative hashes side by side, each mixed with the other in the end. */
+/** Two multiplicative hashes, cross-mixed at the end. */
 export function quickHex(text: string): string {
   let a = 0x811c9dc5;
   let b = 0x9e3779b9;

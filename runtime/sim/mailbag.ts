@@ -1,6 +1,5 @@
-// Messages of the reliable channel as bytes, without the cost of a codec: the message stays in a table, and the bytes name its
-// place there. They are padded, so that many messages come in several pieces, and checked at the other end, so that pieces put
-// together wrongly, or a message delivered twice, show.
+// A cheap stand-in for the message codec: the bytes are only a handle into a table. They are padded to force fragmentation, and verified on receipt to expose
+// wrong reassembly or duplicate delivery.
 
 import type { Message } from "../services/messages.ts";
 import type { Random } from "./random.ts";
@@ -8,14 +7,12 @@ import type { Random } from "./random.ts";
 const HEADER_BYTES = 8;
 const MAX_PADDING_BYTES = 120;
 
-/** How messages become bytes and messages again. */
 export interface Post {
   wrap(message: Message): Uint8Array;
-  /** @throws Error when the bytes are not those of a message. */
+  /** Throws if the bytes are not a message. */
   unwrap(bytes: Uint8Array): Message;
 }
 
-/** Messages on their way. */
 export class Mailbag implements Post {
   readonly #random: Random;
   readonly #messages = new Map<number, Message>();
@@ -37,7 +34,7 @@ export class Mailbag implements Post {
     return bytes;
   }
 
-  /** @throws Error when the bytes are not those of exactly one message that was not delivered before. */
+  /** Also throws for a message that was delivered before. */
   unwrap(bytes: Uint8Array): Message {
     const handle = take32(bytes, 0);
     const message = this.#messages.get(handle);

@@ -1,5 +1,4 @@
-// The network between the simulated machines: datagrams are lost, late, doubled and out of order, wires are cut in one
-// direction or both, on one link or on all. Nothing is ever corrupted: sealing drops what was.
+// Simulated network with loss, delay, duplication, reordering, and one-way or full partitions. Nothing is corrupted, because decryption would drop it.
 
 import type { Datagram } from "../kernel/membership/datagram.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
@@ -7,10 +6,9 @@ import type { NetworkDials } from "./dials.ts";
 import type { EventQueue } from "./queue.ts";
 import type { Random } from "./random.ts";
 
-/** Where a datagram comes out. */
 export type Receive = (from: NodeId, link: number, datagram: Datagram) => void;
 
-/** What a fault does to the traffic while it lasts. */
+/** Extra loss and delay on a link. */
 export interface Weather {
   readonly lossRate: number;
   readonly extraDelayMs: number;
@@ -18,19 +16,18 @@ export interface Weather {
 
 const FAIR: Weather = { lossRate: 0, extraDelayMs: 0 };
 
-/** All wires of the cluster. */
 export class Network {
   readonly #queue: EventQueue;
   readonly #random: Random;
   readonly #dials: NetworkDials;
   readonly #receivers = new Map<NodeId, Receive>();
-  /** How many faults cut a direction of a link now: index (link * size + from) * size + to. */
+  /** The number of faults that cut each direction of a link, indexed by `#wire`. */
   readonly #cuts: Uint8Array;
   readonly #size: number;
   readonly #weather: Weather[];
-  /** What is lost in fair weather. */
+  /** The baseline loss rate. */
   #lossRate: number;
-  /** What comes to the way of a datagram on a wire; index as in cuts. */
+  /** Extra delay, indexed by `#wire`. */
   readonly #slowMs: Float64Array;
   sent = 0;
   lost = 0;
@@ -47,7 +44,7 @@ export class Network {
     this.#weather = Array.from({ length: dials.links }, () => FAIR);
   }
 
-  /** The network interface of a node; `receive` decides what a machine does with it that is off. */
+  /** `receive` is called even if the machine is off. */
   attach(node: NodeId, receive: Receive): void {
     this.#receivers.set(node, receive);
   }
@@ -83,7 +80,7 @@ export class Network {
     return (link * this.#size + from) * this.#size + to;
   }
 
-  /** Cuts one direction, on one link or (undefined) on all; call what it returns to mend it. */
+  /** Cuts one direction, on one link or all. Returns a function that heals it. */
   cut(from: NodeId, to: NodeId, link: number | undefined): () => void {
     const links = link === undefined ? this.#weather.map((_, index) => index) : [link];
     const wires = links.map((each) => this.#wire(from, to, each));
@@ -93,12 +90,11 @@ export class Network {
     };
   }
 
-  /** Some link leads there. */
   reaches(from: NodeId, to: NodeId): boolean {
     return this.#weather.some((_, link) => (this.#cuts[this.#wire(from, to, link)] ?? 0) === 0);
   }
 
-  /** Makes one direction between two nodes slow, on all links; call what it returns to end that. */
+  /** Delays one direction on all links. Returns a function that undoes it. */
   slow(from: NodeId, to: NodeId, extraMs: number): () => void {
     const wires = this.#weather.map((_, link) => this.#wire(from, to, link));
     for (const wire of wires) this.#slowMs[wire] = (this.#slowMs[wire] ?? 0) + extraMs;
@@ -107,7 +103,7 @@ export class Network {
     };
   }
 
-  /** Nodes of different groups no longer hear one another; call what it returns to mend it. */
+  /** Returns a function that heals the partition. */
   partition(groups: readonly (readonly NodeId[])[]): () => void {
     const mend: (() => void)[] = [];
     for (const group of groups) {
@@ -121,12 +117,12 @@ export class Network {
     };
   }
 
-  /** From now on no more than that is lost in fair weather. */
+  /** Caps the baseline loss rate. */
   repair(lossRate: number): void {
     this.#lossRate = Math.min(this.#lossRate, lossRate);
   }
 
-  /** Bad weather on a link; call what it returns to clear it. */
+  /** Impairs a link. Returns a function that undoes it. */
   disturb(link: number, weather: Weather): () => void {
     const before = this.#weather[link] ?? FAIR;
     const sum = {

@@ -1,5 +1,4 @@
-// One life of Systole on a computer: its two threads, the pulse in one and kernel and services in the other, and between them
-// and the world what runtime/host does in production: every effect is carried out, every call answered once.
+// A simulated Systole process: the network thread and the main thread, with a host that performs every effect and answers every call once.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { Driver } from "../kernel/driver.ts";
@@ -23,15 +22,13 @@ import { type Brain, baseName, type Home, type Surroundings } from "./surroundin
 import { Thread } from "./thread.ts";
 import { timersOf } from "./timers.ts";
 
-/** Of an exception's stack, so many lines are reported. */
 const STACK_LINES = 5;
-/** How often the planner's thread has no plan. */
+/** Probability that the scheduler thread fails. */
 const FAILED_PLANS = 0.02;
 
-/** Thrown through a step when the process ends in the middle of its effects. */
+/** Unwinds a step when the process exits between two effects. */
 class Ended extends Error {}
 
-/** A running process. */
 export class Process implements LifeFacts {
   readonly incarnation: Incarnation;
   readonly brain: Brain;
@@ -41,7 +38,7 @@ export class Process implements LifeFacts {
   standing: Standing | undefined;
   cib: Element | undefined;
   isAskedToStop = false;
-  /** The process ends when so many effects more have been carried out; undefined: it does not. */
+  /** Crashes the process after this many more effects. */
   effectsUntilCrash: number | undefined;
   readonly #world: Surroundings;
   readonly #computer: Home;
@@ -111,38 +108,34 @@ export class Process implements LifeFacts {
     return this.#stoppedAtMs === undefined ? this.#runningSinceMs : undefined;
   }
 
-  /** First steps of both machines; the main thread begins to say that it turns. */
   start(): void {
     this.#main.start();
     this.#turn();
     this.#pulse.wake();
   }
 
-  /** A datagram has arrived at this process's socket. */
   receive(from: NodeId, link: number, datagram: Datagram): void {
     const input: PulseInput = { type: "datagram", from, link, datagram };
     if (this.pulseThread.isFree) this.#pulse.input(input);
     else this.pulseThread.receive(() => this.#pulse.input(input));
   }
 
-  /** The list of nodes has changed. */
   setPeers(peers: readonly NodeId[]): void {
     this.pulseThread.post(() => this.#pulse.input({ type: "peers", peers }));
   }
 
-  /** The cluster engine below has another view. */
   hearOfRing(view: BackendView): void {
     this.pulseThread.run(() => this.#pulse.input({ type: "backend-view", view }));
   }
 
-  /** Something for the main thread, from the world (a client, an agent, the disk). */
+  /** Delivers an external input to the main thread. */
   input(input: NodeInput): void {
     this.isAskedToStop ||= input.type === "shutdown";
     if (this.mainThread.isFree) this.#main.input(input);
     else this.mainThread.run(() => this.#main.input(input));
   }
 
-  /** SIGSTOP, or only the main thread hangs; `undo` ends it. */
+  /** Simulates SIGSTOP or a hung main thread. Returns a function that resumes. */
   stop(threads: "all" | "main"): () => void {
     const stopped = threads === "all" ? [this.pulseThread, this.mainThread] : [this.mainThread];
     for (const thread of stopped) thread.stop();
@@ -162,7 +155,7 @@ export class Process implements LifeFacts {
     this.mainThread.end();
   }
 
-  /** Regularly, and once after a pause, however long it was. */
+  /** Runs regularly, and once after a pause of any length. */
   #turn(): void {
     this.mainThread.run(() => {
       this.#main.expectTurn(this.#main.turnIntervalMs);
@@ -172,7 +165,7 @@ export class Process implements LifeFacts {
     });
   }
 
-  /** An exception out of the product is a bug of the product: it is reported, and the process dies of it as in life. */
+  /** An exception is a bug in Systole: it is reported, and the process dies. */
   #failed(error: unknown): void {
     if (error instanceof Ended) return;
     const text =
@@ -264,7 +257,7 @@ export class Process implements LifeFacts {
         this.#callPlugin(effect);
         return;
       case "plugin-abort":
-        // A switch that has been asked cannot be un-asked; its outcome comes.
+        // A fence device call cannot be aborted; its outcome still arrives.
         if (effect.kind === "resource-agent") this.#computer.agents.abort(effect.id);
         else if (effect.kind === "alert") this.#computer.sinks?.abort(effect.id, effect.why);
         return;
@@ -310,7 +303,7 @@ export class Process implements LifeFacts {
     const { name } = this.#computer;
     switch (effect.type) {
       case "watchdog":
-        // The pulse takes this order before a later one to stop.
+        // The network thread gets this order before any later one to stop.
         this.#isIdle = effect.terms?.idle !== false;
         this.pulseThread.post(() => this.#obeyWatchdogOrder(effect));
         return;
@@ -331,7 +324,7 @@ export class Process implements LifeFacts {
     this.#world.note(this.#computer.name, `exit ${code}: ${text}`);
     if (withServices === true) this.#computer.agents.killed();
     if (code === 0 && this.#isIdle) this.#computer.watchdog?.disarm();
-    // With a leave under way the pulse has the last word.
+    // During a leave, the network thread ends the process.
     if (!this.#leaving) this.#computer.processEnds(false, text);
   }
 

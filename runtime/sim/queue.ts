@@ -1,14 +1,11 @@
-// What will happen, in the order in which it will: a heap by time, and by order of insertion where times are equal,
-// so that the same seed gives the same history.
+// The event queue of the discrete-event simulation: a heap ordered by time, then insertion, so that a seed is reproducible.
 
-/** Something that happens at its time. */
 export type Action = () => void;
 
-/** Each event of the heap has four below it: fewer steps from the top down than with two. */
+/** A 4-ary heap is shallower than a binary one. */
 const WAYS_LOG2 = 2;
 const FIRST_CAPACITY = 1024;
 
-/** The events of the future. */
 export class EventQueue {
   #size = 0;
   #times = new Float64Array(FIRST_CAPACITY);
@@ -19,17 +16,16 @@ export class EventQueue {
   #taken = 0;
   #yields = false;
 
-  /** World time in milliseconds: that of the event which was taken last. */
+  /** The simulation time: that of the last event taken. */
   get nowMs(): number {
     return this.#nowMs;
   }
 
-  /** How many events have been taken. */
   get taken(): number {
     return this.#taken;
   }
 
-  /** At that time, or now if it has passed. */
+  /** A time in the past means now. */
   at(timeMs: number, action: Action): void {
     this.#rise(Math.max(timeMs, this.#nowMs), action);
   }
@@ -38,15 +34,12 @@ export class EventQueue {
     this.at(this.#nowMs + delayMs, action);
   }
 
-  /** Something waits for promises: after this event nothing happens before they are settled. */
+  /** Suspends `runUntil` after this event, so that promises can settle. */
   yield(): void {
     this.#yields = true;
   }
 
-  /**
-   * Lets everything happen until that time, and sets the clock to it. Ends early when `stop` says so, and when promises have to be settled
-   * first: then it returns false, and is to be called again after that.
-   */
+  /** Runs events up to `timeMs`, or until `stop`. Returns false after a `yield`: call it again once promises have settled. */
   runUntil(timeMs: number, stop: () => boolean): boolean {
     for (;;) {
       if (this.#yields) {
@@ -64,7 +57,7 @@ export class EventQueue {
     return true;
   }
 
-  /** From the end up to its place. An older event at the same time stays before it. */
+  /** An older event at the same time stays ahead. */
   #rise(time: number, action: Action): void {
     if (this.#size === this.#times.length) this.#grow();
     const times = this.#times;
@@ -86,7 +79,7 @@ export class EventQueue {
 
   #takeFirst(): Action {
     const first = this.#actions[0];
-    // As many actions as events: to take the last one away is cheaper than to set the length.
+    // Popping is cheaper than setting the length.
     const last = this.#actions.pop();
     if (first === undefined || last === undefined) throw new Error("the queue is empty");
     this.#size -= 1;
@@ -95,7 +88,6 @@ export class EventQueue {
     return first;
   }
 
-  /** What was last, from the top down to its place. */
   #sink(time: number, sequence: number, action: Action): void {
     const times = this.#times;
     let index = 0;
@@ -113,7 +105,7 @@ export class EventQueue {
     this.#actions[index] = action;
   }
 
-  /** The child that happens first; -1 when there is none. */
+  /** The earliest child, or -1. */
   #firstChild(index: number): number {
     const times = this.#times;
     const begin = (index << WAYS_LOG2) + 1;

@@ -1,10 +1,6 @@
-// Chance, from a seed: the only source of it in a simulation. Each part of the world draws from a stream of its own, named
-// after it, so that one more draw in the network does not change what the operators do.
-//
-// The generator is sfc32 (Chris Doty-Humphrey, PractRand): 128 bits of state, passes the usual batteries, cheap in 32-bit
-// integer arithmetic.
+// Seeded random numbers (sfc32, from Chris Doty-Humphrey's PractRand). Each part of a simulation has its own named stream, so that an extra draw in one does
+// not affect the others.
 
-/** A stream of pseudo-random numbers. */
 export class Random {
   readonly #name: string;
   #a: number;
@@ -20,7 +16,7 @@ export class Random {
     for (let round = 0; round < 12; round += 1) this.uint32();
   }
 
-  /** Another stream, which depends on this one's name alone: what was drawn before does not matter. */
+  /** A child stream that depends only on the names, not on earlier draws. */
   fork(name: string): Random {
     return new Random(`${this.#name}/${name}`);
   }
@@ -53,27 +49,25 @@ export class Random {
     return probability > 0 && this.fraction() < probability;
   }
 
-  /** Small values often, large ones sometimes, nothing at all in a third of all cases. */
+  /** Skewed towards small values, and 0 in a third of all cases. */
   seldom(largest: number): number {
     if (this.chance(0.33)) return 0;
-    // Multiplied, not raised to a power: the last digits of that differ from engine to engine, and a history must not.
+    // Multiplied, because the last digits of a power differ between engines.
     const fraction = this.fraction();
     return largest * fraction * fraction * fraction;
   }
 
-  /** Waiting time until the next of events that come at random, `mean` apart. */
   exponential(mean: number): number {
     return -Math.log(1 - this.fraction()) * mean;
   }
 
-  /** One of them; the list must not be empty. */
+  /** The list must not be empty. */
   pick<T>(list: readonly T[]): T {
     const chosen = list[Math.floor(this.fraction() * list.length)];
     if (chosen === undefined) throw new Error("nothing to pick from");
     return chosen;
   }
 
-  /** A new array in random order. */
   shuffled<T>(list: readonly T[]): T[] {
     const result = [...list];
     for (let last = result.length - 1; last > 0; last -= 1) {
@@ -88,7 +82,7 @@ export class Random {
     return result;
   }
 
-  /** A key of the table, with a probability in proportion to its weight. */
+  /** Picks a key with a probability proportional to its weight. */
   weighted<K extends string>(weights: Readonly<Record<K, number>>): K | undefined {
     let total = 0;
     for (const key in weights) total += weights[key];
@@ -101,7 +95,7 @@ export class Random {
   }
 }
 
-/** FNV-1a over UTF-16 units with a final avalanche: spreads short texts over 32 bits. */
+/** FNV-1a over UTF-16 units, with a final avalanche. */
 function hashText(text: string, basis: number): number {
   let hash = basis;
   for (let index = 0; index < text.length; index += 1) hash = Math.imul(hash ^ text.charCodeAt(index), 16777619);

@@ -1,11 +1,10 @@
-// One thread of a simulated process: what it is given happens in order, later than it was given, and not while it is stopped.
+// A simulated thread: runs its actions in order, and holds them while it is stopped.
 
 import type { Action, EventQueue } from "./queue.ts";
 
-/** More datagrams than this wait in no socket buffer: the kernel drops them. */
+/** The socket buffer drops any more. */
 const SOCKET_BUFFER_DATAGRAMS = 512;
 
-/** A thread. */
 export class Thread {
   readonly #queue: EventQueue;
   readonly #delayMs: number;
@@ -14,7 +13,7 @@ export class Thread {
   #lastArrivalMs = 0;
   #backlog: Action[] = [];
 
-  /** @param delayMs until what another thread posts arrives here. */
+  /** `delayMs` is the latency of `post`. */
   constructor(queue: EventQueue, delayMs: number) {
     this.#queue = queue;
     this.#delayMs = delayMs;
@@ -24,7 +23,7 @@ export class Thread {
     return this.#ended;
   }
 
-  /** What is given to it now happens now. */
+  /** True if an action would run at once. */
   get isFree(): boolean {
     return !this.#ended && this.#stopped === 0;
   }
@@ -33,26 +32,26 @@ export class Thread {
     return this.#stopped > 0;
   }
 
-  /** From another thread: arrives after a delay, in order. */
+  /** From another thread: runs after a delay, in order. */
   post(action: Action): void {
     this.#lastArrivalMs = Math.max(this.#lastArrivalMs, this.#queue.nowMs + this.#delayMs);
     this.#queue.at(this.#lastArrivalMs, () => this.run(action));
   }
 
-  /** Now, or as soon as the thread goes on. */
+  /** Runs now, or when the thread resumes. */
   run(action: Action): void {
     if (this.#ended) return;
     if (this.#stopped > 0) this.#backlog.push(action);
     else action();
   }
 
-  /** A datagram: dropped when too much waits. */
+  /** Like `run`, but drops the datagram if the buffer is full. */
   receive(action: Action): void {
     if (this.#stopped > 0 && this.#backlog.length >= SOCKET_BUFFER_DATAGRAMS) return;
     this.run(action);
   }
 
-  /** Stops it; each stop needs its own `go`. */
+  /** Each `stop` needs its own `resume`. */
   stop(): void {
     this.#stopped += 1;
   }

@@ -1,4 +1,4 @@
-// The timers of one thread, for a driver: they ring a little late, never early, and not while the thread is stopped.
+// Simulated timers for a driver: slightly late, never early, and held while the thread is stopped.
 
 import type { Timers } from "../kernel/driver.ts";
 import type { Clock } from "./clock.ts";
@@ -6,10 +6,8 @@ import type { EventQueue } from "./queue.ts";
 import type { Random } from "./random.ts";
 import type { Thread } from "./thread.ts";
 
-/** How late a timer may ring. */
 const TIMER_SLACK_MS = 1;
 
-/** Timers on the monotonic clock of a machine. */
 export function timersOf(queue: EventQueue, clock: Clock, random: Random, thread: Thread): Timers {
   const nowMs = (): number => clock.monotonicMs(queue.nowMs);
   return {

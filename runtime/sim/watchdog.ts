@@ -1,11 +1,10 @@
-// The watchdog of a computer: resets it when it was not fed in time. Nothing but feeding, disarming and the loss of power changes that.
+// A simulated hardware watchdog, which resets its machine unless it is fed in time.
 
 import type { EventQueue } from "./queue.ts";
 
-/** It is armed by the first one who asks. */
 export class Watchdog {
   readonly #queue: EventQueue;
-  /** The device's own clock runs so much slower. */
+  /** The drift of the device's clock. */
   readonly #rate: number;
   readonly #reset: () => void;
   #timeoutMs: number | undefined;

@@ -1,10 +1,8 @@
-// The reliable channel between members of a view: messages arrive whole, in order and once, as long as both lives stay in a
-// common chain of views.
+// Reliable FIFO channel between the members of a view: exactly-once, in-order delivery while both incarnations share a chain of views.
 //
-// A stream begins when two nodes come into a common view and is numbered by that view; it goes on through later views that
-// still have both. Who drops out of the view loses its stream with all that waits in it; should it come again, a later
-// number makes a new one, so nothing of before can be taken for something of now. Pieces may arrive before the view that
-// makes their sender a member (its install was faster elsewhere): they are kept, and delivered after the view.
+// A stream starts when two nodes enter a common view and takes that view's number. A node that leaves the view loses its stream and the queued messages; on
+// rejoining it gets a higher number, so stale fragments are never accepted. Fragments that arrive before the view that admits their sender are buffered and
+// delivered after that view.
 
 import type { Machine, Tick } from "../machine.ts";
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
@@ -13,25 +11,24 @@ import type { Plantable } from "../planted-fault.ts";
 import { Receiver } from "./receiver.ts";
 import { Sender } from "./sender.ts";
 
-/** How the channel is set up. */
 export interface ChannelConfig extends Plantable {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
-  /** Largest `bytes` of a fragment. */
+  /** Maximum payload of a fragment. */
   readonly fragmentBytes: number;
 }
 
 export type ChannelInput =
   | Tick
   | { readonly type: "view"; readonly view: View }
-  /** From the life of the peer that is heard at present. */
+  /** From the peer's current incarnation. */
   | { readonly type: "datagram"; readonly from: NodeId; readonly datagram: Fragment | Acknowledge }
-  /** The same life has said something else. */
+  /** Any other datagram was received from that incarnation. */
   | { readonly type: "heard"; readonly from: NodeId }
   | { readonly type: "submit"; readonly to: NodeId; readonly bytes: Uint8Array };
 
 export type ChannelEffect =
-  /** `everywhere`: over all links, because the usual one may not carry it. */
+  /** `everywhere`: over all links, because the preferred one may be down. */
   | {
       readonly type: "send";
       readonly to: NodeId;
@@ -39,29 +36,25 @@ export type ChannelEffect =
       readonly everywhere: boolean;
     }
   | { readonly type: "deliver"; readonly from: NodeId; readonly incarnation: Incarnation; readonly bytes: Uint8Array }
-  /** The promise to this member cannot be kept: too much waits, or nothing gets through. It should leave the view. */
+  /** Delivery to this member cannot be guaranteed: its queue is full or stalled. It should leave the view. */
   | { readonly type: "broken"; readonly peer: NodeId; readonly text: string };
 
-/** Both directions with one peer. */
+/** Both directions of the channel to one peer. */
 interface Link {
   readonly peer: NodeId;
-  /** The member's life while it is a member. */
+  /** The peer's incarnation while it is a member. */
   member: Incarnation | undefined;
-  /** The latest view of this node in which the peer was not a member: streams up to that number are over. */
+  /** The latest view without the peer. Streams up to that number are closed. */
   absentNumber: number;
   sender: Sender | undefined;
   receiver: Receiver | undefined;
-  /** Until then everything goes over all links. */
+  /** Until then, everything is sent over all links. */
   doubtUntilMs: number;
 }
 
-/**
- * A link that brings the peer's datagrams may still not carry those of this node. What was lost there would be lost again and again, so after a loss all links
- * are used for a while.
- */
+/** A link can fail in one direction only, which would drop every retransmission too. So after a loss, all links are used for this long. */
 const DOUBT_MS = 10_000;
 
-/** The machine. */
 export class Channel implements Machine<ChannelInput, ChannelEffect> {
   readonly #config: ChannelConfig;
   readonly #links = new Map<NodeId, Link>();
@@ -171,7 +164,7 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     } else this.#work(link, nowMs, !this.#takeFragment(link, datagram, nowMs));
   }
 
-  /** False if it was here already. */
+  /** Returns false for a duplicate. */
   #takeFragment(link: Link, fragment: Fragment, nowMs: number): boolean {
     if (fragment.stream <= link.absentNumber) return true;
     if (link.member !== undefined && link.member !== fragment.incarnation) return true;
@@ -200,8 +193,8 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
   }
 
   /**
-   * Delivers, acknowledges, repeats and sends what is due with one peer. `again`: a piece has come again. Then its acknowledgement may have been lost, so
-   * this one goes over all links. It is no reason to doubt for longer: a peer in doubt sends each piece over all links, and two of them would never end it.
+   * Delivers, acknowledges, retransmits and sends whatever is due for one peer. After a duplicate fragment the acknowledgement goes over all links, as the
+   * last one may have been lost. That must not extend `broadcastUntilMs`: broadcasting causes duplicates, so two peers would never stop.
    */
   #work(link: Link, nowMs: number, again = false): void {
     const { peer, receiver, sender } = link;

@@ -1,31 +1,30 @@
-// One direction of the channel, where it ends: puts the pieces in order, joins them to messages and acknowledges.
+// Receiving side of a channel stream: reorders fragments, reassembles messages and acknowledges.
 
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
 import type { Incarnation } from "../membership/view.ts";
 import { isBugInjected, type Plantable } from "../planted-fault.ts";
 
-/** Pieces kept behind a gap at most; at least what a sender has in flight. */
+/** Out-of-order fragments buffered; at least what a sender has in flight. */
 const MAX_BEHIND_GAP = 128;
 
-/** Pieces after a gap that one acknowledgement lists. */
+/** Selective acknowledgements per datagram. */
 const MAX_ALSO = 64;
 
-/** A message larger than this is refused: its sender could not have queued it. */
+/** Larger messages are dropped: no sender could have queued them. */
 const MAX_MESSAGE_BYTES = 64 * 1024 * 1024;
 
-/** Messages that wait for the view which makes their sender a member. */
+/** Messages buffered until the view that admits their sender. */
 const MAX_EARLY_MESSAGES = 1024;
 const MAX_EARLY_BYTES = 16 * 1024 * 1024;
 
-/** An acknowledgement that nothing hurries waits this long, or for so many pieces. */
+/** Delayed acknowledgement: sent after this time or this many fragments. */
 const ACKNOWLEDGE_DELAY_MS = 8;
 const ACKNOWLEDGE_EVERY = 8;
 
-/** Receives one stream. */
 export class Receiver {
   readonly from: Incarnation;
   readonly stream: number;
-  /** Messages that are complete, in order. Emptied by the channel once their sender is a member. */
+  /** Complete messages, in order. The channel drains them once their sender is a member. */
   ready: Uint8Array[] = [];
   #readyBytes = 0;
   readonly #config: Plantable;
@@ -42,7 +41,7 @@ export class Receiver {
     this.stream = stream;
   }
 
-  /** Takes a piece. False if it was here already. `early`: its sender is not a member yet, so what waits is bounded. */
+  /** Returns false for a duplicate. `early`: the sender is not a member yet, so buffering is bounded. */
   take(fragment: Fragment, early: boolean, nowMs: number): boolean {
     const { sequence } = fragment;
     if (early && (this.ready.length >= MAX_EARLY_MESSAGES || this.#readyBytes + this.#pieceBytes > MAX_EARLY_BYTES))
@@ -96,7 +95,6 @@ export class Receiver {
     return whole;
   }
 
-  /** Hands over what is complete. */
   drain(): readonly Uint8Array[] {
     const messages = this.ready;
     if (messages.length > 0) {
@@ -110,7 +108,6 @@ export class Receiver {
     return this.#acknowledgeAtMs ?? Number.POSITIVE_INFINITY;
   }
 
-  /** The acknowledgement that is due, if one is. */
   acknowledgement(self: Incarnation, nowMs: number): Acknowledge | undefined {
     if (this.#acknowledgeAtMs === undefined || nowMs < this.#acknowledgeAtMs) return undefined;
     this.#acknowledgeAtMs = undefined;

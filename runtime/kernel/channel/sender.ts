@@ -1,42 +1,37 @@
-// One direction of the channel, where it starts: cuts messages into pieces and keeps each until it was acknowledged.
+// Sending side of a channel stream: fragmentation, retransmission and congestion control.
 //
-// A lost piece shows by later ones that arrived (three of them) or by the timeout, which follows the measured round trip.
-// The window shrinks when pieces are lost and grows while they are not, so a receiver whose socket buffer overflows is
-// not flooded; and a step sends a bounded burst, so heartbeats never wait behind bulk data.
+// Loss is detected by three later fragments arriving, or by a timeout derived from the round-trip time. The window shrinks on loss, so an overflowing socket
+// buffer is not flooded. Bursts are bounded, so heartbeats never queue behind bulk data.
 
 import { backoff } from "../backoff.ts";
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
 import type { Incarnation } from "../membership/view.ts";
 
-/** Pieces in flight at most: what the default receive buffer of a UDP socket holds of full datagrams. */
+/** The number of full datagrams that fit the default UDP receive buffer. */
 export const MAX_WINDOW_FRAGMENTS = 64;
 const MIN_WINDOW_FRAGMENTS = 8;
 
-/** Pieces that one step sends to one peer at most. */
+/** Per peer and step. */
 export const MAX_BURST_FRAGMENTS = 32;
 
-/** Bytes that wait for one peer at most; when more pile up the peer is too slow to be a member. */
+/** Per peer. A peer with a longer backlog is too slow to be a member. */
 export const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
 
-/** Nothing acknowledged for so long, though the peer is heard: the channel is broken. */
+/** The channel is broken if a reachable peer acknowledges nothing for this long. */
 export const STALL_LIMIT_MS = 5_000;
-/** … and asked for so often since: time in which this node itself stood still says nothing of the peer. */
+/** A stall also needs this many retransmissions, because a pause of this node says nothing about the peer. */
 const STALL_REPEATS = 5;
-/**
- * What is heard after the limit may be the end of a silence, as of the ring of a cluster engine that has lost a node. Then the acknowledgements come within
- * this time.
- */
+/** A datagram after the stall limit may mark the end of an outage, such as a Corosync ring reforming. Acknowledgements then follow within this time. */
 const STALL_GRACE_MS = 1_000;
 
-/** Until a round trip has been measured. Too short a timeout only repeats a datagram. */
+/** Retransmission timeout until a round trip has been measured. Too short a value only duplicates a datagram. */
 const FIRST_TIMEOUT_MS = 50;
-/** Well above the time for which a receiver keeps an acknowledgement back. */
+/** Well above the receiver's acknowledgement delay. */
 const MIN_TIMEOUT_MS = 20;
 /** Leaves ten attempts before the channel counts as stalled. */
 const MAX_TIMEOUT_MS = 500;
-/** A piece is lost when one this much later has arrived. */
+/** A fragment is lost when one this far ahead has arrived and `LATE_ROUND_TRIPS` have passed since it was sent. */
 const REORDER_FRAGMENTS = 3;
-/** … and so many round trips have passed since it was sent. */
 const LATE_ROUND_TRIPS = 1.5;
 
 interface Outgoing {
@@ -47,7 +42,6 @@ interface Outgoing {
   lost: boolean;
 }
 
-/** Who speaks to whom. */
 export interface StreamEnds {
   readonly incarnation: Incarnation;
   readonly to: Incarnation;
@@ -55,17 +49,16 @@ export interface StreamEnds {
   readonly fragmentBytes: number;
 }
 
-/** Sends one stream. */
 export class Sender {
   readonly ends: StreamEnds;
   readonly #queue: Uint8Array[] = [];
   #queueHead = 0;
-  /** Bytes of the first queued message that were cut off already. */
+  /** Bytes of the first queued message that are already fragmented. */
   #cutBytes = 0;
   #queuedBytes = 0;
   #flight: Outgoing[] = [];
   #nextSequence = 1;
-  /** Pieces on the way: sent, neither acknowledged nor lost. */
+  /** Fragments sent and neither acknowledged nor lost. */
   #underway = 0;
   #lostCount = 0;
   #window = MAX_WINDOW_FRAGMENTS / 2;
@@ -74,21 +67,21 @@ export class Sender {
   #timeoutMs = FIRST_TIMEOUT_MS;
   #timeoutAtMs: number | undefined;
   #progressMs = 0;
-  /** Timeouts since there was progress. */
+  /** Timeouts since the last progress. */
   #repeats = 0;
-  /** When the peer was first heard after the limit for a stall. */
+  /** When the first datagram arrived after the stall limit. */
   #heardMs: number | undefined;
-  /** The highest piece that arrived behind a gap, and when the first piece of the gap counts as lost. */
+  /** The highest fragment acknowledged beyond a gap. */
   #highestArrived = 0;
   #gapAtMs: number | undefined;
-  /** The window is not shrunk twice for the losses of one flight. */
+  /** The window shrinks only once for the losses of one window. */
   #recoverAfter = 0;
 
   constructor(ends: StreamEnds) {
     this.ends = ends;
   }
 
-  /** Queues a message. False when too much waits already. */
+  /** Queues a message. Returns false if the queue is full. */
   submit(bytes: Uint8Array, nowMs: number): boolean {
     if (this.#queuedBytes + bytes.length > MAX_QUEUED_BYTES) return false;
     if (this.#flight.length === 0) this.#noteProgress(nowMs);
@@ -97,7 +90,7 @@ export class Sender {
     return true;
   }
 
-  /** What may go out now, at most a burst. */
+  /** The fragments to send now, at most one burst. */
   pump(nowMs: number): Fragment[] {
     const burst: Fragment[] = [];
     if (this.#lostCount > 0) this.#resend(burst, nowMs);
@@ -111,7 +104,7 @@ export class Sender {
     return burst;
   }
 
-  /** Something could go out at once, only the burst was full. */
+  /** True if only the burst limit held fragments back. */
   isEager(): boolean {
     return (this.#lostCount > 0 && this.#underway < this.#window) || (this.#hasNew() && this.#roomInWindow());
   }
@@ -125,7 +118,6 @@ export class Sender {
     return this.#flight.length > 0 && isHeard && this.#repeats >= STALL_REPEATS;
   }
 
-  /** The peer has said something. */
   hear(nowMs: number): void {
     if (nowMs - this.#progressMs > STALL_LIMIT_MS) this.#heardMs ??= nowMs;
   }
@@ -140,7 +132,7 @@ export class Sender {
     return this.#queueHead < this.#queue.length;
   }
 
-  /** The window bounds what is on the way, and the flight what the receiver would have to keep behind a gap. */
+  /** The second bound limits what the receiver would have to buffer beyond a gap. */
   #roomInWindow(): boolean {
     return this.#underway < this.#window && this.#flight.length < 2 * MAX_WINDOW_FRAGMENTS;
   }
@@ -163,7 +155,7 @@ export class Sender {
     const { incarnation, to, stream, fragmentBytes } = this.ends;
     const end = Math.min(this.#cutBytes + fragmentBytes, message.length);
     const last = end === message.length;
-    // Most messages are one piece, and go as they are.
+    // Most messages fit one fragment.
     const bytes = last && this.#cutBytes === 0 ? message : message.subarray(this.#cutBytes, end);
     this.#queuedBytes -= bytes.length;
     this.#cutBytes = last ? 0 : end;
@@ -177,7 +169,6 @@ export class Sender {
     return fragment;
   }
 
-  /** Takes an acknowledgement of this stream. */
   acknowledge(ack: Acknowledge, nowMs: number): void {
     if (ack.upTo >= this.#nextSequence) return;
     const first = this.#flight[0]?.fragment.sequence ?? this.#nextSequence;
@@ -226,7 +217,7 @@ export class Sender {
     return Math.min(MAX_TIMEOUT_MS, Math.max(MIN_TIMEOUT_MS, wanted));
   }
 
-  /** A piece behind which others arrived is lost when it has also had the time to come late: datagrams do overtake. */
+  /** Fast retransmit. Datagrams can be reordered, so a missing fragment first gets time to arrive late. */
   #findGaps(nowMs: number): void {
     const lateMs = LATE_ROUND_TRIPS * (this.#smoothedMs ?? FIRST_TIMEOUT_MS);
     this.#gapAtMs = undefined;
@@ -254,7 +245,7 @@ export class Sender {
     this.#recoverAfter = this.#nextSequence;
   }
 
-  /** After the timeout everything on the way is taken as lost. True when that has just happened. */
+  /** On timeout, marks all fragments in flight as lost and returns true. */
   expire(nowMs: number): boolean {
     if (this.#gapAtMs !== undefined && nowMs >= this.#gapAtMs) this.#findGaps(nowMs);
     if (this.#timeoutAtMs === undefined || nowMs < this.#timeoutAtMs) return false;

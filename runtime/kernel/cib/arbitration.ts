@@ -1,5 +1,4 @@
-// What the coordinator of a view has to do with the arbiter while that view lasts: asks once there is a reason to, keeps what was said
-// for the offers, and tells people when it says no.
+// The coordinator's use of the arbiter during one view: requests the vote, keeps the response for offers, and reports a denial.
 
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome } from "../messages.ts";
@@ -8,7 +7,6 @@ import { ArbiterClaim } from "../quorum/claim.ts";
 import type { ArbiterWord } from "../quorum/terms.ts";
 import type { Outlet } from "./replication.ts";
 
-/** Where it takes place. */
 export interface ArbitrationParts extends Plantable {
   readonly self: NodeId;
   readonly view: View;
@@ -16,12 +14,11 @@ export interface ArbitrationParts extends Plantable {
   readonly nowMs: () => number;
 }
 
-/** What is asked for. */
 export interface ArbitrationCase {
   readonly register: string;
-  /** The number that the primary view would have. */
+  /** The proposed primary number. */
   readonly number: number;
-  /** Members whose store is whole, and the highest primary view that one of them has adopted. */
+  /** Members with an intact store. `adopted` is the highest primary number that one of them has adopted. */
   readonly intact: readonly NodeId[];
   readonly adopted: number;
   readonly startOverride: boolean;
@@ -37,7 +34,7 @@ export class Arbitration {
     this.#parts = parts;
   }
 
-  /** Asks, if that was not done before; forces it when the operator has said so since. */
+  /** Requests the vote once. A later call only applies the operator's override. */
   ask({ register, number, intact, adopted, startOverride }: ArbitrationCase): void {
     const { self, view, outlet, planted, nowMs } = this.#parts;
     if (this.#claim !== undefined) {
@@ -60,7 +57,7 @@ export class Arbitration {
     this.#claim = new ArbiterClaim(parts, startOverride, nowMs());
   }
 
-  /** For the offer; undefined when nothing was asked. */
+  /** For the offer; undefined if no vote was requested. */
   get word(): ArbiterWord | undefined {
     const state = this.#claim?.state;
     if (state === undefined) return undefined;

@@ -1,11 +1,10 @@
-// What a node takes with it from view to view, besides its log.
+// Node state that survives view changes, apart from the log.
 
 import type { NodeLife, PastView } from "../messages.ts";
 import type { Element } from "./element.ts";
 
-/** Of one node. */
 export interface Carried {
-  /** The CIB as it is shown. */
+  /** The published CIB. */
   shown: Element;
   lastView: PastView | undefined;
   sequence: number;
@@ -14,7 +13,7 @@ export interface Carried {
   nodeState: Element | undefined;
 }
 
-/** Remembers a life whose power-off was confirmed; of each node the last one. */
+/** Records the latest incarnation of each node whose power-off was confirmed. */
 export function noteFenced(carried: Carried, life: NodeLife): void {
   const known = carried.fenced.find((other) => other.id === life.id);
   if (known !== undefined && known.incarnation >= life.incarnation) return;

@@ -1,5 +1,4 @@
-// What the coordinator chooses from the states of a view's members: whose log, whose status, under which version, and with what
-// right. Plain functions of the states, so that every member can check what it is offered.
+// Selects the log, status, version and quorum verdict of a new view from the members' states. Pure, so that every member can verify the offer.
 
 import { compareViewIds, type NodeId, type View } from "../membership/view.ts";
 import type { KernelMessage, LogPosition, NodeLife } from "../messages.ts";
@@ -11,11 +10,11 @@ import { childNamed, type Element, withChildren } from "./element.ts";
 import { compareLogs, type LogState } from "./log.ts";
 import { compareVersions, versionOf } from "./version.ts";
 
-/** What a member has said of itself. */
+/** A member's contribution to the state exchange. */
 export type State = Extract<KernelMessage, { type: "state" }>;
 export type States = ReadonlyMap<NodeId, State>;
 
-/** The position of one who has nothing of a log, and asks for everything. */
+/** The position of an empty log, which fetches everything. */
 export const NOTHING: LogPosition = {
   primaryNumber: 0,
   index: 0,
@@ -30,7 +29,7 @@ function byNode(states: States): [NodeId, State][] {
   return [...states].sort(([a], [b]) => a - b);
 }
 
-/** Who has the log that contains everything that was ever acknowledged; the coordinator itself when it is as good as any. */
+/** The member whose log contains every acknowledged entry. The coordinator wins ties. */
 export function holderOfBestLog(coordinator: NodeId, states: States): NodeId {
   let best = coordinator;
   for (const [id, { position }] of byNode(states)) {
@@ -41,7 +40,7 @@ export function holderOfBestLog(coordinator: NodeId, states: States): NodeId {
   return best;
 }
 
-/** Among the members that come from the same view as the coordinator: who has heard most of it. */
+/** Among members from the coordinator's previous view, the one that received the most updates. */
 export function holderOfNewestStatus(coordinator: NodeId, states: States): NodeId {
   let newest = coordinator;
   for (const [id, state] of byNode(states)) {
@@ -50,7 +49,7 @@ export function holderOfNewestStatus(coordinator: NodeId, states: States): NodeI
   return newest;
 }
 
-/** Members that have left out their history, although the view does not go on with the status that has it. */
+/** Members that omitted their operation history although the selected status does not contain it. */
 export function tooBrief(coordinator: NodeId, states: States): NodeId[] {
   const digest = states.get(holderOfNewestStatus(coordinator, states))?.statusDigest;
   const isKnown = (state: State) => state.statusDigest === digest && cameAlong(coordinator, states, state);
@@ -65,8 +64,8 @@ function cameAlong(coordinator: NodeId, states: States, state: State): boolean {
 }
 
 /**
- * The coordinator's status, with what the members say of themselves: all of it of those that were not with the coordinator, what is newer
- * of the others (see `mergeNodeState`). No node is removed, unless the status is stale.
+ * Merges the members' own node states into the coordinator's status: whole for members from another view, only newer parts for the rest (see
+ * `mergeNodeState`). No node is removed unless the status is stale.
  */
 export function mergedStatus(
   status: Element,
@@ -84,7 +83,7 @@ export function mergedStatus(
     const at = children.findIndex((child) => child.attributes["id"] === own.attributes["id"]);
     const recorded = children[at];
     if (recorded === undefined) {
-      // Of a member that came along the coordinator knows everything that was committed: it has only not been listed yet.
+      // The coordinator has all commits of a member from its own view; this one just has no entry yet.
       if (!cameAlong(coordinator, states, state)) children.push(own);
       continue;
     }
@@ -95,10 +94,7 @@ export function mergedStatus(
   return withChildren(status, children);
 }
 
-/**
- * A coordinator that has missed a primary view does not know who ran in it. A node that its status has as down may have come back since, so it counts
- * as not seen, as after a restart of all nodes.
- */
+/** A coordinator that missed a primary view cannot know who ran in it. A node recorded as down may have returned since, so it counts as unseen. */
 function withoutStaleDowns(status: Element, coordinator: NodeId, states: States): Element[] {
   const known = states.get(coordinator)?.position.adoptedPrimary ?? 0;
   const isStale = [...states.values()].some(({ position }) => position.adoptedPrimary > known);
@@ -106,15 +102,12 @@ function withoutStaleDowns(status: Element, coordinator: NodeId, states: States)
   return status.children.filter((child) => !(isStale && isDown(child)));
 }
 
-/**
- * The status as every member of the view can read it. A coordinator of the first release let in what its own kind cannot read as a whole:
- * such a member would wait for the status for ever, and the view with it.
- */
+/** Sanitizes the status for feature level 1 members. They commit characters that they cannot decode in a snapshot, which would block the view forever. */
 export function statusForAll(status: Element, view: View): Element {
   return view.members.some(({ featureLevel }) => featureLevel < 2) ? readableElement(status) : status;
 }
 
-/** Above every num_updates that any member has shown for this configuration, so that versions never go back. */
+/** Exceeds every num_updates that a member has published for this configuration, so that versions never decrease. */
 export function nextNumUpdates(document: Element, states: States): number {
   const version = versionOf(document);
   let highest = 0;
@@ -125,7 +118,7 @@ export function nextNumUpdates(document: Element, states: States): number {
   return highest + 1;
 }
 
-/** Judges the view by what its members said, and by what was learned since. */
+/** Evaluates quorum from the members' states and from facts learned since. */
 export function judgeStates(
   config: QuorumConfig,
   view: View,
@@ -146,21 +139,21 @@ export function judgeStates(
   return judgeQuorum(config, view, members, learned.arbiter);
 }
 
-/** Who of the members has an intact store, and the highest primary view that one of these has adopted whole. */
+/** The members with an intact store, and the highest primary number that one of them has fully adopted. */
 export function whatIsKnown(states: States): { readonly intact: readonly NodeId[]; readonly adopted: number } {
   const whole = byNode(states).filter(([, { position }]) => position.intact);
   const adopted = Math.max(0, ...whole.map(([, { position }]) => position.wholePrimary ?? 0));
   return { intact: whole.map(([id]) => id), adopted };
 }
 
-/** All configured nodes are here and none has ever stored a change: a new cluster, in which nothing can be lost. */
+/** Bootstrap: all configured nodes are present and none has stored a change, so nothing can be lost. */
 function isFounding(config: QuorumConfig, view: View, states: States): boolean {
   const present = (id: NodeId) => view.members.some((member) => member.id === id);
   const blank = ({ position }: State) => position.empty || (position.intact && position.index === 0);
   return config.nodes.every((node) => present(node.id)) && [...states.values()].every(blank);
 }
 
-/** A log whose configuration equals the shown one in content has the shown one, so that nothing counts as changed. */
+/** Reuses the published configuration object if the log's is equal, so that consumers see no change. */
 export function sharingShown(log: LogState, shownCib: Element, digestOf: (element: Element) => string): LogState {
   const shown = childNamed(shownCib, "configuration");
   const own = childNamed(log.document, "configuration");

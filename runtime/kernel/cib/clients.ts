@@ -1,16 +1,14 @@
-// The changes that were asked for on this node and have no answer yet. Each is sent to the coordinator of the view, and again
-// to the next coordinator under the same id when the view changes, until an answer comes or its time is over.
+// Pending change requests of this node. After a view change each is resent to the new coordinator under the same id, until it is answered or times out.
 //
-// When an answer may be "refused": only when nothing of the request can be in any log. A request that went to the coordinator of
-// a primary view may be in somebody's log; a later view that is not primary cannot know, so its refusal is not believed.
+// The outcome is "refused" only if the request cannot be in any log. A request sent in a primary view may be in one, so a refusal from a later non-primary view
+// is ignored.
 
 import type { ChangeOutcome, ChangeRequest, KernelEffect } from "../messages.ts";
 import { objectionToValue, readableWords } from "./content.ts";
 import { fitEdits } from "./edits.ts";
 
-/** More requests than this without an answer are refused. */
 const MAX_OPEN_REQUESTS = 4096;
-/** Of an id, which is kept by every node; longer ones are refused. */
+/** Every node stores request ids. */
 const MAX_ID_CHARACTERS = 256;
 
 interface OpenRequest {
@@ -21,10 +19,7 @@ interface OpenRequest {
   sentInPrimary: boolean;
 }
 
-/**
- * The request with nothing in it that a CIB cannot hold, or why it is refused. The coordinator looks as well, but perhaps it is of an older
- * release that does not, or could not even read it.
- */
+/** Sanitizes or refuses a request. The coordinator validates too, but an older release may not, or may fail to decode it. */
 export function fitRequest(request: ChangeRequest): ChangeRequest | KernelEffect {
   const { id, who, why } = request;
   if (id.length === 0 || id.length > MAX_ID_CHARACTERS || objectionToValue("The id", id) !== undefined) {
@@ -35,7 +30,6 @@ export function fitRequest(request: ChangeRequest): ChangeRequest | KernelEffect
   return { ...request, edits: fit.edits, who: readableWords(who), why: readableWords(why) };
 }
 
-/** The open requests of this node. */
 export class Clients {
   readonly #open = new Map<string, OpenRequest>();
   readonly #timeoutMs: number;
@@ -44,7 +38,7 @@ export class Clients {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Takes a request on; a refusal when it cannot be. */
+  /** Registers a request, or returns a refusal. */
   ask(request: ChangeRequest, nowMs: number, thisViewOnly = false): KernelEffect | undefined {
     if (this.#open.has(request.id)) return undefined;
     if (this.#open.size >= MAX_OPEN_REQUESTS) {
@@ -59,7 +53,7 @@ export class Clients {
     return undefined;
   }
 
-  /** The requests to send to the coordinator of a view that has just been established, oldest first. */
+  /** The requests to resend when a view is established, oldest first. */
   sendAll(primary: boolean): ChangeRequest[] {
     const requests: ChangeRequest[] = [];
     for (const open of this.#open.values()) {
@@ -70,7 +64,7 @@ export class Clients {
     return requests;
   }
 
-  /** Another view begins: answers what was meant for the one before only. */
+  /** Ends the requests that were bound to the previous view. */
   viewChanged(): KernelEffect[] {
     const effects: KernelEffect[] = [];
     for (const [id, open] of this.#open) {
@@ -81,7 +75,6 @@ export class Clients {
     return effects;
   }
 
-  /** Notes that one request has gone to the coordinator. */
   sent(id: string, primary: boolean): void {
     const open = this.#open.get(id);
     if (open === undefined) return;
@@ -89,7 +82,7 @@ export class Clients {
     open.sentInPrimary ||= primary;
   }
 
-  /** An answer from the coordinator of a view; what to tell the client, if anything. */
+  /** Handles a coordinator's response and returns the effect for the client, if any. */
   answer(id: string, outcome: ChangeOutcome, primary: boolean): KernelEffect | undefined {
     const open = this.#open.get(id);
     if (open === undefined) return undefined;
@@ -98,10 +91,9 @@ export class Clients {
     return { type: "answer", requestId: id, outcome };
   }
 
-  /** Answers what has waited too long. */
   expire(nowMs: number): KernelEffect[] {
     const effects: KernelEffect[] = [];
-    // All wait equally long, so the oldest come first.
+    // All have the same timeout, so the oldest expire first.
     for (const [id, open] of this.#open) {
       if (open.deadlineMs > nowMs) break;
       this.#open.delete(id);
@@ -110,7 +102,6 @@ export class Clients {
     return effects;
   }
 
-  /** This node stops: answers everything. */
   giveUpAll(cause: string): KernelEffect[] {
     const effects = [...this.#open].map(([id, open]) => this.#giveUp(id, open, cause));
     this.#open.clear();

@@ -1,16 +1,16 @@
-// Comments of a configuration: what people have written down beside a resource is as old as the resource, and stays. They are elements like
-// others, so that changes, patchsets and older releases carry them along; who decides something reads the configuration without them.
+// XML comments in the configuration. They are stored as ordinary elements, so that patchsets and older releases preserve them. Decision logic strips them
+// first.
 
 import { type Element, withChildren } from "./element.ts";
 
 const NAME = "xml-comment";
 
-/** The text of a comment; undefined for every other element. */
+/** Undefined if the element is not a comment. */
 export function commentText({ name, attributes }: Element): string | undefined {
   return name === NAME ? (attributes["text"] ?? "") : undefined;
 }
 
-/** A comment that stands behind these siblings. Its id tells it apart from them, and is the same whenever the same file is read. */
+/** Creates a comment after `siblings`. Its id is unique among them, and stable when the same file is parsed again. */
 export function commentElement(text: string, siblings: readonly Element[]): Element {
   let hash = 0x811c9dc5;
   for (let at = 0; at < text.length; at += 1) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193) >>> 0;
@@ -19,11 +19,11 @@ export function commentElement(text: string, siblings: readonly Element[]): Elem
   return { name: NAME, attributes: { id: alike === 0 ? base : `${base}-${alike}`, text }, children: [] };
 }
 
-/** Of configurations, their sections and what stands in these: asked with every plan and after every change, which leaves most as they are. */
+/** Cache for the top levels of the tree, which are stripped for every plan and rarely change. */
 const known = new WeakMap<Element, Element>();
 const REMEMBERED_LEVELS = 3;
 
-/** The same without comments; the same object when there are none. */
+/** Returns the same object if there are no comments. */
 export function withoutComments(configuration: Element): Element {
   return stripped(configuration, 0);
 }

@@ -1,19 +1,18 @@
-// The difference of two versions of the CIB as changes in the terms of Pacemaker's <diff format="2">.
+// Computes the difference of two CIB versions in terms of Pacemaker's <diff format="2">.
 //
-// Subtrees that are the same object in both are skipped, so the cost is that of what changed, plus one look at each sibling of
-// it. Children are the same child when name and id are equal. Where that does not tell the siblings apart (several without an
-// id), their parent is deleted and created as a whole if anything in them changed, because no path could name one of them.
+// Shared subtrees are skipped, so the cost is proportional to the change and its siblings. Children are matched by name and id. If siblings are ambiguous, no
+// path can address them, so their parent is deleted and recreated.
 
 import type { CibChange, CibPath } from "../messages.ts";
 import { type Element, sameAttributes, sameElements, sameKey } from "./element.ts";
 import { placeOf } from "./places.ts";
 import { stepOf } from "./version.ts";
 
-/** What turns `before` into `after`. The roots must have the same name. */
+/** The roots must have the same name. */
 export function diffElements(before: Element, after: Element): CibChange[] {
   const changes: CibChange[] = [];
   if (!diffInto(changes, [], before, after)) {
-    // The root itself cannot be replaced: its children are, one and all.
+    // The root cannot be replaced, so replace all its children.
     changes.length = 0;
     pushModify(changes, [], before, after);
     before.children.forEach((child, position) => {
@@ -26,7 +25,7 @@ export function diffElements(before: Element, after: Element): CibChange[] {
   return changes;
 }
 
-/** Appends the changes; false when the children cannot be told apart (nothing may be used of what was appended then). */
+/** Appends the changes. Returns false if the children are ambiguous; the caller must then discard what was appended. */
 function diffInto(changes: CibChange[], path: CibPath, before: Element, after: Element): boolean {
   if (before === after) return true;
   pushModify(changes, path, before, after);
@@ -44,7 +43,7 @@ function diffInto(changes: CibChange[], path: CibPath, before: Element, after: E
   return true;
 }
 
-/** Most changes leave every child in its place, and add others at the end: those that differ then. Undefined when it is not so. */
+/** Fast path: the changed children, if none moved and new ones were only appended. Otherwise undefined. */
 function changedPlaces(before: readonly Element[], after: readonly Element[]): [number, Element][] | undefined {
   if (after.length < before.length) return undefined;
   const places: [number, Element][] = [];
@@ -57,7 +56,7 @@ function changedPlaces(before: readonly Element[], after: readonly Element[]): [
   return places;
 }
 
-/** The same child at the same place with other content, or a new one. */
+/** Diffs a child that kept its position, or creates a new one. */
 function diffOne(
   changes: CibChange[],
   path: CibPath,
@@ -121,7 +120,7 @@ function positionOf(change: CibChange): number {
   return change.operation === "modify" ? -1 : change.position;
 }
 
-/** Where the two lists differ: what stands before and behind it is the same object in both. */
+/** Trims the common prefix and suffix, compared by identity. */
 function changedRange(before: readonly Element[], after: readonly Element[]) {
   let start = 0;
   let endBefore = before.length;
@@ -134,12 +133,10 @@ function changedRange(before: readonly Element[], after: readonly Element[]) {
   return { start, endBefore, endAfter };
 }
 
-/** Whether each of the changed siblings is the only one of its name and id among all of them. */
 function distinct(changed: readonly Element[], all: readonly Element[]): boolean {
   return changed.every((child) => isOnly(child, all));
 }
 
-/** Whether no other of them has its name and id. */
 function isOnly({ name, attributes: { id } }: Element, all: readonly Element[]): boolean {
   return placeOf(all, name, id, placeOf(all, name, id) + 1) < 0;
 }
@@ -148,7 +145,7 @@ function keyOf(child: Element): string {
   return `${child.name} ${child.attributes["id"] ?? ""}${child.attributes["id"] === undefined ? "" : "#"}`;
 }
 
-/** What turns the attributes of one into those of the other; undefined when they are equal. */
+/** Undefined if the attributes are equal. */
 export function diffAttributes(path: CibPath, before: Element, after: Element): CibChange | undefined {
   if (sameAttributes(before, after)) return undefined;
   const set: Record<string, string> = {};

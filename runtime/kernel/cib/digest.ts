@@ -1,9 +1,8 @@
-// A digest of a tree that costs what changed: each element's digest is made from its own name and attributes and the digests
-// of its children, and remembered with the element. Elements are immutable, so a remembered digest stays right.
+// Merkle digest of an element tree. Elements are immutable, so digests are cached and only changed paths are rehashed.
 
 import type { Element } from "./element.ts";
 
-/** Digests that are known, for each hash: whoever hashes alike remembers together. */
+/** One cache per hash function. */
 const tables = new WeakMap<(text: string) => string, WeakMap<Element, string>>();
 
 function tableOf(hash: (text: string) => string): WeakMap<Element, string> {
@@ -15,11 +14,7 @@ function tableOf(hash: (text: string) => string): WeakMap<Element, string> {
   return table;
 }
 
-/**
- * Makes the function that gives an element's digest. Equal trees have equal digests whatever order their attributes came in;
- * the order of children counts.
- * @param hash collision-resistant hash of a text, in hexadecimal.
- */
+/** Creates the digest function from a collision-resistant hexadecimal hash. Attribute order is ignored; child order is not. */
 export function createDigest(hash: (text: string) => string): (element: Element) => string {
   const known = tableOf(hash);
   const digestOf = (element: Element): string => {
@@ -27,7 +22,7 @@ export function createDigest(hash: (text: string) => string): (element: Element)
     if (remembered !== undefined) return remembered;
     const parts: string[] = [element.name];
     for (const key of Object.keys(element.attributes).sort()) parts.push(key, element.attributes[key] ?? "");
-    // JSON keeps the borders between the parts apart whatever stands in them; hexadecimal digests need no borders.
+    // JSON delimits the parts unambiguously; hexadecimal digests need no delimiter.
     let text = JSON.stringify(parts);
     for (const child of element.children) text += digestOf(child);
     const digest = hash(text);
@@ -37,7 +32,7 @@ export function createDigest(hash: (text: string) => string): (element: Element)
   return digestOf;
 }
 
-/** The elements of a tree whose digest is not remembered, each after its children. */
+/** The elements without a cached digest, in post-order. */
 export function* undigested(hash: (text: string) => string, root: Element): Generator<Element> {
   const known = tableOf(hash);
   if (known.has(root)) return;

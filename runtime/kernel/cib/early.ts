@@ -1,16 +1,15 @@
-// Messages of members that have installed a view before this node has: they wait until it is installed here too.
+// Buffers messages from members that installed a view before this node did.
 
 import { compareViewIds, type NodeId, type ViewId } from "../membership/view.ts";
 import type { KernelMessage } from "../messages.ts";
 
-/** Messages of one sender that wait; more are dropped. */
+/** Per sender; more are dropped. */
 const MAX_EARLY_MESSAGES = 4096;
 
-/** What came before its view. */
 export class EarlyMessages {
   readonly #bySender = new Map<NodeId, KernelMessage[]>();
 
-  /** Keeps a message; of a sender only those of its newest view can still be of use. Returns how many were dropped for it. */
+  /** Buffers a message, keeping only those of the sender's newest view. Returns the number dropped. */
   keep(from: NodeId, message: KernelMessage): number {
     const kept = this.#bySender.get(from);
     const [first] = kept ?? [];
@@ -24,7 +23,7 @@ export class EarlyMessages {
     return 0;
   }
 
-  /** Takes out what is of this view or an older one, sender by sender, each in the order in which it came. */
+  /** Removes the messages of this or an older view, in FIFO order per sender. */
   take(view: ViewId): { readonly from: NodeId; readonly message: KernelMessage }[] {
     const taken: { readonly from: NodeId; readonly message: KernelMessage }[] = [];
     for (const from of [...this.#bySender.keys()].sort((a, b) => a - b)) {

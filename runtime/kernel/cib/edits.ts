@@ -1,5 +1,4 @@
-// What clients want done, carried out on a tree: edits in, the next tree out. Nothing here knows of versions or replication.
-// Edits are levels, not steps: done twice they give the same tree as done once.
+// Applies client edits to a CIB tree, without regard to versions or replication. Edits are idempotent.
 
 import type { CibEdit, CibPath } from "../messages.ts";
 import {
@@ -17,27 +16,26 @@ import { childWith, type Element, element, withAttributes } from "./element.ts";
 import { placeOf, withPlaces } from "./places.ts";
 import { elementAt, formatPath, isDurablePath } from "./version.ts";
 
-/** The next tree (the same object when nothing changes), or why the edit makes no sense. */
+/** `cib` is the same object if nothing changed. */
 export type Edited = { readonly ok: true; readonly cib: Element } | RefusedEdit;
 
-/** Why an edit makes no sense. */
 interface RefusedEdit {
   readonly ok: false;
   readonly code: "bad-edit";
   readonly reason: string;
 }
 
-/** Attributes of the root that follow from the history and the view; nobody sets them. */
+/** Root attributes derived from the log and the view. */
 const RESERVED = ["epoch", "num_updates", "have-quorum", "dc-uuid"];
-/** The sections of the root: always there, exactly once. */
+/** Always present, exactly once. */
 const SECTIONS = ["configuration", "status"];
-/** More edits than this in one request are refused. */
+/** Per request. */
 export const MAX_EDITS = 10_000;
 
-/** An edit passes through several hands, and each checks it. */
+/** Edits that are already validated; several layers check each one. */
 const fitting = new WeakSet<CibEdit>();
 
-/** Applies the edits in order; all or none. */
+/** Applies the edits in order, atomically. */
 export function applyEdits(cib: Element, edits: readonly CibEdit[]): Edited {
   const fit = fitEdits(edits);
   if (!fit.ok) return fit;
@@ -50,10 +48,7 @@ export function applyEdits(cib: Element, edits: readonly CibEdit[]): Edited {
   return { ok: true, cib: next };
 }
 
-/**
- * The edits with nothing in them that a CIB cannot hold (see content.ts), whatever CIB they are for: the status section says it readably, and
- * for the configuration it is refused. Edits that fit are the same objects.
- */
+/** Sanitizes status edits and refuses invalid configuration edits (see content.ts). Valid edits keep their identity. */
 export function fitEdits(
   edits: readonly CibEdit[],
 ): { readonly ok: true; readonly edits: readonly CibEdit[] } | RefusedEdit {
@@ -75,7 +70,6 @@ export function fitEdits(
   return { ok: true, edits: fit };
 }
 
-/** Whether an edit can touch nothing but the status section. */
 export function isStatusEdit(edit: CibEdit): boolean {
   if (edit.edit === "replace-configuration") return false;
   if (edit.edit !== "put") return !isDurablePath(edit.path);
@@ -93,7 +87,7 @@ function readablePath(path: CibPath): CibPath {
   return path.map((step) => (step.id === undefined ? step : { ...step, id: readable(step.id) }));
 }
 
-/** What in an edit no CIB can hold. What is deleted is named as it is. */
+/** Deletions are not validated: they must name their target as it is. */
 function objectionToContent(edit: CibEdit): string | undefined {
   if (edit.edit === "delete") return undefined;
   if (edit.edit === "replace-configuration") return objectionToElement(edit.element, 2);
@@ -122,7 +116,6 @@ function applyEdit(cib: Element, edit: CibEdit): Element {
   return changeAt(cib, edit.path, false, () => undefined) ?? cib;
 }
 
-/** Why this edit cannot be meant; undefined when it can. */
 function objection(cib: Element, edit: CibEdit): string | undefined {
   if (edit.edit === "replace-configuration") {
     return edit.element.name === "configuration"
@@ -160,7 +153,7 @@ function objectionToSet(
   return rises ? undefined : "admin_epoch can only be raised, to a whole number.";
 }
 
-/** Of attributes that come one after the other the bound counts as well. */
+/** The limit also applies to attributes added by separate edits. */
 function objectionToCount(
   cib: Element,
   path: CibPath,
@@ -181,7 +174,7 @@ function objectionToPath(path: CibPath): string | undefined {
     : `${formatPath(path)} leads nowhere: below <cib> are only <configuration> and <status>.`;
 }
 
-/** Sections on the way to what is put may be missing and are made; what has an id must be there. */
+/** Missing sections on the path are created, but an element with an id must exist. */
 function missingParent(cib: Element, parent: CibPath): string | undefined {
   let found: Element | undefined = cib;
   for (const [depth, step] of parent.entries()) {
@@ -192,10 +185,7 @@ function missingParent(cib: Element, parent: CibPath): string | undefined {
   return undefined;
 }
 
-/**
- * Replaces the element at the path by what `change` makes of it; undefined from `change` removes it. With `create`, elements that
- * are missing on the way are made; else a path that leads nowhere changes nothing.
- */
+/** Replaces the element at `path` by the result of `change`, or removes it on undefined. Missing elements are created only with `create`. */
 function changeAt(
   target: Element,
   path: CibPath,
@@ -218,7 +208,7 @@ function putChild(parent: Element, child: Element): Element {
   return withChildAt(parent, placeOf(parent.children, child.name, child.attributes["id"]), child);
 }
 
-/** -1: at the end. */
+/** An index of -1 appends. */
 function withChildAt({ name, attributes, children }: Element, at: number, child: Element): Element {
   return {
     name,

@@ -1,11 +1,9 @@
-// The CIB in memory: an immutable tree of elements with structural sharing.
+// The in-memory CIB: an immutable element tree with structural sharing.
 //
-// A change makes new elements only on the path from the root to what it touches; everything else is the same object in
-// both trees. So a snapshot is a reference, and comparing two trees skips every subtree that is the same object.
+// A change copies only the path from the root, so a snapshot is a reference and comparisons skip shared subtrees.
 
 import { placeOf } from "./places.ts";
 
-/** One element of the CIB (Pacemaker's vocabulary). Never modified after it was made. */
 export interface Element {
   readonly name: string;
   readonly attributes: Readonly<Record<string, string>>;
@@ -14,7 +12,7 @@ export interface Element {
 
 const NO_CHILDREN: readonly Element[] = [];
 
-/** Makes an element. Attributes whose value is undefined are left out. */
+/** Attributes whose value is undefined are omitted. */
 export function element(
   name: string,
   attributes: Readonly<Record<string, string | undefined>> = {},
@@ -32,39 +30,36 @@ export function element(
 export function childNamed(parent: Element | undefined, name: string, id?: string): Element | undefined {
   if (parent === undefined) return undefined;
   if (id !== undefined) return childWith(parent, name, id);
-  // A loop: this is asked more often than anything else.
+  // A plain loop, because this is the hottest path.
   for (const child of parent.children) if (child.name === name) return child;
   return undefined;
 }
 
-/** The first child of that name and id. Without an id: one that has none. */
+/** Like `childNamed`, but an undefined id matches only a child without an id. */
 export function childWith({ children }: Element, name: string, id: string | undefined): Element | undefined {
   const at = placeOf(children, name, id);
   return at < 0 ? undefined : children[at];
 }
 
-/** Whether they are versions of one element: the same name and id. */
 export function sameKey(one: Element, other: Element | undefined): boolean {
   return one === other || (one.name === other?.name && one.attributes["id"] === other.attributes["id"]);
 }
 
-/** All children of that name. */
 export function childrenNamed(parent: Element | undefined, name: string): readonly Element[] {
   return parent === undefined ? NO_CHILDREN : parent.children.filter((child) => child.name === name);
 }
 
-/** The same element with other children; the element itself when they are the same objects. */
+/** Returns `parent` itself if the children are identical. */
 export function withChildren(parent: Element, children: readonly Element[]): Element {
   const same = children.length === parent.children.length && children.every((child, i) => child === parent.children[i]);
   return same ? parent : { name: parent.name, attributes: parent.attributes, children };
 }
 
-/** Whether two elements say the same; a look at nothing where they are the same object. */
+/** Deep equality. */
 export function sameElement(a: Element, b: Element): boolean {
   return a === b || (a.name === b.name && sameAttributes(a, b) && sameElements(a.children, b.children));
 }
 
-/** Whether two lists of elements say the same, in the same order. */
 export function sameElements(a: readonly Element[], b: readonly Element[]): boolean {
   if (a === b) return true;
   return a.length === b.length && a.every((child, at) => isSame(child, b[at]));
@@ -74,7 +69,6 @@ function isSame(a: Element, b: Element | undefined): boolean {
   return b !== undefined && sameElement(a, b);
 }
 
-/** Whether two elements have the same attributes, in whatever order. */
 export function sameAttributes(a: Element, b: Element): boolean {
   if (a.attributes === b.attributes) return true;
   for (const name in a.attributes) if (a.attributes[name] !== b.attributes[name]) return false;
@@ -82,7 +76,7 @@ export function sameAttributes(a: Element, b: Element): boolean {
   return true;
 }
 
-/** The same element with some attributes set (a string) or removed (undefined). */
+/** An undefined value removes the attribute. */
 export function withAttributes(parent: Element, changes: Readonly<Record<string, string | undefined>>): Element {
   const attributes: Record<string, string> = {};
   for (const key in parent.attributes) {

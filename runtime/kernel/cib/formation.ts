@@ -1,12 +1,9 @@
-// From a new view to an established one: every member tells what it has, the coordinator brings all to the best log and the newest
-// status, and a primary view is promised and adopted on every disk before anything is done in it.
+// View formation (state exchange and log recovery) as every member runs it. The coordinator's side is in offering.ts.
 //
-// Why two rounds on the disk (the intuition): a promise makes the primary number unique. Two views that could both be primary
-// share a member, and a member promises a number once, so only one of them gets all its promises. Only then is the log adopted
-// under that number, and a later view takes the log with the highest adopted number: none of the tails that never reached
-// every member, and that some old disk may still hold, can come back over what was acknowledged or refused since.
-// Where the arbiter's vote decides, the coordinator asks for it before the first promise: what is in the register is never younger than
-// what is on a disk. What the coordinator does is in offering.ts; this file is what every member does, the coordinator too.
+// Members exchange their states, and the coordinator catches all up to the best log and the newest status. A primary view then takes two durable rounds, as in
+// Paxos. The promise makes its number unique: two views that could both be primary share a member, which promises each number once. Only then is the log
+// adopted under that number. Later views choose the log with the highest adopted number, so an uncommitted tail on an old disk can never override what was
+// acknowledged or refused since. The arbiter's vote is obtained before the first promise, so its register is never behind a disk.
 
 import { assert } from "../assert.ts";
 import type { NodeId, View } from "../membership/view.ts";
@@ -26,19 +23,16 @@ import { composeCib, statusOf, versionOf } from "./version.ts";
 
 type MessageOf<Type extends KernelMessage["type"]> = Extract<KernelMessage, { type: Type }>;
 
-/** Earlier ones cannot read a brief state. */
 const LEVEL_OF_BRIEF_STATES = 4;
 
-/** What formation needs. */
 export interface FormationParts extends OfferingParts {
   readonly coordinator: NodeId;
-  /** The log is adopted under this number, on the disk. */
+  /** Called once the log is durably adopted under this number. */
   readonly adopted: (primaryNumber: number) => void;
-  /** Everything is the same on all members. The CIB is that of the catch-up; the second time in a view there is none. */
+  /** Called once all members agree. The result has no tree the second time in a view. */
   readonly established: (result: Established) => void;
 }
 
-/** How a formation ended. */
 export interface Established {
   readonly primaryNumber: number;
   readonly verdict: QuorumVerdict;
@@ -47,7 +41,6 @@ export interface Established {
   readonly index: number;
 }
 
-/** What a member has accepted. */
 interface Accepted {
   offer: Offer;
   verdict: QuorumVerdict;
@@ -56,19 +49,18 @@ interface Accepted {
   readonly status: Element;
 }
 
-/** One view's formation on one member. */
 export class Formation {
   readonly #parts: FormationParts;
   readonly #states = new Map<NodeId, State>();
-  /** What the members' configuration files say of the nodes. */
+  /** The node list of each member's configuration file. */
   readonly #lists = new Map<NodeId, readonly Pick<QuorumNode, "id" | "name">[]>();
   #listsCompared = false;
-  /** All that this node has to say of itself, once it has spoken. */
+  /** This node's full state, once sent. */
   #own: State | undefined;
-  /** The coordinator's. */
+  /** Only on the coordinator. */
   readonly #offering: Offering | undefined;
   #accepted: Accepted | undefined;
-  /** An offer that cannot be accepted yet: a state is missing, or the log is being fetched as a whole. */
+  /** An offer that waits for a missing state or a snapshot. */
   #heldOffer: Offer | undefined;
   #refetching = false;
   #syncedTold = -1;
@@ -81,7 +73,7 @@ export class Formation {
     if (parts.self === parts.coordinator) this.#offering = new Offering(parts, this.#states);
   }
 
-  /** Tells the others where this node stands, as soon as no write is under way: only then is that certain. */
+  /** Broadcasts this node's state as soon as no write is pending, so that its log position is certain. */
   start(): void {
     const { log, carried, view, digestOf, quorum, coordinator } = this.#parts;
     if (this.#own !== undefined || log.busy) return;
@@ -99,7 +91,7 @@ export class Formation {
       ...(own === undefined ? {} : { nodeState: withNodeList(own, quorum(log.document).nodes) }),
     };
     this.#own = state;
-    // Histories are by far the longest part of a state. Only the coordinator reads them, and in a quiet cluster it has them.
+    // Operation histories dominate the size. Only the coordinator reads them, and it usually has them already.
     const short = { ...state, ...given({ nodeState: state.nodeState && withChildren(state.nodeState, []) }) };
     const forCoordinator: State = this.#mayBeBrief() ? { ...short, brief: true } : state;
     for (const { id } of view.members) this.#tellState(id, id === coordinator ? forCoordinator : short);
@@ -120,7 +112,6 @@ export class Formation {
     });
   }
 
-  /** All of formation's messages. */
   message(from: NodeId, message: KernelMessage): void {
     if (message.type === "state") this.#state(from, message);
     else if (message.type === "fetch") this.#fetch(from, message);
@@ -146,7 +137,7 @@ export class Formation {
     this.#offering?.begin();
   }
 
-  /** Whether this node's list of nodes contradicts the others': then it goes before it takes part. */
+  /** If this node's node list contradicts the others', it leaves before taking part. */
   #isMisfit(): boolean {
     const { view, self, outlet, quorum, log } = this.#parts;
     if (this.#listsCompared) return false;
@@ -186,7 +177,6 @@ export class Formation {
     else this.#offering?.fetched(from, message);
   }
 
-  /** When the arbiter is to be asked again. */
   get deadlineMs(): number | undefined {
     return this.#offering?.deadlineMs;
   }
@@ -199,12 +189,12 @@ export class Formation {
     this.#offering?.arbiterOutcome(id, outcome);
   }
 
-  /** Something was learned that the judgement rests on: a view that was established without being primary may be primary now. */
+  /** Re-evaluates quorum after new facts: an established non-primary view may become primary. */
   reconsider(head: Element): void {
     if (this.#establishedNumber === 0) this.#offering?.reconsider(head);
   }
 
-  /** Why the view that is established is not primary, by what has been learned since; undefined when it is. */
+  /** The current reason why the established view is not primary, if it is not. */
   get obstacle(): string | undefined {
     const accepted = this.#accepted;
     if (accepted === undefined || this.#establishedNumber !== 0) return undefined;
@@ -216,13 +206,13 @@ export class Formation {
   #catchUp(offer: Offer): void {
     const { log, carried, outlet, view } = this.#parts;
     if (this.#states.size < view.members.length) {
-      // The coordinator has heard everybody, this member not yet: it could not judge for itself.
+      // This member cannot verify the offer until it has all states.
       this.#heldOffer = offer;
       return;
     }
     this.#heldOffer = undefined;
     if (this.#accepted !== undefined) {
-      // The second time in this view: everything is here but the number.
+      // A second offer in this view changes only the number.
       this.#accept({ ...this.#accepted, offer });
       return;
     }
@@ -303,7 +293,7 @@ export class Formation {
     else log.enqueue({ record: { record: "adopt", primaryNumber } });
   }
 
-  /** The disk has confirmed something: tells what follows from it. */
+  /** Continues after a confirmed write. */
   persisted(): void {
     const { log } = this.#parts;
     this.start();
@@ -342,7 +332,7 @@ export class Formation {
   }
 }
 
-/** The standing in a view that was just installed. */
+/** The quorum state of a newly installed view. */
 export function undecided(view: View, coordinator: NodeId): Standing {
   return {
     view,

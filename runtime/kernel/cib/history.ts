@@ -1,26 +1,20 @@
-// What was changed in the configuration, by whom, when and why, and what leads back: part of the replicated state, so it is the same
-// on every node, survives restarts, and comes along when a node is caught up with a whole document.
-//
-// It follows from the log alone: each entry and the document before it give one line of history, and the bounds below depend on
-// nothing but the history itself. So nobody sends it around, and yet nobody's differs.
+// Configuration change history with reverse patches. It is derived deterministically from the log and included in snapshots, so all nodes have the same.
 
 import type { CibChange, LogEntry, PastChange } from "../messages.ts";
 import type { Element } from "./element.ts";
 import { applyPatchset, makePatchset } from "./patchset.ts";
 
-/** More changes than this are not remembered; the oldest go first. */
+/** Retention limits; the oldest changes are evicted first. */
 export const HISTORY_CHANGES = 1000;
-/** Characters of all remembered changes together; the oldest go first. */
 export const HISTORY_CHARACTERS = 6_000_000;
-/** Of a change that is longer than this only who, when and why are remembered: it can be neither shown nor undone. */
+/** Larger changes keep only who, when and why, and can be neither shown nor undone. */
 export const HISTORY_CHANGE_CHARACTERS = 2_000_000;
-/** So many go at once, so that forgetting is rare. */
+/** Evict in batches, to do it rarely. */
 const FORGOTTEN_AT_ONCE = 50;
 
-/** The kernel and the store each keep a history of the same entries. */
+/** Shared between the kernel's history and the store's. */
 const lines = new WeakMap<LogEntry, PastChange>();
 
-/** A history that goes on. */
 export class History {
   readonly #changes: PastChange[];
   #characters = 0;
@@ -55,7 +49,7 @@ export class History {
 function pastChange(entry: LogEntry, before: Element, after: Element): PastChange {
   const { index, who, why, epochMs, patchset } = entry;
   const back = makePatchset(after, before);
-  // That the root gets another version is a change of every change.
+  // The version bump of the root does not count.
   const changes = Math.max(
     1,
     patchset.changes.filter(({ path, operation }) => path.length > 0 || operation !== "modify").length,
@@ -66,7 +60,7 @@ function pastChange(entry: LogEntry, before: Element, after: Element): PastChang
   return { ...told, characters, patch: { forth: patchset, back } };
 }
 
-/** Roughly the characters that changes take when they are written down. */
+/** Approximate serialized size. */
 function lengthOf(changes: readonly CibChange[]): number {
   let length = 0;
   for (const change of changes) {
@@ -87,10 +81,7 @@ function elementLength(element: Element): number {
   return length;
 }
 
-/**
- * The durable document as it was after the change of this number, from the newest one back.
- * @returns a sentence when the history does not reach so far.
- */
+/** Reconstructs the durable document after change `number` by applying reverse patches. */
 export function documentAfter(
   document: Element,
   history: readonly PastChange[],

@@ -1,7 +1,6 @@
-// The durable log as the kernel knows it: what is on disk, what is on its way there, and what waits for its turn.
+// The write-ahead log as the kernel sees it, with group commit.
 //
-// `document`, `position`, `entries` and `recent` say what the disk has, no more: they move when the disk has confirmed. While
-// one write is under way everything else is collected, and goes with the next one: many changes, one fsync.
+// `document`, `position`, `entries` and `recent` advance only when the disk has confirmed. Records queued during a write go into the next one.
 
 import { assert } from "../assert.ts";
 import type {
@@ -22,50 +21,48 @@ import { applyPatchset } from "./patchset.ts";
 import { remember } from "./recent.ts";
 import { durableDocument } from "./version.ts";
 
-/** How many requests are remembered, so that one asked again is not carried out again. Part of the replicated state. */
+/** Size of the request deduplication table, which is part of the replicated state. */
 export const RECENT_REQUESTS = 8192;
-/** A node that lacks more than this is caught up with the whole document: entries, and elements that they create. */
+/** Log retention, in entries and in elements that they create. A node further behind receives a snapshot. */
 const RETAINED_ENTRIES = 512;
 const RETAINED_ELEMENTS = 20_000;
-/** Records in one write; the rest goes with the next. */
 const MAX_BATCH_RECORDS = 1024;
 
-/** A log: what is on a disk, or what the coordinator has put together in memory. */
+/** A log on disk, or the coordinator's candidate in memory. */
 export interface LogState {
-  /** Without status section; see version.ts. */
+  /** Without the status section; see version.ts. */
   readonly document: Element;
   readonly position: LogPosition;
-  /** The last entries; the newest of them is the one that `position` names. */
+  /** The retained entries, ending at `position`. */
   readonly entries: readonly LogEntry[];
   readonly recent: ReadonlyMap<string, CibVersion>;
-  /** What was changed up to here, as far as it is remembered; oldest first. */
+  /** Oldest first. */
   readonly history: readonly PastChange[];
 }
 
-/** A record for the disk, and the durable document that follows from it where it changes that. */
+/** A record to persist, and the resulting document if it changes. */
 export interface LogWork {
   readonly record: StoreRecord;
   readonly after?: Element;
 }
 
-/** Better means: has everything that was ever acknowledged, if any of the two has. Positive when `a` is better. */
+/** Positive if `a` is more up to date, as in Raft: it then has every acknowledged entry that `b` has. */
 export function compareLogs(a: LogPosition, b: LogPosition): number {
   return a.adoptedPrimary - b.adoptedPrimary || a.index - b.index;
 }
 
-/** Everything of a log, for a node that has nothing in common with it. */
 export function snapshotOf(log: LogState): LogSnapshot {
   const recentRequests: CompletedRequest[] = [];
   for (const [id, version] of log.recent) recentRequests.push({ id, version });
   return { cib: log.document, position: log.position, recentRequests, history: log.history };
 }
 
-/** What brings a log that ends at `position` up to this one; undefined when it is there already. */
+/** The entries or snapshot that catch up a log ending at `position`; undefined if it is up to date. */
 export function differenceFor(log: LogState, position: LogPosition): LogDifference | undefined {
   const whole: LogDifference = { difference: "whole", snapshot: snapshotOf(log) };
   if (!position.intact || !log.position.intact) return whole;
   if (sameEnd(log.position, position)) return undefined;
-  // (primaryNumber, index) names one entry for ever: logs that share it are equal up to there.
+  // Log matching: logs that share (primaryNumber, index) are equal up to there.
   const at = log.entries.findIndex((entry) => sameEnd(entry, position));
   if (at >= 0) return { difference: "entries", entries: log.entries.slice(at + 1) };
   if (position.index === 0 && log.entries[0]?.index === 1) return { difference: "entries", entries: log.entries };
@@ -76,7 +73,7 @@ function sameEnd(a: { primaryNumber: number; index: number }, b: { primaryNumber
   return a.primaryNumber === b.primaryNumber && a.index === b.index;
 }
 
-/** The log that follows, in memory, and what must be written to have it on disk. A sentence when it does not fit. */
+/** Applies a catch-up in memory and lists the writes that persist it. Returns an error message on a mismatch. */
 export function extendLog(
   log: LogState,
   difference: LogDifference | undefined,
@@ -113,7 +110,6 @@ export function extendLog(
   };
 }
 
-/** The disk's log, and the writes that lead it on. */
 export class DurableLog implements LogState {
   document: Element;
   position: LogPosition;
@@ -145,12 +141,11 @@ export class DurableLog implements LogState {
     return this.#history.changes;
   }
 
-  /** Whether a write is under way: until it has ended nobody can say where the log ends. */
+  /** While a write is pending, the end of the log is uncertain. */
   get busy(): boolean {
     return this.#flight !== undefined;
   }
 
-  /** Since when the write under way is under way. */
   get busySinceMs(): number | undefined {
     return this.#flight?.sinceMs;
   }
@@ -159,12 +154,11 @@ export class DurableLog implements LogState {
     this.#waiting.push(work);
   }
 
-  /** Drops what has not been handed to the disk yet. */
   dropWaiting(): void {
     this.#waiting = [];
   }
 
-  /** The next write, when there is something to write and no write is under way. */
+  /** Starts the next write, unless one is pending or nothing is queued. */
   flush(nowMs: number): KernelEffect | undefined {
     if (this.#flight !== undefined || this.#waiting.length === 0) return undefined;
     const work = this.#waiting.slice(0, MAX_BATCH_RECORDS);
@@ -174,7 +168,7 @@ export class DurableLog implements LogState {
     return { type: "persist", id: this.#lastId, records: work.map((item) => item.record) };
   }
 
-  /** The disk has the write of this number. False when it is not the one under way. */
+  /** Returns false if `id` is not the pending write. */
   persisted(id: number): boolean {
     if (this.#flight?.id !== id) return false;
     const { work } = this.#flight;
@@ -183,7 +177,7 @@ export class DurableLog implements LogState {
     return true;
   }
 
-  /** A record is on the disk. Besides the kernel, the store calls this to know what it has written. */
+  /** Applies a persisted record. The store also calls this, to track what it has written. */
   advance({ record, after }: LogWork): void {
     if (record.record === "promise") {
       this.position = { ...this.position, promisedPrimary: record.primaryNumber, promisedMembers: record.members };
@@ -216,7 +210,7 @@ export class DurableLog implements LogState {
   }
 
   #forget(): void {
-    // Half at a time, so that dropping from the front of an array stays cheap.
+    // Trim half at a time, so that dropping from the front of an array stays cheap.
     if (this.entries.length <= 2 * RETAINED_ENTRIES && this.#weight <= RETAINED_ELEMENTS) return;
     let keepFrom = Math.max(0, this.entries.length - RETAINED_ENTRIES);
     let weight = 0;
@@ -231,7 +225,7 @@ export class DurableLog implements LogState {
   }
 }
 
-/** Roughly what an entry costs to keep. */
+/** Approximate memory cost. */
 function weightOf(entry: LogEntry): number {
   let weight = 0;
   for (const change of entry.patchset.changes) weight += change.operation === "create" ? sizeOf(change.element) : 1;
@@ -244,7 +238,6 @@ function sizeOf(element: Element): number {
   return size;
 }
 
-/** The lives of a view's members, for a promise. */
 export function livesOf(members: readonly NodeLife[]): NodeLife[] {
   return members.map(({ id, incarnation }) => ({ id, incarnation }));
 }

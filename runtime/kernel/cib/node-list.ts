@@ -1,5 +1,4 @@
-// How a member's list of nodes travels: as an attribute of the <node_state> that goes with its state. Nodes of feature level 1 know messages with
-// exactly their own members, but carry any attribute of an element along; and what they say of themselves has their name.
+// Carries a member's node list as an attribute of its <node_state>. Feature level 1 rejects unknown message members, but passes attributes along.
 
 import { formatNodeList, parseNodeList } from "../quorum/names.ts";
 import type { QuorumNode } from "../quorum/terms.ts";
@@ -7,13 +6,12 @@ import { type Element, withAttributes } from "./element.ts";
 
 const NODES = "systole-nodes";
 
-/** What a node says of itself, with what its configuration file says of all nodes. */
 export function withNodeList(own: Element, nodes: readonly QuorumNode[]): Element {
   const listed = nodes.filter(({ place }) => place !== undefined);
   return listed.length === 0 ? own : withAttributes(own, { [NODES]: formatNodeList(listed) });
 }
 
-/** The same taken apart again. Without a list a node says its own number and name only. */
+/** The inverse. Without a list, only the sender's own id and name are known. */
 export function withoutNodeList(said: Element | undefined): {
   readonly nodeState: Element | undefined;
   readonly nodes: readonly Pick<QuorumNode, "id" | "name">[];

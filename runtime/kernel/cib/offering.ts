@@ -1,5 +1,5 @@
-// What the coordinator of a forming view does: chooses the best log and the newest status, fetches what it does not have itself, judges,
-// offers all of it to every member, and counts who has it. The members check what they are offered (formation.ts).
+// The coordinator's side of view formation: selects and fetches the best log and the newest status, evaluates quorum, offers the result to every member and
+// collects their acknowledgements. Members verify the offer in formation.ts.
 
 import { assert } from "../assert.ts";
 import type { NodeId, View } from "../membership/view.ts";
@@ -28,10 +28,8 @@ import type { Outlet } from "./replication.ts";
 import { statusOf, versionOf } from "./version.ts";
 
 type MessageOf<Type extends KernelMessage["type"]> = Extract<KernelMessage, { type: Type }>;
-/** All that a member needs to be where the others are. */
 export type Offer = MessageOf<"catch-up">;
 
-/** What it needs. */
 export interface OfferingParts extends Plantable {
   readonly self: NodeId;
   readonly view: View;
@@ -44,13 +42,11 @@ export interface OfferingParts extends Plantable {
   readonly nowMs: () => number;
 }
 
-/** What the coordinator has put together. */
 interface Candidate {
   log: LogState;
   status: Element;
 }
 
-/** One view's offer. */
 export class Offering {
   readonly #parts: OfferingParts;
   readonly #states: States;
@@ -58,23 +54,23 @@ export class Offering {
   #candidate: Candidate | undefined;
   #fetching: { log: boolean; status: boolean } | undefined;
   #offered: { readonly primaryNumber: number; readonly synced: Set<NodeId>; readonly adopted: Set<NodeId> } | undefined;
-  /** Everything is put together, and the arbiter may answer any moment. */
+  /** The offer is complete, but briefly held for the arbiter's response. */
   #waiting = false;
   #statesAsked = false;
 
-  /** @param states what the members say of themselves, as it comes. */
+  /** `states` fills as the members' states arrive. */
   constructor(parts: OfferingParts, states: States) {
     this.#parts = parts;
     this.#states = states;
     this.#arbitration = new Arbitration(parts);
   }
 
-  /** From which others are caught up; undefined before all members have spoken. */
+  /** The selected log; undefined until all states have arrived. */
   get log(): LogState | undefined {
     return this.#candidate?.log;
   }
 
-  /** All members have spoken: chooses, once. */
+  /** Makes the selection, once, after all states have arrived. */
   begin(): void {
     const { view, self, log, carried, outlet } = this.#parts;
     if (this.#fetching !== undefined) return;
@@ -94,7 +90,6 @@ export class Offering {
     this.#offerWhenComplete();
   }
 
-  /** A member has sent what it was asked for. */
   fetched(from: NodeId, message: MessageOf<"fetched">): void {
     const candidate = this.#candidate;
     const fetching = this.#fetching;
@@ -197,7 +192,6 @@ export class Offering {
     this.#arbitration.ask({ register, number: this.#nextNumber(), ...whatIsKnown(this.#states), startOverride });
   }
 
-  /** When the arbiter is to be asked again. */
   get deadlineMs(): number | undefined {
     return this.#arbitration.deadlineMs;
   }
@@ -218,7 +212,7 @@ export class Offering {
     if (this.#candidate !== undefined) this.#offerToAll(this.#candidate);
   }
 
-  /** Something was learned that the judgement rests on (a fence, the operator's word): perhaps the view is primary now. */
+  /** Re-evaluates quorum after a confirmed fence or an operator override. */
   reconsider(head: Element): void {
     const candidate = this.#candidate;
     if (candidate === undefined || this.#offered?.primaryNumber !== 0) return;
@@ -228,20 +222,20 @@ export class Offering {
     toAll(this.#parts, this.#offer(this.#number(verdict), versionOf(head)));
   }
 
-  /** A member has promised this number on its disk (0: has nothing to promise). */
+  /** A member has durably promised this number (0: nothing to promise). */
   synced(from: NodeId, primaryNumber: number): void {
     if (!this.#haveAll("synced", from, primaryNumber)) return;
     const type = primaryNumber > 0 ? "adopt" : "established";
     toAll(this.#parts, { type, view: this.#parts.view.id, primaryNumber });
   }
 
-  /** A member has adopted the log under this number, on its disk. */
+  /** A member has durably adopted the log under this number. */
   adopted(from: NodeId, primaryNumber: number): void {
     if (!this.#haveAll("adopted", from, primaryNumber)) return;
     toAll(this.#parts, { type: "established", view: this.#parts.view.id, primaryNumber });
   }
 
-  /** Counts one more; whether every member has come so far with what was offered last. */
+  /** Records an acknowledgement of the latest offer. Returns true once all members have sent it. */
   #haveAll(step: "synced" | "adopted", from: NodeId, primaryNumber: number): boolean {
     const offered = this.#offered;
     if (offered?.primaryNumber !== primaryNumber) return false;
@@ -250,12 +244,11 @@ export class Offering {
   }
 }
 
-/** To every member of the view, this node among them. */
+/** Includes this node. */
 function toAll({ view, outlet }: Pick<OfferingParts, "view" | "outlet">, message: KernelMessage): void {
   for (const member of view.members) outlet.send(member.id, message);
 }
 
-/** For people: why a log cannot be brought on. */
 export function mismatch(node: NodeId, cause: string): string {
   return `The log of node ${node} does not continue as it should: ${cause} It is fetched as a whole.`;
 }

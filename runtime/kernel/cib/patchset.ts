@@ -1,8 +1,7 @@
-// Makes and applies patchsets: what turns one version of the CIB into the next, in Pacemaker's <diff format="2"> terms.
+// Creates and applies patchsets in terms of Pacemaker's <diff format="2">.
 //
-// What the order means is Pacemaker's: deletions and attributes first; then creations and moves in the order of their
-// positions, which are places in the finished document. Applying makes new elements only on the paths that change and shares
-// the rest. It is all or nothing: a patchset that does not fit leaves no trace, because the old tree is never modified.
+// As in Pacemaker, deletions and attribute changes come first, then creations and moves ordered by their position in the resulting document. Applying is
+// atomic, because the old tree is never modified.
 
 import type { CibChange, Patchset, PathStep } from "../messages.ts";
 import { diffAttributes, diffElements } from "./diff.ts";
@@ -11,12 +10,11 @@ import { withAttributes } from "./element.ts";
 import { placeOf, withPlaces } from "./places.ts";
 import { compareVersions, formatPath, formatVersion, isDurablePath, versionOf } from "./version.ts";
 
-/** What turns `before` into `after`, with the versions that stand in their roots. */
 export function makePatchset(before: Element, after: Element): Patchset {
   return { source: versionOf(before), target: versionOf(after), changes: diffElements(before, after) };
 }
 
-/** The same for a tree of which the changes are known already but for the attributes of its root, which were set since. */
+/** Like `makePatchset`, when the changes below the root are already known. */
 export function stampPatchset(before: Element, after: Element, changes: readonly CibChange[]): Patchset {
   const below = changes.filter((change) => change.operation !== "modify" || change.path.length > 0);
   const root = diffAttributes([], before, after);
@@ -27,12 +25,11 @@ export function stampPatchset(before: Element, after: Element, changes: readonly
   };
 }
 
-/** The result, or why the patchset does not fit. */
 export type Patched =
   | { readonly ok: true; readonly cib: Element }
   | { readonly ok: false; readonly code: "version" | "path"; readonly reason: string };
 
-/** Applies a patchset. Refuses, whole, when the source version is not that of `cib` or a path does not lead anywhere. */
+/** Fails if the source version differs from that of `cib`, or a path does not exist. */
 export function applyPatchset(cib: Element, patchset: Patchset): Patched {
   const version = versionOf(cib);
   if (compareVersions(version, patchset.source) !== 0) {
@@ -56,7 +53,7 @@ export function applyPatchset(cib: Element, patchset: Patchset): Patched {
   return { ok: true, cib: result };
 }
 
-/** What of a patchset concerns the durable document (see version.ts): without the status section, num_updates always 0. */
+/** The part that affects the durable document (see version.ts). */
 export function durablePart(patchset: Patchset): Patchset {
   const changes: CibChange[] = [];
   for (const change of patchset.changes) {
@@ -75,16 +72,15 @@ export function durablePart(patchset: Patchset): Patchset {
   };
 }
 
-/** Whether the change touches anything but the status section. */
+/** True if the change touches anything outside the status section. */
 export function isDurableChange(change: CibChange): boolean {
   if (change.path.length === 0 && change.operation === "create") return change.element.name !== "status";
   return isDurablePath(change.path);
 }
 
-/** The changes of one element and below it. */
+/** The changes to one element and its descendants. */
 interface PatchNode {
   modify?: Extract<CibChange, { operation: "modify" }>;
-  /** Set on the element that goes or moves itself. */
   deleted?: boolean;
   moveTo?: number;
   readonly creates: Extract<CibChange, { operation: "create" }>[];
@@ -95,7 +91,7 @@ function emptyNode(): PatchNode {
   return { creates: [], below: [] };
 }
 
-/** With more changed children than this below one element, a table finds them. */
+/** Above this many changed children, lookups use a map. */
 const FEW_CHILDREN = 8;
 
 function groupByPath(changes: readonly CibChange[]): PatchNode {
@@ -112,7 +108,7 @@ function groupByPath(changes: readonly CibChange[]): PatchNode {
   return root;
 }
 
-/** The node of that step, made when there is none yet. Most changes touch few elements, so tables are for large ones. */
+/** Finds or creates the child node for `step`. */
 function nodeBelow(parent: PatchNode, step: PathStep, tables: Map<PatchNode, Map<string, PatchNode>>): PatchNode {
   const { below } = parent;
   if (below.length < FEW_CHILDREN) {
@@ -139,7 +135,7 @@ function keyOf(step: PathStep): string {
   return `${step.name} ${step.id === undefined ? "" : `#${step.id}`}`;
 }
 
-/** The way down to an element, from the last step back; written out only for a refusal. */
+/** A path as a linked list from its last step, formatted only on error. */
 interface Way {
   readonly step: PathStep;
   readonly above: Way | undefined;
@@ -151,7 +147,7 @@ function textOf(way: Way | undefined): string {
   return formatPath(path);
 }
 
-/** The element with the changes applied; a sentence when one of them does not fit. */
+/** Returns an error message if a change does not apply. */
 function applyNode(target: Element, node: PatchNode, way: Way | undefined): Element | string {
   let attributes = target.attributes;
   if (node.modify) {
@@ -168,7 +164,6 @@ function applyNode(target: Element, node: PatchNode, way: Way | undefined): Elem
   return typeof children === "string" ? children : { name, attributes, children };
 }
 
-/** A child with its place in the finished list. */
 interface Placed {
   readonly position: number;
   readonly child: Element;

@@ -1,9 +1,7 @@
-// Finds a child among thousands of siblings without looking at the others.
+// Index for constant-time lookup of a child among many siblings.
 //
-// A long list of children gets a table from ids to places. Most changes replace a child or add one at the end, which leaves all places as
-// they are. So all versions of a list share one table: each of them has the ids with which the table begins.
+// Most changes replace or append a child, which keeps all positions. So versions of a list share one index, of which each uses a prefix.
 
-/** What is known of an element here. */
 interface Child {
   readonly name: string;
   readonly attributes: Readonly<Record<string, string>>;
@@ -13,18 +11,18 @@ type Id = string | undefined;
 
 interface Table {
   readonly ids: Id[];
-  /** The first place of each id. */
+  /** The first position of each id. */
   readonly places: Map<Id, number>;
-  /** Ids that have further places. */
+  /** Ids that occur more than once. */
   readonly repeated: Set<Id>;
 }
 
-/** A shorter list is quicker to look through. */
+/** Shorter lists are faster to scan. */
 export const MANY_CHILDREN = 64;
 
 const tables = new WeakMap<readonly Child[], Table>();
 
-/** The first place, from `from` on, of a child with this name and id; -1 when there is none. Without an id: a child that has none. */
+/** The index of the first child at or after `from` with this name and id, or -1. An undefined id matches a child without one. */
 export function placeOf(children: readonly Child[], name: string, id: Id, from = 0): number {
   let start = from;
   let end = children.length;
@@ -41,7 +39,7 @@ export function placeOf(children: readonly Child[], name: string, id: Id, from =
   return -1;
 }
 
-/** A new list: `replaced` stand at their places, and `added` at the end. */
+/** Copies the list with children replaced and appended, and keeps its index if possible. */
 export function withPlaces<One extends Child>(
   children: readonly One[],
   replaced: Iterable<readonly [at: number, child: One]>,
@@ -67,7 +65,7 @@ function tableOf(children: readonly Child[]): Table {
   return table;
 }
 
-/** Enters the children from this place on. False when another version of the list has other ones there. */
+/** Indexes the children from `from` on. Returns false if another version of the list has diverged there. */
 function extend({ ids, places, repeated }: Table, children: readonly Child[], from: number): boolean {
   for (let at = from; at < children.length; at += 1) {
     const id = children[at]?.attributes["id"];

@@ -1,11 +1,11 @@
-// Requests that were carried out lately, so that one which is asked again is not carried out again.
+// Bounded deduplication table of recently completed requests.
 
 import type { CibVersion } from "../messages.ts";
 
-/** Each stands before the oldest key of its map. A new iterator would first pass over the thousands that were deleted. */
+/** One iterator per map, positioned before its oldest key. A new iterator would first skip thousands of deleted entries. */
 const oldest = new WeakMap<Map<string, CibVersion>, Iterator<string>>();
 
-/** Adds one, and forgets the oldest when there are more than `most`. */
+/** Evicts the oldest entry beyond `limit`. */
 export function remember(recent: Map<string, CibVersion>, id: string, version: CibVersion, most: number): void {
   recent.delete(id);
   recent.set(id, version);

@@ -1,11 +1,9 @@
-// Changes in an established view: ordered by the coordinator, on the disk of every member before anybody is told "done".
+// Log replication in an established view. The coordinator orders changes, and commits each once every member has persisted it.
 //
-// There are two trees. The head has every entry that was appended; the coordinator checks new changes against it, so that many
-// can be under way at once. The committed one is what is shown: every durable entry in it is on the disk of all members of the
-// view. Status entries need no disk: they are committed as soon as everything durable before them is.
+// The head tree includes all appended entries, so that changes can be pipelined; only the committed tree is published. Status entries are not persisted, and
+// commit as soon as the durable entries before them do.
 //
-// A client is answered by the coordinator when the sequence at which its request was carried out is committed. That holds too for a
-// request that changes nothing, or that was carried out before: what it relies on may itself still be on its way to the disks.
+// A request is answered when its sequence commits. That includes no-ops and duplicates, because the state they observed may be uncommitted.
 
 import { earliest } from "../machine.ts";
 import type { NodeId, View } from "../membership/view.ts";
@@ -34,40 +32,36 @@ import { type Append, Rounds } from "./rounds.ts";
 import { bytesOf, bytesOfChanges, MAX_CIB_BYTES, MEASURED_EVERY_BYTES } from "./size.ts";
 import { durableDocument, formatLastWritten, formatVersion, statusOf, versionOf, withVersion } from "./version.ts";
 
-/** Changes that are under way at once; more are refused with the code "busy". */
+/** More are refused with the code "busy". */
 const MAX_PENDING_ENTRIES = 4096;
-/** Every so many entries the members compare digests of the configuration. */
+/** Interval at which members compare configuration digests. */
 const DIGEST_EVERY_ENTRIES = 64;
-/** Requests that changed only the status section, remembered in memory by each node. */
+/** Size of the in-memory deduplication table for status-only requests. */
 const RECENT_STATUS_REQUESTS = 2048;
-/** Problems of a configuration that are told in one refusal. */
 const MAX_PROBLEMS_TOLD = 5;
 
-/** Where messages and effects go; a message to this node itself comes back in the same step. */
+/** Sink for messages and effects. A message to this node is delivered within the same step. */
 export interface Outlet {
   send(to: NodeId, message: KernelMessage): void;
   emit(effect: KernelEffect): void;
-  /** The outcome comes back under the same id. */
+  /** The outcome returns as an input with the same id. */
   askArbiter(id: string, call: ArbiterCall, timeoutMs: number): void;
-  /** This node cannot go on: its disk or its memory is wrong. */
+  /** Terminates the node because its disk or state is faulty. */
   stepOut(code: string, text: string): void;
-  /** This node must not take part, and has run nothing in this life: it leaves, and the others need not fence it. */
+  /** Leaves cleanly. The node has run nothing in this incarnation, so it need not be fenced. */
   refuse(code: string, text: string): void;
-  /** This node has missed or misread something of the view. `text` says what, in a sentence. */
+  /** Reports that this node missed or could not apply an entry of the view. */
   fallBehind(text: string): void;
 }
 
-/** A change as the coordinator is about to order it. */
 export interface ProposedChange {
   readonly request: ChangeRequest;
-  /** The member that it comes from. */
   readonly from: NodeId;
   readonly previous: Element;
-  /** `previous` with the edits of the request. */
+  /** `previous` with the request's edits applied. */
   readonly next: Element;
 }
 
-/** What replication needs besides the view. */
 export interface ReplicationParts extends Plantable {
   readonly self: NodeId;
   readonly view: View;
@@ -75,19 +69,18 @@ export interface ReplicationParts extends Plantable {
   readonly log: DurableLog;
   readonly digestOf: (element: Element) => string;
   readonly validate: (next: Element, previous: Element) => readonly ConfigurationProblem[];
-  /** The CIB that a change may lead to, which is then validated, or why the change is refused. */
+  /** Admission hook before validation: returns the CIB to use, or a refusal. */
   readonly guard?: ((change: ProposedChange) => Element | ConfigurationProblem) | undefined;
   readonly outlet: Outlet;
-  /** Lives longer than the view. */
+  /** Outlives the view. */
   readonly recentStatus: Map<string, CibVersion>;
-  /** How long a member may take to store a change: by then one with a slow disk has stepped out, and one that stands still is silent. */
+  /** Time for a member to persist a change. By then a node with a slow disk has exited, and a hung one has stopped its heartbeats. */
   readonly patienceMs: number;
 }
 
 interface PendingEntry {
   readonly sequence: number;
   readonly entry: LogEntry;
-  /** The whole CIB after the entry. */
   readonly tree: Element;
 }
 
@@ -98,11 +91,8 @@ interface WaitingAnswer {
   readonly outcome: ChangeOutcome;
 }
 
-/** The flow of changes in one view. */
 export class Replication {
-  /** The CIB that is shown. */
   committed: Element;
-  /** Entries of the view up to this one are in `committed`. */
   committedSequence = 0;
   #parts: ReplicationParts;
   #primaryNumber = 0;
@@ -112,11 +102,11 @@ export class Replication {
   #sequence = 0;
   #pending: PendingEntry[] = [];
   #storedTold = 0;
-  /** Something of the view is missing here, so nothing after it counts; the next view brings all of it. */
+  /** An entry is missing, so later ones are ignored until the next view catches this node up. */
   #behind = false;
-  /** Of a round that is not whole yet. */
+  /** Writes of an incomplete batch. */
   readonly #unwritten: LogWork[] = [];
-  // The coordinator's.
+  // Coordinator state, from here on.
   readonly #rounds: Rounds;
   readonly #storedBy = new Map<NodeId, number>();
   readonly #openIds = new Map<string, PendingEntry>();
@@ -125,7 +115,7 @@ export class Replication {
   #unmeasuredBytes = 0;
   #stallTold = 0;
 
-  /** `shown` is the CIB as it was shown before, to say what has changed. */
+  /** `shown` is the previously published CIB, used to report what changed. */
   constructor(
     parts: ReplicationParts,
     start: { readonly tree: Element; readonly index: number; readonly shown: Element },
@@ -138,7 +128,7 @@ export class Replication {
     this.#show(start.tree);
   }
 
-  /** The view is established, or has become primary: `tree` is the CIB with the attributes that say so. */
+  /** Called when the view is established or becomes primary. `tree` has the matching root attributes. */
   establish(primaryNumber: number, reason: string, tree: Element): void {
     this.#primaryNumber = primaryNumber;
     this.#notPrimaryReason = reason;
@@ -146,7 +136,6 @@ export class Replication {
     this.#show(tree);
   }
 
-  /** The view is not primary for another reason than before. */
   stillNotPrimary(reason: string): void {
     this.#notPrimaryReason = reason;
   }
@@ -167,9 +156,8 @@ export class Replication {
     });
   }
 
-  // --- the coordinator: a change comes in -------------------------------------------------------------------------------
+  // --- coordinator: ordering ---
 
-  /** A change that a member's client asks for. Only the coordinator is asked. */
   change(from: NodeId, request: ChangeRequest, epochMs: number): void {
     if (this.#knownRequest(from, request)) return;
     const previous = this.#head;
@@ -200,7 +188,7 @@ export class Replication {
     this.#order(from, entry);
   }
 
-  /** The configuration's next version, with the stamps that Pacemaker puts on it. */
+  /** Bumps the epoch and sets Pacemaker's update attributes. */
   #stamped(next: Element, from: NodeId, request: ChangeRequest, epochMs: number): Element {
     const version = versionOf(next);
     const node = childNamed(childNamed(childNamed(next, "configuration"), "nodes"), "node", String(from));
@@ -212,7 +200,7 @@ export class Replication {
     return withAttributes(withVersion(next, { ...version, epoch: version.epoch + 1, numUpdates: 0 }), stamps);
   }
 
-  /** A request that is under way, or was carried out: waits for the same commit, or is answered. */
+  /** Deduplicates: a pending request waits for the same commit, and a completed one is answered. */
   #knownRequest(from: NodeId, request: ChangeRequest): boolean {
     const open = this.#openIds.get(request.id);
     if (open !== undefined && !isBugInjected(this.#parts, "open-requests-forgotten")) {
@@ -228,7 +216,7 @@ export class Replication {
     }
     const version = done ?? recentStatus.get(request.id);
     if (version === undefined) return false;
-    // What is in the log and not among the open ones is committed.
+    // An entry that is in the log and not pending is committed.
     this.#answerAt(this.committedSequence, from, request.id, version);
     return true;
   }
@@ -244,7 +232,7 @@ export class Replication {
     );
   }
 
-  /** The tree that the request leads to (`previous` itself when it changes nothing), or why it is refused. */
+  /** Applies and validates a request. `edited` is `previous` itself for a no-op. */
   #judge(
     previous: Element,
     request: ChangeRequest,
@@ -253,7 +241,7 @@ export class Replication {
     | { readonly edited: Element; readonly changes: readonly CibChange[]; readonly durable: boolean }
     | ConfigurationProblem {
     if (this.#primaryNumber === 0 && request.edits.some((edit) => !isStatusEdit(edit))) {
-      // Even when nothing would change: what is shown here is perhaps not acknowledged.
+      // Refused even as a no-op, because the local configuration may be uncommitted.
       const reason = withoutRecoveryAtStart(this.#notPrimaryReason, this.#parts.view);
       return { code: "no-quorum", text: `The configuration cannot be changed here. ${reason}` };
     }
@@ -278,7 +266,7 @@ export class Replication {
     return { code: first.code, text: `${told.join(" ")}${more}` };
   }
 
-  /** Whether the CIB would become larger than a member that joins can be sent. */
+  /** True if the CIB would become too large to send to a joining member. */
   #outgrows(previous: Element, next: Element, changes: readonly CibChange[]): boolean {
     this.#unmeasuredBytes += bytesOfChanges(changes);
     if (this.#unmeasuredBytes < MEASURED_EVERY_BYTES) return false;
@@ -308,9 +296,8 @@ export class Replication {
     this.#waiting.push({ sequence, to, requestId, outcome: { outcome: "done", version } });
   }
 
-  // --- every member: entries come in, are stored, are committed --------------------------------------------------------
+  // --- every member: append, persist, commit ---
 
-  /** An entry from the coordinator. */
   append(message: Append): void {
     const { digestOf } = this.#parts;
     if (this.#behind) return;
@@ -358,7 +345,7 @@ export class Replication {
     return pending;
   }
 
-  /** The disk has confirmed something: tells the coordinator how far this member is. */
+  /** Acknowledges persisted entries to the coordinator. */
   persisted(): void {
     const { log } = this.#parts;
     let stored = this.#storedTold;
@@ -375,7 +362,7 @@ export class Replication {
     outlet.send(coordinator, { type: "stored", view: view.id, sequence });
   }
 
-  /** The coordinator hears how far a member's disk is. */
+  /** A member's acknowledgement, on the coordinator. */
   stored(from: NodeId, sequence: number): void {
     this.#storedBy.set(from, Math.max(sequence, this.#storedBy.get(from) ?? 0));
     this.#commitWhatIsStored();
@@ -396,7 +383,7 @@ export class Replication {
     this.commit(upTo);
   }
 
-  /** Everything up to this sequence is on every disk that it must be on: it is shown. */
+  /** Publishes all entries up to `sequence`. */
   commit(sequence: number): void {
     if (this.#behind) return;
     let done = 0;
@@ -417,9 +404,9 @@ export class Replication {
     remember(this.#parts.recentStatus, requestId, patchset.target, RECENT_STATUS_REQUESTS);
   }
 
-  // --- the end of a step -------------------------------------------------------------------------------------------------
+  // --- end of a step ---
 
-  /** Tells the members of new entries and commits, then the clients: who hears "done" can see it. */
+  /** Sends entries and commits before responses, so that a client that receives "done" can read its write. */
   flush(nowMs: number): void {
     const { view, self, outlet, coordinator } = this.#parts;
     if (self !== coordinator) return;
@@ -440,7 +427,7 @@ export class Replication {
     return earliest(this.#rounds.deadlineMs, this.#stallMs);
   }
 
-  /** When the coordinator should look whether a member's disk holds everybody up. */
+  /** When a member that has not acknowledged counts as stalled. */
   get #stallMs(): number | undefined {
     const [first] = this.#pending;
     const sinceMs = this.#rounds.oldestSinceMs;
@@ -448,10 +435,7 @@ export class Replication {
     return sinceMs + this.#parts.patienceMs;
   }
 
-  /**
-   * A member whose disk is late steps out by itself. One that has not done so by now never will: the others go on without it, and the
-   * change with them, in the next view.
-   */
+  /** Evicts stalled members, which should have exited by themselves by now. The change continues in the next view. */
   tick(nowMs: number): void {
     const [first] = this.#pending;
     const deadlineMs = this.#stallMs;

@@ -1,35 +1,31 @@
-// Entries go to the members and to the disks in rounds. While one round is on its way, the next one gathers. Many writers then cost few datagrams and few
-// syncs, and a single one waits for nothing.
+// Batches log entries: while one batch is being replicated, the next accumulates. Concurrent writers share datagrams and fsyncs; a single writer never waits.
 
 import type { View } from "../membership/view.ts";
 import type { KernelMessage } from "../messages.ts";
 
-/** An entry on its way to a member. */
 export type Append = Extract<KernelMessage, { type: "append" }>;
 
-/** Earlier ones cannot read that more follows. They write the first entry of a round by itself. */
+/** Earlier levels do not know `more`, and persist the first entry of a batch by itself. */
 const LEVEL_OF_ROUNDS = 4;
 
-/** The next round waits no longer for one that is late. A member that has missed an entry only notices it by the next one. */
+/** Longest wait for the previous batch. A member that missed an entry only notices when the next one arrives. */
 export const ROUND_WAIT_MS = 100;
 
-/** The coordinator's rounds in one view. */
 export class Rounds {
   readonly #saysMore: boolean;
   readonly #gathered: Omit<Append, "committed">[] = [];
-  /** Those that are not committed, each with the sequence of its last entry. */
+  /** Uncommitted batches, each with the sequence of its last entry. */
   #open: { readonly last: number; readonly beganMs: number }[] = [];
 
   constructor(members: View["members"]) {
     this.#saysMore = members.every(({ featureLevel }) => featureLevel >= LEVEL_OF_ROUNDS);
   }
 
-  /** Since when the members have the oldest entry that is not committed. */
+  /** When the oldest uncommitted batch was sent. */
   get oldestSinceMs(): number | undefined {
     return this.#open[0]?.beganMs;
   }
 
-  /** When what has gathered goes out at the latest. */
   get deadlineMs(): number | undefined {
     const newest = this.#gathered.length === 0 ? undefined : this.#open.at(-1);
     return newest && newest.beganMs + ROUND_WAIT_MS;
@@ -39,7 +35,7 @@ export class Rounds {
     this.#gathered.push(message);
   }
 
-  /** The messages of the next round, if it is time for one. */
+  /** The next batch, if one is due. */
   next(committed: number, nowMs: number): readonly Append[] {
     this.#open = this.#open.filter(({ last }) => last > committed);
     const last = this.#gathered.at(-1);

@@ -1,25 +1,21 @@
-// How much room a CIB takes in a message, so that it never outgrows what a member that joins can be sent in one piece.
-// Elements are immutable, so a size is remembered with its element, and a change costs what it touches.
+// Estimates the encoded size of a CIB, so that a snapshot always fits one message. Sizes are cached per immutable element.
 
 import type { CibChange } from "../messages.ts";
 import type { Element } from "./element.ts";
 
-/**
- * Most bytes of a whole CIB, status included. A message between nodes holds 64 MiB; the history of changes, and what is remembered of
- * requests, go with the document.
- */
+/** Includes the status. A message holds 64 MiB, and a snapshot also carries the history and the deduplication table. */
 export const MAX_CIB_BYTES = 32 * 1024 * 1024;
 
-/** A CIB is measured when so much has come to it since: looking at all of it costs time, and most changes are small. */
+/** The whole CIB is measured only after this much growth, because that is slow. */
 export const MEASURED_EVERY_BYTES = 1024 * 1024;
 
-/** What names of members and lengths add to each element and each attribute. */
+/** Encoding overhead. */
 const ELEMENT_BYTES = 40;
 const ATTRIBUTE_BYTES = 6;
 
 const known = new WeakMap<Element, number>();
 
-/** Bytes of the element and everything below it, in a message; rather too many than too few. */
+/** An upper estimate, including descendants. */
 export function bytesOf(element: Element): number {
   const remembered = known.get(element);
   if (remembered !== undefined) return remembered;
@@ -32,7 +28,6 @@ export function bytesOf(element: Element): number {
   return bytes;
 }
 
-/** Bytes that changes bring. */
 export function bytesOfChanges(changes: readonly CibChange[]): number {
   let bytes = 0;
   for (const change of changes) {

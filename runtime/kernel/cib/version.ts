@@ -1,24 +1,22 @@
-// The version of the CIB and the attributes of its root: what they mean, who sets them, and how the document splits in the
-// durable part and the rest.
+// CIB versions, root attributes and paths.
 //
-// Pacemaker's rules: versions are compared as admin_epoch, epoch, num_updates from left to right. admin_epoch belongs to the
-// administrator. A change of the configuration raises epoch by one and sets num_updates to 0; a change of the status section
-// only raises num_updates by one.
+// As in Pacemaker, versions compare as (admin_epoch, epoch, num_updates). The administrator owns admin_epoch. A configuration change increments epoch and
+// resets num_updates; a status change increments num_updates.
 //
-// The durable document is the CIB without its status section, with num_updates 0 and without what follows from the view
-// (have-quorum, dc-uuid). The CIB that is shown is put together from it, the status section and the view.
+// The durable document is the CIB without its status section, have-quorum and dc-uuid, and with num_updates 0. The published CIB is composed from it, the
+// status section and the view.
 
 import type { CibPath, CibVersion, PathStep } from "../messages.ts";
 import { childNamed, childWith, type Element, element, withAttributes } from "./element.ts";
 
-/** The generation of Pacemaker's schemas that a founding CIB names. */
+/** The Pacemaker schema of a new CIB. */
 export const SCHEMA = "pacemaker-3.9";
-/** The feature set that goes with it (Pacemaker 2.1.5). */
+/** The matching feature set (Pacemaker 2.1.5). */
 export const FEATURE_SET = "3.16.2";
 
 const NO_STATUS = element("status");
 
-/** The version that the root says; what is not a number counts as 0, as in Pacemaker. */
+/** A non-numeric part counts as 0, as in Pacemaker. */
 export function versionOf(cib: Element): CibVersion {
   return {
     adminEpoch: numberOf(cib.attributes["admin_epoch"]),
@@ -31,7 +29,6 @@ function numberOf(text: string | undefined): number {
   return text !== undefined && /^\d{1,15}$/.test(text) ? Number(text) : 0;
 }
 
-/** The same CIB under another version. */
 export function withVersion(cib: Element, version: CibVersion): Element {
   return withAttributes(cib, {
     admin_epoch: String(version.adminEpoch),
@@ -50,7 +47,7 @@ export function formatVersion(version: CibVersion): string {
   return `${version.adminEpoch}.${version.epoch}.${version.numUpdates}`;
 }
 
-/** The CIB of a new cluster: every section that must be there, empty. */
+/** The empty CIB of a new cluster. */
 export function foundingCib(): Element {
   const attributes = {
     crm_feature_set: FEATURE_SET,
@@ -63,14 +60,14 @@ export function foundingCib(): Element {
   return element("cib", attributes, [element("configuration", {}, sections), NO_STATUS]);
 }
 
-/** What of the CIB is durable. Costs the same for every size. */
+/** Extracts the durable document in constant time. */
 export function durableDocument(cib: Element): Element {
   const changes = { num_updates: "0", "have-quorum": undefined, "dc-uuid": undefined };
   const root = withAttributes(cib, changes);
   return { ...root, children: [childNamed(cib, "configuration") ?? element("configuration")] };
 }
 
-/** The CIB as it is shown: the durable document with a status section and what follows from the view. */
+/** Composes the published CIB. */
 export function composeCib(
   document: Element,
   status: Element,
@@ -85,28 +82,24 @@ export function composeCib(
   return { ...root, children: [childNamed(document, "configuration") ?? element("configuration"), status] };
 }
 
-/** The status section; an empty one when there is none. */
 export function statusOf(cib: Element): Element {
   return childNamed(cib, "status") ?? NO_STATUS;
 }
 
-/** Whether what lies at this path is durable: everything but the status section. */
 export function isDurablePath(path: CibPath): boolean {
   return path[0]?.name !== "status";
 }
 
-/** The step that names this element. */
 export function stepOf(named: Element): PathStep {
   const id = named.attributes["id"];
   return id === undefined ? { name: named.name } : { name: named.name, id };
 }
 
-/** `/cib/configuration/resources/primitive[@id='web']`, for people and for Pacemaker's patchsets. */
+/** Formats a path as in Pacemaker's patchsets: `/cib/configuration/resources/primitive[@id='web']`. */
 export function formatPath(path: CibPath): string {
   return `/cib${path.map((step) => `/${step.name}${step.id === undefined ? "" : `[@id='${step.id}']`}`).join("")}`;
 }
 
-/** The element at a path; undefined when there is none. */
 export function elementAt(cib: Element, path: CibPath): Element | undefined {
   let found: Element | undefined = cib;
   for (const step of path) {
@@ -120,7 +113,7 @@ const DAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 const DAY_MS = 86_400_000;
 
-/** The form of cib-last-written: "Fri Nov 20 08:01:59 2026", here always in UTC so that it is the same on each node. */
+/** Formats cib-last-written ("Fri Nov 20 08:01:59 2026"), in UTC so that all nodes agree. */
 export function formatLastWritten(epochMs: number): string {
   const days = Math.floor(epochMs / DAY_MS);
   const seconds = Math.floor((epochMs - days * DAY_MS) / 1000);

@@ -1,30 +1,24 @@
-// Membership by the word of a transport's backend (corosync, totem): it agrees by itself on who is there, and says so.
+// Failure detector for transports with their own membership (Corosync, Totem). It replaces heartbeat-detector.ts.
 //
-// A backend names each of its rings, lists the nodes in it and says whether they are a quorum. These views take the place of the
-// failure detector (silence.ts): a node that the backend lists is there and any other is gone, however long it is silent. What the
-// backend does not know is exchanged between the members as ever, and makes an agreed view with the usual guarantees: which life of
-// Systole runs on each node, where it stands in the chain of primary views, and a view number above all earlier ones. So a process that has
-// started again within one ring is another life.
+// A node is alive exactly if the backend's ring lists it. The usual view agreement still runs on top, because the backend knows nothing of incarnations, the
+// chain of primary views or view numbers.
 //
-// A backend may go on with a node on which Systole stands still or has died. Such a node has failed, too: it does not answer when a new
-// view is looked for (`isSettled` is false then), and it is left out once it has been asked for the detection timeout. While
-// nothing is asked, nobody is suspected. A main thread that hangs is told by its own pulse (`FailureDetector.noticesSilence`).
+// The ring may keep a node on which Systole has hung or died. Such a node is dropped once it has ignored a view change for the detection timeout; without a
+// view change nobody is suspected. A hung main thread is reported by its own network thread (`noticesSilence`).
 //
-// Each member tells the others what its backend says of the quorum, and the view says whether all of them are in one ring that is quorate. Only then,
-// and when its own count is a quorum as well, the cluster acts (quorum/votes.ts).
+// The cluster acts only if all members report one quorate ring and Systole's own vote count is a quorum too (quorum/votes.ts).
 
 import type { FailureDetector, LostPeer } from "./failure-detector.ts";
 import type { Peer } from "./peers.ts";
 import type { BackendView } from "./ring.ts";
 import type { NodeId } from "./view.ts";
 
-/** Takes the backend's word for who is gone. */
 export class BackendDetector implements FailureDetector {
   readonly noticesSilence = false;
   #members: ReadonlySet<NodeId> = new Set();
   readonly #timeoutMs: number;
   readonly #isSettled: () => boolean;
-  /** Since when a new view is looked for. */
+  /** When the current view change began. */
   #askingSinceMs: number | undefined;
 
   constructor(timeoutMs: number, isSettled: () => boolean) {
@@ -57,7 +51,7 @@ export class BackendDetector implements FailureDetector {
     return lost;
   }
 
-  /** Each heartbeat looks at it again. */
+  /** Re-evaluated at every heartbeat. */
   deadlineMs(): number {
     return Number.POSITIVE_INFINITY;
   }

@@ -1,20 +1,11 @@
-// Which nodes shall form a view: a clique of the graph of who hears whom, chosen by a rule that gives the same answer on
-// each node that knows the same graph. More members win; among equally many, those that come first in the order given.
+// Selects the members of a view as a maximum clique of the connectivity graph. Deterministic, so nodes with the same graph agree.
 
 import type { NodeId } from "./view.ts";
 
-/**
- * Bounds the search for the largest clique. With all links whole, or some nodes gone, the first descent is the answer; only
- * a network with many one-way cuts needs more, and there a good clique that all agree on is worth more than the best one.
- */
+/** Bounds the search. Only many one-way link failures need more than the first descent, and then agreement matters more than the optimum. */
 const MAX_SEARCH_STEPS = 4096;
 
-/**
- * The clique that `self` belongs to when the graph is split into cliques, the best first.
- * @param order all nodes, the preferred first; `self` is one of them
- * @param linked whether two different nodes hear each other; symmetric
- * @returns the members, in the order of `order`
- */
+/** Splits the graph into cliques, best first, and returns that of `self`. `order` lists all nodes by preference. `linked` must be symmetric. */
 export function chooseClique(
   order: readonly NodeId[],
   linked: (a: NodeId, b: NodeId) => boolean,
@@ -40,7 +31,7 @@ export function chooseClique(
   return [self];
 }
 
-/** The largest clique; of several, the one that is first in lexicographic order (within the bound of the search). */
+/** Ties go to the lexicographically first clique. */
 function largestClique(nodes: readonly number[], adjacent: Uint8Array, size: number): readonly number[] {
   let best: readonly number[] = [];
   let steps = 0;
@@ -65,10 +56,7 @@ function largestClique(nodes: readonly number[], adjacent: Uint8Array, size: num
   return best;
 }
 
-/**
- * Orders two sets of nodes as chooseClique would: positive when `a` is the better. Both are sorted by the same order,
- * and `rank` gives a node's place in it.
- */
+/** Positive if `chooseClique` would prefer `a`. `rank` gives a node's position in the preference order. */
 export function compareCliques(
   a: readonly NodeId[],
   b: readonly NodeId[],

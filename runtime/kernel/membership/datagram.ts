@@ -1,38 +1,36 @@
-// What the pulses of the nodes say to one another, one datagram each. Loss, duplicates and any order are legal.
-// The host turns these into bytes and back (runtime/protocol/codec.ts), validates them there and seals them; a machine sees
-// only datagrams that a configured peer made with the cluster's key.
+// Datagrams of the membership protocol and the channel. They may be lost, duplicated and reordered.
+// They are encoded, validated and encrypted outside the kernel, which sees only authenticated datagrams from configured peers.
 
 import type { RingWord } from "./ring.ts";
 import type { ChainPosition, Departure, Incarnation, NodeId, View, ViewId } from "./view.ts";
 
-/** A node that the sender hears, and the incarnation it hears. */
 export interface Heard {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
 }
 
-/** "I am here, and these I hear." Sent every heartbeatIntervalMs on every link, and at once when `heard` changes. */
+/** Lists the peers that the sender can reach. Sent on every link at each interval, and at once when `heard` changes. */
 export interface Heartbeat {
   readonly type: "heartbeat";
   readonly incarnation: Incarnation;
-  /** Counts the sender's heartbeats; a receiver keeps the highest, so late duplicates from a slow link change nothing. */
+  /** Receivers ignore lower sequences, so late duplicates from a slow link change nothing. */
   readonly sequence: number;
   readonly heard: readonly Heard[];
-  /** The view the sender has installed, and the highest view number it has promised. */
+  /** The sender's installed view. */
   readonly view: ViewId;
   readonly promised: number;
   readonly featureLevel: number;
-  /** What the backend says here; absent when the transport has no views of its own. */
+  /** Absent if the transport has no membership of its own. */
   readonly word?: RingWord;
 }
 
-/** "I miss your heartbeats." The receiver sends its last one again. From feature level 3 on. */
+/** Probe: asks the receiver to resend its last heartbeat. Feature level 3 and later. */
 export interface Hail {
   readonly type: "hail";
   readonly incarnation: Incarnation;
 }
 
-/** The proposer asks: shall these be the view of this id? */
+/** Phase one of view agreement. */
 export interface Propose {
   readonly type: "propose";
   readonly incarnation: Incarnation;
@@ -40,7 +38,6 @@ export interface Propose {
   readonly members: readonly Heard[];
 }
 
-/** A member answers: yes, and this is where I stand. */
 export interface Accept {
   readonly type: "accept";
   readonly incarnation: Incarnation;
@@ -51,7 +48,7 @@ export interface Accept {
   readonly word?: RingWord;
 }
 
-/** A member answers: no; I have promised a higher number, or I do not hear all of these. */
+/** The member has promised a higher number, or cannot reach all proposed members. */
 export interface Refuse {
   readonly type: "refuse";
   readonly incarnation: Incarnation;
@@ -59,35 +56,34 @@ export interface Refuse {
   readonly promised: number;
 }
 
-/** All have accepted: this is the view. Repeated to a member whose heartbeats show an older one. */
+/** Phase two, after all members accepted. Resent to a member whose heartbeats show an older view. */
 export interface Install {
   readonly type: "install";
   readonly incarnation: Incarnation;
   readonly view: View;
 }
 
-/** The sender has stopped everything and goes. Costs the others no detection time. */
+/** Clean shutdown: the sender has stopped everything. Spares the others the detection timeout. */
 export interface Leave {
   readonly type: "leave";
   readonly incarnation: Incarnation;
 }
 
-/** A piece of a message of the reliable channel between two members (runtime/kernel/channel). */
+/** A fragment of a message on the reliable channel (kernel/channel). */
 export interface Fragment {
   readonly type: "fragment";
   readonly incarnation: Incarnation;
-  /** The incarnation of the receiver that this is for: a channel lives between two lives, not two nodes. */
+  /** A channel connects two incarnations, not two nodes. */
   readonly to: Incarnation;
-  /** Number of the view in which the receiver joined the sender's view; a later stream ends the one before. */
+  /** Number of the view in which the receiver joined the sender's view. A later stream ends the previous one. */
   readonly stream: number;
-  /** Counts the pieces of the stream from 1. */
+  /** Counts from 1. */
   readonly sequence: number;
-  /** Last piece of its message. */
   readonly last: boolean;
   readonly bytes: Uint8Array;
 }
 
-/** Everything of the channel up to `upTo` has arrived, and the pieces listed after it (at most a few). */
+/** Acknowledges all fragments up to `upTo`, and selectively those in `also`. */
 export interface Acknowledge {
   readonly type: "acknowledge";
   readonly incarnation: Incarnation;
@@ -97,7 +93,7 @@ export interface Acknowledge {
   readonly also: readonly number[];
 }
 
-/** "Am I still in this view?" Asked only where nodes are reset by their own watchdogs (runtime/kernel/watchdog). */
+/** Lease request: asks whether the sender is still in this view. Used only with watchdog self-fencing (kernel/watchdog). */
 export interface VouchRequest {
   readonly type: "vouch-request";
   readonly incarnation: Incarnation;
@@ -106,7 +102,7 @@ export interface VouchRequest {
   readonly askedMs: number;
 }
 
-/** "You were, when I read your question." */
+/** Lease grant: the requester was in the view when its request was read. */
 export interface Vouch {
   readonly type: "vouch";
   readonly incarnation: Incarnation;
@@ -115,7 +111,6 @@ export interface Vouch {
   readonly askedMs: number;
 }
 
-/** Everything one pulse can say to another. */
 export type Datagram =
   | Heartbeat
   | Hail

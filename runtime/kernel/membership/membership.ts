@@ -1,16 +1,12 @@
-// Who is here: heartbeats, suspicion and agreed views, as one machine.
+// Group membership: heartbeats, failure detection and agreed views in one state machine.
 //
-// Each node tells all others, at every interval and on every link, whom it hears. From these rows each node knows who should
-// form a view; the lowest of them proposes it, all of them accept, and it is installed. A node that has not yet timed out
-// somebody whom the proposal leaves out holds its answer until its own timer fires, which is milliseconds later. So from
-// the death of a node to the view without it passes the detection timeout and two round trips, and no other wait.
+// Every heartbeat lists the peers that its sender can reach. From these sets each node computes who should form a view; the lowest id proposes it, all accept,
+// and it is installed. A member that has not yet timed out an omitted node holds its response until its own timer fires. So a failure takes the detection
+// timeout plus two round trips.
 //
-// Sleep. A node that has said nothing for the detection timeout has been given up by the others, even if it does not feel so
-// (it was stopped, or its machine was), unless they slept, too. So when it wakes it is in doubt (waking.ts): it shows the view
-// that it knew and does nothing else until the others have shown theirs. If they went on without it, it installs a view of
-// itself alone and joins again. Silence of the others counts from when it woke, because their datagrams wait unread.
-//
-// Where the transport agrees on views by itself, its word takes the place of the timeout (backend.ts).
+// A node that was paused for the detection timeout has probably been evicted, unless the others were paused too. On resuming it is in doubt (resume.ts) and
+// only sends heartbeats until it sees the others' views. If they moved on, it installs a singleton view and rejoins. Peers' silence counts from the resume,
+// because their datagrams wait unread.
 
 import { earliest, type Machine } from "../machine.ts";
 import { given } from "../objects.ts";
@@ -29,20 +25,19 @@ import type { Incarnation, NodeId, View } from "./view.ts";
 import { Waking } from "./waking.ts";
 import { Watch } from "./watch.ts";
 
-/** A row that has only grown waits this long before it is told, so that many who start together cost one heartbeat. */
+/** Debounces growth of the reachable set, so that nodes starting together cost one heartbeat. */
 const ROW_GROWTH_DELAY_MS = 5;
 
-/** Newcomers are taken in when nobody new has come for the first, and at the latest after the second. No failure waits for them. */
+/** Joins are batched until no node has appeared for this long. Failures never wait for them. */
 const JOIN_QUIET_MS = 25;
-/** Bounds the delay of a join while newcomers keep arriving. Later ones get the next view. */
+/** Bounds the delay of a join while nodes keep arriving. Later ones get the next view. */
 const JOIN_LIMIT_MS = 100;
 
-/** Rounds of decisions that may follow from one input; more wait for the next step. */
+/** Per input; further rounds wait for the next step. */
 const MAX_SETTLE_ROUNDS = 8;
 
-/** The machine. */
 export class Membership implements Machine<MembershipInput, MembershipEffect> {
-  /** Datagrams that were dropped: of strangers, of earlier lives, of nodes that left. */
+  /** Count of datagrams dropped: from unknown nodes, earlier incarnations, or nodes that left. */
   dropped = 0;
   readonly #config: MembershipConfig;
   readonly #agreement: Agreement;
@@ -50,19 +45,19 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   readonly #negotiation: Negotiation;
   readonly #watch: Watch;
   readonly #detector: FailureDetector;
-  /** The same, where the transport has views of its own. */
+  /** The detector again, if the transport has its own membership. */
   readonly #backend: BackendDetector | undefined;
   #out: MembershipEffect[] = [];
   #state: "new" | "running" | "hung" | "leaving" | "gone" = "new";
   #sequence = 0;
   #lastBeat: Heartbeat | undefined;
   #lastStepMs = 0;
-  /** When this node last said something to all. */
+  /** When this node last sent heartbeats. */
   #spokeMs = 0;
   #aliveMs = 0;
   #nextHeartbeatMs = 0;
   #newcomers: { readonly sinceMs: number; atMs: number } | undefined;
-  /** Set while this node does not know whether its view still stands. */
+  /** Set while this node does not know whether its view is still valid. */
   #waking: Waking | undefined;
   #leaveUntilMs = 0;
   #leaveRepeatMs = 0;
@@ -92,18 +87,18 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     return this.#surroundings.view;
   }
 
-  /** This node has slept and does not know yet whether the others still have it in their view: nothing may be done on what it knew. */
+  /** After a pause, this node may have been evicted and must not act on its view. */
   get inDoubt(): boolean {
     return this.#waking !== undefined;
   }
 
-  /** This is the life of the peer that is heard at present, and it has not left. */
+  /** True if this is the peer's current incarnation and it has not left. */
   hearsLife(id: NodeId, incarnation: Incarnation): boolean {
     const peer = this.#surroundings.peers.get(id);
     return peer !== undefined && peer.incarnation === incarnation && peer.leftIncarnation !== incarnation;
   }
 
-  /** The link to use for a datagram that goes out once. */
+  /** The preferred link, for a datagram sent only once. */
   linkTo(id: NodeId): number {
     const peer = this.#surroundings.peers.get(id);
     return peer === undefined ? 0 : bestLink(peer, 2 * this.#config.heartbeatIntervalMs);
@@ -113,11 +108,11 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     if (this.#state === "gone") return [];
     this.#out = [];
     if (this.#state === "new") this.#start(nowMs);
-    // Who takes leave has turned: the word that he lives may come after it.
+    // A leave request also proves that the main thread is alive; its `alive` input may arrive later.
     if (input.type === "alive" || input.type === "leave") this.#mainTurned(nowMs);
     this.#noticeSleep(nowMs);
     this.#lastStepMs = nowMs;
-    // Said once, so it counts whatever the state is.
+    // Delivered only once, so it is handled in every state.
     if (input.type === "backend-view") this.#takeBackendView(input.view, nowMs);
     if (this.#state === "hung") this.#standAside(nowMs);
     else {
@@ -163,7 +158,6 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#nextHeartbeatMs = nowMs;
   }
 
-  /** See the head of the file. */
   #noticeSleep(nowMs: number): void {
     if (this.#state === "hung") return;
     if (nowMs - this.#lastStepMs > 2 * this.#config.heartbeatIntervalMs) {
@@ -180,7 +174,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#waking = new Waking(this.#surroundings, this.#config, silentMs, nowMs);
   }
 
-  /** Goes on in the view that it knew, or begins anew. */
+  /** Resolves the doubt after a pause: keeps the view, or starts over alone. */
   #wakeUp(waking: Waking, nowMs: number): void {
     const outcome = waking.outcome(nowMs);
     if (outcome === "in-doubt") return;
@@ -195,13 +189,13 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     const text = `This node was silent for ${waking.silentMs} ms, so the others no longer count it as a member. It joins again.`;
     this.#note("slept", text);
     for (const peer of this.#surroundings.peerList) forget(peer);
-    // Others may have installed a view that this node accepted before it slept. Only a later view shows them that it is not in theirs.
+    // Others may have installed a view that this node accepted before the pause. Only a later view shows them that it has left.
     const hasPromised = this.#agreement.promised > this.view.id.number;
     if (this.view.members.length > 1 || hasPromised) this.#negotiation.installAlone(nowMs);
     this.#nextHeartbeatMs = nowMs;
   }
 
-  /** While this node could not listen, the others were not silent: their datagrams get one interval to be read. */
+  /** Peers were not silent just because this node was not listening: allow one interval to read their datagrams. */
   #excuseSilence(nowMs: number): void {
     const fromMs = nowMs - this.#config.detectionTimeoutMs + this.#config.heartbeatIntervalMs;
     for (const peer of this.#surroundings.peerList) {
@@ -245,13 +239,13 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       this.dropped += 1;
       return;
     }
-    // It says nothing of whom its sender hears, so it keeps nobody in the view.
+    // A probe carries no reachable set, so it does not count as a sign of life.
     if (datagram.type === "hail") {
       const answers = this.#state === "running" && this.#waking === undefined;
       if (answers && this.#lastBeat !== undefined) this.#sendOnAllLinks(from, this.#lastBeat);
       return;
     }
-    // A heartbeat older than the last one was on its way for long: that the peer lived then is no news.
+    // A delayed heartbeat does not prove that the peer is still alive.
     if (
       datagram.type === "heartbeat" &&
       datagram.incarnation === peer.incarnation &&
@@ -296,7 +290,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       forget(peer);
       return;
     }
-    // It has come to another view, or counts on this node anew: it may choose otherwise now.
+    // The peer changed its view or reaches this node again, so it may decide differently now.
     if (news.viewChanged || (!counted && this.#countsOnThis(peer))) {
       this.#negotiation.patience.forgive(peer);
       this.#rowStale = true;
@@ -320,7 +314,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#nextHeartbeatMs = nowMs;
   }
 
-  /** The lowest member sees to a view that says what the backend says now. */
+  /** The lowest member renews the view when the backend's quorum has changed. */
   #followBackendQuorum(nowMs: number): void {
     const [first] = this.view.members;
     if (first?.id !== this.#config.self || !this.#surroundings.isQuorumOutdated()) return;
@@ -333,7 +327,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     const peer = this.#surroundings.peers.get(node);
     if (peer === undefined) return;
     this.#negotiation.patience.shun(peer, nowMs);
-    // That it shows another view would forgive it; but what was lost between the two makes the next view with both wait for ever.
+    // A new view of the peer would lift the exclusion, but the lost messages would block the next common view forever.
     peer.mustPart = this.#surroundings.isMember(peer);
     this.#rowStale = true;
   }
@@ -373,11 +367,11 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#newcomers.atMs = Math.min(nowMs + JOIN_QUIET_MS, this.#newcomers.sinceMs + JOIN_LIMIT_MS);
   }
 
-  /** Decides all that follows from what has changed, then says so. */
+  /** Runs view agreement to a fixed point, then sends heartbeats if due. */
   #settle(nowMs: number): void {
     const beating = nowMs >= this.#nextHeartbeatMs;
     if (beating) {
-      // From the state, not from the event: whatever was missed is seen here again.
+      // Level-triggered, so that a missed event is caught here.
       this.#rowStale = true;
       const settled = this.#surroundings.isSettled();
       if (!settled && this.#newcomers === undefined) this.#expectNewcomers(nowMs);
@@ -405,11 +399,11 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#nextHeartbeatMs = Math.min(this.#nextHeartbeatMs, soonMs);
   }
 
-  /** The main thread hangs. Where nobody would notice that this node is silent, it says that it hears nobody, and the others leave it out. */
+  /** The main thread hangs. If the detector would not notice silence, announce an empty reachable set so that the others evict this node. */
   #standAside(nowMs: number): void {
     if (this.#detector.noticesSilence || nowMs < this.#nextHeartbeatMs) return;
     this.#sendHeartbeats(nowMs, []);
-    // However short the hang was, the others may have gone on.
+    // However short the hang was, the others may have moved on.
     this.#spokeMs = nowMs - this.#config.detectionTimeoutMs;
   }
 
@@ -461,7 +455,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#leaveRepeatMs = nowMs;
   }
 
-  /** Says goodbye until each member that is heard shows a view without this node, or a bounded time has passed. */
+  /** Repeats the leave until every live member shows a view without this node, or a timeout passes. */
   #continueLeaving(nowMs: number): void {
     const waitsFor = this.#surroundings.peerList.filter(
       (peer) => this.#surroundings.isMember(peer) && peer.heard && !this.#surroundings.isDisplaced(peer),

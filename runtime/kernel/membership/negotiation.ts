@@ -1,5 +1,4 @@
-// How a node comes from what it wants to a view: it proposes when it is the lowest of those that shall form the view,
-// answers the proposals of others, holds those that it cannot answer yet, and repeats what may have been lost.
+// View agreement protocol: the lowest prospective member proposes; the others accept, refuse or hold the proposal. Lost datagrams are resent.
 
 import { isBugInjected, type Plantable } from "../planted-fault.ts";
 import { votesTogether } from "../quorum/backend-votes.ts";
@@ -21,18 +20,16 @@ import type { RowChange, Surroundings } from "./surroundings.ts";
 import { type ShrinkWish, seniorityRank, wishToGrow, wishToShrink } from "./targets.ts";
 import type { ChainPosition, Incarnation, NodeId, View, ViewMember } from "./view.ts";
 
-/** An unanswered proposal, accept or install is repeated after a quarter of the heartbeat interval, within these bounds. */
+/** Bounds of the retransmission interval, which is a quarter of the heartbeat interval. */
 const MIN_REPEAT_MS = 10;
 const MAX_REPEAT_MS = 100;
 
-/** What the negotiation has done for it. */
 export interface NegotiationPort {
   readonly send: (to: NodeId, datagram: Datagram) => void;
   readonly install: (view: View, nowMs: number) => void;
   readonly note: (code: string, text: string, node?: NodeId) => void;
 }
 
-/** The settings it needs. */
 export interface NegotiationConfig extends Plantable {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
@@ -42,7 +39,6 @@ export interface NegotiationConfig extends Plantable {
   readonly chain?: ChainPosition;
 }
 
-/** One node's part in agreeing on views. */
 export class Negotiation {
   chain: ChainPosition;
   readonly repeatMs: number;
@@ -53,7 +49,7 @@ export class Negotiation {
   readonly patience: Patience;
   #shrink: ShrinkWish = { wish: "none" };
   #grow: readonly Heard[] | undefined;
-  /** The present members are to form a new view. */
+  /** A new view of the same members is wanted. */
   #renewing = false;
   #shrinkStale = false;
   #growStale = false;
@@ -70,12 +66,12 @@ export class Negotiation {
     this.patience = new Patience(config, surroundings);
   }
 
-  /** A datagram of this peer came: perhaps it was in doubt. */
+  /** A datagram from a suspected peer may resolve the suspicion. */
   heardFrom(id: NodeId): void {
     if (this.#shrink.wish === "wait" && this.#shrink.unsettled.includes(id)) this.#shrinkStale = true;
   }
 
-  /** The peer's row or view has changed. */
+  /** The peer's reachable set or view has changed. */
   peerChanged(peer: Peer): void {
     this.#heldStale = this.#agreement.held.length > 0;
     if (!this.#surroundings.isMember(peer)) return;
@@ -85,7 +81,6 @@ export class Negotiation {
     if (lacksOne || lacksSelf || this.#shrink.wish !== "none") this.#shrinkStale = true;
   }
 
-  /** This node's own row has changed. */
   rowChanged(change: RowChange): void {
     if (change === "lost") {
       this.#shrinkStale = true;
@@ -95,25 +90,24 @@ export class Negotiation {
     this.#heldStale = true;
   }
 
-  /** Looks at everything again. */
   reconsider(): void {
     this.#shrinkStale = true;
     this.#heldStale = true;
   }
 
-  /** No other view is wished for, asked for or promised. */
+  /** True if no view change is wanted, proposed or accepted. */
   get isSettled(): boolean {
     const { own, awaited } = this.#agreement;
     return this.#shrink.wish === "none" && own === undefined && awaited === undefined;
   }
 
-  /** This node needs a new view of the same members. Any other new view with it does as well. */
+  /** Requests a new view of the same members. Any other new view satisfies it too. */
   renew(): void {
     this.#renewing = this.#surroundings.view.members.length > 1;
     this.#proposalStale = true;
   }
 
-  /** Newcomers have had their time to gather. */
+  /** The join batching delay has passed. */
   welcome(): void {
     this.#growStale = true;
   }
@@ -123,7 +117,7 @@ export class Negotiation {
     return Math.min(own?.repeatAtMs ?? Number.POSITIVE_INFINITY, awaited?.repeatAtMs ?? Number.POSITIVE_INFINITY);
   }
 
-  /** One round of decisions; true when something changed that may lead to more. */
+  /** Runs one round of decisions. Returns true if a view was installed. */
   decide(nowMs: number): boolean {
     if (this.#shrinkStale) {
       this.#shrinkStale = false;
@@ -152,7 +146,7 @@ export class Negotiation {
     return this.#surroundings.view.id !== installedBefore;
   }
 
-  /** Sees to it that the wanted view is on its way, if it is for this node to propose it. */
+  /** Proposes the wanted view, or waits for the node that should. */
   #pursue(nowMs: number): void {
     const wanted = this.#shrink.wish === "target" ? this.#shrink.members : this.#grow;
     const agreement = this.#agreement;
@@ -174,7 +168,7 @@ export class Negotiation {
       this.#propose(wanted, 0, nowMs);
   }
 
-  /** The others see no reason for a new view, so this node proposes it whatever its number is. */
+  /** Only this node knows that a new view is needed, so it proposes regardless of its id. */
   #proposeSame(nowMs: number): void {
     const { own, awaited } = this.#agreement;
     const members = this.#surroundings.view.members.map(({ id, incarnation }) => ({ id, incarnation }));
@@ -182,7 +176,7 @@ export class Negotiation {
       this.#propose(members, 0, nowMs);
   }
 
-  /** Another one is to propose. If it never does it wants something else, and this node must look for others. */
+  /** If the expected proposer never proposes, it wants another view, and this node gives up on it. */
   #waitFor(wanted: readonly Heard[], nowMs: number): void {
     this.#agreement.own = undefined;
     const unwilling = this.patience.waitFor(wanted, nowMs);
@@ -215,7 +209,7 @@ export class Negotiation {
     }
   }
 
-  /** A view of this node alone needs nobody's word. */
+  /** A singleton view needs no agreement. */
   installAlone(nowMs: number): void {
     const { self, incarnation, featureLevel } = this.#config;
     const id = { number: this.#agreement.nextNumber(0), proposer: self };
@@ -226,7 +220,7 @@ export class Negotiation {
     this.#finish({ id, members: [alone], departures, ...this.#backendQuorum([]) }, nowMs);
   }
 
-  /** For the view: what this node's backend and those of the others say together. */
+  /** Combines the backend quorum reports of all members. */
   #backendQuorum(others: readonly (RingWord | undefined)[]): Pick<View, "backendQuorate" | "backendVotes"> {
     const { word } = this.#surroundings;
     if (word === undefined) return {};
@@ -244,7 +238,7 @@ export class Negotiation {
     this.#port.install(view, nowMs);
   }
 
-  /** Takes everything that is neither a heartbeat nor a leave. */
+  /** Handles everything except heartbeats and leaves. */
   receive(peer: Peer, datagram: Datagram, nowMs: number): void {
     switch (datagram.type) {
       case "propose":
@@ -260,7 +254,7 @@ export class Negotiation {
         this.#takeInstall(datagram, nowMs);
         break;
       default:
-        // Pieces of the channel count as a sign of life and nothing else here.
+        // Channel datagrams only count as a sign of life here.
         break;
     }
   }
@@ -270,7 +264,7 @@ export class Negotiation {
     const { self, incarnation } = this.#config;
     const installed = this.#surroundings.view.id;
     if (id.proposer !== peer.id || sameId(id, installed)) return;
-    // Also when another view has taken this very number: only a refusal makes the proposer choose a higher one.
+    // Refuse an equal number too: only a refusal makes the proposer choose a higher one.
     if (id.number <= installed.number) {
       this.#refuse(id);
       return;
@@ -322,7 +316,7 @@ export class Negotiation {
       return false;
     const proposed = new Set(ids);
     if (surroundings.view.members.every(({ id }) => proposed.has(id))) return true;
-    // It leaves members behind: to go over to a larger view, or because they are gone.
+    // The proposal drops members, either to join a larger view or because they failed.
     if (!ids.every((id) => surroundings.memberOf.has(id))) {
       return this.#shrink.wish === "none" && ids.length > surroundings.view.members.length;
     }
@@ -360,7 +354,7 @@ export class Negotiation {
       const named = own.members.some(({ id, incarnation }) => id === peer.id && incarnation === peer.incarnation);
       if (!named) return;
       if (accept.chain.primaryNumber >= own.id.number) {
-        // Its chain is ahead of this number: primary views are numbered by their view, so the view needs a higher one.
+        // The view number must exceed the member's primary number.
         this.#agreement.promised = Math.max(this.#agreement.promised, accept.chain.primaryNumber);
         this.#propose(own.members, own.raises + 1, nowMs);
         return;
@@ -412,7 +406,7 @@ export class Negotiation {
         this.#letOthersRenew(own, nowMs);
         return;
       }
-      // Two proposers that keep outdoing each other calm down by the repeats of the slower pace.
+      // Duelling proposers fall back to the slower retransmission timer.
       if (own.raises < MAX_QUICK_REPEATS) this.#propose(own.members, own.raises + 1, nowMs);
       return;
     }
@@ -420,10 +414,7 @@ export class Negotiation {
     this.#agreement.own = undefined;
   }
 
-  /**
-   * Any member may propose the present members anew, and several may need to at once. The first of them tries again first, and by then the
-   * others have no reason to outdo it.
-   */
+  /** Several members may renew the view at once. Retries are staggered by position, so that the first one wins. */
   #letOthersRenew(own: OwnProposal, nowMs: number): void {
     if (own.outdone) return;
     own.outdone = true;
@@ -440,7 +431,7 @@ export class Negotiation {
     this.#finish(view, nowMs);
   }
 
-  /** A member that shows an older view has not got the install. The proposer repeats it, or whoever is left when it is gone. */
+  /** Resends a lost install. The proposer does this, or any member once the proposer is gone. */
   repeatInstallTo(peer: Peer, nowMs: number): void {
     const { view, rowIds } = this.#surroundings;
     if (peer.shown === undefined || peer.shown.number >= view.id.number || !this.#surroundings.isMember(peer)) return;
@@ -450,7 +441,6 @@ export class Negotiation {
     this.#sendInstall(peer.id, view);
   }
 
-  /** Repeats what was not answered. */
   runTimers(nowMs: number): void {
     const { own, awaited } = this.#agreement;
     if (this.#renewing && own === undefined && awaited === undefined) this.#proposalStale = true;

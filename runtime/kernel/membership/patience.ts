@@ -1,7 +1,7 @@
-// How long a node waits for others that want something else, and whom it then leaves aside.
+// Timeouts and temporary exclusion of peers that want a different view.
 //
-// Where not everybody hears everybody, nodes know different parts of the graph and may wish for views that others would never
-// agree to. Who is left aside is not in the row, so all others see it and choose without that pair.
+// Under partial connectivity, nodes may want views that others never accept. An excluded peer is left out of the reachable set, so that all nodes choose
+// without that pair.
 
 import { sameMembers } from "./agreement.ts";
 import type { Heard } from "./datagram.ts";
@@ -9,19 +9,17 @@ import type { Peer } from "./peers.ts";
 import type { Surroundings } from "./surroundings.ts";
 import type { NodeId } from "./view.ts";
 
-/** A node that wants something else is left aside for so many detection timeouts. */
+/** Length of an exclusion, in detection timeouts. */
 const SHUN_TIMEOUTS = 4;
 
-/** The settings it needs. */
 export interface PatienceConfig {
   readonly self: NodeId;
   readonly heartbeatIntervalMs: number;
   readonly detectionTimeoutMs: number;
 }
 
-/** One node's patience with the others. */
 export class Patience {
-  /** A proposal is held for so long before it is refused: the others need no longer to see what the proposer sees. */
+  /** A held proposal is refused after this time, by which every node has detected what the proposer has. */
   readonly holdLimitMs: number;
   readonly #config: PatienceConfig;
   readonly #surroundings: Surroundings;
@@ -34,12 +32,11 @@ export class Patience {
     this.holdLimitMs = config.detectionTimeoutMs + config.heartbeatIntervalMs;
   }
 
-  /** A view is installed: nothing is expected any more. */
   reset(): void {
     this.#expected = undefined;
   }
 
-  /** The first of `wanted` is to propose them. Returns it when it has been waited for long enough. */
+  /** Waits for the first of `wanted` to propose. Returns that peer on timeout. */
   waitFor(wanted: readonly Heard[], nowMs: number): Peer | undefined {
     const expected = this.#expected;
     if (expected === undefined || !sameMembers(expected.members, wanted)) {
@@ -52,20 +49,17 @@ export class Patience {
     return proposer === undefined ? undefined : this.#surroundings.peers.get(proposer.id);
   }
 
-  /** Lower nodes give up earlier, so that who waits for one of them sees it go on first. */
+  /** Lower ids time out first, so that nodes waiting for them see them move on. */
   #waitLimitMs(): number {
     const before = this.#surroundings.peerList.filter((peer) => peer.id < this.#config.self).length;
     return this.holdLimitMs + before * this.#config.heartbeatIntervalMs;
   }
 
-  /**
-   * The peer does not agree to `wanted`. A fellow member shall not be lost for a wish to grow: unless members are to go anyway
-   * (`shrinking`), those are left aside that were wished for.
-   */
+  /** Excludes a peer that refuses `wanted`. A failed attempt to grow must not cost a member, so then the joining nodes are excluded instead. */
   giveUpOn(peer: Peer, wanted: readonly Heard[], shrinking: boolean, nowMs: number): void {
     const { memberOf, peers } = this.#surroundings;
     if (!memberOf.has(peer.id)) {
-      // It refuses for the whole of its view: one of its fellows alone would not come either.
+      // It refuses on behalf of its whole view.
       for (const fellow of this.#groupOf(peer)) this.shun(fellow, nowMs);
     } else if (shrinking) this.shun(peer, nowMs);
     else {
@@ -76,17 +70,16 @@ export class Patience {
     }
   }
 
-  /** Forms no view with this node for a while. */
   shun(peer: Peer, nowMs: number): void {
     peer.shunnedUntilMs = nowMs + SHUN_TIMEOUTS * this.#config.detectionTimeoutMs;
   }
 
-  /** Counts on the peer and all of its view again: together, for a choice of only some would be refused for ever. */
+  /** Lifts the exclusion for the peer's whole view, because a proposal with only part of it would always be refused. */
   forgive(peer: Peer): void {
     for (const fellow of this.#groupOf(peer)) fellow.shunnedUntilMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** All that show the peer's view, the peer among them. */
+  /** The peers that show the same view as `peer`, including it. */
   #groupOf(peer: Peer): Peer[] {
     const { shown } = peer;
     return this.#surroundings.peerList.filter(

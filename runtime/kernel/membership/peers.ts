@@ -1,5 +1,4 @@
-// What this node knows of each configured peer: which life of it speaks, when it was last heard and on which link, and what
-// its last heartbeat said. Silence counts on all links together; a datagram of an older life is not even heard.
+// Per-peer state: current incarnation, last contact per link, and the content of its last heartbeat.
 
 import type { Heard, Heartbeat } from "./datagram.ts";
 import type { RingWord } from "./ring.ts";
@@ -7,43 +6,41 @@ import type { Incarnation, NodeId, ViewId } from "./view.ts";
 
 const NOBODY: readonly Heard[] = [];
 
-/** One configured peer. Times are nowMs of this node's clock; never heard is -Infinity. */
+/** Times are on this node's monotonic clock; never is -Infinity. */
 export interface Peer {
   readonly id: NodeId;
-  /** The life that was heard last; -1: none yet. */
+  /** The latest incarnation seen, or -1. */
   incarnation: Incarnation;
-  /** The life that announced its leave; its datagrams count no more. */
+  /** The incarnation that announced its leave; its datagrams are ignored. */
   leftIncarnation: Incarnation;
-  /** Heard within the detection timeout, and its heartbeat (row, view) is known. */
+  /** Its heartbeat is known, and it has not timed out. */
   heard: boolean;
-  /** The last datagram of the present life, and of the life before. */
+  /** The last datagram from the current incarnation, and from the previous one. */
   lastHeardMs: number;
   earlierLifeHeardMs: number;
-  /** From here its silence counts; later than lastHeardMs after this node itself has slept. */
+  /** Start of its timeout; later than the last datagram if this node was paused. */
   silentFromMs: number;
   readonly linkHeardMs: number[];
   sequence: number;
-  /** Whom it hears, and the same for look-up. */
+  /** The peers that it reaches, as a list and as a map. */
   row: readonly Heard[];
   readonly hears: Map<NodeId, Incarnation>;
   rowChangedMs: number;
-  /** The view it has installed; undefined while unheard. */
+  /** Its installed view; undefined unless it is alive. */
   shown: ViewId | undefined;
-  /** What its backend says, if the transport has views of its own. */
+  /** Its backend's report, if the transport has its own membership. */
   word: RingWord | undefined;
   promised: number;
   featureLevel: number;
-  /** It chose another view again and again: not counted on before this. */
+  /** Excluded until then, for preferring another view. */
   shunnedUntilMs: number;
-  /** This node cannot go on with it: a view without it comes first, whatever it shows and however long that takes. */
+  /** A view without it must be installed first, whatever it shows. */
   mustPart: boolean;
   installSentMs: number;
 }
 
-/** What a datagram says about the life of its sender. */
 export type Hearing = "same" | "new-life" | "stale";
 
-/** A peer nobody has heard of. */
 export function newPeer(id: NodeId, links: number): Peer {
   return {
     id,
@@ -68,7 +65,7 @@ export function newPeer(id: NodeId, links: number): Peer {
   };
 }
 
-/** Notes that a datagram came. A stale one (of an older life, or of one that left) changes nothing. */
+/** Records a datagram. One from an older or departed incarnation is stale and changes nothing. */
 export function hear(peer: Peer, incarnation: Incarnation, link: number, nowMs: number): Hearing {
   if (incarnation < peer.incarnation || incarnation <= peer.leftIncarnation) return "stale";
   const newLife = incarnation > peer.incarnation;
@@ -87,7 +84,7 @@ export function hear(peer: Peer, incarnation: Incarnation, link: number, nowMs: 
   return newLife ? "new-life" : "same";
 }
 
-/** The peer is unheard until its next heartbeat: nothing it said before counts. */
+/** Marks the peer as failed until its next heartbeat. */
 export function forget(peer: Peer): void {
   peer.heard = false;
   peer.row = NOBODY;
@@ -95,7 +92,6 @@ export function forget(peer: Peer): void {
   peer.shown = undefined;
 }
 
-/** What changed by a heartbeat. */
 export interface HeartbeatNews {
   readonly rowChanged: boolean;
   readonly viewChanged: boolean;
@@ -103,7 +99,7 @@ export interface HeartbeatNews {
 
 const NO_NEWS: HeartbeatNews = { rowChanged: false, viewChanged: false };
 
-/** Takes what a heartbeat says; undefined when it is a duplicate or came too late. */
+/** Returns undefined for a duplicate or delayed heartbeat. */
 export function takeHeartbeat(peer: Peer, beat: Heartbeat, nowMs: number): HeartbeatNews | undefined {
   if (beat.sequence <= peer.sequence) return undefined;
   peer.sequence = beat.sequence;
@@ -129,7 +125,7 @@ export function takeHeartbeat(peer: Peer, beat: Heartbeat, nowMs: number): Heart
   return { rowChanged, viewChanged };
 }
 
-/** Equal rows; both are sorted by id. Peers send the same array again while nothing changes, which in memory costs nothing. */
+/** Both are sorted by id. In simulation, an unchanged set is the same array. */
 export function sameRow(a: readonly Heard[], b: readonly Heard[]): boolean {
   if (a === b) return true;
   if (a.length !== b.length) return false;
@@ -139,7 +135,7 @@ export function sameRow(a: readonly Heard[], b: readonly Heard[]): boolean {
   return true;
 }
 
-/** The link on which the peer was heard last; the lowest of those that are about as good. */
+/** The most recently working link; the lowest among those within the tolerance. */
 export function bestLink(peer: Peer, toleranceMs: number): number {
   let best = 0;
   for (let link = 1; link < peer.linkHeardMs.length; link++) {

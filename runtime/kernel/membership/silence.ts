@@ -1,25 +1,23 @@
-// Our own failure detector: who has not been heard on any link for the detection timeout is gone.
+// Failure detector based on heartbeat timeouts.
 //
-// Only five heartbeats fit into that time, and a network that loses a fifth of its datagrams loses five in a row every few minutes. So a peer
-// that was silent for half of the time is asked for its heartbeat, again and again. A healthy network carries nothing of this.
+// Only five heartbeats fit into the timeout, and at 20 % loss five in a row are lost every few minutes. So a peer that has been silent for half the timeout is
+// probed repeatedly. A healthy network carries no probes.
 
 import type { FailureDetector, LostPeer } from "./failure-detector.ts";
 import type { Peer } from "./peers.ts";
 
 const NOBODY: readonly LostPeer[] = [];
 
-/** How often a peer is asked before it is gone. */
+/** Probes sent before a peer is declared failed. */
 const HAILS = 12;
-/** Earlier ones cannot read the question. */
 const LEVEL_OF_HAILS = 3;
 
-/** Finds out who is silent. */
 export class SilenceDetector implements FailureDetector {
   readonly noticesSilence = true;
   readonly #timeoutMs: number;
   readonly #hail: (peer: Peer) => void;
   #nextHailMs = Number.NEGATIVE_INFINITY;
-  /** No peer times out, or has to be asked, before this. */
+  /** No peer times out or needs a probe before this. */
   #checkMs = Number.POSITIVE_INFINITY;
 
   constructor(timeoutMs: number, hail: (peer: Peer) => void) {
@@ -42,7 +40,7 @@ export class SilenceDetector implements FailureDetector {
     const lost: LostPeer[] = [];
     for (const peer of peers) {
       if (!peer.heard) continue;
-      // The same sum as the deadline: a difference may round to the other side of it, and the tick would come for ever.
+      // The same sum as in the deadline: a difference could round the other way, and the tick would repeat forever.
       if (nowMs < peer.silentFromMs + this.#timeoutMs) {
         this.#checkMs = Math.min(this.#checkMs, peer.silentFromMs + this.#timeoutMs);
         continue;

@@ -1,8 +1,7 @@
-// What a node knows of those around it: the view it has installed, its peers, and its row, that is whom it hears and would form a view with.
+// The peer table: the installed view, the peers, and the reachable set that this node announces in its heartbeats.
 //
-// The row is what the node tells the others. Besides those it does not hear, it leaves out those with whom it may not go on
-// just now, so that the others see it too: a later life of a member (the view loses the earlier one first), a member that
-// has gone to a view this node is not in, and a node that still shows a view which this node has left.
+// The reachable set also omits live peers with which no view may be formed right now: a restarted member (the view drops its earlier incarnation first), a
+// member that moved to a view without this node, and a node that still shows a view which this node has left.
 
 import { sameVotes, votesTogether } from "../quorum/backend-votes.ts";
 import type { Agreement } from "./agreement.ts";
@@ -13,13 +12,11 @@ import { isOneQuorum, type RingWord } from "./ring.ts";
 import type { Knowledge } from "./targets.ts";
 import type { DepartureCause, Incarnation, NodeId, View, ViewMember } from "./view.ts";
 
-/** Bounds the views a node remembers to have left; a peer that still shows an older one is told apart by its row. */
+/** A peer that shows an even older view is recognised by its reachable set. */
 const MAX_PAST_VIEWS = 32;
 
-/** How the row differs from the one before. */
 export type RowChange = "same" | "grown" | "lost";
 
-/** The state that targets are chosen from. */
 export class Surroundings implements Knowledge {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
@@ -31,7 +28,7 @@ export class Surroundings implements Knowledge {
   memberOf: ReadonlyMap<NodeId, ViewMember> = new Map();
   row: readonly Heard[] = [];
   rowIds: ReadonlySet<NodeId> = new Set();
-  /** What the backend says here; undefined when the transport has no views of its own. */
+  /** The local backend's report, if the transport has its own membership. */
   word: RingWord | undefined;
   readonly #links: number;
   readonly #agreement: Agreement;
@@ -46,7 +43,7 @@ export class Surroundings implements Knowledge {
     this.view = { id: { number: 0, proposer: self }, members: [], departures: [] };
   }
 
-  /** Those that stay are known as before. */
+  /** Keeps the state of remaining peers. */
   setPeers(ids: readonly NodeId[]): void {
     this.peerList = [...new Set(ids)]
       .filter((id) => id !== this.self)
@@ -55,12 +52,12 @@ export class Surroundings implements Knowledge {
     this.peers = new Map(this.peerList.map((peer) => [peer.id, peer]));
   }
 
-  /** This life of the peer is a member of the installed view. */
+  /** True if the peer's current incarnation is in the installed view. */
   isMember(peer: Peer): boolean {
     return this.memberOf.get(peer.id)?.incarnation === peer.incarnation;
   }
 
-  /** A member shows a later view that this node never accepted: it is in a view without this node. */
+  /** True if a member shows a later view that this node never accepted, and so is not part of. */
   isDisplaced(peer: Peer): boolean {
     return (
       peer.shown !== undefined &&
@@ -78,7 +75,7 @@ export class Surroundings implements Knowledge {
     return !this.#showsPastView(peer, shown);
   }
 
-  /** It still shows a view in which both were; nodes that all started again may have made another one of that id. */
+  /** Checks the incarnation too, because restarted nodes may reuse a view id. */
   #showsPastView(peer: Peer, shown: View["id"]): boolean {
     return this.#pastViews.some(
       ({ id, memberOf }) =>
@@ -88,7 +85,7 @@ export class Surroundings implements Knowledge {
     );
   }
 
-  /** Computes the row anew; the array stays the same object while nothing changes. */
+  /** Recomputes the reachable set. The array keeps its identity if nothing changed. */
   refreshRow(nowMs: number): RowChange {
     const row: Heard[] = [];
     for (const peer of this.peerList) {
@@ -102,20 +99,16 @@ export class Surroundings implements Knowledge {
     return lost ? "lost" : "grown";
   }
 
-  /** The node, in this life, is in the row. */
   rowHas(id: NodeId, incarnation: Incarnation): boolean {
     return this.rowIds.has(id) && this.peers.get(id)?.incarnation === incarnation;
   }
 
-  /** Everybody of the row and of the view is the same: nothing to gain, nothing to lose. */
+  /** True if the reachable set equals the view. */
   isSettled(): boolean {
     return this.row.length === this.view.members.length - 1 && this.row.every(({ id }) => this.memberOf.has(id));
   }
 
-  /**
-   * The members' backends say something else of the quorum than the view does. Only who shows this view has said it since. One word
-   * against it is enough; for it all must speak of one ring.
-   */
+  /** True if the backends' reports contradict the view. Only members that show this view count. Losing quorum takes one report; gaining it takes all. */
   isQuorumOutdated(): boolean {
     const { id, members, backendQuorate, backendVotes } = this.view;
     if (backendQuorate === undefined) return false;
@@ -129,7 +122,7 @@ export class Surroundings implements Knowledge {
     return backendQuorate ? words.some((word) => word?.quorate === false) : isOneQuorum(words);
   }
 
-  /** Notes how the members that `members` leaves out went, as far as this node knows. */
+  /** Records the departure of current members that are not in `members`. */
   learnLosses(members: readonly Heard[]): void {
     for (const old of this.view.members) {
       if (
@@ -150,7 +143,7 @@ export class Surroundings implements Knowledge {
     return peer.heard ? "unreachable" : "silent";
   }
 
-  /** When each member of the present view that `next` leaves out was last heard. */
+  /** The last contact with each current member that `next` drops. */
   lastHeardOfLost(next: View): Record<string, number> {
     const lastHeardMs: Record<string, number> = {};
     for (const old of this.view.members) {
@@ -168,7 +161,6 @@ export class Surroundings implements Knowledge {
     return lastHeardMs;
   }
 
-  /** Takes a view as the present one. */
   install(view: View): void {
     this.learnLosses(view.members);
     for (const departure of view.departures) learnDeparture(this.departures, departure);

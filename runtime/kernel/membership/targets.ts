@@ -1,35 +1,31 @@
-// Which view this node wants next, from what it knows. First those that are gone go, by agreement of the ones that stay; then
-// newcomers come in. So a failure is never delayed by somebody who is just joining.
+// Chooses the next view to aim for. Failed members are removed before new nodes are admitted, so a join never delays a failover.
 
 import { chooseClique } from "./clique.ts";
 import type { Heard } from "./datagram.ts";
 import type { Peer } from "./peers.ts";
 import type { Incarnation, NodeId, View, ViewMember } from "./view.ts";
 
-/** What a choice is made from. */
 export interface Knowledge {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   readonly view: View;
   /** The members of `view` by id. */
   readonly memberOf: ReadonlyMap<NodeId, ViewMember>;
-  /** Whom this node hears and would form a view with; sorted by id. */
+  /** The peers with which this node would form a view, sorted by id. */
   readonly row: readonly Heard[];
-  /** The same as a set. */
   readonly rowIds: ReadonlySet<NodeId>;
   readonly peers: ReadonlyMap<NodeId, Peer>;
 }
 
-/** The wish to lose members: nothing to do, not decidable yet, or a target. */
 export type ShrinkWish =
   | { readonly wish: "none" }
-  /** A fellow member no longer hears these, this node has not heard them since: they or the link will show. */
+  /** Another member lost these nodes, and nothing has arrived from them since: either the node or only a link has failed. */
   | { readonly wish: "wait"; readonly unsettled: readonly NodeId[] }
   | { readonly wish: "target"; readonly members: readonly Heard[] };
 
 const NONE: ShrinkWish = { wish: "none" };
 
-/** Who of the present view can stay in it together. */
+/** Computes which current members can stay together. */
 export function wishToShrink(known: Knowledge): ShrinkWish {
   const { view, self, rowIds } = known;
   const stay = view.members.filter((member) => member.id === self || rowIds.has(member.id));
@@ -54,10 +50,7 @@ function target(members: readonly Heard[]): ShrinkWish {
   return { wish: "target", members: members.map(({ id, incarnation }) => ({ id, incarnation })) };
 }
 
-/**
- * Pairs [a, b] of members where a says that it does not hear b. Only who shows the present view is asked: before that its row
- * may be from a time when it had not met all of them, and the proposer has seen that they hear each other.
- */
+/** Pairs [a, b] where a reports that it cannot reach b. Only members that show the current view count; older reports may predate it. */
 function brokenPairs(known: Knowledge, stay: readonly ViewMember[]): (readonly [NodeId, NodeId])[] {
   const pairs: (readonly [NodeId, NodeId])[] = [];
   for (const a of stay) {
@@ -75,7 +68,7 @@ function pairKey(a: NodeId, b: NodeId): string {
   return a < b ? `${a} ${b}` : `${b} ${a}`;
 }
 
-/** Places of the members when some must go: those that are longest in the chain of primary views stay first, then lower ids. */
+/** Ranks members for eviction: the longest-serving in the chain of primary views stay first, then lower ids. */
 export function seniorityRank(view: View): (id: NodeId) => number {
   const newest = view.members.reduce((highest, member) => Math.max(highest, member.primaryNumber), 0);
   const seniority = (member: ViewMember) =>
@@ -85,11 +78,7 @@ export function seniorityRank(view: View): (id: NodeId) => number {
   return (id) => places.get(id) ?? Number.MAX_SAFE_INTEGER;
 }
 
-/**
- * The view that newcomers could make with this node, or undefined when there is nothing to gain. It has more members than the
- * present one and may leave present members behind. Whoever enters it enters a larger view than its own, so such changes
- * come to an end on any graph.
- */
+/** A larger view that includes new nodes, if there is one. It may drop current members. Every node only moves to larger views, so this terminates. */
 export function wishToGrow(known: Knowledge): readonly Heard[] | undefined {
   const { self, view, memberOf } = known;
   if (!known.row.some(({ id }) => !memberOf.has(id))) return undefined;
@@ -100,7 +89,7 @@ export function wishToGrow(known: Knowledge): readonly Heard[] | undefined {
     ({ id }) => memberOf.has(id) || known.peers.get(id)?.hears.get(self) === known.incarnation,
   );
   const groups = groupSizes(known);
-  // Each round takes at least one group of candidates away.
+  // Each round removes at least one group of candidates.
   for (let rounds = candidates.length; rounds >= 0; rounds--) {
     const chosen = bestClique(known, candidates);
     if (chosen.length <= view.members.length) return undefined;
@@ -121,13 +110,13 @@ function bestClique(known: Knowledge, candidates: readonly Heard[]): readonly He
   return everybody.filter(({ id }) => chosen.has(id)).sort((a, b) => a.id - b.id);
 }
 
-/** Names the view that a node shows. */
+/** A key for the view that a node shows. */
 function groupOf(known: Knowledge, id: NodeId): string {
   const shown = id === known.self ? known.view.id : known.peers.get(id)?.shown;
   return shown === undefined ? "" : `${shown.number} ${shown.proposer}`;
 }
 
-/** How many nodes that this one hears show each view. */
+/** The number of live nodes that show each view. */
 function groupSizes(known: Knowledge): Map<string, number> {
   const sizes = new Map<string, number>([[groupOf(known, known.self), known.view.members.length]]);
   for (const peer of known.peers.values()) {
@@ -138,7 +127,7 @@ function groupSizes(known: Knowledge): Map<string, number> {
   return sizes;
 }
 
-/** Groups of which only some are chosen, and who would gain nothing: they would refuse. */
+/** Partly chosen groups that would gain nothing, and so would refuse. */
 function unwillingGroups(known: Knowledge, chosen: readonly Heard[], groups: ReadonlyMap<string, number>): Set<string> {
   const taken = new Map<string, number>();
   for (const { id } of chosen) {
@@ -157,10 +146,7 @@ function showsView(peer: Peer | undefined, view: View): boolean {
   return peer?.shown?.number === view.id.number && peer.shown.proposer === view.id.proposer;
 }
 
-/**
- * Nodes that already share a view come first, the larger such group first, so that equal choices keep what there is; then
- * lower ids. Those whose view was proposed by a node that is not heard here come last: they would have to leave that one.
- */
+/** Preference order: larger existing views first, for stability, then lower ids. Nodes whose proposer is unreachable from here come last. */
 function byGroup(known: Knowledge, nodes: readonly Heard[]): NodeId[] {
   const sizes = new Map<string, number>();
   const firsts = new Map<string, NodeId>();

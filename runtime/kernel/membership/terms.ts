@@ -1,4 +1,4 @@
-// What membership is given and what it says: settings, inputs, effects.
+// Configuration, inputs and effects of the membership state machine.
 
 import type { Tick } from "../machine.ts";
 import type { Plantable } from "../planted-fault.ts";
@@ -7,41 +7,37 @@ import type { BackendView } from "./ring.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "./view.ts";
 import type { Watched } from "./watch.ts";
 
-/** How membership is set up; all times in milliseconds. */
 export interface MembershipConfig extends Plantable {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   readonly featureLevel: number;
-  /** The configured nodes besides this one; later by the input `peers`. */
+  /** The other configured nodes; updated by the input `peers`. */
   readonly peers: readonly NodeId[];
-  /** How many links the transport has; a heartbeat goes out on each. */
+  /** The number of transport links; heartbeats go out on each. */
   readonly links: number;
   readonly heartbeatIntervalMs: number;
-  /** Silence on all links for this long is a failure: the setting that people know as the token timeout. Default 1,000. */
+  /** Silence on all links for this long is a failure, like Corosync's token timeout. Default 1,000. */
   readonly detectionTimeoutMs: number;
-  /** The transport's backend agrees on views by itself, and `backend-view` tells them: silence is no failure then (backend.ts). */
+  /** The transport has its own membership, reported by `backend-view`, which replaces the timeout (backend.ts). */
   readonly backendViews?: boolean;
-  /** The main thread must have turned within this time, or the pulse falls silent. */
+  /** Heartbeats stop if the main thread has not been alive for this long. */
   readonly mainSilenceMs: number;
-  /** Where this node stands in the chain of primary views at its start, from its disk; nowhere when absent. View numbers start above it. */
+  /** The persisted position in the chain of primary views. View numbers start above it. */
   readonly chain?: ChainPosition;
 }
 
 export type MembershipInput =
   | Tick
   | { readonly type: "datagram"; readonly from: NodeId; readonly link: number; readonly datagram: Datagram }
-  /** The transport's backend has another view, or judges its quorum otherwise. */
+  /** The backend's ring or quorum has changed. */
   | { readonly type: "backend-view"; readonly view: BackendView }
   | { readonly type: "alive" }
-  /** The configured nodes besides this one have changed. Who is no longer one of them is not heard any more. */
+  /** The node list has changed. Removed nodes are ignored from now on. */
   | { readonly type: "peers"; readonly peers: readonly NodeId[] }
   | { readonly type: "chain"; readonly chain: ChainPosition }
-  /**
-   * The channel to this node is broken although it is heard: leave it out of the next view, and be without it for a while. Of this node
-   * itself: it has lost something of the view, so the same members form a new one, in which everybody tells what he has.
-   */
+  /** Evicts a live node whose channel is broken, and excludes it for a while. For this node itself: forms a new view of the same members. */
   | { readonly type: "shun"; readonly node: NodeId }
-  /** Is this life of the node still heard? Answered by `watched`, once or twice (see watch.ts). */
+  /** Liveness query for an incarnation, answered once or twice by `watched` (watch.ts). */
   | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }
   | { readonly type: "leave" };
 

@@ -1,30 +1,24 @@
-// A node that has slept asks itself whether its view still stands. Others that were awake have gone on without it; but when the
-// host of all of them was busy, or stopped, all slept, and nothing has happened. So it shows the view that it knew and looks at
-// what the others show.
+// Decides after a pause whether this node's view is still valid. The others have evicted it, unless they were all paused too.
 //
-// Heartbeats that were sent before it woke may lie unread, and show the old view. So only what comes a little later counts as a
-// word for that view; a word against it counts at once. Should an old one slip through, the next heartbeat puts it right, as
-// with any other change of the view that a node hears of late.
+// Heartbeats queued during the pause still show the old view, so only later ones confirm it; a contradiction counts at once. If a stale confirmation slips
+// through, the next heartbeat corrects it.
 
 import type { Peer } from "./peers.ts";
 import type { Surroundings } from "./surroundings.ts";
 import type { NodeId } from "./view.ts";
 
-/** Times that matter here. */
 export interface WakingConfig {
   readonly heartbeatIntervalMs: number;
   readonly detectionTimeoutMs: number;
 }
 
-/** From waking until it is clear how things stand. */
 export class Waking {
-  /** For how long this node said nothing. */
   readonly silentMs: number;
-  /** Then it is decided with what is known. */
+  /** The deadline for deciding. */
   readonly untilMs: number;
   readonly #surroundings: Surroundings;
   readonly #countsFromMs: number;
-  /** Members that were heard in the same view since. */
+  /** Members that have confirmed the view since the pause. */
   readonly #vouchers = new Set<NodeId>();
 
   constructor(surroundings: Surroundings, config: WakingConfig, silentMs: number, nowMs: number) {
@@ -34,14 +28,13 @@ export class Waking {
     this.untilMs = nowMs + config.detectionTimeoutMs;
   }
 
-  /** A heartbeat of this peer was taken. */
   heartbeat(peer: Peer, nowMs: number): void {
     const { view, self, incarnation } = this.#surroundings;
     const same = peer.shown?.number === view.id.number && peer.shown.proposer === view.id.proposer;
     if (same && nowMs >= this.#countsFromMs && peer.hears.get(self) === incarnation) this.#vouchers.add(peer.id);
   }
 
-  /** `goes-on`: the view stands. `alone`: the others have another one, or nobody is there. */
+  /** `goes-on`: the view is valid. `alone`: the others have moved on or are gone. */
   outcome(nowMs: number): "in-doubt" | "goes-on" | "alone" {
     const surroundings = this.#surroundings;
     const members = surroundings.peerList.filter(

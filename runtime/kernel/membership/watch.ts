@@ -1,17 +1,16 @@
-// Whether a certain life of a peer is still heard, for whom it matters more than usual: a fence device has said that it is off.
+// Liveness queries that cross-check a fence device's claim that a node is off.
 //
-// Who asks is told once that the life is silent: at once if it has been so for the detection timeout, or if a later life is there. A
-// machine that was switched off a moment ago may still be heard for as long as its last datagrams take. If it is heard for twice the detection timeout, or
-// again after it was silent, it lives, and that is told instead. After a sleep of this node it reads what had waited for it, so everything is
-// looked at anew then.
+// The caller is notified once that the incarnation is silent: at once if it has been for the detection timeout, or if a later one exists. A node that was just
+// powered off may still have datagrams in flight, so it is reported alive only if it is reachable for twice the detection timeout, or again after silence.
+// After a pause of this node the observation restarts, because queued datagrams are stale.
 
 import type { Peer } from "./peers.ts";
 import type { Incarnation, NodeId } from "./view.ts";
 
-/** A life that was silent lives when it was heard for so many heartbeat intervals: one straggler proves nothing. */
+/** Heartbeat intervals for which a silent incarnation must be reachable again to count as alive: one straggler proves nothing. */
 const HEARD_INTERVALS = 2;
 
-/** Told to who asked. `heard`: it lives; no more is told of it. */
+/** The result of a query. `heard` means alive, and is final. */
 export interface Watched {
   readonly node: NodeId;
   readonly incarnation: Incarnation;
@@ -20,13 +19,13 @@ export interface Watched {
 
 interface Question {
   readonly incarnation: Incarnation;
-  /** Since when it is listened to: since the question, a sleep, or the first heartbeat after the silence. */
+  /** Start of the observation: the query, a pause, or the first heartbeat after silence. */
   sinceMs: number | undefined;
   lastMs: number;
   silent: boolean;
 }
 
-/** The lives that somebody asks for; one for each node. */
+/** At most one query per node. */
 export class Watch {
   readonly #intervalMs: number;
   readonly #timeoutMs: number;
@@ -41,12 +40,11 @@ export class Watch {
     this.#questions.set(node, { incarnation, sinceMs: nowMs, lastMs: nowMs, silent: false });
   }
 
-  /** This node has slept. */
+  /** Called after a pause of this node. */
   beginAnew(nowMs: number): void {
     for (const question of this.#questions.values()) question.sinceMs = question.silent ? undefined : nowMs;
   }
 
-  /** A new heartbeat has come. */
   heard(peer: Peer, nowMs: number): Watched | undefined {
     const question = this.#questions.get(peer.id);
     if (question === undefined || peer.incarnation !== question.incarnation) return undefined;
@@ -58,7 +56,7 @@ export class Watch {
     return { node: peer.id, incarnation: question.incarnation, heard: true };
   }
 
-  /** Those that are silent now and were not before. */
+  /** The incarnations that have become silent since the last call. */
   silent(peers: ReadonlyMap<NodeId, Peer>, nowMs: number): readonly Watched[] {
     const found: Watched[] = [];
     for (const [node, question] of this.#questions) {
@@ -70,7 +68,6 @@ export class Watch {
     return found;
   }
 
-  /** When the next of them is silent if nothing more is heard. */
   deadlineMs(peers: ReadonlyMap<NodeId, Peer>): number {
     let first = Number.POSITIVE_INFINITY;
     for (const [node, question] of this.#questions) {

@@ -1,8 +1,8 @@
-// Combines what the cluster engines of a view's members report of votes (Corosync: votequorum). effective.ts counts with the result.
+// Combines the vote counts reported by the members' cluster engines (Corosync: votequorum), for effective.ts.
 
 import type { BackendVotes } from "../membership/view.ts";
 
-/** What the members' engines say together; undefined where one of them says nothing. Where they differ, what is asked more of counts. */
+/** Undefined if any member reports nothing. Where reports differ, the stricter value wins. */
 export function votesTogether(words: readonly (BackendVotes | undefined)[]): BackendVotes | undefined {
   const [first, ...others] = words;
   if (first === undefined) return undefined;

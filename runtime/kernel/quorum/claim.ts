@@ -1,43 +1,38 @@
-// A half of the cluster asks the arbiter for its vote: reads the register, judges whether it may write itself there, and replaces what it
-// has read, if that is still there. Runs on the coordinator of a view that has exactly half of the votes, for as long as the view lasts.
+// Claims the arbiter's vote by compare-and-swap on its register. Runs on the coordinator of a view with exactly half of the votes.
 //
-// A call that has no answer is perhaps done. So nothing is believed but "replaced", and one's own writing when it is read again; after
-// everything else the register is read anew. Whatever else goes wrong with the arbiter only makes this side wait.
+// A call without a response may have succeeded. So only "replaced", or reading back this claim, grants the vote; anything else leads to a new read. An arbiter
+// failure can only make this partition wait.
 
 import type { NodeId } from "../membership/view.ts";
 import type { ArbiterCall, ArbiterOutcome } from "../messages.ts";
 import { isBugInjected } from "../planted-fault.ts";
 import { formatLineage, type Half, judgeLineage, type Lineage, parseLineage } from "./lineage.ts";
 
-/** A call that takes longer has no answer. */
+/** A slower call counts as unanswered. */
 const CALL_TIMEOUT_MS = 1_500;
-/** Before the register is asked again. */
 const PAUSE_MS = 1_000;
-/** When it has refused: what changes that takes longer. */
+/** Longer, because a refusal rarely changes soon. */
 const REFUSED_PAUSE_MS = 5_000;
-/** Replacements that others were faster with, before there is a pause. */
+/** Lost races before pausing. */
 const MAX_CONFLICTS_IN_A_ROW = 3;
-/** So long the members of a new view wait for the arbiter before they are told that there is no quorum. */
+/** How long a new view waits for the arbiter before it reports no quorum. */
 const PATIENCE_MS = 2_000;
 
-/** What is claimed. */
 export interface ClaimParts extends Omit<Half, "override"> {
-  /** Unique among all claims there ever are. */
+  /** Globally unique. */
   readonly name: string;
   readonly members: readonly NodeId[];
-  /** The number that the primary view would have. */
+  /** The proposed primary number. */
   readonly number: number;
-  /** Asks the arbiter; the outcome comes back under this id. */
+  /** The outcome returns under the same id. */
   readonly call: (id: string, call: ArbiterCall, timeoutMs: number) => void;
 }
 
-/** What is known: the vote and the number of the view it was given to; or why there is none. */
 export type ClaimState =
   | { readonly state: "asking"; readonly text: string }
   | { readonly state: "granted"; readonly number: number; readonly text: string }
   | { readonly state: "refused" | "unreachable"; readonly text: string };
 
-/** One claim. */
 export class ArbiterClaim {
   state: ClaimState = { state: "asking", text: "The arbiter has been asked and has not answered yet." };
   readonly #parts: ClaimParts;
@@ -47,7 +42,7 @@ export class ArbiterClaim {
   #conflicts = 0;
   #open: { readonly id: string; readonly written: Lineage | undefined } | undefined;
   #pauseUntilMs: number | undefined;
-  /** What was written without an answer. */
+  /** Claims that were written without a response. */
   readonly #perhaps = new Set<string>();
 
   constructor(parts: ClaimParts, override: boolean, nowMs: number) {
@@ -57,7 +52,6 @@ export class ArbiterClaim {
     this.#read();
   }
 
-  /** Nothing needs to be decided yet: the answer may come soon. */
   worthWaiting(nowMs: number): boolean {
     return this.state.state === "asking" && nowMs < this.#untilMs;
   }
@@ -68,7 +62,7 @@ export class ArbiterClaim {
     return this.#pauseUntilMs;
   }
 
-  /** The operator takes losses. */
+  /** Applies the operator's acceptance of data loss. */
   force(): void {
     if (this.#override) return;
     this.#override = true;
@@ -83,7 +77,7 @@ export class ArbiterClaim {
     if (this.#pauseUntilMs !== undefined && nowMs >= this.#pauseUntilMs) this.#read();
   }
 
-  /** What came of a call. One that is not waited for any more is no news. */
+  /** Outcomes of abandoned calls are ignored. */
   outcome(id: string, outcome: ArbiterOutcome, nowMs: number): void {
     const open = this.#open;
     if (open?.id !== id) return;
@@ -164,7 +158,7 @@ export class ArbiterClaim {
   }
 
   #pause(state: "refused" | "unreachable", text: string, forMs: number, nowMs: number): void {
-    // A new view is not told "no quorum" at the first failure: the next call may do better.
+    // The first failure does not yet report "no quorum": a retry may succeed.
     if (state === "refused" || nowMs >= this.#untilMs) this.state = { state, text };
     this.#pauseUntilMs = nowMs + forMs;
   }

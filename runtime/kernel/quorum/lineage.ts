@@ -1,19 +1,17 @@
-// What stands in the arbiter's register, and who may write himself into it.
+// Format of the arbiter's register, and the rule for granting its vote.
 //
-// The register remembers the last half of the cluster that was given the arbiter's vote: the number of its primary view and its members.
-// Majorities of the nodes never write there, and need not: any majority shares a node with any half, so a half always knows of them. What
-// two halves may not have in common is a node, and then only the register knows that the other one has gone on. So a half is given the
-// vote when it knows everything that the registered one can have acknowledged:
-// - one of it has adopted a primary view of that number or a later one, or
-// - one of it belongs to the registered half and has not adopted that view, so that this was never established and never will be; then
-//   what counts is the register as it was before (`base`).
-// The argument in full is in docs/internals/arbiter.md.
+// The register records the last half of the cluster that got the vote: its primary number and members. Majorities never write it, because a majority overlaps
+// every half. Two halves may be disjoint, and then only the register knows that the other one went on. A half gets the vote if it knows everything that the
+// registered half can have acknowledged:
+// - one of its members has adopted that primary view or a later one, or
+// - one of its members belongs to the registered half and has not adopted that view, which thus can never be established; then the
+//   register's previous state (`base`) counts.
+// The full argument is in docs/internals/arbiter.md.
 
 import type { NodeId } from "../membership/view.ts";
 import { isBugInjected, type Plantable } from "../planted-fault.ts";
 import { START_OVERRIDE_COMMAND } from "./recovery.ts";
 
-/** Longer texts are none of ours. */
 const MAX_REGISTER_CHARACTERS = 65_536;
 const MAX_NAME_CHARACTERS = 256;
 const MAX_REGISTERED_MEMBERS = 256;
@@ -21,36 +19,36 @@ const FORMAT = "systole-register-1";
 
 /** The content of the register. */
 export interface Lineage {
-  /** The name of the cluster, so that two clusters do not share a register unawares. */
+  /** Detects two clusters sharing a register. */
   readonly cluster: string;
-  /** Names this register for as long as it has a vote; equal to what the CIB has committed, or it is another one. */
+  /** Identifies this register while it has a vote. Must equal the id committed in the CIB. */
   readonly register: string;
-  /** The primary view of the half that was last given the vote; 0: none was. */
+  /** The primary number of the half that last got the vote, or 0. */
   readonly number: number;
   readonly members: readonly NodeId[];
-  /** Every half that was given the vote before, and established its view, had this number or a lower one. */
+  /** Upper bound on the primary number of every earlier half that established its view. */
   readonly base: number;
-  /** Who wrote this, each time another: what was read is one's own writing only if this is equal. */
+  /** Unique per write, so that a claimant can recognise its own. */
   readonly claim: string;
 }
 
-/** What a half knows of itself. */
+/** A partition with half of the votes. */
 export interface Half extends Plantable {
   readonly register: string;
-  /** Members whose store is whole. */
+  /** Members with an intact store. */
   readonly intact: readonly NodeId[];
-  /** The highest primary view that one of these has adopted. */
+  /** The highest primary number that one of them has adopted. */
   readonly adopted: number;
-  /** The operator has said that what others have acknowledged may be lost. */
+  /** The operator has accepted data loss. */
   readonly override: boolean;
 }
 
-/** The judgement: the `base` to write, and above which number the view's must be; or why not, in a sentence. */
+/** If granted: the `base` to write, and a number that the view's must exceed. */
 export type LineageVerdict =
   | { readonly granted: true; readonly base: number; readonly above: number }
   | { readonly granted: false; readonly code: "unknown-register" | "others-went-on"; readonly reason: string };
 
-/** Whether a half may write itself over this. */
+/** Decides whether `half` may overwrite the register. */
 export function judgeLineage(held: Lineage, half: Half): LineageVerdict {
   if (held.register !== half.register) {
     const reason =
@@ -70,12 +68,11 @@ export function judgeLineage(held: Lineage, half: Half): LineageVerdict {
   return { granted: false, code: "others-went-on", reason };
 }
 
-/** As it is stored. */
 export function formatLineage({ cluster, register, number, members, base, claim }: Lineage): string {
   return `${JSON.stringify({ format: FORMAT, cluster, register, number, members, base, claim })}\n`;
 }
 
-/** What was stored; undefined when it is something else. */
+/** Undefined if the text is not a valid register. */
 export function parseLineage(text: string): Lineage | undefined {
   if (text.length > MAX_REGISTER_CHARACTERS) return undefined;
   let value: unknown;
@@ -91,7 +88,7 @@ export function parseLineage(text: string): Lineage | undefined {
   return { cluster, register, number, members, base, claim };
 }
 
-/** What is missing is of no type that fits. */
+/** Defaults that fail validation. */
 const NOTHING: Readonly<Record<keyof Lineage, unknown>> = {
   cluster: undefined,
   register: undefined,

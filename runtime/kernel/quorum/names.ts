@@ -1,43 +1,40 @@
-// Do the configuration files of a view's members speak of the same nodes?
+// Detects conflicting node lists in the members' configuration files.
 //
-// Nodes are known to one another by their numbers, and to people and fence devices by their names. If one file has two names swapped, its
-// node has a healthy one switched off when the other fails. So every member tells its list before the view is established, and one whose
-// list contradicts the others' takes no part: a number with two names, or a name with two numbers. That a list has a node more or less is
-// no contradiction, because files are changed one after the other. Every member judges alike, so nobody has to tell the others.
+// Nodes address each other by id, but fence devices use names: a file with two names swapped would get a healthy node fenced. So members exchange their lists
+// during formation, and one that maps an id or a name differently leaves. An extra or missing node is no conflict, because files are updated one at a time.
+// Every member reaches the same result.
 
 import type { NodeId } from "../membership/view.ts";
 import type { QuorumNode } from "./terms.ts";
 
-/** What a member's configuration file says. */
 export interface NodeList {
   readonly member: NodeId;
-  /** It is in the chain of primary views already: who comes to a running cluster has to fit to it. */
+  /** It is already in the chain of primary views, so joining nodes must match it. */
   readonly runs: boolean;
   readonly nodes: readonly Named[];
 }
 
 type Named = Pick<QuorumNode, "id" | "name" | "place">;
 
-/** A member whose list cannot stand beside those of the others, and one pair that shows it. */
+/** A member with a conflicting list, and one entry that shows the conflict. */
 export interface Misfit {
   readonly member: NodeId;
   readonly says: Named;
-  /** Members that are right, or more at least, and what they say. */
+  /** The prevailing members, and their entry. */
   readonly others: readonly NodeId[];
   readonly theirs: Named;
 }
 
-/** The list as it goes with a node's state, and back. */
 export function formatNodeList(nodes: readonly Named[]): string {
   return nodes.map(({ id, name }) => `${id}:${name}`).join(" ");
 }
 
-/** What is no list says nothing. */
+/** Ignores malformed entries. */
 export function parseNodeList(text: string): Named[] {
   return [...text.matchAll(/(?:^| )(\d{1,10}):([^ ]+)/g)].map(([, id, name]) => ({ id: Number(id), name: name ?? "" }));
 }
 
-/** Those who take no part. Running members stay; of the others the largest group that agrees, then the lowest numbers. */
+/** The members that must leave. Running members prevail, then the largest consistent group, then the lowest ids. */
 export function findMisfits(lists: readonly NodeList[]): Misfit[] {
   const agreeing = (one: NodeList) => lists.filter((other) => contradiction(one, other) === undefined).length;
   const ranked = lists.map((list) => ({ list, agreeing: agreeing(list) }));
@@ -79,7 +76,7 @@ function isSame(a: Named, b: Named): boolean {
   return a.id === b.id && a.name === b.name;
 }
 
-/** For the misfit itself: what is wrong where, and what to do. */
+/** The message for the conflicting node. */
 export function misfitText({ says, theirs, others }: Misfit, nameOf: (id: NodeId) => string): string {
   const place = says.place === undefined ? "" : ` (${says.place})`;
   const files = `${others.length === 1 ? "the file" : "the files"} of ${others.map(nameOf).join(", ")}`;
@@ -90,7 +87,7 @@ export function misfitText({ says, theirs, others }: Misfit, nameOf: (id: NodeId
   );
 }
 
-/** The same for the others. */
+/** The message for the other members. */
 export function misfitElsewhereText({ member, says, theirs }: Misfit): string {
   return (
     `The configuration file of the node with id ${member} says that id ${says.id} is ${says.name}, but here id ${theirs.id} is ${theirs.name}. ` +

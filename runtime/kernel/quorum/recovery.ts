@@ -1,8 +1,6 @@
-// The way out for those who are left when the others are lost for good: the operator confirms that each absent voter is off, and accepts
-// that changes which only they have are lost. Then what is here may go on, however few it is.
+// Disaster recovery: lets a minority continue after the operator has confirmed every absent voter off and accepted data loss.
 //
-// Both are needed. Without the first, two parts of a cluster could both be told to go on; without the second, acknowledged changes could
-// vanish unawares. In which order they come makes no difference, and the reason of a view says what is still missing.
+// Both steps are needed, in any order. Without the first there could be a split brain; without the second, acknowledged changes could vanish unnoticed.
 
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
 import { type EffectiveQuorum, hasRunningMember } from "./effective.ts";
@@ -11,21 +9,18 @@ import type { MemberState, QuorumNode } from "./terms.ts";
 /** The command that lets a cluster go on without a majority of intact stores. */
 export const START_OVERRIDE_COMMAND = "systole cib recover --accept-loss";
 
-/** From this feature level on nodes judge so. All members of a view must judge alike, or it never comes about. */
+/** All members must reach the same verdict, or the view is never established. */
 const LEVEL = 2;
 
-/** How far the operator is. */
+/** The operator's progress. */
 export interface Recovery {
-  /** Voters that are not here and not confirmed off since they were last seen. */
+  /** Absent voters not confirmed off since they were last seen. */
   readonly unconfirmed: readonly QuorumNode[];
   readonly confirmed: readonly QuorumNode[];
   readonly lossAccepted: boolean;
 }
 
-/**
- * How far the way has been gone in this view. Undefined where it is not needed, because a majority of the votes is here, and where it does not
- * lead on, because a member is of an older release.
- */
+/** Undefined if a majority is present, or a member's feature level is too low. */
 export function recoveryOf(config: EffectiveQuorum, view: View, states: readonly MemberState[]): Recovery | undefined {
   const isHere = (id: NodeId) => view.members.some((member) => member.id === id);
   const absent = config.nodes.filter(({ id, votes }) => votes > 0 && !isHere(id));
@@ -43,23 +38,19 @@ export function recoveryOf(config: EffectiveQuorum, view: View, states: readonly
   };
 }
 
-/** The last life of a node that a member knows of: that an earlier one is off says nothing of it. */
+/** The latest known incarnation of a node. A fence of an earlier one says nothing about it. */
 function lastSeen(id: NodeId, view: View, states: readonly MemberState[]): Incarnation {
   const lives = [...view.departures, ...states.flatMap(({ promisedMembers }) => promisedMembers)];
   return lives.reduce((last, life) => (life.id === id ? Math.max(last, life.incarnation) : last), 0);
 }
 
-/** Whether the operator has done all of it. */
 export function isRecovered(recovery: Recovery | undefined): boolean {
   return recovery?.lossAccepted === true && recovery.unconfirmed.length === 0;
 }
 
-/**
- * Whether this view goes on from one that went on by the operator's word: each of those members is here, in the same life, with its store. Who
- * has joined since takes nothing away, though a new store counts no vote and the word was for that one view.
- */
+/** True if this view contains every member of a recovered view, in the same incarnation and with an intact store. New members do not end the recovery. */
 export function goesOnWhole(config: EffectiveQuorum, view: View, states: readonly MemberState[]): boolean {
-  // What half of the votes may do is settled with the arbiter.
+  // With an arbiter, its vote decides for a half.
   if (config.arbiter !== undefined || view.members.some(({ featureLevel }) => featureLevel < LEVEL)) return false;
   const newest = Math.max(0, ...states.map(({ promisedPrimary }) => promisedPrimary));
   const before = states.filter(({ promisedPrimary }) => promisedPrimary === newest);
@@ -73,7 +64,6 @@ export function goesOnWhole(config: EffectiveQuorum, view: View, states: readonl
   );
 }
 
-/** For people, when a view acts because of that. */
 export function wholeReason(votes: number, expectedVotes: number): string {
   return (
     `${votes} of ${expectedVotes} expected votes are here, and go on by the operator's word ("${START_OVERRIDE_COMMAND}"), ` +
@@ -81,7 +71,7 @@ export function wholeReason(votes: number, expectedVotes: number): string {
   );
 }
 
-/** The steps that are left, for the reason of a view that may not act. */
+/** The remaining recovery steps, to append to a view's reason. */
 export function wayOut(recovery: Recovery | undefined): string {
   if (recovery === undefined || isRecovered(recovery)) return "";
   const { unconfirmed, confirmed, lossAccepted } = recovery;
@@ -96,18 +86,17 @@ export function wayOut(recovery: Recovery | undefined): string {
     : ` If lost for good: 1. ${confirm}. 2. ${accept.charAt(0).toUpperCase()}${accept.slice(1)}.`;
 }
 
-/** Whether the reason of a view names these steps although the cluster may only be starting. */
+/** True if the reason advises recovery although the cluster may only be starting. */
 export function advisesRecoveryAtStart(reason: string, view: View): boolean {
   return !hasRunningMember(view) && reason.includes(START_OVERRIDE_COMMAND);
 }
 
-/** For a refusal. Only the status knows how long the wait has lasted. */
+/** For refusals. Only the status knows how long the wait has lasted. */
 export function withoutRecoveryAtStart(reason: string, view: View): string {
   if (!advisesRecoveryAtStart(reason, view)) return reason;
   return 'The cluster has not started yet. "systole status" says what it is waiting for.';
 }
 
-/** For people, when a view acts because of it. */
 export function recoveredReason({ confirmed }: Recovery, votes: number, expectedVotes: number): string {
   return (
     `${votes} of ${expectedVotes} expected votes are here, and go on by the operator's word ("${START_OVERRIDE_COMMAND}"): ${names(confirmed)} ` +

@@ -1,11 +1,11 @@
-// Who could go on without this node: what it has to know before its watchdog may leave it alone.
+// Computes the votes that another partition could gather without this node, for the watchdog lease.
 
 import type { NodeId } from "../membership/view.ts";
 import type { Standing } from "../messages.ts";
 import type { Rivals } from "../watchdog/terms.ts";
 import type { EffectiveQuorum } from "./effective.ts";
 
-/** The votes of the others as `judgeQuorum` counts them. */
+/** Must count as `evaluateQuorum` does. */
 export function rivalsOf(quorum: EffectiveQuorum, self: NodeId, standing: Standing | undefined): Rivals {
   const { nodeVotes: all, tieBreaker } = quorum;
   const acts = standing?.established === true && standing.primary;
@@ -13,17 +13,17 @@ export function rivalsOf(quorum: EffectiveQuorum, self: NodeId, standing: Standi
   const isEitherHalf = quorum.arbiter !== undefined || quorum.twoNode;
   const isHalf = acts && standing.votes * 2 === all;
   if (acts && (standing.votes * 2 < all || (isHalf && !isEitherHalf && !hasTie))) {
-    // It goes on by the operator's word (recovery.ts), and as soon as one member is missing nobody does.
+    // A recovered minority (recovery.ts) stops as soon as any member is missing.
     const others = standing.view.members.filter(({ id }) => id !== self);
     return { votes: others.map(({ id }) => ({ id, votes: 1 })), all: 1, half: "any" };
   }
   const others = quorum.nodes.filter((node) => node.id !== self && node.votes > 0);
   const votes = others.map(({ id, votes: count }) => ({ id, votes: count }));
   if (quorum.deviceVotes !== undefined) {
-    // The quorum device may prefer the others, and then they need that many votes fewer.
+    // The quorum device may prefer the others, which then need that many fewer votes.
     return { votes, all: Math.max(1, all - (quorum.expectedVotes - all)), half: "any" };
   }
-  // The other half cannot get the vote of an arbiter without a member of the one that has it; the other one of two nodes is off by then.
+  // The other half cannot get the arbiter's vote without a member of this one; with two_node, the other node is already off.
   if (isEitherHalf) return { votes, all, half: isHalf ? "none" : "any" };
   // Each engine reads its own file, so the other node may have two_node although this view does not.
   const mayBeTwoNode = all === 2 && standing?.view.backendQuorate !== undefined;

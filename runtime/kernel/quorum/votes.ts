@@ -1,15 +1,11 @@
-// May this view act? Votes are counted here and nowhere else, from the configuration, the agreed view and what its members
-// said in their `state` messages. A plain function: equal arguments give an equal answer on each member.
+// Quorum evaluation and split-brain prevention. A pure function of the configuration, the view and the members' states, so all members agree.
 //
-// Two questions, and the second is the harder one. Quorate: does this view hold enough votes that no other view can hold as
-// many? Primary: quorate, and nothing of the previous primary view can still be acting on its own: each member of it that
-// is missing here left cleanly, was read "off" by a fence device, or is outvoted by a strict majority of all the votes that
-// are configured. So any two primary views share a member or are separated by a fence, and no acknowledged change is lost.
+// Quorate: no other view can hold as many votes. Primary: quorate, and every absent member of the previous primary view left cleanly, was fenced, or is
+// outvoted by a strict majority of all configured votes. So any two primary views share a member or are separated by a fence, and no acknowledged change is
+// lost.
 //
-// Where the transport's backend agrees on views by itself, it counts votes as well; then both must call the view quorate.
-//
-// With an arbiter exactly half of the votes are a quorum when the arbiter has given its vote to this view (lineage.ts), and then only: a
-// fence alone is no longer enough for one of two nodes, since what the fenced one had acknowledged with the arbiter would be lost.
+// A membership backend counts votes too, and both must agree. With an arbiter, exactly half of the votes are a quorum only with its vote (lineage.ts). A fence
+// is then not enough for one of two nodes, because the fenced node may have committed changes with the arbiter.
 
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
 import { isBugInjected } from "../planted-fault.ts";
@@ -26,11 +22,7 @@ import {
 } from "./recovery.ts";
 import type { ArbiterWord, MemberState, MissingAccount, MissingMember, QuorumConfig, QuorumVerdict } from "./terms.ts";
 
-/**
- * Judges a view. `states` holds what its members said; a member that has said nothing yet counts no vote, so call this when
- * all have spoken. `word` is what the arbiter has said to this view, if it was asked. Deterministic: equal on each member that was given
- * equal arguments.
- */
+/** Call once all states have arrived: a member without a state has no vote. `vote` is the arbiter's response, if it was asked. */
 export function judgeQuorum(
   given: QuorumConfig,
   view: View,
@@ -44,7 +36,7 @@ export function judgeQuorum(
   const recovered = unstarted === undefined && count.votes > 0 && isRecovered(recovery);
   const refused = view.backendQuorate === false;
   const asked = unstarted === undefined && !refused ? arbiterDecides(config, count, word) : "none";
-  // An arbiter that can be reached gives its vote by the same word; one that is lost as well holds nobody up.
+  // A reachable arbiter honours the same override; one that is lost as well must not block recovery.
   const arbiter = recovered && asked === "wanted" && word !== undefined ? "none" : asked;
   const outvoted = arbiter === "granted" || count.votes * 2 > config.nodeVotes;
   const missing = accountForMissing(config, view, states, outvoted);
@@ -71,7 +63,7 @@ export function judgeQuorum(
   };
 }
 
-/** New nodes that wait for the others are no disaster: recovery is mentioned only after the operator has begun it. */
+/** New nodes waiting for the others need no disaster recovery, so it is mentioned only once the operator has begun it. */
 function firstStartReason(config: EffectiveQuorum, view: View, states: readonly MemberState[]): string | undefined {
   const absent = config.nodes.filter(({ id, votes }) => votes > 0 && !view.members.some((member) => member.id === id));
   if (absent.length === 0 || !states.every(({ empty, fenced }) => empty === true && fenced.length === 0))
@@ -94,7 +86,7 @@ function reasonFor(
   arbiter: QuorumVerdict["arbiter"],
 ): string {
   const { obstacle, recovery, byWord, isWhole } = found;
-  // The arbiter may have named the way already.
+  // The arbiter's message may already name the recovery command.
   if (obstacle !== undefined)
     return obstacle.includes(START_OVERRIDE_COMMAND) ? obstacle : `${obstacle}${wayOut(recovery)}`;
   if (!primary) {
@@ -119,9 +111,9 @@ interface VoteCount {
   readonly votes: number;
   readonly expectedVotes: number;
   readonly quorumVotes: number;
-  /** Those of the quorum device of the transport's cluster engine, which are in none of the above but the expected ones. */
+  /** Votes of the backend's quorum device. Included only in `expectedVotes`. */
   readonly device: number;
-  /** Members whose store counts no vote. */
+  /** Members whose store is not intact. */
   readonly damaged: readonly NodeId[];
 }
 
@@ -143,12 +135,12 @@ function votesOf(config: EffectiveQuorum, id: NodeId): number {
   return config.nodes.find((node) => node.id === id)?.votes ?? 0;
 }
 
-/** The operator has said that the cluster shall start with what is there. Says nothing while it runs. */
+/** The operator's override applies only at cluster start. */
 function isOverridden(view: View, states: readonly MemberState[]): boolean {
   return !hasRunningMember(view) && states.some((state) => state.startOverride === true);
 }
 
-/** What forbids the start of a whole cluster; undefined when nothing does or the cluster is running already. */
+/** Why the cluster cannot start; undefined if it can, or is already running. */
 function startObstacle(
   config: EffectiveQuorum,
   view: View,
@@ -158,7 +150,7 @@ function startObstacle(
 ): string | undefined {
   if (hasRunningMember(view) || isOverridden(view, states)) return undefined;
   const present = new Set(view.members.map((member) => member.id));
-  // Only committed votes are the same on all members: their lists may differ in a node that is being added.
+  // Only committed votes are equal on all members: their node lists may differ in a node that is being added.
   const absent = config.nodes.filter((node) => node.votes > 0 && !present.has(node.id));
   if (config.waitForAll && absent.length > 0 && !isBugInjected(config, "wait-for-all-ignored")) {
     return (
@@ -177,7 +169,7 @@ function startObstacle(
   return undefined;
 }
 
-/** What is missing to a quorum; undefined when the view has one. */
+/** Undefined if the view has enough votes. */
 function voteObstacle(config: EffectiveQuorum, view: View, count: VoteCount): string | undefined {
   if (count.votes + count.device >= count.quorumVotes && count.votes > 0) return undefined;
   const holdsTieBreaker = view.members.some(({ id }) => id === config.tieBreaker);
@@ -191,7 +183,7 @@ function voteObstacle(config: EffectiveQuorum, view: View, count: VoteCount): st
   );
 }
 
-/** Exactly half of the votes are here, however they are counted: then it is the arbiter that decides. */
+/** The arbiter decides only with exactly half of both the node votes and the expected votes. */
 function arbiterDecides(
   config: EffectiveQuorum,
   count: VoteCount,
@@ -216,9 +208,8 @@ function arbiterObstacle(
 }
 
 /**
- * The members of the previous primary view that are not here. The previous one is the newest that any member has promised;
- * whether it was ever established is unknown, so it counts. A node that is here in a later life is not missing: its earlier
- * life has ended, and probes show what that left behind.
+ * The absent members of the newest promised primary view, which counts whether or not it was established. A node that is present in a later incarnation is
+ * not missing: probes find what the earlier one left.
  */
 function accountForMissing(
   config: EffectiveQuorum,
@@ -253,13 +244,13 @@ function accountFor(
 ): MissingAccount {
   const sameOrLater = (life: { id: NodeId; incarnation: Incarnation }) =>
     life.id === id && life.incarnation >= incarnation;
-  // A life that leaves speaks for itself alone; a later one may never have looked for what this one ran.
+  // Only this incarnation's own leave counts; a later one may never have probed for its resources.
   const isLeave = (departure: View["departures"][number]) =>
     departure.cause === "left" && departure.id === id && departure.incarnation === incarnation;
   if (view.departures.some(isLeave)) return "left";
   if (states.some((state) => state.fenced.some(sameOrLater))) return "fenced";
   if (outvoted || isBugInjected(config, "survivor-does-not-wait")) return "outvoted";
-  // Without a fence device nothing will ever confirm: who accepted losses has accepted this one.
+  // Without a fence device nothing can ever confirm it, and the operator has accepted the loss.
   if (config.acceptLoss && !config.fencing) return "loss-accepted";
   return "unaccounted";
 }
@@ -310,10 +301,7 @@ function idsOf(ids: readonly NodeId[]): { id: NodeId }[] {
   return ids.map((id) => ({ id }));
 }
 
-/**
- * Refuses options that can lose acknowledged changes, unless `acceptLoss` says that this is wanted.
- * @returns the sentence of the refusal; undefined when the configuration may be used.
- */
+/** Returns an error message for options that can lose acknowledged changes, unless `acceptLoss` is set. */
 export function refuseLossy(config: QuorumConfig): string | undefined {
   if (config.acceptLoss) return undefined;
   const remedy = `or set acceptLoss to true to accept that acknowledged changes may be lost (status will show it).`;
@@ -330,10 +318,7 @@ export function refuseLossy(config: QuorumConfig): string | undefined {
   return undefined;
 }
 
-/**
- * Refuses a configuration whose numbers cannot be meant.
- * @returns the sentence of the refusal; undefined when the configuration may be used.
- */
+/** Returns an error message for inconsistent vote counts. */
 export function refuseImpossible(config: QuorumConfig): string | undefined {
   const ids = new Set(config.nodes.map((node) => node.id));
   if (ids.size !== config.nodes.length) return `Two nodes have the same id in the configuration. Give each its own.`;

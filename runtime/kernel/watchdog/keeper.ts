@@ -1,11 +1,9 @@
-// Feeds the watchdog of this machine for as long as that harms nobody. Unfed, it resets the machine.
+// Watchdog lease: feeds the hardware watchdog only while no other partition can have given this node up.
 //
-// Where no fence device is, the others count a lost node as off after a time in which its watchdog must have reset it. So each node has to know that
-// nobody has given it up. It asks the members of its view again and again whether they still stand in it, and an answer counts from the moment of
-// the question, however long it was on its way. Once those who have not answered within the lease could have a quorum without this node, the
-// watchdog is fed only if nothing runs here.
+// With watchdog self-fencing, the others count a lost node as off after a fixed time. So each node keeps requesting a lease from the members of its view; a
+// grant counts from the time of the request. Once the members whose grants have expired could form a quorum, the watchdog is fed only if nothing runs here.
 //
-// With a shared disk, others write into this node's slot that it is to be reset. Then it is enough to have found nothing there within the lease.
+// With a shared disk (SBD), others request a reset through this node's slot. Then a clear slot within the lease is enough.
 
 import { earliest } from "../machine.ts";
 import type { Vouch, VouchRequest } from "../membership/datagram.ts";
@@ -13,20 +11,18 @@ import { compareViewIds, type Incarnation, type NodeId, type View, type ViewId }
 import { isBugInjected, type Plantable } from "../planted-fault.ts";
 import { leaseMs, type SlotReading, type WatchdogTerms, type WatchdogWord } from "./terms.ts";
 
-/** The device is fed so many times within its timeout, and the others are asked so many times within a lease. */
+/** Feedings per device timeout, and lease requests per lease. */
 const FEEDINGS = 4;
 const QUESTIONS = 8;
 
 export type KeeperEffect =
   | { readonly type: "tell"; readonly to: NodeId; readonly datagram: VouchRequest | Vouch }
-  /** Feed the device, now. */
   | { readonly type: "feed" }
   | ({ readonly type: "watchdog" } & WatchdogWord);
 
-/** What the pulse knows at the moment. */
 export interface Surroundings {
   readonly view: View;
-  /** This node does not know whether its view still stands, or has fallen silent: it vouches for nobody. */
+  /** This node is in doubt or hung, and grants no leases. */
   readonly mute: boolean;
 }
 
@@ -35,16 +31,16 @@ interface KeeperConfig extends Plantable {
   readonly incarnation: Incarnation;
 }
 
-/** Decides whether the watchdog is fed. Does nothing before it has terms. */
+/** Inactive until it has terms. */
 export class Keeper {
   readonly #self: KeeperConfig;
   #terms: WatchdogTerms | undefined;
   #timeoutMs = 0;
-  /** When each of the others was asked what it has answered last. */
+  /** Per peer, the request time of its latest grant. */
   readonly #vouchedMs = new Map<NodeId, number>();
-  /** When the others together could last not have a quorum. */
+  /** The last time at which all others together had no quorum. */
   #unrivalledMs = Number.NEGATIVE_INFINITY;
-  /** When the last reading of the slot began that has found nothing. */
+  /** Start of the last read that found the slot clear. */
   #slotMs = Number.NEGATIVE_INFINITY;
   #doomed = false;
   #askMs = 0;
@@ -55,7 +51,7 @@ export class Keeper {
     this.#self = self;
   }
 
-  /** The device is armed, and resets the machine `timeoutMs` after it was fed last. */
+  /** The device is armed, and resets the machine `timeoutMs` after the last feeding. */
   setTerms(terms: WatchdogTerms, timeoutMs: number, nowMs: number): void {
     if (this.#terms === undefined) this.#feedMs = nowMs;
     if (!sameView(terms.view, this.#terms?.view)) this.#askMs = nowMs;
@@ -88,7 +84,6 @@ export class Keeper {
     return [{ type: "tell", to: from, datagram: { type: "vouch", incarnation, to, view: view.id, askedMs } }];
   }
 
-  /** Everything that is due. */
   step({ view, mute }: Surroundings, nowMs: number): KeeperEffect[] {
     const terms = this.#terms;
     if (terms === undefined) return [];
@@ -122,7 +117,7 @@ export class Keeper {
     return others.map(({ id }) => ({ type: "tell", to: id, datagram }));
   }
 
-  /** Those who have been silent for longest come first: as soon as they could have a quorum, the last of them decides. */
+  /** The lease holds while the peers with expired grants cannot form a quorum. */
   #isHeld(terms: WatchdogTerms, nowMs: number): boolean {
     if (terms.usesDisk && nowMs < this.#slotMs + leaseMs(terms.totalMs, this.#timeoutMs)) return true;
     const since = ({ id }: { readonly id: NodeId }) => this.#vouchedMs.get(id) ?? Number.NEGATIVE_INFINITY;
@@ -140,7 +135,6 @@ function sameView(a: ViewId | undefined, b: ViewId | undefined): boolean {
   return a === undefined || b === undefined ? a === b : compareViewIds(a, b) === 0;
 }
 
-/** These nodes together have no quorum. */
 function couldNotGoOn({ rivals }: WatchdogTerms, nodes: WatchdogTerms["rivals"]["votes"]): boolean {
   const votes = nodes.reduce((sum, node) => sum + node.votes, 0);
   if (votes * 2 !== rivals.all) return votes * 2 < rivals.all;

@@ -1,10 +1,7 @@
-// Alerts: who outside is told of what happens in the cluster, and by whom.
+// Generates alerts and routes them to the recipients in the CIB's <alerts> (sinks.ts), each with its own queue (recipient.ts).
 //
-// Each node has this machine, and each event is told by one node only. What concerns the cluster (who is a member, what was fenced, which
-// attribute has changed) is told by the coordinator of the view; an operation of a resource by the node that ran it. So a recipient
-// hears of an event once, not once from each node. Who is told follows from the <alerts> of the CIB (sinks.ts); each recipient has a queue
-// of its own (recipient.ts), and nothing here is ever waited for.
-// While a cluster is split each part has a coordinator: both tell what they see, and `primary` says whose word counts.
+// Each event is sent by one node only: membership, fencing and attribute events by the coordinator, and resource events by the node that ran the operation.
+// During a partition each side's coordinator sends its own, and `primary` marks the authoritative one. Nothing waits for a delivery.
 
 import type { Alert } from "../../../sdk/mod.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -42,20 +39,19 @@ import { Recipient } from "./recipient.ts";
 import { alertsSection, hasRules, isWanted, readSinks, type Sink } from "./sinks.ts";
 import { formatTimestamp } from "./timestamp.ts";
 
-/** Recipients that are told; what a CIB names beyond them is not. */
+/** Further recipients are ignored. */
 export const MAX_RECIPIENTS = 64;
 
 export interface AlertsConfig {
   readonly self: NodeId;
   readonly nodes: readonly NamedNode[];
-  /** Identifies this life of the node. */
+  /** Identifies this incarnation. */
   readonly runId: string;
-  /** The cluster's name, where the CIB has none. */
+  /** Fallback if the CIB has no cluster name. */
   readonly cluster?: string;
   readonly timeZoneOffsetMinutes: ZoneOffset;
-  /** Numbers for calls, unique on this node. */
   readonly nextCallId: () => number;
-  /** Whether the controller of this node has no transition under way. */
+  /** True if the local controller has no transition in progress. */
   readonly isIdle: () => boolean;
 }
 
@@ -63,9 +59,9 @@ export type AlertsInput =
   | Tick
   | { readonly type: "cib"; readonly cib: Element }
   | { readonly type: "standing"; readonly standing: Standing }
-  /** A fence of the coordinator on this node has ended. */
+  /** A fence ordered by the local coordinator has finished. */
   | { readonly type: "fence-outcome"; readonly record: FenceRecord; readonly ok: boolean }
-  /** An operation of this node has ended; the same result may come again. */
+  /** A local operation has finished. The same result may be repeated. */
   | { readonly type: "operation-result"; readonly result: OperationResult }
   | PluginOutcome<"alert">
   | { readonly type: "wall-clock"; readonly epochMs: number };
@@ -75,23 +71,22 @@ export type AlertsEffect =
   | PluginAbort<"alert">
   | { readonly type: "event"; readonly event: UntimedEvent };
 
-/** Tells those who want to know. */
 export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   readonly #config: AlertsConfig;
   readonly #sender: string;
-  /** By the sink's id. */
+  /** By sink id. */
   readonly #recipients = new Map<string, Recipient>();
   readonly #degradations = new Degradations();
   readonly #outages = new Outages();
-  /** The last one that was established. */
+  /** The last established quorum state. */
   #standing: Standing | undefined;
   #cib: Element | undefined;
   #section: Element | undefined;
-  /** Those of the section; read anew at each event when a rule says who is told. */
+  /** Re-read at each event if the section has rules. */
   #sinks: readonly Sink[] = [];
   #depends = false;
   #isCoordinator = false;
-  /** Lives that are members as far as was told, by number. */
+  /** The members announced so far. */
   readonly #announced = new Map<NodeId, Incarnation>();
   #lastCallId = 0;
   #sequence = 0;
@@ -103,12 +98,12 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     this.#sender = this.#nodeOf(config.self).name;
   }
 
-  /** Whether something waits to be delivered. */
+  /** True while alerts are queued. */
   get busy(): boolean {
     return [...this.#recipients.values()].some((recipient) => recipient.busy);
   }
 
-  /** Recipients that do not take what they are told, in sentences. */
+  /** One message per failing recipient. */
   get problems(): readonly string[] {
     return [...this.#recipients.values()].flatMap(({ problem }) => (problem === undefined ? [] : [problem]));
   }
@@ -151,7 +146,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     return this.#effects;
   }
 
-  // --- what happens ---------------------------------------------------------------------------------------------------------
+  // --- events ---
 
   #takeStanding(standing: Standing, nowMs: number): void {
     const { established, primary, coordinator, view } = standing;
@@ -166,7 +161,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       if (this.#isCoordinator) this.#tell(lost(this.#nodeOf(id), cause, this.#sender, primary), nowMs);
     }
     this.#announceQuorum(standing, nowMs);
-    // A node that starts alone is no news before it is part of a cluster that may act.
+    // Joins are announced only in a primary view.
     if (!primary) return;
     for (const [id, incarnation] of lives) {
       if (this.#announced.has(id)) continue;
@@ -175,7 +170,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     }
   }
 
-  /** A stop of the whole cluster ends its quorum on purpose. */
+  /** A cluster stop loses quorum on purpose. */
   #announceQuorum(standing: Standing, nowMs: number): void {
     const hadQuorum = this.#standing?.quorate === true;
     this.#standing = standing;
@@ -200,7 +195,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   }
 
   #takeResult(result: OperationResult, nowMs: number): void {
-    // Reported once more, to a new coordinator: told already.
+    // Repeated for a new coordinator.
     if (result.callId <= this.#lastCallId) return;
     this.#lastCallId = result.callId;
     const event = operationEnded(result, this.#sender);
@@ -213,7 +208,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     this.#configure(cib, nowMs);
     const listening = this.#sinks.some((sink) => sink.kinds.has("attribute"));
     if (before === undefined || !this.#isCoordinator || !(listening || this.#depends)) return;
-    // With a node that is gone its attributes go too, which its being gone says.
+    // Only members: the alert for a lost node implies that its attributes are gone.
     for (const id of [...this.#announced.keys()].sort((a, b) => a - b)) {
       for (const { name, value } of attributeChanges(before, cib, `${id}`, this.#momentAt(nowMs))) {
         if (!isBookkeeping(name)) this.#tell(attributeChanged(this.#nodeOf(id), name, value), nowMs);
@@ -240,7 +235,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     }
   }
 
-  // --- who is told ----------------------------------------------------------------------------------------------------------
+  // --- recipients ---
 
   #configure(cib: Element, nowMs: number): void {
     const section = alertsSection(cib);
@@ -251,7 +246,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     if (count > MAX_RECIPIENTS) this.#tellTooMany(count);
     const wanted = new Set(this.#sinks.map(({ id }) => id));
     for (const [id, recipient] of [...this.#recipients]) {
-      // Who is silent by a rule of time goes on with what waits for it.
+      // A recipient disabled by a date rule keeps its queue.
       if (wanted.has(id) || (this.#depends && namesId(section, id))) continue;
       this.#recipients.delete(id);
       const { callId } = recipient;
@@ -261,7 +256,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     for (const sink of this.#sinks) this.#recipientOf(sink).configure(sink);
   }
 
-  /** Reads who is to be told now; how many the CIB has. */
+  /** Returns the number of configured recipients, before the limit. */
   #readSinks(nowMs: number): number {
     const cib = this.#cib;
     const section = this.#section;
@@ -295,7 +290,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     return recipient;
   }
 
-  /** `isSummary`: only for recipients with `failures-only`. The others get the alerts of Pacemaker, from which it follows. */
+  /** `isSummary`: only for `failures-only` recipients. The others get the Pacemaker-style alerts that imply it. */
   #tell(event: AlertEvent, nowMs: number, isSummary = false): void {
     if (this.#section === undefined) return;
     if (this.#depends) {
@@ -339,7 +334,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   }
 }
 
-/** Whether the section has an alert or recipient of that id, be it switched on or off. */
+/** True if the section has an alert or recipient with this id, enabled or not. */
 function namesId(section: Element | undefined, id: string): boolean {
   return section?.children.some((child) => child.attributes["id"] === id || namesId(child, id)) ?? false;
 }

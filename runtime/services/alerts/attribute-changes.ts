@@ -1,5 +1,4 @@
-// Which attributes of a node differ between two CIBs: those that last as long as it is in the cluster, and those of the configuration.
-// What is the same object in both is not looked at.
+// Diffs a node's permanent and transient attributes between two CIBs.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
@@ -8,19 +7,19 @@ import { nodeAttributes } from "../../model/cib/node-attributes.ts";
 import { compareText } from "../../model/values/text.ts";
 import { nodeState } from "../attributes/edits.ts";
 
-/** An attribute with its new value; null: it is not set any more. */
+/** A null value means removed. */
 export interface AttributeChange {
   readonly name: string;
   readonly value: string | null;
 }
 
-/** Where a node's attributes stand; of one that is in both, the latter counts. */
+/** Permanent, then transient attributes; the latter take precedence. */
 function homesOf(cib: Element, nodeId: string): readonly (Element | undefined)[] {
   const nodes = childNamed(childNamed(cib, "configuration"), "nodes");
   return [childNamed(nodes, "node", nodeId), childNamed(nodeState(cib, nodeId), "transient_attributes")];
 }
 
-/** What has changed of a node's attributes, by name. */
+/** Sorted by name. */
 export function attributeChanges(before: Element, after: Element, nodeId: string, moment: Moment): AttributeChange[] {
   const oldHomes = homesOf(before, nodeId);
   const newHomes = homesOf(after, nodeId);

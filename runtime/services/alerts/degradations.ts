@@ -1,4 +1,4 @@
-// Transitions of this node's instances into and out of the degraded state, as the reports of their monitors say it.
+// Detects local instances entering and leaving the degraded state, from their monitors' reports.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
@@ -17,19 +17,17 @@ import { nodeState } from "../attributes/edits.ts";
  */
 export const RECOVERY_DELAY_MS = 2_000;
 
-/** An instance has become degraded, or has recovered. */
 export interface HealthChange {
   readonly resource: string;
   readonly promoted: boolean;
   /** Of its recurring monitor; 0 without one. */
   readonly intervalMs: number;
-  /** Why it is degraded; undefined: it has recovered. */
+  /** The reason; undefined on recovery. */
   readonly degraded: string | undefined;
 }
 
 const HISTORY = { promotable: false, failureTimeoutMs: 0, epochMs: 0, fencing: true };
 
-/** Follows the reports in the <node_state> of one node. */
 export class Degradations {
   #nodeState: Element | undefined;
   /** Instances that were announced as degraded, each with the time at which it counts as recovered. */
@@ -41,7 +39,7 @@ export class Degradations {
     return first;
   }
 
-  /** What has changed since the last call. An instance that stops or fails is dropped silently: that has an alert of its own. */
+  /** The changes since the last call. An instance that stops or fails is dropped silently, because that has its own alert. */
   changes(cib: Element, nodeId: string, moment: Moment, nowMs: number): HealthChange[] {
     const state = nodeState(cib, nodeId);
     if (state === this.#nodeState && nowMs < (this.deadlineMs() ?? Number.POSITIVE_INFINITY)) return [];
@@ -67,7 +65,7 @@ export class Degradations {
   }
 }
 
-/** By the id of the resource. */
+/** By resource id. */
 function degradedReasons(attributes: ReadonlyMap<string, string>): Map<string, string> {
   const reasons = new Map<string, string>();
   for (const [name, value] of attributes) {

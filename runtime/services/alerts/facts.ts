@@ -1,4 +1,4 @@
-// What an alert says, from what has happened: the facts that Pacemaker's alerts have, and a sentence.
+// Builds alert events: the fields of Pacemaker's alerts, plus a message.
 
 import type { AttributeAlert, FencingAlert, NodeAlert, ResourceAlert } from "../../../sdk/mod.ts";
 import type { DepartureCause } from "../../kernel/membership/view.ts";
@@ -13,11 +13,10 @@ import type { OperationResult } from "../messages.ts";
 import type { HealthChange } from "./degradations.ts";
 import type { Outage } from "./outages.ts";
 
-/** What is the same for every recipient; the rest is put on when it is queued. */
 type Told = "text" | "kind" | "node";
 type Facts<Alert, Own extends keyof Alert> = Pick<Alert, Own | Extract<Told, keyof Alert>>;
 
-/** An event before it is addressed to anybody. */
+/** The part of an alert that is the same for every recipient. */
 export type AlertEvent =
   | Facts<NodeAlert, "nodeId" | "state" | "cause" | "primary">
   | Facts<FencingAlert, "action" | "ok" | "device" | "by" | "durationMs" | "reason">
@@ -36,7 +35,6 @@ export type AlertEvent =
     >
   | Facts<AttributeAlert, "nodeId" | "name" | "value">;
 
-/** A node, by number and name. */
 export interface NamedNode {
   readonly id: number;
   readonly name: string;
@@ -49,7 +47,6 @@ const CAUSES: Readonly<Record<DepartureCause, string>> = {
   unreachable: "not all other nodes can reach it",
 };
 
-/** A node has joined. */
 export function joined({ id, name }: NamedNode): AlertEvent {
   return {
     kind: "node",
@@ -61,14 +58,13 @@ export function joined({ id, name }: NamedNode): AlertEvent {
   };
 }
 
-/** A node is gone. `sender`: who says so; `primary`: whether its part of the cluster may act. */
+/** `primary`: whether the sender's partition may act. */
 export function lost({ id, name }: NamedNode, cause: DepartureCause, sender: string, primary: boolean): AlertEvent {
   const by = primary ? "" : `, says ${sender}, which has no quorum`;
   const text = `${name} is not a member of the cluster any more (${CAUSES[cause]})${by}`;
   return { kind: "node", node: name, nodeId: id, state: "lost", cause, primary, text };
 }
 
-/** A fence has ended. */
 export function fenced(record: FenceRecord, ok: boolean): AlertEvent {
   const { target, action, device, by, durationMs = 0, cause, text: reason = "" } = record;
   const is = action === "on" ? "on" : "off";
@@ -87,7 +83,7 @@ export function fenced(record: FenceRecord, ok: boolean): AlertEvent {
   };
 }
 
-/** An operation has ended; undefined for one that was never begun, and for a probe that found what was expected. */
+/** Undefined for a cancelled operation, and for a probe with the expected result. */
 export function operationEnded(result: OperationResult, node: string): AlertEvent | undefined {
   const { operation, rc, status, reason, execTimeMs } = result;
   if (status === "cancelled") return undefined;
@@ -114,7 +110,7 @@ export function operationEnded(result: OperationResult, node: string): AlertEven
 /** OCF exit codes of a monitor. */
 const MONITOR_CODES = { running: { healthy: 0, degraded: 190 }, promoted: { healthy: 8, degraded: 191 } } as const;
 
-/** An instance has become degraded or has recovered. It is the result of a monitor, so sinks and programs need no new kind of alert. */
+/** Sent as a monitor result, so that sinks and alert agents need no new kind of alert. */
 export function healthChanged({ resource, promoted, intervalMs, degraded }: HealthChange, node: string): AlertEvent {
   const codes = MONITOR_CODES[promoted ? "promoted" : "running"];
   const ok = degraded === undefined;
@@ -135,22 +131,20 @@ export function healthChanged({ resource, promoted, intervalMs, degraded }: Heal
   };
 }
 
-/** An attribute has another value. */
 export function attributeChanged({ id, name: node }: NamedNode, name: string, value: string | null): AlertEvent {
   const text = value === null ? `${name} of ${node} is not set any more` : `${name} of ${node} is ${value}`;
   return { kind: "attribute", node, nodeId: id, name, value, text };
 }
 
-/** The part of the cluster that this node coordinates has lost quorum. */
 export function quorumLost({ id, name }: NamedNode, votes: number, expectedVotes: number): AlertEvent {
   const text = `${name} has lost quorum (${votes} of ${expectedVotes} votes)`;
   return { kind: "node", node: name, nodeId: id, state: "member", primary: false, text };
 }
 
-/** More outages at one time are counted in the last alert. */
+/** Further simultaneous outages are only counted, in the last alert. */
 const MAX_OUTAGE_ALERTS = 5;
 
-/** Services are down. Each is a probe that expected it to run, so sinks and programs need no new kind of alert. */
+/** Each outage is sent as a failed probe, so that sinks and alert agents need no new kind of alert. */
 export function unavailable(outages: readonly Outage[], node: string): AlertEvent[] {
   const rest = outages.length - MAX_OUTAGE_ALERTS;
   return outages.slice(0, MAX_OUTAGE_ALERTS).map(({ resource, reason }, at) => {
@@ -172,7 +166,7 @@ export function unavailable(outages: readonly Outage[], node: string): AlertEven
   });
 }
 
-/** Whether a recipient with `failures-only` gets it. A fence that succeeds is one too: a node was switched off. */
+/** The filter for `failures-only`. A successful fence counts too: a node was powered off. */
 export function isFailureAlert(event: AlertEvent): boolean {
   switch (event.kind) {
     case "node":

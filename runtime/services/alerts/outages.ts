@@ -1,7 +1,5 @@
-// Services that should run and do not, as the coordinator sees them. No operation fails when a service has no node left, so only
-// the status shows it.
-//
-// The status is computed only while the cluster is idle, only after the histories or the configuration have changed, and in steps.
+// Detects services that should run and do not. No operation fails when a service has no eligible node, so only the status shows it.
+// The coordinator computes it incrementally, while idle, after the histories or the configuration have changed.
 
 import { childNamed, childrenNamed, type Element, sameElements } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
@@ -17,9 +15,9 @@ import type { ZoneOffset } from "../../model/values/iso8601.ts";
 
 /** An idle cluster may still wait for a first ping result, or for replicas to elect a primary. */
 export const OUTAGE_DELAY_MS = 30_000;
-/** Changes within this time are examined together. */
+/** Debounces changes. */
 const CHECK_DELAY_MS = 2_000;
-/** Steps of the status in one step of the machine: some milliseconds. */
+/** Limits one step of the machine to some milliseconds. */
 const STEPS_AT_ONCE = 8;
 
 /** A top-level resource that is down. */
@@ -29,11 +27,10 @@ export interface Outage {
   readonly reason: string;
 }
 
-/** What is watched. */
 export interface Watched {
   readonly cib: Element;
   readonly standing: Standing;
-  /** No transition is under way. */
+  /** No transition is in progress. */
   readonly isIdle: boolean;
   readonly epochMs: number;
   readonly zoneMinutes: ZoneOffset;
@@ -41,7 +38,7 @@ export interface Watched {
 
 /** Reports each outage once. */
 export class Outages {
-  /** The parts of the CIB that the next check, or the last one, is about. */
+  /** The CIB sections of the current or last check. */
   #parts: readonly Element[] = [];
   #checkAtMs: number | undefined;
   #check: Steps<Outage[]> | undefined;
@@ -54,7 +51,6 @@ export class Outages {
     return first;
   }
 
-  /** This node does not watch any more. */
   reset(): void {
     this.#parts = [];
     this.#checkAtMs = undefined;
@@ -62,7 +58,6 @@ export class Outages {
     this.#down.clear();
   }
 
-  /** The outages that are to be reported now. */
   due(watched: Watched, nowMs: number): Outage[] {
     const parts = relevantParts(watched.cib);
     if (!sameElements(parts, this.#parts)) this.#checkAtMs ??= nowMs + CHECK_DELAY_MS;

@@ -1,9 +1,7 @@
-// One recipient: what it has still to be told, in order, one delivery at a time; when the next is tried, and what is given up.
+// The ordered delivery queue of one alert recipient, with retries and exponential backoff.
 //
-// A delivery that fails is tried again after a pause that doubles. After a number of attempts the alert is given up, because the fault
-// may be its own and others wait behind it. When too many wait, the oldest give way: who comes back after a day wants to know how things
-// stand. What was given up is counted, and the recipient is told the count before anything else.
-// A program (an alert agent of Pacemaker) is called once for each alert and hears of no count, as it is used to.
+// An alert is dropped after `MAX_ATTEMPTS`, so that it cannot block the queue. On overflow the oldest are dropped, because the current state matters most. The
+// recipient is sent the number dropped before anything else. A Pacemaker alert agent is called once per alert, and gets no count.
 
 import type { Alert, DroppedAlert } from "../../../sdk/mod.ts";
 import { backoff } from "../../kernel/backoff.ts";
@@ -12,19 +10,14 @@ import type { AlertCall, AlertOutcome } from "../calls.ts";
 import type { UntimedEvent } from "../node-events.ts";
 import { SINK_PREFIX, type Sink } from "./sinks.ts";
 
-/** Alerts that may wait for one recipient. */
 export const MAX_WAITING_ALERTS = 256;
-/** How often one alert is tried. */
 export const MAX_ATTEMPTS = 10;
-/** Pause after the first failure; doubled after each further one in a row. */
 export const FIRST_PAUSE_MS = 1_000;
 export const LONGEST_PAUSE_MS = 60_000;
-/** A recipient that wants to be left alone for longer is asked again all the same. */
+/** Caps a recipient's Retry-After. */
 export const LONGEST_WISHED_PAUSE_MS = 3_600_000;
 
-/** What the recipient needs of the node around it. */
 export interface Post {
-  /** The node that sends. */
   readonly sender: string;
   readonly nextCallId: () => number;
   call(call: AlertCall): void;
@@ -33,12 +26,11 @@ export interface Post {
 
 type Item = "check" | "count" | "alert";
 
-/** One recipient and its queue. */
 export class Recipient {
   #sink: Sink;
   readonly #post: Post;
   readonly #queue: Alert[] = [];
-  /** A look whether deliveries from here are possible at all: due when the recipient is new or has changed. */
+  /** A check that delivery is possible from this node; due when the recipient is new or changed. */
   #checkDue = true;
   #countDue = false;
   #given: { count: number; last: Alert } | undefined;
@@ -46,12 +38,12 @@ export class Recipient {
   #attempts = 0;
   #failuresInARow = 0;
   #pausedUntilMs: number | undefined;
-  /** Nobody is there any more; what comes is given up without a try. */
+  /** The endpoint is gone; alerts are dropped without an attempt. */
   #isGone = false;
   #lastReason = "";
-  /** `unusable`: a look from here is enough to say so. */
+  /** `unusable`: a local check is enough to detect it. */
   #failing: "unusable" | "unreached" | undefined;
-  /** Given up since it was last well, for telling of it at the 1st, 10th, 100th, ... */
+  /** Rate-limits the event about dropped alerts to the 1st, 10th, 100th and so on. */
   #givenUpInARow = 0;
 
   constructor(sink: Sink, post: Post) {
@@ -59,7 +51,7 @@ export class Recipient {
     this.#post = post;
   }
 
-  /** The recipient as it is configured now: a new wrong has to be seen at once, and an old one may have been put right. */
+  /** A changed configuration resets the backoff and is checked at once. */
   configure(sink: Sink): void {
     if (JSON.stringify(asData(sink)) === JSON.stringify(asData(this.#sink))) return;
     this.#sink = sink;
@@ -75,7 +67,6 @@ export class Recipient {
     return this.#call?.id;
   }
 
-  /** Whether something is still to be delivered. */
   get busy(): boolean {
     return this.#queue.length > 0;
   }
@@ -84,7 +75,6 @@ export class Recipient {
     return this.#call === undefined ? this.#pausedUntilMs : undefined;
   }
 
-  /** What is wrong, in a sentence, while it is. */
   get problem(): string | undefined {
     if (this.#failing === undefined) return undefined;
     const waiting = this.#queue.length === 0 ? "" : ` ${this.#queue.length} wait.`;
@@ -98,12 +88,12 @@ export class Recipient {
     }
     this.#queue.push(alert);
     if (this.#queue.length <= MAX_WAITING_ALERTS) return;
-    // The one that is on its way may still arrive.
+    // Keep the alert that is being delivered.
     const [oldest] = this.#queue.splice(this.#call?.item === "alert" ? 1 : 0, 1);
     if (oldest !== undefined) this.#giveUp(oldest, `${MAX_WAITING_ALERTS} alerts waited for it already`);
   }
 
-  /** Starts the next delivery, if it is time. */
+  /** Starts the next delivery, if one is due. */
   proceed(nowMs: number): void {
     if (this.#call !== undefined) return;
     if (this.#pausedUntilMs !== undefined && this.#pausedUntilMs > nowMs) return;
@@ -137,7 +127,7 @@ export class Recipient {
     this.#pausedUntilMs = nowMs + Math.max(wishedMs, pauseMs);
   }
 
-  /** Nothing more is sent there until the configuration changes; what was lost is told then. */
+  /** Suspends delivery until the configuration changes; the number dropped is sent then. */
   #leave(): void {
     this.#isGone = true;
     this.#countDue = false;
@@ -179,7 +169,6 @@ export class Recipient {
     this.#post.tell({ kind: "alert", code: "alert-works", text, severity: "info", resource: this.#sink.id });
   }
 
-  /** No further attempt at this. */
   #abandon(item: Item): void {
     this.#attempts = 0;
     if (item === "check") this.#checkDue = false;
@@ -216,7 +205,7 @@ export class Recipient {
     this.#post.tell({ kind: "alert", code: "alert-failed", text, severity, resource: this.#sink.id });
   }
 
-  /** Takes the place in the order of the last one that is gone, so that numbers keep growing. */
+  /** Takes the sequence number of the last dropped alert, so that numbers keep increasing. */
   #countOf({ count, last }: { readonly count: number; readonly last: Alert }): DroppedAlert {
     const reason = this.#lastReason;
     const text = `${count === 1 ? "An alert before this one was" : `${count} alerts before this one were`} given up: ${reason}`;

@@ -1,5 +1,4 @@
-// Who is to be told of what: the <alerts> of a CIB as a list of recipients.
-// Source of the form: Pacemaker Explained, "Alerts". A recipient's own settings come before those of its alert.
+// Reads the CIB's <alerts> section into a list of recipients (Pacemaker Explained, "Alerts"). A recipient's settings override its alert's.
 
 import type { Alert } from "../../../sdk/mod.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
@@ -12,12 +11,12 @@ import { isTrue } from "../../model/values/text.ts";
 import type { AlertSink } from "../calls.ts";
 import { DEFAULT_TIMESTAMP_FORMAT } from "./timestamp.ts";
 
-/** How long one delivery may take, where the CIB does not say (Pacemaker's default). */
+/** Pacemaker's default timeout for a delivery. */
 export const DEFAULT_TIMEOUT_MS = 30_000;
-/** Alerts with the plugins' own kind of path; every other path is a program. */
+/** Marks a plugin; any other path is an alert agent. */
 export const SINK_PREFIX = "systole:";
 
-/** What can be selected; a `dropped` alert concerns the queue itself and is not asked for. */
+/** A `dropped` alert concerns the queue itself and cannot be selected. */
 export type SelectedKind = Exclude<Alert["kind"], "dropped">;
 
 /** A recipient of alerts, or an alert without recipients. */
@@ -25,9 +24,8 @@ export interface Sink extends AlertSink {
   readonly timeoutMs: number;
   readonly timestampFormat: string;
   readonly kinds: ReadonlySet<SelectedKind>;
-  /** Of the selected kinds, only failures are wanted. */
   readonly failuresOnly: boolean;
-  /** Names of the attributes that are wanted; undefined: all. */
+  /** The selected attribute names; undefined selects all. */
   readonly attributes: ReadonlySet<string> | undefined;
 }
 
@@ -40,12 +38,10 @@ const SELECTED: Readonly<Record<string, SelectedKind>> = {
   select_attributes: "attribute",
 };
 
-/** The section, which stays the same object while it says the same. */
 export function alertsSection(cib: Element): Element | undefined {
   return childNamed(childNamed(cib, "configuration"), "alerts");
 }
 
-/** Whether who is told depends on the time. */
 export function hasRules(element: Element): boolean {
   return element.name === "rule" || element.children.some(hasRules);
 }
@@ -98,11 +94,11 @@ function sinkOf(alert: Element, recipient: Element | undefined, input: RuleInput
   };
 }
 
-/** Those who are to be told now, in the order of the document; who is switched off is not among them. */
+/** The enabled recipients, in document order. */
 export function readSinks(section: Element | undefined, input: RuleInput): Sink[] {
   const sinks: Sink[] = [];
   for (const alert of childrenNamed(section, "alert")) {
-    // A recipient cannot switch on what is off as a whole.
+    // A recipient cannot enable a disabled alert.
     if (!isEnabled(alert, input)) continue;
     const recipients = childrenNamed(alert, "recipient");
     const wanted = recipients.filter((recipient) => isEnabled(recipient, input));
@@ -115,7 +111,6 @@ export function readSinks(section: Element | undefined, input: RuleInput): Sink[
   return sinks;
 }
 
-/** Whether a sink wants to hear of this kind, and of an attribute of this name. */
 export function isWanted(sink: Sink, kind: SelectedKind, attribute: string | undefined): boolean {
   if (!sink.kinds.has(kind)) return false;
   return attribute === undefined || sink.attributes === undefined || sink.attributes.has(attribute);

@@ -1,11 +1,10 @@
-// The time of an alert in the form that its `timestamp-format` asks for.
-// Source of the form: Pacemaker Explained, "Alert Meta-Attributes": what date(1) understands, and %N or %6N for a fraction of a second.
+// Formats alert timestamps by `timestamp-format`: date(1) syntax, plus %N or %6N for fractions (Pacemaker Explained, "Alert Meta-Attributes").
 
 import { calendarFields, type ZoneOffset, zoneMinutesAt } from "../../model/values/iso8601.ts";
 
-/** When the CIB does not say (Pacemaker's default). */
+/** Pacemaker's default. */
 export const DEFAULT_TIMESTAMP_FORMAT = "%H:%M:%S.%6N";
-/** A longer result is none, as in Pacemaker. */
+/** A longer result becomes empty, as in Pacemaker. */
 export const MAX_TIMESTAMP_CHARACTERS = 128;
 
 const DAYS = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
@@ -24,7 +23,7 @@ function zoneText(zoneMinutes: number, colons: number): string {
   return `${zoneMinutes < 0 ? "-" : "+"}${shown.join(colons === 0 ? "" : ":")}`;
 }
 
-/** Forms that stand for others, in the C locale. */
+/** Composite specifiers in the C locale. */
 const COMPOSED: Readonly<Record<string, string>> = {
   c: "%a %b %e %H:%M:%S %Y",
   D: "%m/%d/%y",
@@ -37,15 +36,15 @@ const COMPOSED: Readonly<Record<string, string>> = {
   X: "%H:%M:%S",
 };
 
-/** A number with its usual width and what fills it, or a text. */
+/** A number with its default width and padding, or a text. */
 type Part = readonly [value: number, width: number, fill: "0" | " "] | string;
 
-/** Weeks of the year that begin on a day, counted from its first one; `weekDay` is 0 on that day. */
+/** `weekDay` is 0 on the day that starts a week. */
 function weekOfYear(yearDay: number, weekDay: number): number {
   return Math.floor((yearDay + 6 - weekDay) / 7);
 }
 
-/** One letter; undefined for one that means nothing. */
+/** Undefined for an unknown specifier. */
 function partOf(letter: string, epochMs: number, zoneMinutes: number, colons: number): Part | undefined {
   const epochSeconds = Math.floor(epochMs / 1000);
   const at = calendarFields(epochSeconds, zoneMinutes);
@@ -88,7 +87,7 @@ function partOf(letter: string, epochMs: number, zoneMinutes: number, colons: nu
   return Object.hasOwn(parts, letter) ? parts[letter] : undefined;
 }
 
-/** Flags of date(1): - fills nothing, _ fills with blanks, 0 with zeros, ^ makes letters large, # the other way round. */
+/** Flags of date(1): - no padding, _ spaces, 0 zeros, ^ upper case, # opposite case. */
 function flagged(part: Part, flags: string, width: string): string {
   const isText = typeof part === "string";
   const text = isText ? part : `${part[0]}`;
@@ -104,7 +103,7 @@ function otherCase(text: string): string {
   return text === text.toUpperCase() ? text.toLowerCase() : text.toUpperCase();
 }
 
-/** The instant in that form, by the clocks of a zone. What means nothing stays as it is written; a result that is too long is empty. */
+/** Unknown specifiers are kept as written. */
 export function formatTimestamp(format: string, epochMs: number, zone: ZoneOffset): string {
   const zoneMinutes = zoneMinutesAt(zone, Math.floor(epochMs / 1000));
   const composed = format

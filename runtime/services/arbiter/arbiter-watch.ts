@@ -1,9 +1,8 @@
-// Looks after the arbiter: whether it can be asked from this node, and, on the coordinator of a primary view, whether it is to have a vote.
+// Monitors the arbiter and, on the coordinator of a primary view, grants or revokes its vote.
 //
-// Whether the arbiter has a vote is a committed entry of the log, with the name of its register, so that both halves of a cut cluster agree
-// on it. The vote comes and goes as one step, taken by a majority of the nodes themselves: it comes when the list of the other
-// votes is as it should be and can be halved, after the register has been set up afresh; it goes before that list changes, when no
-// arbiter is configured any more, and when the register has lost what it knew or would refuse everybody.
+// The vote is a committed log entry that names the register, so both sides of a partition agree on it. Only a majority of the nodes themselves changes it. It
+// is granted, with a freshly initialised register, when the voter list is settled and its total is even. It is revoked before that list changes, when no
+// arbiter is configured, and when the register has lost its state or would refuse everybody.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { versionOf } from "../../kernel/cib/version.ts";
@@ -16,10 +15,10 @@ import type { WantedVoters } from "../controller/effects.ts";
 import { arbiterEdit, committedArbiter, committedVoters, formatVoters, votesBetween } from "../controller/voters.ts";
 import type { UntimedEvent } from "../node-events.ts";
 
-/** How often the register is looked at, when all is well and when something is not. */
+/** Health check interval, normally and after a failure. */
 const LOOK_MS = 30_000;
 const LOOK_SOON_MS = 5_000;
-/** After a new view, or a new configuration: others look too. */
+/** Delay after a new view or configuration. */
 const SETTLE_MS = 500;
 /** A health check that fails only warns and is repeated. The vote has its own limit (kernel/quorum/claim.ts). */
 const CALL_TIMEOUT_MS = 5_000;
@@ -31,15 +30,13 @@ export interface ArbiterWatchConfig {
   readonly wanted: WantedVoters | undefined;
 }
 
-/** What this node knows of the arbiter. */
 export interface ArbiterStatus {
   /** It has a vote. */
   readonly votes: boolean;
-  /** Whether its last answer was one; undefined: it was not asked from here yet, or this node's configuration does not name it. */
+  /** Undefined if it was not checked from this node yet, or is not in its configuration. */
   readonly reachable?: boolean;
-  /** The half that was last given the vote, by node id, and its primary view; absent when none was. */
+  /** The half that last got the vote. */
   readonly given?: { readonly members: readonly NodeId[]; readonly primaryNumber: number };
-  /** In words. */
   readonly text: string;
 }
 
@@ -56,20 +53,17 @@ export type ArbiterWatchEffect =
   | { readonly type: "change"; readonly request: ChangeRequest }
   | { readonly type: "event"; readonly event: UntimedEvent };
 
-/** What is under way. */
 type Open =
   | { readonly open: "look"; readonly id: string }
   | { readonly open: "set-up" | "prove"; readonly id: string; readonly setUp: SetUp }
   | { readonly open: "write"; readonly id: string; readonly tell: UntimedEvent };
 
-/** A register that is being set up. */
 interface SetUp {
   readonly register: string;
-  /** What is written, and what was there before. */
   readonly replacement: Extract<ArbiterCall, { verb: "replace" }>;
 }
 
-/** The machine. It does nothing where no votes are configured, as in a cluster that is not one of nodes of this release. */
+/** Inactive if no voters are configured. */
 export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffect> {
   readonly #config: ArbiterWatchConfig;
   #cib: Element;
@@ -89,7 +83,7 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
     this.#wanted = wantedText(config);
   }
 
-  /** Whether it waits for the outcome of this call of the arbiter. */
+  /** True if this call belongs to the monitor rather than the kernel. */
   owns(callId: string): boolean {
     return this.#open?.id === callId;
   }
@@ -143,7 +137,7 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
     return this.#effects;
   }
 
-  /** The list of nodes may change while they run, and then the arbiter's vote has to go first. */
+  /** The node list can change at run time, and the arbiter's vote must be revoked first. */
   #compareWanted(nowMs: number): void {
     const wanted = wantedText(this.#config);
     if (wanted !== this.#wanted) this.#soon(SETTLE_MS, nowMs);
@@ -213,9 +207,9 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
     this.#tell(yes ? "arbiter-reachable" : "arbiter-unreachable", text, yes ? "info" : "warning");
   }
 
-  // --- the coordinator: whether the arbiter has a vote ------------------------------------------------------------------------
+  // --- coordinator: granting and revoking the vote ---
 
-  /** On the coordinator of a primary view that has a majority by its nodes alone. */
+  /** True on the coordinator of a primary view that has a majority without the arbiter. */
   get #mayDecide(): boolean {
     const standing = this.#standing;
     const cib = this.#cib;
@@ -227,7 +221,7 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
     return ours * 2 > Math.max(sumOf(votes), wanted?.expectedVotes(cib) ?? 0);
   }
 
-  /** Why the votes of the nodes are not such that an arbiter's is of use; undefined when they are. */
+  /** Why the arbiter cannot have a vote now, if so. */
   get #hindrance(): string | undefined {
     const { wanted } = this.#config;
     const votes = committedVoters(this.#cib);
@@ -288,7 +282,7 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
     this.#open = { open: "set-up", id: this.#call(setUp.replacement), setUp };
   }
 
-  /** What was there before has gone, so the same again must be refused: there are servers that do not look at what is expected. */
+  /** Repeats the replacement, which must now conflict: some servers ignore preconditions. */
   #prove(setUp: SetUp): void {
     this.#open = { open: "prove", id: this.#call(setUp.replacement), setUp };
   }
@@ -303,7 +297,7 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
   }
 
   #giveVote(register: string): void {
-    // Meanwhile much may have changed.
+    // The conditions may have changed during the calls.
     if (!this.#mayDecide || this.#hindrance !== undefined || committedArbiter(this.#cib) !== undefined) return;
     const text =
       "the arbiter has a vote from now on: with it half of the nodes can go on when the other half is cut off";
@@ -340,7 +334,7 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
   }
 }
 
-/** Who has written a register that was set up and has not given its vote yet. */
+/** The `claim` of a register that has not granted its vote yet. */
 const SET_UP = "set-up";
 
 function event(code: string, text: string, severity: UntimedEvent["severity"]): UntimedEvent {

@@ -1,9 +1,8 @@
-// How the kernel asks the arbiter.
+// Translates the kernel's arbiter calls into plugin calls.
 
 import type { KernelEffect } from "../../kernel/messages.ts";
 import type { PluginCall } from "../calls.ts";
 
-/** The kernel knows of no plugins: it asks the arbiter. */
 export function callOfArbiter(effect: Extract<KernelEffect, { type: "arbiter-call" }>): PluginCall<"arbiter"> {
   const { id, call, timeoutMs } = effect;
   return { type: "plugin-call", kind: "arbiter", call: { ...call, id, timeoutMs } };

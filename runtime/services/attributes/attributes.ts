@@ -1,10 +1,8 @@
-// Node attributes that live as long as the node is in the cluster (transient_attributes in the status section).
+// Transient node attributes, like Pacemaker's attribute manager. Updates go to the coordinator, which writes them to the status section.
 //
-// Whoever wants one set tells the coordinator; the coordinator writes. With dampening, the first change of an attribute starts its
-// time, and when that is over the values of all nodes are written as one change: a network that fails makes the same
-// attribute change on every node within moments, and what follows from it shall be decided once.
-// What this node itself wants set is told to each new coordinator again until it stands in the CIB, or somebody else has set it: the agents of
-// databases set the promotion scores of other nodes.
+// With dampening, the first change starts a timer, and then the values of all nodes are written together: a network failure changes the same attribute
+// everywhere, and should cause one transition. A node resends its own updates to each new coordinator until they are in the CIB or superseded (database agents
+// set the promotion scores of other nodes).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
@@ -14,11 +12,10 @@ import { compareText } from "../../model/values/text.ts";
 import type { ServiceMessage } from "../messages.ts";
 import { attributeEdit, nodeState, transientAttribute } from "./edits.ts";
 
-/** Different attributes of one node that may wait to be written. */
 export const MAX_WAITING_ATTRIBUTES = 4096;
-/** When a node's <node_state> is not there yet, its attributes are looked at again after this time. */
+/** Retry delay while a node has no <node_state> yet. */
 export const NODE_STATE_RETRY_MS = 1000;
-/** How often a write whose outcome is unknown is asked again. */
+/** For a write whose outcome is unknown. */
 export const MAX_WRITE_ATTEMPTS = 5;
 
 export interface AttributesConfig {
@@ -29,15 +26,12 @@ export interface AttributesConfig {
 
 export type AttributesInput =
   | Tick
-  /** This node wants an attribute of its own set (null: removed). */
+  /** Sets an attribute of this node; null removes it. */
   | { readonly type: "own"; readonly name: string; readonly value: string | null; readonly dampeningMs: number }
-  /**
-   * A node, or a person, asks the coordinator on this node. Where this node is not the coordinator, that tells it what another one wants of
-   * its attribute.
-   */
+  /** An update for the coordinator to write. On another node, it only supersedes that node's own pending update. */
   | {
       readonly type: "set";
-      /** Not by the node that the attribute belongs to. */
+      /** Not from the attribute's own node. */
       readonly byOther?: boolean;
       readonly node: string;
       readonly name: string;
@@ -45,7 +39,7 @@ export type AttributesInput =
       readonly dampeningMs: number;
     }
   | { readonly type: "cib"; readonly cib: Element }
-  /** Who writes now; undefined while there is nobody. */
+  /** Undefined while no view is established. */
   | { readonly type: "coordinator"; readonly coordinator: NodeId | undefined }
   | { readonly type: "answer"; readonly requestId: string; readonly outcome: ChangeOutcome };
 
@@ -59,10 +53,9 @@ interface Waiting {
   dueMs: number;
 }
 
-/** The attributes of one node, and on the coordinator those of all. */
 export class Attributes implements Machine<AttributesInput, AttributesEffect> {
   readonly #config: AttributesConfig;
-  /** What this node wants and the CIB does not show yet. */
+  /** This node's updates that are not in the CIB yet. */
   readonly #own = new Map<string, { readonly value: string | null; readonly dampeningMs: number }>();
   /** By attribute name. */
   readonly #waiting = new Map<string, Waiting>();
@@ -77,7 +70,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
   }
 
   deadlineMs(): number | undefined {
-    // While a write is under way its answer is what goes on from here.
+    // During a write, its response drives the next step.
     if (this.#coordinator !== this.#config.self || this.#writes.size > 0) return undefined;
     let first: number | undefined;
     for (const waiting of this.#waiting.values()) first = earliest(first, waiting.dueMs);
@@ -110,12 +103,12 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
     return this.#effects;
   }
 
-  /** What this node wants of an attribute of its own and the CIB does not show yet (null: removed); undefined when there is nothing. */
+  /** This node's uncommitted value: null if removed, undefined if nothing is pending. */
   pending(name: string): string | null | undefined {
     return this.#own.get(name)?.value;
   }
 
-  /** Why an attribute of that node cannot be set; undefined when it can. */
+  /** Why the node cannot have transient attributes, if so. */
   refusal(node: string): string | undefined {
     const known = this.#config.nodes.find((candidate) => candidate.name === node);
     if (known === undefined) {
@@ -161,7 +154,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
 
   #set(input: AttributesInput & { type: "set" }, nowMs: number): void {
     const { self } = this.#config;
-    // What this node has wanted before is over: told to the next coordinator, it would come back.
+    // Drop the superseded update, or resending it to the next coordinator would restore it.
     if (input.node === this.#nameOf(self) && (input.byOther === true || this.#coordinator !== self))
       this.#own.delete(input.name);
     if (this.#coordinator !== this.#config.self || !this.#config.nodes.some((node) => node.name === input.node)) return;
@@ -172,12 +165,12 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
       this.#waiting.set(input.name, waiting);
     }
     waiting.values.set(input.node, input.value);
-    // Without dampening it is wanted now, with everything else that waits for this attribute.
+    // An undampened update flushes all pending values of the attribute.
     waiting.dueMs = Math.min(waiting.dueMs, nowMs + input.dampeningMs);
   }
 
   #write(nowMs: number): void {
-    // One write at a time: what is written next depends on what stands then.
+    // One write at a time, because each depends on the committed state.
     if (this.#cib === undefined || this.#coordinator !== this.#config.self || this.#writes.size > 0) return;
     const edits: CibEdit[] = [];
     const names: string[] = [];

@@ -1,31 +1,26 @@
-// Where a transient node attribute stands in the status section, and the edits that write or remove it.
-// Source of the form: <transient_attributes> as Pacemaker's attribute manager writes it (ids from the node's id and the name).
+// Reads and edits <transient_attributes> in the status section, with ids as Pacemaker's attribute manager forms them.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 
-/** The <node_state> of a node. */
 export function nodeStatePath(nodeId: string): CibPath {
   return [{ name: "status" }, { name: "node_state", id: nodeId }];
 }
 
-/** A node's <node_state>, where it has one. */
 export function nodeState(cib: Element, nodeId: string): Element | undefined {
   return childNamed(childNamed(cib, "status"), "node_state", nodeId);
 }
 
-/** All <nvpair> of a node's transient attributes. */
 export function transientPairs(cib: Element, nodeId: string): Element[] {
   const attributes = childNamed(nodeState(cib, nodeId), "transient_attributes");
   return childrenNamed(attributes, "instance_attributes").flatMap((set) => childrenNamed(set, "nvpair"));
 }
 
-/** The value of a node's transient attribute; undefined when it is not set. */
 export function transientAttribute(cib: Element, nodeId: string, name: string): string | undefined {
   return transientPairs(cib, nodeId).find((pair) => pair.attributes["name"] === name)?.attributes["value"];
 }
 
-/** Sets a transient attribute, or (null) removes it; undefined when there is nothing to remove. */
+/** Null removes the attribute. Returns undefined if there is nothing to remove. */
 export function attributeEdit(cib: Element, nodeId: string, name: string, value: string | null): CibEdit | undefined {
   const attributes = childNamed(nodeState(cib, nodeId), "transient_attributes");
   for (const set of childrenNamed(attributes, "instance_attributes")) {
@@ -36,7 +31,7 @@ export function attributeEdit(cib: Element, nodeId: string, name: string, value:
   }
   if (value === null) return undefined;
   const set = `status-${nodeId}`;
-  // An id may not have these characters; Pacemaker puts a full stop in their place, too.
+  // Pacemaker also replaces invalid id characters with a dot.
   const id = `${set}-${name}`.replaceAll(/[^A-Za-z0-9_.-]/g, ".");
   return { edit: "set", path: pairPath(nodeId, set, id), attributes: { name, value } };
 }

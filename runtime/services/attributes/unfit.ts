@@ -1,9 +1,9 @@
-// Attributes that people ask for, and that no CIB can hold.
+// Validates attribute requests from operators.
 
 import { objectionToValue } from "../../kernel/cib/content.ts";
 import type { ServiceRequest } from "../messages.ts";
 
-/** Why a person's attribute cannot stand in a CIB. Looked at here: the coordinator may be of a release that does not. */
+/** Checked locally, because a coordinator of an older release does not check. */
 export function unfitAttribute(request: ServiceRequest): string | undefined {
   if (request.request !== "attribute") return undefined;
   const { name, value } = request;

@@ -1,9 +1,7 @@
-// The controller: on the coordinator it keeps the status true, has the scheduler make a plan when something has changed, and has the
-// plan carried out.
+// The controller, like Pacemaker's on the DC: keeps the status section current, invokes the scheduler, and runs its transitions.
 //
-// It decides from the state, not from the event that woke it: after each input it compares the status with the view, makes a plan if
-// one is needed, and starts what can be started, all in the same step. It works on what it knows (see StatusWriter), so nothing on the
-// way from a lost node to the start of its resources elsewhere waits for a commit. Storage fencing is the exception (see cut-off.ts).
+// It is level-triggered: after each input it reconciles the status with the view, plans if needed, and starts what it can. It works on its uncommitted status
+// (StatusWriter), so a failover waits for no commit, except with storage fencing (cut-off.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
@@ -41,7 +39,7 @@ import { keepVoters } from "./voters.ts";
 
 export type { ControllerConfig, ControllerEffect } from "./effects.ts";
 
-/** Inputs after which a plan that is being made is stale. Whether a new CIB matters shows later. */
+/** Inputs that invalidate a background plan. A new CIB is checked separately. */
 const INTERRUPTING: ReadonlySet<string> = new Set<ControllerInput["type"]>([
   "standing",
   "fence-outcome",
@@ -50,22 +48,21 @@ const INTERRUPTING: ReadonlySet<string> = new Set<ControllerInput["type"]>([
   "request",
 ]);
 
-/** The coordinator's decisions. */
 export class Controller implements Machine<ControllerInput, ControllerEffect> {
   readonly #config: ControllerConfig;
   readonly #conductor = new TransitionEngine();
   #standing: Standing | undefined;
   #cib: Element;
-  /** As of the last CIB, which comes again whenever a date rule changes its result. */
+  /** From the last CIB input, which is repeated whenever a date rule changes its result. */
   #configuration: Configuration;
   /** Present while this node is the coordinator, across views. */
   #writer: StatusWriter | undefined;
   #tenure = 0;
   readonly #planning: Planning;
-  /** When this life of the node met its first view. */
+  /** When this incarnation installed its first view. */
   #startedMs: number | undefined;
   readonly #lives = new Lives();
-  /** The earlier life of this node that another coordinator was about to fence. */
+  /** An earlier incarnation of this node that another coordinator was about to fence. */
   #ownUnclean: Incarnation | undefined;
   readonly #fences: Fences;
   readonly #newPlugins = new NewPlugins();
@@ -87,27 +84,25 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     });
   }
 
-  /** The plan that is being carried out. */
   get transition(): TransitionStatus | undefined {
     return this.#planning.transition;
   }
 
-  /** On the coordinator: the CIB with the status that is not committed yet. */
+  /** On the coordinator: the CIB including uncommitted status. */
   get workingCib(): Element | undefined {
     return this.#writer?.working;
   }
 
-  /** Many results are still to come. */
+  /** Many results are outstanding. */
   get isCrowded(): boolean {
     return this.#conductor.flights.size >= MANY_RESULTS;
   }
 
-  /** Nothing is left to be stopped on the node: it may go. Also where that cannot be committed, because too few are here. */
+  /** True if the node has nothing left to stop and may leave, even without the quorum to commit that. */
   letsGo(id: NodeId): boolean {
     return this.#writer !== undefined && isLeaving(nodeState(this.#writer.working, `${id}`));
   }
 
-  /** Operations that the coordinator waits for. */
   get inFlight(): readonly { readonly what: string; readonly sinceMs: number; readonly node: NodeId }[] {
     return this.#conductor.flights.all.map((flight) => ({
       what: `${flight.operation.action} of ${flight.operation.resource.id} on ${nodeName(this.#config, flight.node)}`,
@@ -175,7 +170,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return propertiesIn(this.#configuration);
   }
 
-  /** The only commits that plans wait for, both with storage fencing: a cut-off, and the boot of a node that has returned. */
+  /** Plans wait for only two commits, both for storage fencing: a cut-off mark, and the boot of a returned node. */
   get #awaitsStorageRecord(): boolean {
     if (this.#writer === undefined || this.#standing?.primary !== true) return false;
     const { working } = this.#writer;
@@ -230,14 +225,14 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return off !== undefined && off >= member.incarnation ? undefined : member.incarnation;
   }
 
-  /** Without fencing nothing would ever settle it, and a look at what runs there has to do. */
+  /** An earlier incarnation that must be fenced before this node runs resources. With fencing off, probes decide instead. */
   #unfencedIncarnation(id: NodeId, incarnation: Incarnation): Incarnation | undefined {
     if (!this.#options.fencingEnabled) return undefined;
     const cib = this.#writer?.working ?? this.#cib;
     return this.#lives.earlier(id, incarnation) ?? cutOffBefore(cib, id, incarnation);
   }
 
-  // --- what changes -----------------------------------------------------------------------------------------------------------
+  // --- inputs ---
 
   #setStanding(standing: Standing): void {
     const before = this.#standing;
@@ -259,7 +254,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #takeOver(cib: Element): void {
     this.#tenure += 1;
     const { self } = this.#config;
-    // That fence may have cut this node off from its storage without a mark in the log. Probes would not show it, and it would unfence itself.
+    // That fence may have cut this node off from its storage without a committed mark. Probes would not show it, and it would unfence itself.
     if (this.#ownUnclean !== undefined && lettingIn(cib, nodeName(this.#config, self)).length > 0)
       this.#lives.inherit(self, this.#ownUnclean);
     this.#ownUnclean = undefined;
@@ -308,9 +303,9 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#planning.later("a part of the status could not be written", this.#nowMs);
   }
 
-  // --- fencing and requests ---------------------------------------------------------------------------------------------------
+  // --- fencing and requests ---
 
-  /** Also while a view forms: that a life is over stays true. */
+  /** Also handled during view formation: a fenced incarnation stays fenced. */
   #fenceEnded(record: FenceRecord, ok: boolean, incarnation?: Incarnation): void {
     this.#fences.ended(record, ok, incarnation);
     this.#withDesk((context) => {
@@ -339,7 +334,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   }
 
   #confirmFence(from: NodeId, requestId: string, target: string, who: string, context: ControllerContext): void {
-    // Of a node that is here again it is the earlier life that somebody answers for.
+    // For a node that has rejoined, the confirmation refers to its earlier incarnation.
     const lifeMeant = (id: NodeId) => {
       const member = this.#standing?.view.members.find((candidate) => candidate.id === id);
       return member === undefined ? this.#lastLifeOf(id) : member.incarnation - 1;
@@ -359,11 +354,11 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#effects.push({ type: "request-answer", to, requestId, outcome });
   }
 
-  // --- the state decides --------------------------------------------------------------------------------------------------------
+  // --- reconciliation ---
 
   #advance(isTick: boolean): void {
     this.#withDesk((context) => {
-      // A coordinator of an earlier release has not recorded its own leave, and its attributes go when it is marked as down.
+      // A coordinator of an earlier release did not record its own leave, and loses its attributes when it is marked down.
       recordKeptStates(context);
       this.#syncNodeStates(context);
       restoreAttributes(context);
@@ -371,7 +366,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       this.#fences.spareNewcomers(context.incarnationOf);
       this.#conductor.dropLost(context);
       if (!this.#awaitsStorageRecord) this.#planning.advance(context, isTick);
-      // After the plan: a node that it lets go must be listed in the same change.
+      // Again after planning: a node that the plan releases must be recorded in the same change.
       recordKeptServices(context);
       recordKeptStates(context);
     });
@@ -428,10 +423,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     context.tell({ kind: "view", code: `node-${became}`, text: words[became], severity, node: name });
   }
 
-  /**
-   * Until then nodes that were never seen are waited for. It counts from the node's own start, not from when it came to coordinate: a cluster
-   * that loses one coordinator after the other is not starting, and what is to be stopped or recovered would wait for each of them.
-   */
+  /** End of the wait for unseen nodes. It counts from this node's start, not from its takeover, or each change of coordinator would delay recovery. */
   get #startupUntilMs(): number {
     return (this.#startedMs ?? this.#nowMs) + this.#options.deadtimeMs;
   }

@@ -1,4 +1,4 @@
-// What the controller's parts give out, and the surroundings that they share while this node is the coordinator.
+// Configuration, effects and per-step context of the controller.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
@@ -14,15 +14,14 @@ import type { Schedule, ScheduleOptions } from "../scheduler/result.ts";
 import type { ConfiguredNode } from "./status/node-states.ts";
 import type { StatusWriter } from "./status/status-writer.ts";
 
-/** The scheduler, as its caller provides it. */
 export type Scheduler = (cib: Element, options: ScheduleOptions) => Schedule & Plan;
 
-/** Whose votes are to count, by the configuration of this node; absent: that is nobody's business here. */
+/** The voters according to this node's configuration. */
 export interface WantedVoters {
   readonly votes: ReadonlyMap<NodeId, number>;
-  /** The fewest votes that the cluster must expect, given in the configuration or committed. */
+  /** The minimum expected votes, configured or committed. */
   readonly expectedVotes: (cib: Element) => number | undefined;
-  /** An arbiter is to have a vote where the others can be halved. */
+  /** An arbiter should have a vote if the total is even. */
   readonly arbiter?: { readonly cluster: string };
 }
 
@@ -42,11 +41,10 @@ export type ControllerEffect =
   | { readonly type: "send"; readonly to: NodeId; readonly message: ServiceMessage }
   | { readonly type: "change"; readonly request: ChangeRequest }
   | ({ readonly type: "fence" } & FenceOrder)
-  /** The life that was to be fenced is over, and a later one is a member: it is not to be killed in its place. */
+  /** The target incarnation has ended and a later one is a member, which must not be fenced in its place. */
   | { readonly type: "fence-needless"; readonly target: string }
-  /** A life of a node was read as off. */
   | { readonly type: "fenced"; readonly node: NodeId; readonly incarnation: Incarnation }
-  /** A person answers for it that a node is off, which counts like a fence. */
+  /** An operator has confirmed that a node is off, which counts as a fence. */
   | { readonly type: "fence-confirmed"; readonly record: FenceRecord }
   | {
       readonly type: "request-answer";
@@ -58,7 +56,6 @@ export type ControllerEffect =
   | PlanWish
   | DisturbingPlan;
 
-/** What the parts of the controller have in common during one step. */
 export interface ControllerContext {
   readonly config: ControllerConfig;
   readonly writer: StatusWriter;
@@ -67,13 +64,12 @@ export interface ControllerContext {
   readonly primary: boolean;
   emit(effect: ControllerEffect): void;
   tell(event: Omit<ClusterEvent, "epochMs">): void;
-  /** The life of a node that is a member and not off; undefined for all others. */
+  /** Undefined unless the node is a member that may run resources. */
   incarnationOf(id: NodeId): Incarnation | undefined;
-  /** A new plan is needed, because of this. */
   replan(reason: string): void;
 }
 
-/** A configured node by its name or its id. */
+/** Looks up a configured node by name or id. */
 export function nodeNamed(config: ControllerConfig, name: string | undefined): ConfiguredNode | undefined {
   return config.nodes.find((node) => node.name === name || `${node.id}` === name);
 }
@@ -82,7 +78,6 @@ export function nodeName(config: ControllerConfig, id: NodeId): string {
   return config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
 }
 
-/** The configuration as it holds now. */
 export function configurationOf({ writer, epochMs, config }: ControllerContext): Configuration {
   return configurationAt(writer.working, momentAt(epochMs, config.timeZoneOffsetMinutes));
 }

@@ -1,4 +1,4 @@
-// What the coordinator's controller is told.
+// Inputs of the controller.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Tick } from "../../kernel/machine.ts";
@@ -13,13 +13,13 @@ export type ControllerInput =
   | { readonly type: "standing"; readonly standing: Standing }
   | { readonly type: "cib"; readonly cib: Element }
   | { readonly type: "operation-result"; readonly result: OperationResult }
-  /** A member answers the roll call. */
+  /** A member's report for the operation sync of a new view. */
   | (ServiceMessage & { readonly type: "operations-under-way" } & { readonly node: NodeId })
-  /** `life`: the last one that ended with it, as far as the fencer knows. */
+  /** `life`: the last incarnation that the fence ended, as far as the fencer knows. */
   | { readonly type: "fence-outcome"; readonly record: FenceRecord; readonly ok: boolean; readonly life?: Incarnation }
-  /** A victim that was lost is here again, and nothing was switched. */
+  /** The lost target has returned, and was not fenced. */
   | { readonly type: "fence-dropped"; readonly target: string }
-  /** This life counted as off, and lives. */
+  /** This incarnation counted as off, but is alive. */
   | { readonly type: "still-alive"; readonly node: NodeId; readonly incarnation: Incarnation }
   | { readonly type: "answer"; readonly requestId: string; readonly outcome: ChangeOutcome }
   | { readonly type: "request"; readonly from: NodeId; readonly request: ServiceRequest }

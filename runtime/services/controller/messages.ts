@@ -1,4 +1,4 @@
-// What the controller does, in sentences: what happens, to what, because of what.
+// Formats the controller's log messages.
 
 import { ocfResultText } from "../../model/cib/ocf-codes.ts";
 import { isFoundActive } from "../executor/history.ts";
@@ -30,7 +30,7 @@ const DONE: Readonly<Record<string, string>> = {
   reload: "has reloaded its parameters",
 };
 
-/** What an action is about to do; undefined for probes, monitors and notifications, which nobody needs to read. */
+/** Undefined for probes, monitors and notifications, which are not logged. */
 export function actionWords(action: GraphAction): string | undefined {
   const verb = VERBS[action.operation];
   if (verb === undefined || action.primitive === undefined) return undefined;
@@ -38,14 +38,13 @@ export function actionWords(action: GraphAction): string | undefined {
   return `${subject} ${verb} on ${action.node ?? "?"}${because(action)}`;
 }
 
-/** ", because ..." where a cause is known. */
 function because(action: GraphAction): string {
   const text = action.cause?.text;
   if (text === undefined || text === "") return "";
   return /^(because|since|as|for)\b/i.test(text) ? ` ${text}` : ` because ${text}`;
 }
 
-/** What an operation has come to; undefined where that is not worth a line. */
+/** Undefined if the result is not worth logging. */
 export function resultWords(result: OperationResult, node: string, failed: boolean): string | undefined {
   const { operation } = result;
   const subject = operation.resource.id;
@@ -63,7 +62,7 @@ export function resultWords(result: OperationResult, node: string, failed: boole
   return `${operation.action} of ${subject} on ${node} ${what}${detail(result)}`;
 }
 
-/** Why a result that the plan did not expect calls for a new plan. */
+/** The reason for a replan after an unexpected result. */
 export function surpriseWords(result: OperationResult, node: string): string {
   const { action, resource } = result.operation;
   return isFoundActive(result) ? `a ${probeWords(result, node)}` : `${action} of ${resource.id} on ${node} failed`;
@@ -82,7 +81,7 @@ function detail(result: OperationResult): string {
   return result.reason === "" ? "" : ` (${result.reason})`;
 }
 
-/** A place in the CIB, `/cib/status/node_state[1]/transient_attributes[1]`, as people call it. */
+/** Describes a CIB path such as `/cib/status/node_state[1]/transient_attributes[1]` for operators. */
 export function placeWords(path: string, nodeNameOf: (id: string) => string): string {
   const [, , section = "", part = "", detail = ""] = path.split("/");
   if (section === "configuration") return part === "" ? "the configuration" : `the configuration (${plain(part)})`;
@@ -94,17 +93,14 @@ export function placeWords(path: string, nodeNameOf: (id: string) => string): st
   return `the state of ${node}`;
 }
 
-/** A step without its id. */
 function plain(step: string): string {
   return step.replace(/\[.*\]/, "");
 }
 
-/** A node is about to end; `running`: the services that it does not stop. */
 export function leavingWords(name: string, running: readonly string[]): string {
   return `${name} is leaving; ${keptWords(running)}`;
 }
 
-/** A node has ended. */
 export function leftWords(name: string, running: readonly string[]): string {
   return `${name} has left${running.length === 0 ? " cleanly, or is off" : ""}; ${keptWords(running)}`;
 }

@@ -17,7 +17,7 @@ export interface Cleanup {
   readonly node?: string;
 }
 
-/** Forgets failures and history. `answer` is called when that is committed, or with the refusal. */
+/** `answer` is called on commit, or with the refusal. */
 export function cleanUp(request: Cleanup, context: ControllerContext, answer: (outcome: RequestOutcome) => void): void {
   const { writer, config } = context;
   const nodes = config.nodes.filter((node) => request.node === undefined || node.name === request.node);
@@ -44,7 +44,7 @@ export function cleanUp(request: Cleanup, context: ControllerContext, answer: (o
 
 interface NodeCleanup {
   readonly edits: readonly CibEdit[];
-  /** A sentence on the history that stays, if any does. */
+  /** A message about any history that is kept. */
   readonly skipped: readonly string[];
 }
 
@@ -85,7 +85,7 @@ function resourcesIn(cib: Element, nodeId: string): string[] {
   return resources.map((resource) => resource.attributes["id"] ?? "");
 }
 
-/** The primitives that a resource is made of; one that is only in the history stands for itself. */
+/** The primitives of a resource. An orphan stands for itself. */
 function primitivesOf(cib: Element, id: string): Set<string> {
   const found = new Set<string>();
   const visit = (parent: Element | undefined, inside: boolean) => {

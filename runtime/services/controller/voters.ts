@@ -1,30 +1,25 @@
-// Whose votes count, as a committed entry of the log, and how that changes: by one vote at a time.
+// Reconfigures the voter list through the log, one vote at a time, like Raft's single-server changes.
 //
-// Each node reads the votes of all from its configuration file, and files cannot be changed on all nodes in one moment. Two nodes that
-// count with lists that differ by more than one vote could each find a majority where the other finds one too. So what counts is the list
-// in the CIB, and the files say only what is wanted: the coordinator of a primary view goes there, one vote a change, and takes no step
-// that would cost the view its own majority. Any two majorities before and after such a step have a member in common.
-//
-// The arbiter's vote is an entry of its own beside the list, and counts as one vote of it: it comes when the list is what it should be, and
-// goes before the list changes (services/arbiter).
+// Configuration files cannot change on all nodes at once, and lists that differ by more than one vote allow two disjoint majorities. So the list in the CIB
+// counts, and the coordinator of a primary view moves it towards the configured one in steps that keep its own majority.
+// The arbiter's vote is a separate entry, granted when the list is settled and revoked before it changes (services/arbiter).
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit, CibPath, PathStep, Standing } from "../../kernel/messages.ts";
 import { type ControllerConfig, type ControllerContext, nodeName } from "./effects.ts";
 
-/** The cluster property with the list: `1:1 2:1 3:1`, ids and votes. */
+/** The cluster property with ids and votes: `1:1 2:1 3:1`. */
 export const VOTERS = "systole-voters";
 /** The cluster property with the register of the arbiter that has a vote. */
 export const ARBITER = "systole-arbiter";
-/** The set that they stand in when the cluster writes them. */
+/** The property set for both. */
 const SET = "systole-cluster";
 const ENTRY = /^([1-9]\d{0,9}):(\d{1,5})$/;
 
-/** Votes by node. A node that is not in it has none. */
 export type Votes = ReadonlyMap<NodeId, number>;
 
-/** The list in a property's text; undefined when it is none. */
+/** Undefined if malformed. */
 export function parseVoters(text: string): Votes | undefined {
   const votes = new Map<NodeId, number>();
   for (const entry of text.trim().split(/\s+/)) {
@@ -35,7 +30,7 @@ export function parseVoters(text: string): Votes | undefined {
   return votes;
 }
 
-/** The text of a list; nodes without a vote are left out. */
+/** Omits nodes without a vote. */
 export function formatVoters(votes: Votes): string {
   const entries = [...votes].filter(([, count]) => count > 0).sort(([a], [b]) => a - b);
   return entries.map(([id, count]) => `${id}:${count}`).join(" ");
@@ -46,7 +41,7 @@ interface Texts {
   readonly arbiter: string | undefined;
 }
 
-/** What was read from a <crm_config>: it is asked for with every step, and seldom changes. */
+/** Cached per <crm_config>, because it is read in every step. */
 const texts = new WeakMap<Element, Texts>();
 
 function textsOf(cib: Element): Texts | undefined {
@@ -75,18 +70,17 @@ const CRM_CONFIG: CibPath = [{ name: "configuration" }, { name: "crm_config" }];
 
 const stepTo = (element: Element): PathStep => ({ name: element.name, id: element.attributes["id"] ?? "" });
 
-/** The text of the property with the votes in a CIB; undefined when there is none. */
 export function votersText(cib: Element): string | undefined {
   return textsOf(cib)?.voters;
 }
 
-/** The register of the arbiter that has a vote under a CIB; undefined when none has. */
+/** The register of the arbiter that has a vote, if any. */
 export function committedArbiter(cib: Element): string | undefined {
   const text = textsOf(cib)?.arbiter;
   return text === "" ? undefined : text;
 }
 
-/** The edit that gives the arbiter with this register a vote, or takes the vote of the one that has it. */
+/** Grants the arbiter's vote, or revokes it if `register` is undefined. */
 export function arbiterEdit(cib: Element, register: string | undefined): CibEdit | undefined {
   const pair = { name: "nvpair", id: `${SET}-arbiter` };
   const path = [...CRM_CONFIG, { name: "cluster_property_set", id: SET }, pair];
@@ -96,13 +90,12 @@ export function arbiterEdit(cib: Element, register: string | undefined): CibEdit
   return present === undefined ? undefined : { edit: "delete", path: present.path };
 }
 
-/** The list that counts under a CIB; undefined when it has none that can be read, and the files count. */
+/** Undefined if the CIB has no valid list; the configuration files count then. */
 export function committedVoters(cib: Element): Votes | undefined {
   const text = votersText(cib);
   return text === undefined ? undefined : parseVoters(text);
 }
 
-/** How many votes lie between two lists. */
 export function votesBetween(one: Votes, other: Votes): number {
   let between = 0;
   for (const id of new Set([...one.keys(), ...other.keys()])) {
@@ -112,8 +105,8 @@ export function votesBetween(one: Votes, other: Votes): number {
 }
 
 /**
- * The list one vote nearer to what is wanted; undefined when there is no step to take now. A node gets a vote only when it is here, and
- * no step may leave those who are here without a majority, or give more votes than are expected.
+ * The list one vote closer to `wanted`, if such a step is safe: only present nodes gain a vote, they keep a majority, and the total stays within the
+ * expected votes.
  */
 export function nextVoters(
   committed: Votes,
@@ -138,7 +131,7 @@ function sumOf(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0);
 }
 
-/** On the coordinator of a primary view: takes the next step, once the one before is committed. */
+/** On the coordinator of a primary view: takes the next step once the previous one is committed. */
 export function keepVoters(
   config: ControllerConfig,
   committedCib: Element,
@@ -147,7 +140,7 @@ export function keepVoters(
 ): void {
   const wanted = config.voters;
   if (committedArbiter(committedCib) !== undefined || committedArbiter(context.writer.working) !== undefined) return;
-  // What was asked for and is not committed yet: wait.
+  // Wait for the previous step to commit.
   if (wanted === undefined || votersText(context.writer.working) !== votersText(committedCib)) return;
   const committed = committedVoters(committedCib);
   if (committed === undefined) {
@@ -165,7 +158,6 @@ export function keepVoters(
   context.tell({ kind: "view", code: "voters", text, severity: "info" });
 }
 
-/** The edit that makes this the list. */
 function votersEdit(votes: Votes): CibEdit {
   const path = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: SET }];
   const attributes = { name: VOTERS, value: formatVoters(votes) };

@@ -1,15 +1,13 @@
-// The resources with an operation that runs, waits or was aborted. Only they have something due. When they are hundreds, the end of one monitor must
-// not be a reason to look at all the others.
+// The set of resources with a running, queued or aborted operation. With hundreds of them, a step visits only those that changed.
 
 import { isIdle, type Managed } from "./managed.ts";
 
-/** Up to so many are all looked at in each step. */
+/** Up to this many are all visited in every step. */
 export const FEW_BUSY = 32;
 
-/** See the head of the file. */
 export class Busy {
   readonly #all = new Set<Managed>();
-  /** Something has happened to these since the last look. */
+  /** Changed since the last visit. */
   readonly #stirred = new Set<Managed>();
   #dueMs = Number.POSITIVE_INFINITY;
 
@@ -17,18 +15,17 @@ export class Busy {
     return this.#all;
   }
 
-  /** Nothing is due before. Among many, what was due then may have ended. */
+  /** A lower bound for the next deadline. */
   get dueMs(): number {
     return this.#dueMs;
   }
 
-  /** It has a new operation, or one has taken a step. */
   stir(managed: Managed): void {
     this.#all.add(managed);
     this.#stirred.add(managed);
   }
 
-  /** Hands over each one that may have something to do now. */
+  /** Calls `attend` for each resource that may have work to do. */
   look(nowMs: number, attend: (managed: Managed) => void): void {
     const isAll = this.#all.size <= FEW_BUSY || this.#dueMs <= nowMs;
     let dueMs = isAll ? Number.POSITIVE_INFINITY : this.#dueMs;

@@ -1,4 +1,4 @@
-// What goes into the executor and what comes out.
+// Configuration, inputs and effects of the executor.
 
 import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
@@ -13,7 +13,6 @@ export interface ExecutorConfig extends Plantable {
   readonly name: string;
   readonly incarnation: Incarnation;
   readonly digest: OperationDigest;
-  /** Numbers for calls, unique on this node. */
   readonly nextCallId: () => number;
   /** Whether recurring monitors that are due at nearly the same time start together (timetable.ts). */
   readonly gatherMonitors?: boolean;
@@ -21,7 +20,7 @@ export interface ExecutorConfig extends Plantable {
   readonly operationParameters?: (resource: string) => ReadonlySet<string>;
 }
 
-/** Operations of a stonith resource look whether its device answers. */
+/** Operations of a stonith resource check its device. */
 type ExecutedKind = "resource-agent" | "fence-device";
 
 export type ExecutorInput =
@@ -33,11 +32,9 @@ export type ExecutorInput =
   | { readonly type: "agent-request"; readonly request: ConfiguredRequest }
   | Recheck
   | PluginOutcome<ExecutedKind>
-  /**
-   * Whether anything may be made active here: yes in a primary view, no in another, undefined while a view forms and nobody knows.
-   */
+  /** True in a primary view, false in any other, and undefined during view formation. */
   | { readonly type: "activation"; readonly allowed: boolean | undefined }
-  /** There is a coordinator (perhaps another one): everything that is not noted is reported to it. */
+  /** A view is established: resend all unacknowledged results. */
   | { readonly type: "report-again" }
   | { readonly type: "wall-clock"; readonly epochMs: number };
 
@@ -46,5 +43,5 @@ export type ExecutorEffect =
   | PluginAbort<ExecutedKind>
   | RequestEffect
   | { readonly type: "operation-result"; readonly result: OperationResult }
-  /** After all results that are reported again: what has no result yet. */
+  /** Follows the resent results, and lists the operations without one. */
   | { readonly type: "operations-under-way"; readonly operations: readonly Operation[] };

@@ -1,8 +1,7 @@
-// The executor: carries out the operations of this node, one at a time for each resource, and watches what runs.
+// The executor: runs this node's resource operations, one at a time per resource, and its recurring monitors.
 //
-// It decides every deadline; the host performs single calls. A result is reported until the coordinator says that it stands in the CIB,
-// again to each new coordinator, so none is lost when a coordinator dies. A recurring monitor reports its first result and then each
-// change of it.
+// It enforces all timeouts; the host performs single calls. A result is resent to each new coordinator until one acknowledges its commit. A recurring monitor
+// reports its first result and each change.
 
 import { assert } from "../../kernel/assert.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
@@ -39,21 +38,20 @@ import { Requests } from "./requests.ts";
 import { agentCall, type Next, Run, seenAfter } from "./run.ts";
 import { Timetable } from "./timetable.ts";
 
-/** Operations that may wait for one resource. */
+/** Per resource. */
 export const MAX_QUEUED = 64;
-/** Results kept until the coordinator has noted them; the oldest are given up first. */
+/** The oldest are dropped first. */
 export const MAX_UNNOTED_RESULTS = 8192;
 const MANY_BUSY = 8;
 
 export type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
 
-/** Runs this node's operations. */
 export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   readonly #config: ExecutorConfig;
   readonly #resources = new Map<string, Managed>();
   readonly #busy = new Busy();
   readonly #unnoted = new Map<number, OperationResult>();
-  /** Call number to resource. */
+  /** By call id. */
   readonly #calls = new Map<number, Managed>();
   #allowed: boolean | undefined = true;
   #resultCount = 0;
@@ -127,7 +125,6 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     return this.#effects;
   }
 
-  /** Whether a call was made by this machine. */
   owns(callId: number): boolean {
     return this.#calls.has(callId);
   }
@@ -136,7 +133,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     return isBugInjected(this.#config, "status-not-rebuilt") ? [] : withoutResult(this.#resources.values());
   }
 
-  /** This node's <lrm> as it would stand in the CIB, with what is under way as pending. */
+  /** This node's <lrm> element, including pending operations. */
   get lrm(): Element {
     const resources: Element[] = [];
     for (const managed of [...this.#resources.values()].sort((a, b) => compareText(a.id, b.id))) {
@@ -159,28 +156,27 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     return history;
   }
 
-  /** The resources that run here, or may; sorted. */
+  /** The resources that may be running here, sorted. */
   get active(): readonly string[] {
     const active = [...this.#resources.values()].filter((managed) => managed.active || managed.running !== undefined);
     return active.map((managed) => managed.id).sort(compareText);
   }
 
-  /** Something was looked at or done in this life; before that, nobody knows what an earlier one has left. */
+  /** False until an operation has finished in this incarnation. Until then, nothing is known about what an earlier one left. */
   hasLooked = false;
 
-  /** Nothing runs here, and nothing is being done to anything. */
+  /** No resource is active and no operation is running. */
   get isQuiet(): boolean {
     for (const { active, running, awaited } of this.#resources.values())
       if (active || running !== undefined || awaited !== undefined) return false;
     return true;
   }
 
-  /** Many results are still to come. */
+  /** Many results are outstanding. */
   get isCrowded(): boolean {
     return this.#busy.all.size >= MANY_BUSY;
   }
 
-  /** Operations under way here. */
   get inFlight(): readonly { readonly what: string; readonly sinceMs: number }[] {
     const list: { what: string; sinceMs: number }[] = [];
     for (const { running } of this.#busy.all) {
@@ -217,7 +213,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     this.#busy.stir(managed);
   }
 
-  /** The same request again: it runs, waits, or its result is on its way. */
+  /** Deduplicates a request that is running, queued, or has an unacknowledged result. */
   #isKnown(managed: Managed, transitionKey: string): boolean {
     if (managed.running?.run.operation.transitionKey === transitionKey) return true;
     if (managed.queue.some((waiting) => waiting.operation.transitionKey === transitionKey)) return true;
@@ -231,7 +227,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     managed.recurring.set(operation.operationKey, recurring);
     this.#timetable.enter(recurring, nowMs + operation.startDelayMs);
     const { seen } = managed;
-    // What was read less than one interval ago is this monitor's first result: another reading now would tell nothing new.
+    // A state read less than one interval ago serves as the monitor's first result.
     const fresh = seen !== undefined && nowMs - seen.atMs < operation.intervalMs && managed.running === undefined;
     if (!fresh || managed.queue.length > 0 || operation.startDelayMs > 0 || "OCF_CHECK_LEVEL" in operation.parameters)
       return;
@@ -242,7 +238,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     this.#report(managed, operation, recurring.last, nowMs, 0, 0);
   }
 
-  /** It also holds for a monitor that is running now, or that the coordinator has yet to ask for. */
+  /** Also applies to a monitor that is running now, or is not scheduled yet. */
   #recheck(managed: Managed | undefined, afterMs: number, nowMs: number): void {
     if (managed === undefined) return;
     managed.recheckAtMs = Math.min(managed.recheckAtMs ?? Infinity, nowMs + afterMs);
@@ -256,7 +252,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     if (managed.history !== undefined) managed.history = forgetOperation(managed.history, operationKey);
   }
 
-  /** Ends one recurring operation, or all. One that has had no result yet gets one: the coordinator waits for it. */
+  /** Cancels one recurring operation, or all. One without a result reports "cancelled", because the coordinator waits for it. */
   #endRecurring(managed: Managed, nowMs: number, operationKey?: string): void {
     for (const [key, recurring] of [...managed.recurring]) {
       if (operationKey !== undefined && operationKey !== key) continue;
@@ -267,7 +263,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     dropQueuedRecurring(managed, operationKey);
   }
 
-  /** Forgets the past, not what is under way: its result belongs to the present. */
+  /** Clears the history. A running operation still reports its result. */
   #clear(resource: string, nowMs: number): void {
     const managed = this.#resources.get(resource);
     if (managed === undefined) return;
@@ -288,7 +284,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     managed.notes = outcome.notes ?? managed.notes;
     if (managed.awaited?.id === id) {
       managed.awaited = undefined;
-      // The status is to show soon what the action has done.
+      // Monitor soon, so that the status shows the action's effect.
       if (this.#requests.outcome(id, outcome) === "action") this.#recheck(managed, 0, nowMs);
       return;
     }
@@ -298,7 +294,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     this.#proceed(managed, running.run.outcome(outcome, nowMs), nowMs);
   }
 
-  /** Everything that is due: deadlines, pauses, recurring monitors, and the next of each queue. */
+  /** Handles due timeouts, backoffs and monitors, and starts queued operations. */
   #wake(nowMs: number): void {
     for (const recurring of this.#timetable.take(nowMs)) this.#queueRecurring(recurring, nowMs);
     this.#busy.look(nowMs, (managed) => {
@@ -325,7 +321,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   }
 
   #startNext(managed: Managed, nowMs: number): void {
-    // Each round ends an operation or starts a call; the queue is bounded, and so is this.
+    // Each round ends an operation or starts a call, so the queue size bounds the loop.
     for (let round = 0; round <= MAX_QUEUED; round++) {
       const waits = managed.awaited !== undefined && !isBugInjected(this.#config, "aborted-call-not-awaited");
       if (managed.running !== undefined || waits) return;
@@ -336,7 +332,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       managed.latest = waiting.operation;
       if (waiting.recurring) managed.recheckAtMs = undefined;
       const { seen } = managed;
-      // From here on the world may change under what was seen.
+      // The action invalidates the observed state.
       if (waiting.operation.action !== "monitor" && waiting.operation.action !== "notify") managed.seen = undefined;
       this.#proceed(managed, nothingToDo(waiting.operation) ?? run.begin(seen, nowMs), nowMs);
     }
@@ -374,7 +370,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     }
   }
 
-  /** It is known now whether anything may be made active here. */
+  /** Resumes the activations that were held during view formation. */
   #decideHeld(nowMs: number): void {
     if (this.#allowed === undefined) return;
     for (const managed of this.#resources.values()) {
@@ -391,7 +387,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     const { running } = managed;
     assert(running !== undefined, `the end of an operation of ${managed.id} that is not running`);
     if (running.held !== undefined) {
-      // Its time went by while a view formed: nothing was begun, so nothing has failed.
+      // It timed out during view formation without starting, so it has not failed.
       this.#end(managed, NOT_PRIMARY, nowMs);
       return;
     }
@@ -418,7 +414,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     }
     if (running.waiting.recurring) {
       const recurring = managed.recurring.get(operation.operationKey);
-      // Cancelled, or replaced by a newer request, while it ran.
+      // Cancelled or replaced while it ran.
       if (recurring?.operation.transitionKey !== operation.transitionKey) return;
       this.#timetable.enter(recurring, nowMs + operation.intervalMs);
       this.#timetable.recheck(managed, nowMs);
@@ -453,7 +449,6 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       execTimeMs,
       queueTimeMs,
     };
-    // What was not begun is no part of the history.
     if (result.status !== "cancelled") {
       managed.history = recordResult(managed.history, result, this.#config.name, this.#config.digest);
     }

@@ -1,6 +1,5 @@
-// The operation history: what stands in the CIB of what was done with a resource on a node (<lrm_resource> and its <lrm_rsc_op>).
-// The executor keeps it for its own node (for the refresh after a merge), the coordinator writes the same into the status section.
-// Source of the form: the status section of Pacemaker 2.1.5, checked with crm_simulate.
+// Builds the operation history (<lrm_resource>, <lrm_rsc_op>) in the form of Pacemaker 2.1.5, checked with crm_simulate.
+// The executor keeps it for its own node, and the coordinator writes the same into the status section.
 
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -11,7 +10,7 @@ import { operationKey, parseTransitionKey } from "../scheduler/state/operation-k
 import { OCF_OK, OCF_RUNNING_PROMOTED, withoutDegradation } from "./ocf.ts";
 import { isSurvivedReload } from "./run.ts";
 
-/** The feature set of Pacemaker 2.1.5, whose form the history has. */
+/** That of Pacemaker 2.1.5. */
 export const CRM_FEATURE_SET = "3.16.2";
 
 const STATUS_NUMBERS: Readonly<Record<OperationStatus, number>> = {
@@ -22,17 +21,16 @@ const STATUS_NUMBERS: Readonly<Record<OperationStatus, number>> = {
   "not-installed": 7,
 };
 
-/** op-status as the CIB writes it. */
 export function statusNumber(status: OperationStatus): number {
   return STATUS_NUMBERS[status];
 }
 
-/** The result that the transition expected (7 of a probe, 8 of a monitor in the promoted role, else 0). */
+/** 7 for a probe, 8 for a monitor of the promoted role, otherwise 0. */
 export function expectedRc(operation: Operation): number {
   return parseTransitionKey(operation.transitionKey)?.expectedResult ?? 0;
 }
 
-/** Whether a result counts as a failure in the history: not what was expected, or not executed to the end. */
+/** True for an unexpected exit code or an incomplete execution. */
 export function isFailure(result: OperationResult): boolean {
   if (result.status === "cancelled") return false;
   return result.status !== "done" || withoutDegradation(result.rc) !== expectedRc(result.operation);
@@ -44,12 +42,11 @@ export function isFoundActive({ operation, status, rc }: OperationResult): boole
   return isProbe && status === "done" && [OCF_OK, OCF_RUNNING_PROMOTED].includes(withoutDegradation(rc));
 }
 
-/** Recurring monitors end when the state is changed on purpose; probes and notifications change nothing. */
+/** Recurring monitors end with any deliberate state change. */
 export function endsRecurring(operation: Operation): boolean {
   return operation.intervalMs === 0 && operation.action !== "monitor" && operation.action !== "notify";
 }
 
-/** Whether a result is kept in the history at all. */
 export function isRecorded(operation: Operation): boolean {
   return operation.action !== "notify" && operation.action !== "cancel" && operation.action !== "delete";
 }
@@ -57,11 +54,11 @@ export function isRecorded(operation: Operation): boolean {
 /** Computes the digest of an operation's parameters (op-digest). */
 export type OperationDigest = (operation: Operation) => string;
 
-/** Among an operation's meta attributes, so that every release can read the message. */
+/** Carried as meta attributes, so that every release can decode the message. */
 const RESTART_NOTE = "restart_parameters";
 const SECRET_NOTE = "secret_parameters";
 
-/** The operation with what its agent says of its parameters: only the node that has run it may have the agent. */
+/** Attaches the agent's parameter metadata, because only the executing node may have the agent. */
 export function withNotes(operation: Operation, notes: ParameterNotes | undefined): Operation {
   if (notes === undefined) return operation;
   const meta: Record<string, string> = { ...operation.meta };
@@ -70,10 +67,7 @@ export function withNotes(operation: Operation, notes: ParameterNotes | undefine
   return { ...operation, meta };
 }
 
-/**
- * By these the scheduler sees whether a change of parameters needs a restart, or is one of secrets alone. In Pacemaker's form: each name has spaces
- * around it.
- */
+/** Lets the scheduler distinguish changes that need a restart or affect only secrets. As in Pacemaker, each name is enclosed in spaces. */
 function noteAttributes(operation: Operation, digest: OperationDigest): Element["attributes"] {
   const { [RESTART_NOTE]: restart, [SECRET_NOTE]: secret } = operation.meta;
   const digestOf = (isMeant: (name: string) => boolean): string => {
@@ -95,8 +89,8 @@ function noteAttributes(operation: Operation, digest: OperationDigest): Element[
 }
 
 /**
- * A restart for changed parameters begins with a demote, whose result replaces the only entry that has the old parameters. If the plan is
- * made again at that moment, the restart would be forgotten. So that entry stays, as a start, until the resource is stopped or started.
+ * A restart for changed parameters begins with a demote, whose result overwrites the only entry with the old digest. A replan at that moment would forget
+ * the restart, so that entry is kept as a start until the next stop or start.
  */
 function withOutdatedStart(
   entries: readonly Element[],
@@ -116,7 +110,6 @@ function withOutdatedStart(
   return [...others, withAttributes(entryOf(id, result, nodeName, digest), start)];
 }
 
-/** The history of a resource with a result written into it. `previous` may be absent. */
 export function recordResult(
   previous: Element | undefined,
   result: OperationResult,
@@ -144,20 +137,19 @@ export function recordResult(
   return element("lrm_resource", attributes, entries);
 }
 
-/** call-id, rc-code and op-status of an operation that has no result yet, as Pacemaker writes them. */
+/** Pacemaker's call-id, rc-code and op-status for a pending operation. */
 export const PENDING_CALL_ID = -1;
 const PENDING_RC = 193;
 const PENDING_STATUS = -1;
 
-/** Whether an entry of the history says that the operation is under way. */
 export function isPending(attributes: Element["attributes"]): boolean {
   return attributes["op-status"] === `${PENDING_STATUS}`;
 }
 
-/** Operations that make something active: whoever plans must know that they are under way. The others leave what the history says true enough. */
+/** The scheduler must know that these are pending. For other operations, the existing history is accurate enough. */
 const ACTIVATING = new Set(["start", "promote", "migrate_from"]);
 
-/** The history of a resource with an operation that is under way or waits for its turn; as it was when that activates nothing. */
+/** Adds a pending entry, if the operation activates the resource. */
 export function recordPending(
   previous: Element | undefined,
   pending: Pick<OperationResult, "operation" | "node" | "incarnation" | "startedEpochMs">,
@@ -178,20 +170,18 @@ export function recordPending(
   return element("lrm_resource", attributes, [...others, entry]);
 }
 
-/** The history without a recurring operation that was cancelled. */
 export function forgetOperation(history: Element, operationKey: string): Element {
   const kept = history.children.filter((entry) => entry.attributes["id"] !== operationKey);
   return element("lrm_resource", history.attributes, kept);
 }
 
-/** Whether an entry of the history is that of an operation that recurs. */
 export function isRecurring(entry: Element): boolean {
   const interval = entry.attributes["interval"];
-  // The record of a failure stays until it is cleaned up, also when the monitor that found it has ended.
+  // A failure entry stays until a cleanup, even after its monitor has ended.
   return interval !== undefined && interval !== "0" && !(entry.attributes["id"] ?? "").endsWith("_last_failure_0");
 }
 
-/** Under which ids a result stands. A failure of something that runs once is the last thing done as well. */
+/** A failed one-shot operation is recorded both as the last failure and as the last operation. */
 export function entryIds(result: OperationResult): string[] {
   const { operation } = result;
   const resource = operation.resource.id;
@@ -204,7 +194,7 @@ export function entryIds(result: OperationResult): string[] {
   return [operation.intervalMs > 0 ? key : `${resource}_last_0`];
 }
 
-/** A reload that worked stands as a start (its parameters are those in use now), one that failed as a monitor. */
+/** A successful reload is recorded as a start, since its parameters now apply; a failed one as a monitor. */
 function historyName(result: OperationResult): { readonly task: string; readonly key: string } {
   const { operation } = result;
   let task = operation.action;
@@ -218,7 +208,7 @@ function entryOf(id: string, result: OperationResult, nodeName: string, digest: 
   const status = statusNumber(result.status);
   const migration = task === "migrate_to" || task === "migrate_from";
   const isAsExpected = result.status === "done" && result.rc === expectedRc(operation) && !isSurvivedReload(result);
-  // As a literal, so that all share one shape in memory. Most of a large CIB is these.
+  // A literal, so that all entries share one hidden class. They make up most of a large CIB.
   const attributes = {
     id,
     operation_key: key,

@@ -1,5 +1,4 @@
-// OCF's vocabulary: which verb of an agent an operation is, and which exit code an outcome is.
-// Source of the codes: OCF Resource Agent API 1.1, "Exit status".
+// Maps actions to agent verbs, and outcomes to the exit codes of the OCF Resource Agent API 1.1.
 
 import type { AgentErrorCode, AgentOutcome, AgentVerb, ResourceIdentity } from "../calls.ts";
 import type { OperationStatus } from "../messages.ts";
@@ -13,7 +12,7 @@ export const OCF_FAILED_PROMOTED = 9;
 const OCF_DEGRADED = 190;
 const OCF_DEGRADED_PROMOTED = 191;
 
-/** A service that works, but might soon fail, counts as one that works. */
+/** A degraded service counts as running. */
 export function withoutDegradation(rc: number): number {
   if (rc === OCF_DEGRADED) return OCF_OK;
   return rc === OCF_DEGRADED_PROMOTED ? OCF_RUNNING_PROMOTED : rc;
@@ -41,24 +40,22 @@ const VERBS: Readonly<Record<string, AgentVerb>> = {
   migrate_from: "migrateFrom",
 };
 
-/** The agent's verb for an action of the transition graph; undefined when no agent has one. */
 export function verbOf(action: string): AgentVerb | undefined {
   return VERBS[action];
 }
 
-/** What OCF calls the agent's verb; its first name where it has two. */
+/** The inverse of `verbOf`; the first action if there are two. */
 export function actionOf(verb: AgentVerb): string {
   return Object.keys(VERBS).find((action) => VERBS[action] === verb) ?? verb;
 }
 
-/** How an operation, or one run of a recurring one, ended. */
 export interface Ending {
   readonly rc: number;
   readonly status: OperationStatus;
   readonly reason: string;
 }
 
-/** What an outcome says in OCF's terms. `wasPromoted` tells a failure in the promoted role (9) from an ordinary one. */
+/** `wasPromoted` selects exit code 9 for a failure. */
 export function endingOf(outcome: AgentOutcome, wasPromoted: boolean): Ending {
   const reason = outcome.reason ?? "";
   switch (outcome.outcome) {
@@ -84,19 +81,19 @@ function stateCode(state: "running" | "promoted" | "stopped" | "failed", wasProm
   return wasPromoted ? OCF_FAILED_PROMOTED : OCF_GENERIC_ERROR;
 }
 
-/** Errors that trying again cannot mend. */
+/** True for errors that a retry cannot fix. */
 export function isLasting(outcome: AgentOutcome): boolean {
   return outcome.outcome === "error" && outcome.code !== "generic";
 }
 
-/** What must be read after an action of a native agent before it counts; undefined when its own word is enough. */
+/** The state that a native agent's monitor must confirm after the action, if any. */
 export function stateAfter(action: string): "running" | "stopped" | "promoted" | undefined {
   if (action === "start" || action === "demote" || action === "migrate_from") return "running";
   if (action === "stop") return "stopped";
   return action === "promote" ? "promoted" : undefined;
 }
 
-/** Native agents observe and act; reading back is the executor's part. A script of OCF or systemd does it itself. */
+/** The executor verifies the actions of native agents. OCF scripts and systemd units do that themselves. */
 export function isNative(resource: ResourceIdentity): boolean {
   return resource.class === "ocf" && resource.provider === "systole";
 }

@@ -1,9 +1,9 @@
-// The digest by which the scheduler sees whether the parameters of an operation have changed since.
+// The parameter digest (op-digest) by which the scheduler detects configuration changes.
 
 import type { Operation } from "../messages.ts";
 import { digestText, filterForDigest } from "../scheduler/action/digests.ts";
 
-/** An operation's digest is asked for when it begins, when it ends and when it is written down. */
+/** Cached, because each operation's digest is needed several times. */
 export function rememberingDigest(md5Hex: (text: string) => string): (operation: Operation) => string {
   const known = new WeakMap<Operation, string>();
   return (operation) => {
@@ -16,7 +16,7 @@ export function rememberingDigest(md5Hex: (text: string) => string): (operation:
   };
 }
 
-/** MD5 of an operation's parameters, as the scheduler computes it for comparison. */
+/** Must match the scheduler's computation. */
 function digestOf(operation: Operation, md5Hex: (text: string) => string): string {
   const all = new Map(Object.entries(operation.parameters));
   for (const [name, value] of Object.entries(operation.meta)) all.set(`CRM_meta_${name}`, value);

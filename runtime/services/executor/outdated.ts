@@ -1,10 +1,10 @@
-// A probe replaces the history from which the scheduler knows the parameters of a running service. If the service was started with other parameters
-// or another agent, the probe's result names those. The scheduler then restarts or reloads it, as after any change.
+// Reports a probe with the parameters and agent that the service was started with. The probe replaces the history, so the scheduler would otherwise miss a
+// change that needs a restart or reload.
 
 import type { Outdated } from "../calls.ts";
 import type { Operation } from "../messages.ts";
 
-/** The probe as its result names it. The parameters in `ofOperations` differ between a start and a probe without any change, so they stay the probe's. */
+/** Parameters in `ofOperations` differ between start and probe anyway, so they keep the probe's values. */
 export function probeAsStarted(probe: Operation, outdated: Outdated, ofOperations: ReadonlySet<string>): Operation {
   const parameters = Object.fromEntries([
     ...Object.entries(outdated.parameters).filter(([name]) => !ofOperations.has(name)),

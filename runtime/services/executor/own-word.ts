@@ -1,13 +1,11 @@
-// What a node says of itself, against what the status section has of it.
+// Builds a node's own <node_state>, and merges it into the status when a view forms.
 //
-// When a coordinator dies, results that it had not written down yet, and operations that it had asked for and that are still under way,
-// stand nowhere but on the nodes themselves. The next coordinator must know of them before its first plan: to start a resource
-// elsewhere that is just being started here is what must never happen. So each member's own history goes into the status whenever a
-// view forms. Only what is newer than the status counts: what a coordinator has cleaned up since does not come back. And what stands there as under way is so only if the node says it too.
+// When a coordinator dies, uncommitted results and pending operations exist only on the nodes. The next one must know them before its first plan, or it could
+// start a resource twice. Only entries newer than the status are merged, so cleaned-up history does not return, and a pending entry survives only if the node
+// confirms it.
 //
-// A resource of which the node itself has nothing any more it was told to forget. It forgets at once, with what it has not reported yet, while
-// the cleanup may never be committed: then the status would still have what was before that, such as "not running" of what was started since.
-// So the status forgets it too, and it is probed.
+// A resource that the node no longer knows is removed from the status and probed again: the node clears its history at once on a cleanup, which may never be
+// committed.
 
 import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { placeOf } from "../../kernel/cib/places.ts";
@@ -18,17 +16,14 @@ import { nodeState } from "../attributes/edits.ts";
 import { BOOT, INCARNATION } from "../controller/status/node-states.ts";
 import { isPending, isRecurring, PENDING_CALL_ID } from "./history.ts";
 
-/** Whose word it is. */
 interface Speaker {
   readonly self: NodeId;
   readonly name: string;
   readonly incarnation: Incarnation;
-  /** See NodeMachineConfig. */
   readonly boot?: string | undefined;
   readonly version?: string | undefined;
 }
 
-/** The <node_state> of this node as it would write it itself. */
 export function ownNodeState(cib: Element, lrm: Element, { self, name, incarnation, boot, version }: Speaker): Element {
   const id = `${self}`;
   const recorded = nodeState(cib, id);
@@ -48,7 +43,7 @@ export function ownNodeState(cib: Element, lrm: Element, { self, name, incarnati
   return element("node_state", said, attributes === undefined ? [lrm] : [lrm, attributes]);
 }
 
-/** The <node_state> of a member, put together from the status and the node's own. */
+/** Merges a member's own <node_state> into the recorded one. */
 export function withOwnWord(recorded: Element, own: Element, options: Plantable = {}): Element {
   const isOtherLife = recorded.attributes[INCARNATION] !== own.attributes[INCARNATION];
   if (isOtherLife && !isBugInjected(options, "missing-incarnation-check")) return own;
@@ -79,10 +74,7 @@ export function withOwnWord(recorded: Element, own: Element, options: Plantable 
   return replaced(recorded, lrm, replaced(lrm, recordedResources, withChildren(recordedResources, remembered)));
 }
 
-/**
- * In the place of what stands as under way: what the node has under the same id, if anything. And without what should recur and does not on
- * the node: it was cancelled by a coordinator that did not live to write it down, and nothing would watch the resource any more.
- */
+/** Replaces pending entries by the node's own, and drops recurring ones that it no longer runs: their cancellation was never committed. */
 function withoutEnded(resource: Element, said: Element): Element {
   if (!resource.children.some((entry) => isPending(entry.attributes) || isRecurring(entry))) return resource;
   const entries = resource.children.map((entry) => {
@@ -96,7 +88,7 @@ function withoutEnded(resource: Element, said: Element): Element {
   );
 }
 
-/** The history as the node has it, if something of it is new; without what the status has no more. */
+/** The node's history if it has newer entries, without old ones that the status has dropped. */
 function newerHistory(recorded: Element | undefined, said: Element, newest: number): Element | undefined {
   const isNew = (entry: Element) => callIdOf(entry) > newest || callIdOf(entry) === PENDING_CALL_ID;
   if (!said.children.some(isNew)) return undefined;

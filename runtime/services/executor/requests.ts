@@ -1,7 +1,7 @@
-// Operator actions and vetoes: single calls of an agent that are no operations. They leave no history, and their failure is no failure of the resource.
+// Operator actions and vetoes: single agent calls that leave no history and cannot fail the resource.
 //
-// A request runs only while nothing else of its resource does, and operations go first. The coordinator takes an operation without a result for
-// failed, and a failed stop gets the node fenced, so a request that holds one up is aborted.
+// A request runs only while its resource is idle, and is aborted if it delays an operation: the coordinator would time that out, and a failed stop gets the
+// node fenced.
 
 import { earliest } from "../../kernel/machine.ts";
 import { baseId } from "../../model/cib/resources.ts";
@@ -9,12 +9,11 @@ import type { AgentCall, AgentOutcome, PluginAbort, PluginCall } from "../calls.
 import type { AgentRequest, Operation, RequestOutcome } from "../messages.ts";
 import { ABORT_GRACE_MS, isIdle, type Managed } from "./managed.ts";
 
-/** Requests that may wait or run on one node. */
 export const MAX_REQUESTS = 64;
-/** How long a request may hold up an operation that the coordinator waits for. */
+/** How long a request may delay an operation that the coordinator waits for. */
 export const YIELD_AFTER_MS = 5000;
 
-/** A request, with the parameters that the configuration gives the resource on this node. */
+/** A request with the resource's configured parameters on this node. */
 export interface ConfiguredRequest extends AgentRequest {
   /** Undefined if no such service is configured. */
   readonly parameters: Readonly<Record<string, string>> | undefined;
@@ -25,11 +24,10 @@ export type RequestEffect =
   | PluginAbort<"resource-agent">
   | { readonly type: "request-answer"; readonly requestId: string; readonly outcome: RequestOutcome };
 
-/** What requests need of the executor. */
 export interface RequestParts {
   readonly nodeName: string;
   readonly resources: ReadonlyMap<string, Managed>;
-  /** Registers a call of this resource, which the next operation waits for until `untilMs`. Returns its number. */
+  /** Registers a call that blocks the resource's next operation until `untilMs`. Returns its id. */
   readonly occupy: (managed: Managed, untilMs: number) => number;
   readonly stir: (managed: Managed) => void;
   readonly emit: (effect: RequestEffect) => void;
@@ -102,7 +100,7 @@ export class Requests {
         id,
         resource,
         verb: request.verb,
-        // A service that runs has the parameters of its latest operation, whatever has been configured since.
+        // A running service keeps the parameters of its latest operation, whatever was configured since.
         parameters: managed.active ? parameters : request.parameters,
         meta: { ...withoutNotification(meta), ...request.meta },
         timeoutMs: deadlineMs - nowMs,
@@ -112,7 +110,7 @@ export class Requests {
     }
   }
 
-  /** Of a globally unique clone, an instance that runs here. */
+  /** For a globally unique clone, prefers an active instance. */
   #instanceOf(resource: string): Managed | undefined {
     const { resources } = this.#parts;
     const instances = [...resources.values()].filter(({ id }) => id === resource || baseId(id) === resource);

@@ -1,21 +1,16 @@
-// One operation, from its start to its result, as steps that each end in a single call of the agent.
+// Executes one operation as a sequence of agent calls.
 //
-// A native agent observes and acts; whether the act worked is read, not believed. `start` is: call start, then monitor, at once and
-// then with a growing pause, until it is read as running or the time is over; `stop`, `promote` and `demote` likewise. A service that
-// is starting or stopping may be read as failed on the way. One that changes its role ran before, so there "failed" ends the operation at once.
+// For native agents, start, stop, promote and demote are verified by polling `monitor` with backoff until the state is reached or time runs out. "failed" is
+// tolerated while starting or stopping, but ends a role change at once.
 //
-// Before a start, the agent is asked first whether the service runs already, because `start` is only called when it is stopped. That
-// call is saved where it would tell nothing new: when the last thing read in this life of the node was "stopped" and nothing has been
-// done to the resource since. Nobody but this executor starts it here, and a service that was started by hand in the meantime is
-// what the reading afterwards, and idempotent agents, are for. Each call may cost a process, and this one is on the way of a failover.
+// A start is preceded by a monitor, unless the resource was last seen stopped in this incarnation. That saves a call during failover; the read-back and
+// idempotent agents cover a manual start in between.
 //
-// A stop that fails costs the node its power. So what a stop says is not believed either way: nothing runs where nothing is read as running. And an
-// agent that gave no answer (its process died, or was late on a busy machine) has said nothing: it is asked again while there is time.
+// A failed stop gets the node fenced, so the monitor decides rather than the stop's own result. An agent that gave no response is called again while there is
+// time. The sandbox's startup time extends the deadline, because a slow machine is no service failure.
 //
-// The time in which the agent's sandbox starts is added to the deadline: a slow machine is no failure of the service.
-//
-// After a failed reload the service is read, too. If it still runs, recovery would only stop it and then fail to start it with the same bad
-// configuration. So the operation counts as done, and keeps the error as its reason (model/failed-reload.ts).
+// If the service still runs after a failed reload, recovery would only stop it and fail to start it with the same configuration. So the operation counts as
+// done, and keeps the error as its reason (model/failed-reload.ts).
 
 import { backoff } from "../../kernel/backoff.ts";
 import { isReload } from "../../model/failed-reload.ts";
@@ -35,24 +30,22 @@ import {
   verbOf,
 } from "./ocf.ts";
 
-/** Time for an operation that names none. */
+/** For an operation without a configured timeout. */
 export const DEFAULT_OPERATION_TIMEOUT_MS = 20_000;
-/** Pause before the second reading back; the first is at once. Doubled each time. */
+/** Backoff between read-backs; the first is immediate. */
 export const READ_BACK_FIRST_MS = 20;
-/** The longest pause between two readings back. */
 export const READ_BACK_MAX_MS = 1000;
-/** Added to the timeout of a reload: the service is read even if the reload has used all of it. */
+/** Added to a reload's timeout, so that the service is checked even if the reload used all of it. */
 export const RELOAD_READ_BACK_MS = 10_000;
-/** The most that is added for the start of a sandbox. Below the default of `cluster-delay`, after which the coordinator gives the operation up. */
+/** The longest extension for sandbox startup. Below the default `cluster-delay`, after which the coordinator gives up. */
 export const MAX_STARTUP_MS = 45_000;
 
-/** What was last read of a resource in this life of the node, as long as it holds: any action unsettles it. */
+/** A resource's last observed state in this incarnation. Any action invalidates it. */
 export interface Seen {
   readonly rc: number;
   readonly atMs: number;
 }
 
-/** What a run wants next. */
 export type Next =
   | { readonly next: "call"; readonly verb: AgentVerb; readonly timeoutMs: number }
   | { readonly next: "pause"; readonly untilMs: number }
@@ -60,30 +53,27 @@ export type Next =
 
 type AgentState = Extract<AgentOutcome, { outcome: "state" }>["state"];
 
-/** An operation that is being carried out. */
 export class Run {
   readonly operation: Operation;
   readonly startedMs: number;
-  /** Set when a probe has found the service running as it was configured earlier. */
+  /** Set if a probe found the service running with an earlier configuration. */
   outdated: Outdated | undefined;
   #deadlineMs: number;
-  /** When the last call was made. */
   #calledMs = 0;
   #startupMs = 0;
   readonly #wasPromoted: boolean;
   readonly #native: boolean;
-  /** The end of the time until the deadline that is kept for reading. */
+  /** Time before the deadline that is reserved for the read-back. */
   readonly #reserveMs: number;
   #phase: "look" | "act" | "read" = "act";
   #pauseMs = READ_BACK_FIRST_MS;
   #lastRead = "";
-  /** What the last reading before this began said, if it still holds. */
+  /** The observed state before this operation, if known. */
   #rcBefore: number | undefined;
-  /** How the stop said that it failed, until it is read whether that matters. */
+  /** The failure of a stop or reload, until the read-back shows whether it matters. */
   #failedStop: Ending | undefined;
-  /** The same for a reload. */
   #failedReload: Ending | undefined;
-  /** Nobody answered the last act: it is done again when the reading does not show it done. */
+  /** The last action had no response, and is repeated unless the read-back shows it done. */
   #isUnanswered = false;
   #unansweredActs = 0;
 
@@ -101,11 +91,10 @@ export class Run {
     return this.#deadlineMs;
   }
 
-  /** The first step. */
   begin(seen: Seen | undefined, nowMs: number): Next {
     this.#rcBefore = seen?.rc;
     const { action } = this.operation;
-    // What a demotion can reach depends on whether the service still runs.
+    // The goal of a demote depends on whether the service still runs.
     const asksFirst = action === "start" ? seen?.rc !== OCF_NOT_RUNNING : action === "demote" && seen === undefined;
     if (this.#native && asksFirst) {
       this.#phase = "look";
@@ -114,7 +103,6 @@ export class Run {
     return this.#act(nowMs);
   }
 
-  /** The step after the outcome of a call. */
   outcome(outcome: AgentOutcome, nowMs: number): Next {
     if ("isStarting" in outcome) return this.#repeatAfterStartup(outcome.reason, nowMs);
     if (this.#phase === "act") return this.#acted(outcome, nowMs);
@@ -123,12 +111,12 @@ export class Run {
     return this.#wasRead(outcome, nowMs);
   }
 
-  /** The step after a pause. */
+  /** Continues after a backoff. */
   resume(nowMs: number): Next {
     return this.#phase === "act" ? this.#act(nowMs) : this.#read(nowMs);
   }
 
-  /** How it ends when its time is over. */
+  /** The result on timeout. */
   expire(nowMs: number): Ending {
     const took = Math.round(nowMs - this.startedMs);
     const read = this.#lastRead === "" ? "" : `; last read: ${this.#lastRead}`;
@@ -165,7 +153,7 @@ export class Run {
 
   #looked(outcome: AgentOutcome, nowMs: number): Next {
     if (this.operation.action === "demote") {
-      // Only what was promoted is demoted.
+      // The resource was promoted, or it would not be demoted.
       this.#rcBefore = endingOf(outcome, true).rc;
       return this.#act(nowMs);
     }
@@ -184,7 +172,7 @@ export class Run {
       const { state } = outcome.outdated;
       return { next: "end", ending: endingOf(state ? { outcome: "state", state } : outcome, this.#wasPromoted) };
     }
-    // The host, which knows better than an agent that was never called: nothing was ever started.
+    // The host answers this itself if the resource was never started.
     if (outcome.outcome === "state" && action === "stop" && outcome.state === "stopped")
       return { next: "end", ending: { rc: OCF_OK, status: "done", reason: "" } };
     if (this.#native && isReload(action)) return this.#reloaded(outcome, nowMs);
@@ -250,7 +238,7 @@ export class Run {
     return this.#pause(nowMs);
   }
 
-  /** A promoted service that has ended or failed is demoted before it is stopped and started anew: nobody is to wait for it to run. */
+  /** A dead promoted instance is demoted before its restart, so "stopped" is enough then. */
   #isReached(state: AgentState): boolean {
     const { action } = this.operation;
     const wasDown = this.#rcBefore === OCF_NOT_RUNNING || this.#rcBefore === OCF_FAILED_PROMOTED;
@@ -263,7 +251,7 @@ export class Run {
     return { rc: OCF_GENERIC_ERROR, status: "error", reason };
   }
 
-  /** A stop is tried as long as there is time; what its agent dies of twice is better tried elsewhere. */
+  /** A stop is retried until its timeout; any other action that loses its agent twice is better tried elsewhere. */
   #diedTwice(): Ending {
     const { action, resource } = this.operation;
     const reason = `${action} of ${resource.id} had no answer twice; last read: ${this.#lastRead}`;
@@ -277,12 +265,12 @@ export class Run {
   }
 }
 
-/** Whether no further reading can be expected to show the action done. A demotion may restart the service, so it may be stopped for a moment. */
+/** True if further polling is pointless. A demote may restart the service, so "stopped" is not final there. */
 function isFinalFailure(action: string, state: AgentState): boolean {
   return action === "promote" ? state === "failed" || state === "stopped" : action === "demote" && state === "failed";
 }
 
-/** What is known of the resource after an operation ended so; undefined when it has to be looked at again. */
+/** The state that a result proves, if any. */
 export function seenAfter(operation: Operation, ending: Ending, nowMs: number): Seen | undefined {
   if (ending.status !== "done") return undefined;
   if (operation.action === "monitor") {
@@ -302,14 +290,13 @@ export function seenAfter(operation: Operation, ending: Ending, nowMs: number): 
   }
 }
 
-/** Whether this is the result of a reload that failed and left the service running. */
+/** True for a failed reload that left the service running. */
 export function isSurvivedReload({ operation, rc, status, reason }: OperationResult): boolean {
   return (
     isReload(operation.action) && isNative(operation.resource) && status === "done" && rc === OCF_OK && reason !== ""
   );
 }
 
-/** The call that carries out one step of an operation. */
 export function agentCall(id: number, operation: Operation, verb: AgentVerb, timeoutMs: number): AgentCall {
   const { resource, parameters, meta } = operation;
   const intervalMs = verb === "monitor" && operation.action === "monitor" ? operation.intervalMs : 0;

@@ -1,38 +1,32 @@
-// When recurring monitors start. Each that starts by itself wakes two sleeping processes, which costs several times what the
-// monitor itself does; so those that are due at nearly the same time start together, as a kernel does with its timers.
-//
-// A monitor may start a little before or after it is due. The first one that can wait no longer takes the others along, and since
-// they end together, they are due together from then on.
+// Timer coalescing for recurring monitors. Waking two sleeping processes costs several times as much as a monitor, so monitors that are due at nearly the same
+// time start together, and stay aligned from then on.
 
 import type { Managed, Recurring } from "./managed.ts";
 import { isNative } from "./ocf.ts";
 
-/** By how much of its interval a monitor may start earlier or later than it is due. */
+/** A monitor may start early or late by this share of its interval, up to `MAX_SLACK_MS`. */
 export const SLACK_SHARE = 0.05;
-/** And never by more. */
 export const SLACK_MOST_MS = 500;
-/** So many are gathered: an agent may run programs, which are not all to start at one instant. */
+/** Limits a group, because agents may spawn programs. */
 export const MOST_TOGETHER = 24;
 
-/** After a long pause, thousands may be due. So many start in one step, and other work gets its turn before the next. */
+/** Limits one step, because thousands may be due after a long pause. */
 export const MOST_AT_ONCE = 100;
 
-/** However soon an agent asks for its next monitor, there is this pause before it. */
+/** Minimum delay of a monitor that the agent requested. */
 export const MIN_RECHECK_PAUSE_MS = 100;
 
-/** By how much this one may be early or late. The first result is waited for; and what is no plugin's call is a program each time. */
+/** No slack for a first result or a recheck, which are awaited, nor for scripts, which spawn a process anyway. */
 function slackMs({ operation, last, isRecheck }: Recurring): number {
   if (last === undefined || isRecheck === true || !isNative(operation.resource)) return 0;
   return Math.min(operation.intervalMs * SLACK_SHARE, SLACK_MOST_MS);
 }
 
-/** The monitors that wait for their time. There may be thousands, and only the first few are ever looked at. */
 export class Timetable {
-  /** Whether they may be early or late. */
   readonly #gathers: boolean;
-  /** Who is due first stands first. */
+  /** Sorted by due time. */
   readonly #waiting: Recurring[] = [];
-  /** Asked after every step; undefined: to be worked out. */
+  /** Cached, because it is read after every step. */
   #startMs: number | undefined;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
 
@@ -40,7 +34,7 @@ export class Timetable {
     this.#gathers = gathers;
   }
 
-  /** It waits until then, and no longer for an earlier time. */
+  /** Schedules or reschedules a monitor. */
   enter(recurring: Recurring, dueMs: number): void {
     this.remove(recurring);
     recurring.dueMs = dueMs;
@@ -48,7 +42,7 @@ export class Timetable {
     this.#waiting.splice(this.#dueBy(dueMs), 0, recurring);
   }
 
-  /** Brings the resource's most frequent monitor forward to the time that its agent has asked for, if that monitor is waiting here. */
+  /** Moves the resource's most frequent monitor forward to the time that its agent requested. */
   recheck({ recheckAtMs, recurring }: Managed, nowMs: number): void {
     if (recheckAtMs === undefined) return;
     const [first] = [...recurring.values()].sort((a, b) => a.operation.intervalMs - b.operation.intervalMs);
@@ -66,7 +60,7 @@ export class Timetable {
     }
   }
 
-  /** When some are to start; infinity when there are none. The first waits no longer than for the last one that becomes due while it can wait. */
+  /** The due time of the last monitor that the first can wait for; infinity if there are none. */
   get startMs(): number {
     this.#startMs ??= this.#findStart();
     return Math.max(this.#startMs, this.#notBeforeMs);
@@ -83,7 +77,7 @@ export class Timetable {
     return startMs;
   }
 
-  /** Takes out those that start now: all that are due once one can wait no longer, and of those that may be early as many as fit in. */
+  /** Removes the monitors to start now: all that are due, plus those within their slack. */
   take(nowMs: number): readonly Recurring[] {
     if (this.startMs > nowMs) return [];
     this.#startMs = undefined;
@@ -96,7 +90,7 @@ export class Timetable {
     return [...due, ...early];
   }
 
-  /** How many are due at that time or before. */
+  /** The number of monitors due by `atMs`. */
   #dueBy(atMs: number): number {
     let [low, high] = [0, this.#waiting.length];
     while (low < high) {

@@ -1,4 +1,4 @@
-// The nodes as the fencer sees them: which are members, which of them may call a device, and how a call reaches that one.
+// Selects the member that calls a fence device, and routes calls to it.
 
 import type { Departure, Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { DeviceCall } from "../calls.ts";
@@ -8,7 +8,6 @@ import type { FenceDevice } from "./device.ts";
 import { canFence, deviceOn } from "./devices.ts";
 import { FENCING_LEVEL } from "./terms.ts";
 
-/** A call whose outcome is awaited. */
 export interface PendingCall {
   readonly id: number;
   readonly node: NodeId;
@@ -16,7 +15,6 @@ export interface PendingCall {
   readonly deadlineMs: number;
 }
 
-/** Whether the node of that name may call the device against the target. */
 export function mayCall(name: string, device: FenceDevice, target: string, want: "off" | "on"): boolean {
   const own = deviceOn(device, name);
   if (device.byNode !== undefined && !canFence(own, target)) return false;
@@ -63,17 +61,17 @@ export class Callers {
     return this.#departures.find(({ id }) => id === this.idOf(name));
   }
 
-  /** The latest incarnation of a node that was seen; 0 if none was. */
+  /** The latest incarnation seen, or 0. */
   lastLifeOf(name: string): Incarnation {
     return this.#lastLives.get(this.idOf(name) ?? 0) ?? 0;
   }
 
-  /** It runs a release that reports no timing of devices, and would drop the newer messages. */
+  /** True if the member's release reports no device timing, and would drop the newer messages. */
   isOutdated(id: NodeId): boolean {
     return id !== this.#config.self && (this.#members.get(id)?.featureLevel ?? FENCING_LEVEL) < FENCING_LEVEL;
   }
 
-  /** Who calls the device: this node if it may, else the first member that may; never the victim itself. */
+  /** This node if it may call the device, otherwise the first member that may. */
   callerFor(device: FenceDevice, target: string, want: "off" | "on"): NodeId | undefined {
     const may = (id: NodeId) => mayCall(this.nameOf(id), device, target, want);
     const { self } = this.#config;
@@ -86,12 +84,12 @@ export class Callers {
     return { id, node, incarnation: this.#members.get(node)?.incarnation, deadlineMs: nowMs + call.timeoutMs };
   }
 
-  /** Its caller has left or restarted, and will not answer. */
+  /** True if the calling node has left or restarted. */
   isLost({ node, incarnation }: PendingCall): boolean {
     return this.#members.get(node)?.incarnation !== incarnation;
   }
 
-  /** On an outdated node the call goes on until its deadline. */
+  /** On an outdated node, the call runs until its deadline. */
   abort({ node, id }: PendingCall, why: string): void {
     if (node === this.#config.self) this.#emit({ type: "plugin-abort", kind: "fence-device", node, id, why });
     else if (!this.isOutdated(node)) this.#emit({ type: "send", to: node, message: { type: "device-abort", id, why } });

@@ -1,16 +1,15 @@
-// Why a node is fenced, where the plan only knows that the node is lost.
+// Determines the cause of a fence when the plan only knows that the node is lost.
 //
-// The real cause is often known earlier, and elsewhere: a node whose disk is full says so before it ends, and a coordinator that is fenced for a
-// failed stop has announced that fence before it went off. Every member remembers these, because any may be the next coordinator.
-// The same goes for the action that an operator has asked for: the next coordinator's plan would only know stonith-action.
+// The real cause is often announced earlier: by a node whose disk is full, or by a coordinator that is fenced for a failed stop. Every member remembers these
+// announcements, and the action that an operator requested, because any may be the next coordinator.
 
 import type { Cause } from "../transition.ts";
 import type { Callers } from "./callers.ts";
 import type { AnnouncedFence, FenceOrder, FenceRecord } from "./terms.ts";
 
-/** The code of a fence for which nothing is known but that the node is no member. */
+/** The cause code if nothing more is known. */
 export const LOST = "node-lost";
-/** A node that is still a member so long after a cause was announced has not gone because of it. */
+/** An announcement expires if the node is still a member after this time. */
 export const CAUSE_EXPIRY_MS = 120_000;
 
 const SILENT: Cause = { code: "silent", text: "it had stopped answering" };
@@ -24,7 +23,7 @@ const NEVER_SEEN: Cause = {
   text: "it had not been seen since the cluster started, so nobody knew what ran there (startup-fencing)",
 };
 
-/** Why this node ends without stopping its services, from the code of the kernel's step-out. */
+/** Maps the code of the kernel's step-out to a fence cause. */
 export function stepOutCause(code: string): Cause {
   if (code === "disk-full") return { code, text: "its state disk was full" };
   if (code === "persist-timeout") return { code: "disk-slow", text: "its state disk did not store a change in time" };
@@ -37,9 +36,9 @@ type Remembered = AnnouncedFence & { readonly atMs: number };
 
 export class Causes {
   readonly #callers: Callers;
-  /** By the node's name. */
+  /** By node name. */
   readonly #announced = new Map<string, Remembered>();
-  /** Those that an operator has asked for; kept apart, so that the earlier cause holds again when one is withdrawn. */
+  /** Operator requests; separate, so that the earlier cause applies again when one is withdrawn. */
   readonly #requested = new Map<string, Remembered>();
 
   constructor(callers: Callers) {
@@ -50,17 +49,17 @@ export class Causes {
     (fence.requested === undefined ? this.#announced : this.#requested).set(fence.target, { ...fence, atMs: nowMs });
   }
 
-  /** The operator's request has failed or was overtaken, and says nothing of a later loss of the node. */
+  /** The request failed or was superseded, and says nothing about a later loss of the node. */
   withdraw(target: string): void {
     this.#requested.delete(target);
   }
 
-  /** Of another coordinator. If it tries again, it announces that again. */
+  /** A record from another coordinator, which announces any retry again. */
   learn({ target, state }: FenceRecord): void {
     if (state === "failed") this.withdraw(target);
   }
 
-  /** What an operator has asked for, if this is an order of the plan about the same incarnation. */
+  /** The action that an operator requested for the same incarnation, if any. */
   requestedFor({ target, action, life, byHand }: FenceOrder): AnnouncedFence["requested"] {
     if (action === "on") return undefined;
     if (byHand === true) return action;
@@ -68,7 +67,7 @@ export class Causes {
     return request?.life === (life ?? this.#callers.lastLifeOf(target)) ? request.requested : undefined;
   }
 
-  /** To be called before the members change. */
+  /** Call before the members change. */
   expire(nowMs: number): void {
     for (const remembered of [this.#announced, this.#requested]) {
       for (const [target, { life, atMs }] of remembered) {
@@ -78,7 +77,7 @@ export class Causes {
     }
   }
 
-  /** The best that is known of a fence that is asked for now. */
+  /** The most specific known cause. */
   of({ target, why, code = "unknown", life }: FenceOrder): Cause {
     if (code !== LOST) return { code, text: why };
     const lastLife = this.#callers.lastLifeOf(target);

@@ -1,4 +1,4 @@
-// What the fencer is told, and what it wants done.
+// Configuration, inputs and effects of the fencer.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Tick } from "../../kernel/machine.ts";
@@ -14,18 +14,16 @@ import type { DevicesInUse, FenceAction, FenceOrder, FenceRecord, FencerMessage,
 export interface FencerConfig extends Plantable {
   readonly self: NodeId;
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
-  /** From 0 up to 1. */
+  /** In [0, 1). */
   readonly random: () => number;
-  /** Numbers for calls, unique on this node. */
   readonly nextCallId: () => number;
-  /** See head-start.ts. Absent: none. */
+  /** See fence-race.ts. */
   readonly duelWaits?: (cib: Element) => DuelWaits | undefined;
 }
 
-/** A member of the view. Without a level it has this node's. */
+/** Without a feature level, it has this node's. */
 export type Member = NodeLife & { readonly featureLevel?: number };
 
-/** A view is established. */
 export interface Established {
   readonly type: "established";
   readonly coordinator: NodeId;
@@ -36,46 +34,43 @@ export type FencerInput =
   | Tick
   | ({ readonly type: "fence" } & FenceOrder)
   | { readonly type: "cib"; readonly cib: Element; readonly moment?: Moment }
-  /** Who can call a device now. */
   | { readonly type: "members"; readonly members: readonly Member[]; readonly gone?: readonly Departure[] }
   | Established
-  /** The pulse says whether a life that was read as off is silent, or lives. */
+  /** The network thread's verdict on an incarnation that was read as off. */
   | { readonly type: "watched"; readonly node: NodeId; readonly incarnation: Incarnation; readonly heard: boolean }
-  /** The life that was to be fenced is over for certain, and a later one is there. */
+  /** The target incarnation has certainly ended, and a later one is a member. */
   | { readonly type: "needless"; readonly target: string }
-  /** Somebody has looked after a device, or after all. */
+  /** An operator has restored trust in a device, or in all. */
   | { readonly type: "trust"; readonly device?: string }
   /** `by`: the node that made the call. */
   | (PluginOutcome<"fence-device"> & { readonly by: NodeId })
-  /** From the fencer of another node. */
   | Extract<FencerMessage, { readonly type: "fence-records" }>
   | (Extract<FencerMessage, { readonly type: "fences-under-way" }> & { readonly from: NodeId })
-  /** This life ends without stopping its services. */
+  /** This incarnation exits without stopping its services. */
   | { readonly type: "node-failing"; readonly node: NodeId; readonly incarnation: Incarnation; readonly cause: Cause }
-  /** An operator answers for it that the node is off. */
+  /** An operator has confirmed that the node is off. */
   | { readonly type: "fence-confirmed"; readonly record: FenceRecord }
   | { readonly type: "wall-clock"; readonly epochMs: number };
 
 export type FencerEffect =
-  /** `node`: who is to make the call. */
+  /** `node`: the member that makes the call. */
   | (PluginCall<"fence-device"> & { readonly node: NodeId })
   | (PluginAbort<"fence-device"> & { readonly node: NodeId })
   | { readonly type: "send"; readonly to: NodeId; readonly message: FencerMessage }
   | DevicesInUse
   | { readonly type: "fence-begins"; readonly target: string; readonly action: FenceAction; readonly why: string }
-  /** Answers everybody who asked: the power was read as wanted, or every device has failed. */
+  /** The requested power state was confirmed, or every device has failed. */
   | {
       readonly type: "fence-outcome";
       readonly record: FenceRecord;
       readonly ok: boolean;
-      /** The last life of the victim that ended with it; 0: none was known. */
+      /** The last incarnation that the fence ended, or 0. */
       readonly life: Incarnation;
     }
-  /** The victim is here again before anything was switched. */
+  /** The target rejoined before anything was switched. */
   | { readonly type: "fence-dropped"; readonly target: string }
   | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }
   | StillAlive
-  /** Worth telling, without being an answer. */
   | {
       readonly type: "fence-note";
       readonly target: string;

@@ -1,19 +1,18 @@
-// What is known of a fence device by its configuration.
+// The configuration of a fence device.
 
-/** A fence device as configured. */
 export interface FenceDevice {
   readonly id: string;
   readonly type: string;
-  /** What the device's own code gets. */
+  /** The parameters passed to the plugin or agent. */
   readonly parameters: Readonly<Record<string, string>>;
-  /** All parameters, those that begin with pcmk_ among them. */
+  /** All parameters, including pcmk_*. */
   readonly settings: Readonly<Record<string, string>>;
-  /** Where its parameters have rules: what each node reads, by name. The node that calls the device decides (`deviceOn`). */
+  /** Per-node values, if the parameters have rules. The calling node's apply (`deviceOn`). */
   readonly byNode?: ReadonlyMap<string, Pick<FenceDevice, "parameters" | "settings">>;
-  /** Higher first, where no topology says otherwise. */
+  /** Higher first, unless there is a topology. */
   readonly priority: number;
-  /** Names of nodes that a location constraint keeps it from. */
+  /** Node names, from location constraints. */
   readonly bannedFrom: readonly string[];
-  /** It switches no power: it cuts a node off from its storage, and the machine runs on (see cutting.ts). */
+  /** A storage fencing device (storage-fencing.ts). */
   readonly cutsOff: boolean;
 }

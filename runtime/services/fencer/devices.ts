@@ -1,6 +1,4 @@
-// What the configuration says of fence devices: which there are, whom they can switch, in which order they are tried, and on which
-// nodes they may be used.
-// Source of the form: Pacemaker Explained, "Fencing" (pcmk_* parameters, fencing topology).
+// Reads fence devices, their pcmk_* parameters and the fencing topology from the CIB (Pacemaker Explained, "Fencing").
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
@@ -24,25 +22,21 @@ import { withWatchdogs } from "./watchdog-devices.ts";
 export type { FenceDevice } from "./device.ts";
 export type { FenceAction } from "./terms.ts";
 
-/** Attempts with one device when nothing is configured (pcmk_off_retries and the like). */
+/** Default of pcmk_off_retries and the like. */
 export const DEFAULT_ATTEMPTS = 2;
-/** More attempts than this are not made, whatever is configured. */
 export const MAX_ATTEMPTS = 20;
 
-/** The meta attribute, and its value, of a device that cuts nodes off and lets them in again; fence agents get it as a parameter, too. */
+/** `provides=unfencing` marks a storage fencing device. Fence agents also get it as a parameter. */
 export const PROVIDES = "provides";
 export const UNFENCING = "unfencing";
 
-/** One step of a fencing topology: all of its devices must succeed. */
+/** A fencing level: all its devices must succeed. */
 export interface FenceLevel {
   readonly index: number;
   readonly devices: readonly string[];
 }
 
-/**
- * The devices that may be used, sorted by priority, then id; of the same priority those first that switch power, because nothing runs on after
- * that. Devices that are stopped on purpose are left out.
- */
+/** The enabled devices, by priority, then power before storage fencing, then id. */
 export function readDevices(cib: Element, moment: Moment = lastWritten(cib)): FenceDevice[] {
   const configuration = configurationAt(cib, moment);
   const bans = readBans(configuration.element);
@@ -54,7 +48,6 @@ export function readDevices(cib: Element, moment: Moment = lastWritten(cib)): Fe
   );
 }
 
-/** Those that are stopped on purpose. */
 export function readStoppedDevices(cib: Element, moment: Moment = lastWritten(cib)): FenceDevice[] {
   const stopped = fenceDevicesOf(configurationAt(cib, moment)).filter((resource) => isDisabled(resource));
   return stopped.map((resource) => readDevice(cib, moment, resource, []));
@@ -83,24 +76,23 @@ function readDevice(
   return { ...device, byNode: new Map([...byNode].map(([name, values]) => [name, shaped(values)])) };
 }
 
-/** Whether a device cuts nodes off from their storage and switches no power. */
 export function providesUnfencing({ config, meta }: ConfiguredResource): boolean {
   return config.attributes["type"]?.startsWith("systole:") !== true && sameText(meta.get(PROVIDES), UNFENCING);
 }
 
-/** The device with the parameters that hold on the node that calls it, which are those that it is monitored with there. */
+/** The device with the parameters that apply on the calling node. */
 export function deviceOn(device: FenceDevice, caller: string): FenceDevice {
   const own = device.byNode?.get(caller);
   return own === undefined ? device : { ...device, ...own };
 }
 
-/** Native devices validate their parameters strictly, so what only the fencer reads is taken out for them. */
+/** Removes the fencer's own parameters, which the strict schemas of native devices would refuse. */
 export function ownParameters(
   type: string,
   settings: Readonly<Record<string, string>>,
 ): Readonly<Record<string, string>> {
   if (!type.startsWith("systole:")) {
-    // The host takes it for the meta attribute of that name, which is looked at here.
+    // The host would mistake it for the meta attribute.
     const { [PROVIDES]: _provides, ...others } = settings;
     return others;
   }
@@ -109,43 +101,43 @@ export function ownParameters(
   );
 }
 
-/** Plain location constraints with -INFINITY, by resource; rules choose where a device is monitored and are not asked here. */
+/** Only plain -INFINITY locations count; rules merely choose where a device is monitored. */
 function readBans(configuration: Element | undefined): Map<string, string[]> {
   const names = childrenNamed(childNamed(configuration, "nodes"), "node").map((node) => node.attributes["uname"] ?? "");
   const bans = new Map<string, string[]>();
   for (const location of childrenNamed(childNamed(configuration, "constraints"), "rsc_location")) {
     const { rsc, node, score } = location.attributes;
     if (rsc === undefined || node === undefined || parseScore(score ?? "0") !== parseScore("-INFINITY")) continue;
-    // Constraints may write a node's name in other letters than the node itself.
+    // Node names in constraints are case-insensitive.
     const name = names.find((known) => sameText(known, node)) ?? node;
     bans.set(rsc, [...(bans.get(rsc) ?? []), name]);
   }
   return bans;
 }
 
-/** Whether a device is configured for a victim, as pcmk_host_list, pcmk_host_map and pcmk_host_check say. */
+/** Applies pcmk_host_list, pcmk_host_map and pcmk_host_check. */
 export function canFence(device: Pick<FenceDevice, "settings">, target: string): boolean {
   const list = words(device.settings["pcmk_host_list"]);
   const written = device.settings["pcmk_host_map"] ?? "";
   const map = readHostMap(written);
   const name = target.toLowerCase();
-  // Whatever else is configured: it would be switched off at a plug that may be another node's.
+  // An ambiguous mapping could power off another node.
   if (map.doubtful.has(name)) return false;
   const isListed = map.plugs.has(name) || list.some((listed) => sameText(listed, target));
   const hasList = list.length > 0 || written.trim() !== "";
   const check = device.settings["pcmk_host_check"] ?? (hasList ? "static-list" : "none");
   if (check === "none") return true;
-  // A list that only the device knows is asked of it by trying: whom it does not know it cannot read as off.
+  // A dynamic list is checked by trying: the device cannot report an unknown node as off.
   return check === "static-list" || hasList ? isListed : true;
 }
 
-/** The same, for any node that may call it: rules can give each its own parameters. */
+/** Like `canFence`, with the parameters of any calling node. */
 export function serves(device: FenceDevice, target: string): boolean {
   const variants = [...(device.byNode?.values() ?? [])];
   return (variants.length === 0 ? [device] : variants).some((own) => canFence(own, target));
 }
 
-/** What the device itself calls the victim. */
+/** The device's own name for the target. */
 export function targetName(device: Pick<FenceDevice, "settings">, target: string): string {
   return readHostMap(device.settings["pcmk_host_map"] ?? "").plugs.get(target.toLowerCase()) ?? target;
 }
@@ -154,22 +146,19 @@ function words(text: string | undefined): string[] {
   return (text ?? "").split(/[\s,;]+/).filter((word) => word !== "");
 }
 
-/**
- * Whether the device is switched on after it has fenced a node. pcmk_reboot_action and pcmk_off_action turn one action into another, and so does
- * `action=off` of a fence agent, which Pacemaker obeys for the sake of older guides.
- */
+/** True if the fence ends with a power-on. Honours pcmk_reboot_action, pcmk_off_action and, like Pacemaker, the legacy `action=off`. */
 export function switchesOnAgain({ type, settings, cutsOff }: FenceDevice, action: FenceAction): boolean {
-  // A node that was cut off lets itself in when it has rebooted, and one that was reset comes up by itself.
+  // A cut-off node unfences itself after its reboot, and a reset node starts by itself.
   if (cutsOff || type === WATCHDOG || staysOff(type, settings)) return false;
   const legacy = isFenceAgent(type) && sameText(settings["action"], "off") ? "off" : undefined;
   const mapped = (settings[`pcmk_${action}_action`] ?? legacy)?.toLowerCase();
   return mapped === "reboot" || (action === "reboot" && mapped !== "off" && mapped !== "on");
 }
 
-/** What is assumed of a device whose caller cannot report its timing: that of an outlet. */
+/** Assumed if the caller cannot report the device's timing: that of a power outlet. */
 const CAUTIOUS_TIMING: OffTiming = { settleMs: 2_000, minOffMs: 5_000 };
 
-/** What the device declares, unless its resource says otherwise. */
+/** The declared timing, unless the resource overrides it. */
 export function offTiming(device: FenceDevice, declared: OffTiming | "unknown" | undefined): OffTiming {
   const switchesPower = !device.cutsOff && device.type !== WATCHDOG;
   const preset = declared !== "unknown" ? declared : switchesPower ? CAUTIOUS_TIMING : undefined;
@@ -179,46 +168,43 @@ export function offTiming(device: FenceDevice, declared: OffTiming | "unknown" |
   };
 }
 
-/** Undefined for what is no duration: a typo must not turn a settle time into 0. */
+/** Undefined if malformed: a typo must not turn a settle time into 0. */
 function durationMs(text: string | undefined): number | undefined {
   const ms = parseIntervalMs(text);
   return ms > 0 || /^\s*0+\s*[a-z]*\s*$/i.test(text ?? "") ? ms : undefined;
 }
 
-/** How long the "on" of a reboot is tried. */
 export function powerOnTimeoutMs(device: FenceDevice, stonithTimeoutMs: number): number {
   return deviceTimeoutMs(device, "on", deviceTimeoutMs(device, "reboot", stonithTimeoutMs));
 }
 
-/** How often the "on" of a reboot is tried: until the timeout, unless pcmk_on_retries limits it. */
+/** Unlimited until the timeout, unless pcmk_on_retries is set. */
 export function powerOnAttempts(device: FenceDevice): number {
   const isLimited = device.settings["pcmk_on_retries"] !== undefined;
   return isLimited ? deviceAttempts(device, "on", true) : Number.POSITIVE_INFINITY;
 }
 
-/** How long the device may take for the action, tries and reading back included. */
+/** Includes retries and read-back. */
 export function deviceTimeoutMs(device: FenceDevice, action: FenceAction, stonithTimeoutMs: number): number {
   const configured = parseIntervalMs(device.settings[`pcmk_${action}_timeout`]);
   return configured > 0 ? configured : stonithTimeoutMs;
 }
 
-/** How often the device is tried within its time. Where another way is left (`isLast` is false) and nothing is configured, that comes sooner. */
+/** Defaults to one attempt if another level is left to try. */
 export function deviceAttempts(device: FenceDevice, action: FenceAction, isLast: boolean): number {
   const preset = isLast ? DEFAULT_ATTEMPTS : 1;
   const configured = Number(device.settings[`pcmk_${action}_retries`] ?? preset);
   return Number.isInteger(configured) && configured > 0 ? Math.min(configured, MAX_ATTEMPTS) : preset;
 }
 
-/**
- * So many nodes can be switched through it at once. Fence agents of others may count on what Pacemaker does: many of them log in where only one can.
- */
+/** Concurrent actions per device. Fence agents default to 1 as in Pacemaker, because many devices allow only one login. */
 export function deviceActionLimit({ settings, type }: Pick<FenceDevice, "settings" | "type">): number {
   const configured = Number(settings["pcmk_action_limit"] ?? Number.NaN);
   if (Number.isInteger(configured) && configured !== 0) return configured < 0 ? Number.POSITIVE_INFINITY : configured;
   return type.startsWith("systole:") ? Number.POSITIVE_INFINITY : 1;
 }
 
-/** How long to wait before a device is used, so that of two nodes that fence each other one is first. `random` is 0 up to 1. */
+/** The delay that decides a fence race (pcmk_delay_base, pcmk_delay_max). */
 export function deviceDelayMs(device: FenceDevice, target: string, random: () => number): number {
   const baseMs = parseIntervalMs(delayBaseFor(device.settings["pcmk_delay_base"], target));
   const maxMs = parseIntervalMs(device.settings["pcmk_delay_max"]);
@@ -235,7 +221,7 @@ function delayBaseFor(text: string | undefined, target: string): string | undefi
   return undefined;
 }
 
-/** The levels of the topology for a victim, lowest index first; empty when none is configured for it. */
+/** The target's fencing levels in order; empty if it has no topology. */
 export function readLevels(cib: Element, target: string, moment: Moment = lastWritten(cib)): FenceLevel[] {
   const levels = new Map<number, string[]>();
   for (const level of topologyFor(configurationAt(cib, moment), target)) {
@@ -252,7 +238,7 @@ function topologyFor(configuration: Configuration, target: string): readonly Ele
   return topologiesFor(levels, target, Object.fromEntries(permanentAttributes(configuration, target)))[0] ?? [];
 }
 
-/** Everything in the configuration that a fence depends on, as a text to compare: devices, topology, stonith-* properties. */
+/** A fingerprint of the devices, the topology and the stonith-* properties. */
 export function fenceSetup(cib: Element, moment: Moment = lastWritten(cib)): string {
   const configuration = configurationAt(cib, moment);
   const properties = [...propertiesIn(configuration).values].filter(([name]) => /^(stonith|fencing)-/.test(name));

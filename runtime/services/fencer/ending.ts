@@ -1,4 +1,4 @@
-// What becomes of a victim that was cut off from its storage and is still heard: it is told to end itself, and is listened to until it is silent.
+// Tells a target that is cut off from its storage but still reachable to terminate, and waits for its silence.
 
 import type { NodeLife } from "../../kernel/messages.ts";
 import type { FencerEffect } from "./contract.ts";
@@ -6,10 +6,7 @@ import { cutOffWords, onlyCutsOff } from "./cutting.ts";
 import { type Fence, wayOf } from "./fence.ts";
 import { SURVIVOR_MS } from "./offs.ts";
 
-/**
- * Undefined when it is no such victim, or has had its time. A coordinator that is cut off itself is not listened to: it ends, and the next
- * coordinator fences it.
- */
+/** Undefined for power fencing, or after the time limit. A coordinator that is its own target terminates, and the next one fences it. */
 export function toldToEnd(
   fence: Fence,
   { id: node, incarnation }: NodeLife,

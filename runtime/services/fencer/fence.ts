@@ -1,4 +1,4 @@
-// One fence: what is being done to one victim, how far it is, and how it stands in the history.
+// State of one fence in progress, and its history record.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
@@ -10,71 +10,65 @@ import { type FenceAction, type FenceDevice, readDevices, readLevels, serves } f
 import type { Switching } from "./switching.ts";
 import type { AnnouncedFence, FenceOrder, FenceRecord, Task } from "./terms.ts";
 
-/** A fence that is under way. It ends when it is confirmed; the "on" of a reboot is not part of it (power-ons.ts). */
+/** Ends when it is confirmed; the power-on of a reboot is separate (power-ons.ts). */
 export interface Fence {
   readonly target: string;
   action: FenceAction;
   readonly want: "off" | "on";
   readonly timeoutMs: number;
   readonly cause: Cause;
-  /** The incarnation of the victim that the cause is about. */
+  /** The incarnation that the cause refers to. */
   readonly causeLife: Incarnation;
-  /** The action, if an operator has asked for it: of this coordinator, or of one before. */
+  /** The action that an operator requested, from this coordinator or an earlier one. */
   requested: AnnouncedFence["requested"];
   /** An operator waits for its outcome. */
   isAwaited: boolean;
   readonly startedMs: number;
   readonly epochMs: number;
-  /** Groups of devices, each a way to do it; the first that succeeds as a whole is enough. */
+  /** The fencing levels to try. The first whose devices all succeed is enough. */
   ways: readonly (readonly Task[])[];
   way: number;
   task: number;
-  /** Some device was told to switch. */
+  /** A command was sent to some device. */
   hasBegun: boolean;
-  /** The victim was not here, and that is all that speaks against it. */
+  /** The only cause is the target's absence. */
   isForAbsence: boolean;
-  /**
-   * "queue": the device is busy with others. "settle": all devices of the way read "off", and the machine may still run. "silence": it is off,
-   * and must not be heard any more.
-   */
+  /** "queue": the device is busy. "settle": all devices read "off", but the machine may still run. "silence": waiting for its heartbeats to stop. */
   phase: "delay" | "queue" | "device" | "settle" | "silence";
   /** Present in the phase "device". */
   switching: Switching | undefined;
   /** End of the delay or of the settle time. */
   wakeMs: number | undefined;
-  /** Of the devices of the way that have read "off", in their order. */
+  /** Of the level's devices that have read "off", in order. */
   timings: OffTiming[];
-  /** When the last device of the way read "off". From then on devices are only read, to see that the power has stayed off. */
+  /** When the level's last device read "off". After that, devices are only read, to verify that the power stays off. */
   offSinceMs: number | undefined;
-  /** The life of the victim that was known when it was switched off last: this one is over when the power is read as off, and any before it. */
+  /** The target's incarnation at the last off command. It and all earlier ones have ended once the power reads off. */
   life: Incarnation;
-  /** The same when the power was read last: if it is a later life, it went with it if it is silent then. */
+  /** Its incarnation at the last power reading. A later one has ended too if it is silent. */
   lifeAtReading: Incarnation;
   by: string | undefined;
-  /** Of each device that was given up, in their order. */
+  /** One reason per failed device. */
   readonly failures: string[];
-  /** By id: devices that read "off" in a level that then failed, with the end of their minimum off time (left-off.ts). */
+  /** Devices that read "off" in a level that then failed, by id, with the end of their minimum off time (left-off.ts). */
   readonly leftOff: Map<string, { readonly device: FenceDevice; readonly notBeforeMs: number }>;
-  /** It was cut off and is heard: until then it has to end itself. */
+  /** Deadline for a cut-off but reachable target to terminate. */
   endsByMs: number | undefined;
 }
 
-/** The devices that are being tried. */
 export function wayOf(fence: Fence): readonly Task[] {
   return fence.ways[fence.way] ?? [];
 }
 
-/** What is being done now. */
 export function taskOf(fence: Fence): Task | undefined {
   return wayOf(fence)[fence.task];
 }
 
-/** With several supplies the machine loses power only with the last one, so the longest time counts from then. */
+/** With redundant supplies, power is lost only with the last one, so the longest time counts from then. */
 export function longest({ timings }: Fence, time: keyof OffTiming): number {
   return Math.max(0, ...timings.map((timing) => timing[time]));
 }
 
-/** How far it is, for people who wait for it. */
 export function progressWords(fence: Fence, nowMs: number): string {
   const { target, phase, wakeMs = nowMs, switching } = fence;
   const device = (taskOf(fence) ?? wayOf(fence)[0])?.device;
@@ -89,7 +83,6 @@ export function progressWords(fence: Fence, nowMs: number): string {
   return `fencing of ${target} by ${device?.id ?? "no device"} (${progress})`;
 }
 
-/** The fence as the history has it. */
 export function recordOf(fence: Fence, state: FenceRecord["state"], durationMs: number | undefined): FenceRecord {
   const device = wayOf(fence)
     .map((task) => task.device.id)
@@ -107,12 +100,10 @@ export function recordOf(fence: Fence, state: FenceRecord["state"], durationMs: 
   };
 }
 
-/** The fence as the members remember it. */
 export function announcementOf({ target, causeLife: life, cause, requested }: Fence): AnnouncedFence {
   return { target, life, cause, ...given({ requested }) };
 }
 
-/** A fence that begins now. */
 export function newFence(
   { target, action, timeoutMs, byHand }: FenceOrder,
   known: Pick<Fence, "ways" | "cause" | "causeLife" | "requested" | "isForAbsence" | "startedMs" | "epochMs">,
@@ -141,7 +132,7 @@ export function newFence(
   };
 }
 
-/** The ways in which a victim can be fenced, best first: the levels of the topology, or each device that may. */
+/** The fencing levels for a target, in order. Without a topology, each usable device is a level. */
 export function waysFor(
   cib: Element,
   target: string,
@@ -158,7 +149,7 @@ export function waysFor(
       const device = devices.find((candidate) => candidate.id === id);
       if (device !== undefined && serves(device, target)) tasks.push({ device, level: level.index });
     }
-    // A level cannot succeed as a whole if a device is missing, or is one for other nodes: that would switch the wrong machine.
+    // Skip a level with a missing device, or with one for other nodes, which would switch the wrong machine.
     if (tasks.length === level.devices.length && tasks.length > 0) ways.push(tasks);
   }
   return ways;

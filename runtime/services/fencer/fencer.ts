@@ -1,12 +1,10 @@
-// The fencer: cuts a node's power through the configured devices, and believes only what it has read.
+// The fencer (STONITH): powers a node off through the configured devices, and trusts only what it reads back.
 //
-// One fence per victim at a time; who asks again while it runs joins it. A fence tries the levels of the topology in order (all devices
-// of a level must succeed) or, without a topology, one device after the other. Each device is switched off and read until it says so
-// (switching.ts). Devices that declare a settle time are read once more when that is over. Only then the node counts as off. A reboot is
-// the same with "on" afterwards, for which nobody waits (power-ons.ts).
+// There is one fence per target; further requests join it. It tries the fencing levels in order. Each device is switched off and polled until it reads "off"
+// (switching.ts), and read again after any settle time. A reboot adds a power-on that nobody waits for (power-ons.ts).
 //
-// A device may lie, or switch another machine than the configuration says. So "off" does not count while the victim is still heard; then the next
-// way is tried, and the device is not believed any more (trust.ts). If the victim is heard later all the same, everybody is told, it too.
+// A device may lie or control the wrong machine, so "off" does not count while the target still sends heartbeats. Then the next level is tried and the device
+// is distrusted (trust.ts). If the target turns up alive later, all members and the target itself are notified.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
@@ -43,15 +41,12 @@ import { joins, queueOf, type Ways, waysNow } from "./ways.ts";
 export type { FencerConfig, FencerEffect, FencerInput } from "./contract.ts";
 export type { FenceAction, FenceRecord } from "./terms.ts";
 
-/** Fences that may be under way at once. */
 export const MAX_FENCES = 256;
 
-/** A fence or a power-on: what uses devices. */
+/** A fence or a power-on. */
 type DeviceUser = { switching?: Switching | undefined; phase?: Fence["phase"] };
 
-/** Fences nodes on request of the coordinator on this node. */
 export class Fencer implements Machine<FencerInput, FencerEffect> {
-  /** Which devices are believed. */
   readonly trust = new Trust();
   readonly #config: FencerConfig;
   readonly #fences = new Map<string, Fence>();
@@ -62,7 +57,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   readonly #powerOns: PowerOns;
   readonly #peers: Peers;
   #cib: Element | undefined;
-  /** For date rules. The CIB comes again whenever one changes its result. */
+  /** For date rules. The CIB input is repeated whenever one changes its result. */
   #moment: Moment | undefined;
   #isPrimary = true;
   #nowMs = 0;
@@ -80,13 +75,12 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     );
   }
 
-  /** What was fenced by the coordinators of this node's time, oldest first; what is under way here stands last, as pending. */
+  /** The fence history, oldest first, followed by this node's pending fences. */
   get history(): readonly FenceRecord[] {
     const pending = [...this.#fences.values()].map((fence) => recordOf(fence, "pending", undefined));
     return [...this.#records.all, ...pending];
   }
 
-  /** What is being done, in words, with the time since when. */
   underWay(nowMs: number): readonly { readonly what: string; readonly sinceMs: number }[] {
     return [
       ...[...this.#fences.values()].map((fence) => ({ what: progressWords(fence, nowMs), sinceMs: fence.startedMs })),
@@ -154,7 +148,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
         );
         break;
       case "fence-confirmed":
-        // Whoever has seen it off may have their hands in the machine, or may start it themselves.
+        // The operator may be working inside the machine, or may want to start it.
         this.#drop(input.record.target, "an operator has confirmed that it is off");
         this.#powerOns.cancel(input.record.target, "an operator has confirmed that it is off");
         this.#remember(input.record);
@@ -185,7 +179,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     return [...this.#fences.values(), ...this.#powerOns.all];
   }
 
-  /** Takes every fence as far as it can go now. A device that one frees may let another begin, hence the rounds. */
+  /** Advances all fences to a fixed point: one that frees a device may let another begin. */
   #advance(): void {
     do {
       this.#powerOns.collect();
@@ -200,7 +194,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     } while (this.#users.some(({ switching }) => switching?.result !== undefined));
   }
 
-  /** Another partition may just have cut the node off, and counts on that. */
+  /** Another partition may just have cut the node off, and relies on that. */
   #refuseUnfencing(fence: Fence): void {
     const why = "this part of the cluster may not act, so it lets no node in to its storage";
     fence.switching?.abort(why);
@@ -242,7 +236,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     }
   }
 
-  /** Ends what is being done to the node, for its next fence. */
+  /** Cancels whatever is in progress for the node, before its next fence. */
   #makeWay(target: string, running: Fence | undefined): void {
     const why = "the next fence of this node was asked for";
     const byHand = running && asPowerOn(running);
@@ -260,7 +254,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     return waysNow(this.#cib, order, this.trust, callerOf, this.#moment);
   }
 
-  /** It may have waited: meanwhile somebody may have corrected the configuration. */
+  /** Re-reads the configuration, which may have been corrected while the fence waited. */
   #startLate(fence: Fence): void {
     if (!fence.hasBegun && fence.way === 0 && fence.timings.length === 0) {
       const { ways, refusal } = this.#waysFor(fence);
@@ -270,7 +264,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     this.#startDevice(fence);
   }
 
-  /** What the first device is configured with, or a head start for the other node. */
+  /** The first device's configured delay, or the default for a fence race. */
   #delayMs(fence: Fence, isDecided: boolean): number {
     const { self, random, duelWaits } = this.#config;
     const device = taskOf(fence)?.device;
@@ -294,9 +288,9 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     }
   }
 
-  /** Those that keep a device from being used for one more node (pcmk_action_limit). */
+  /** The users that exhaust the device's pcmk_action_limit, if they do. */
   #rivals(device: FenceDevice, want: "off" | "on"): readonly DeviceUser[] {
-    // Each node lets itself in to its storage, with an agent of its own.
+    // Each node unfences itself, with its own agent.
     const isShared = (wanted: "off" | "on"): boolean => !device.cutsOff || wanted === "off";
     const users = this.#users.filter(({ switching }) => {
       const order = switching?.result === undefined ? switching?.order : undefined;
@@ -305,13 +299,13 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     return isShared(want) && users.length >= deviceActionLimit(device) ? users : [];
   }
 
-  /** Begins with the device that is next, if it has room. */
+  /** Starts the next device, if it has capacity. */
   #startDevice(fence: Fence): void {
     const { target, want, action } = fence;
     const device = taskOf(fence)?.device;
     if (device === undefined || this.#powerOns.isEnding(target)) return;
     const rivals = this.#rivals(device, want);
-    // To switch a node on can wait, to switch one off cannot.
+    // A power-off preempts a power-on.
     const yielding =
       want === "off"
         ? rivals.find(({ switching }) => switching?.order.want === "on" && !switching.isEnding)
@@ -359,7 +353,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     else this.#settle(fence);
   }
 
-  /** All devices of the way read "off". */
+  /** Called when all devices of the level read "off". */
   #settle(fence: Fence): void {
     const settleMs = longest(fence, "settleMs");
     fence.offSinceMs = this.#nowMs;
@@ -377,7 +371,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     else fence.phase = "queue";
   }
 
-  /** The power must have stayed off: an earlier "on" may have arrived late, or from a node that this one cannot reach. */
+  /** The power must have stayed off: an earlier "on" may have arrived late, or from an unreachable node. */
   #readAgain(fence: Fence, from: number): void {
     const next = fence.timings.findIndex(({ settleMs }, at) => at >= from && settleMs > 0);
     if (next < 0) {
@@ -391,7 +385,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   #awaitSilence(fence: Fence): void {
     const node = this.#callers.idOf(fence.target);
     if (node === this.#config.self) {
-      // Who is off does not read this.
+      // This node is still running, so the device is wrong.
       this.#contradicted(fence, { id: node, incarnation: fence.life });
     } else if (node !== undefined && fence.life > 0) {
       fence.phase = "silence";
@@ -401,7 +395,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     }
   }
 
-  /** Whoever was read as off is silent, or else it lives. */
+  /** Handles the liveness verdict on a node that was read as off. */
   #watched(node: NodeId, incarnation: Incarnation, heard: boolean): void {
     const target = this.#callers.nameOf(node);
     const fence = this.#fences.get(target);
@@ -410,7 +404,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
         this.#contradicted(fence, { id: node, incarnation });
         return;
       }
-      // A life that joined after the switch has died with it, or was started after that and is well.
+      // An incarnation that joined after the command either died with it, or started afterwards and is healthy.
       if (!heard) fence.life = incarnation;
       this.#confirm(fence);
       return;
@@ -419,7 +413,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       this.#effects.push(...this.#offs.heard(target, { id: node, incarnation }, this.#nowMs));
   }
 
-  /** It was read as off and lives. */
+  /** The device reads "off", but the target is alive. */
   #contradicted(fence: Fence, life: NodeLife): void {
     const ending = toldToEnd(fence, life, life.id === this.#config.self, this.#nowMs);
     this.#effects.push(...(ending ?? []));
@@ -471,7 +465,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     this.#peers.sendRecords([record]);
   }
 
-  /** Ends the fence of a node, if there is one, without an outcome. */
+  /** Cancels the node's fence, if any, without an outcome. */
   #drop(target: string, why: string): void {
     const fence = this.#fences.get(target);
     if (fence === undefined) return;

@@ -1,5 +1,5 @@
-// Two nodes that lose sight of each other both switch the other one off. So that one of them survives, the one with the higher id waits longer,
-// unless the configuration has delays of its own, or the priorities of their resources decide (priority-fencing-delay). The other one waits a moment, too: if one of them was only frozen, they are together again by then.
+// Default delays that decide the fence race of two partitioned nodes: the higher id waits longer, unless pcmk_delay_* or priority-fencing-delay decide. The
+// lower id waits briefly too, so that a node which was only frozen can rejoin.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -9,16 +9,16 @@ import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { readDevices } from "./devices.ts";
 
-/** In which most devices have cut the power. */
+/** Time in which most devices cut the power. */
 const SWITCHING_MS = 4_000;
 
-/** How long the node with the lower id waits, and the other one. */
+/** For the lower and the higher id. */
 export interface DuelWaits {
   readonly firstMs: number;
   readonly secondMs: number;
 }
 
-/** Undefined where no two nodes can go on alone. Both notice the silence within the detection time, not at the same moment. */
+/** Undefined unless two_node applies. The nodes notice the failure up to one detection timeout apart. */
 export function duelWaits(
   config: QuorumConfig,
   detectionTimeoutMs: number,
@@ -28,7 +28,7 @@ export function duelWaits(
   return { firstMs: detectionTimeoutMs, secondMs: 2 * detectionTimeoutMs + SWITCHING_MS };
 }
 
-/** How long this node waits before it fences the other one; 0 where somebody has decided who comes first, perhaps with the device of the other node. */
+/** 0 if any device has a configured delay, even the other node's. */
 export function duelWaitMs(
   waits: DuelWaits | undefined,
   self: NodeId,

@@ -1,4 +1,4 @@
-// Devices of a level that failed halfway: they have switched their supply off, and no reboot of that level switches it on again.
+// Tracks power supplies that were left off by a fencing level that failed halfway.
 
 import { WATCHDOG } from "../../model/watchdog.ts";
 import type { FenceDevice } from "./device.ts";
@@ -10,16 +10,16 @@ function switchesPower({ cutsOff, type }: FenceDevice): boolean {
   return !cutsOff && type !== WATCHDOG;
 }
 
-/** To be called when a device fails, and its level with it. */
+/** Call when a device fails, and its level with it. */
 export function noteLeftOff(fence: Fence, nowMs: number): void {
   if (fence.want === "on") return;
-  // While the devices are read again, the one that fails may have been found on.
+  // During the second reading, the failing device may have been found on.
   const done = wayOf(fence).filter((_task, at) => at < fence.timings.length && at !== fence.task);
   const notBeforeMs = nowMs + longest(fence, "minOffMs");
   for (const { device } of done) if (switchesPower(device)) fence.leftOff.set(device.id, { device, notBeforeMs });
 }
 
-/** Of a fence that is confirmed: the devices of its level, and those left off before if that level reboots the node. */
+/** The power-ons after a confirmed reboot: the level's devices, and those left off earlier. */
 export function powerOnsAfter(fence: Fence, nowMs: number): PowerOn[] {
   const { target, action, epochMs, startedMs: sinceMs, offSinceMs = nowMs } = fence;
   const minOffEndMs = offSinceMs + longest(fence, "minOffMs");
@@ -38,13 +38,13 @@ export function powerOnsAfter(fence: Fence, nowMs: number): PowerOn[] {
     }));
 }
 
-/** The devices were told to keep the node off, although a reboot was asked for (pcmk_reboot_action=off). */
+/** True if the devices turn a reboot into "off" (pcmk_reboot_action=off). */
 export function isKeptOff(fence: Fence): boolean {
   const isKeeping = (device: FenceDevice) => switchesPower(device) && !switchesOnAgain(device, fence.action);
   return fence.action === "reboot" && wayOf(fence).every(({ device }) => isKeeping(device));
 }
 
-/** A sentence to append to the fence's text; empty if nothing is left off but by these. */
+/** A suffix for the fence's message; empty if only `except` are left off. */
 export function leftOffWords({ target, leftOff }: Fence, except: readonly { readonly device: FenceDevice }[]): string {
   const ids = [...leftOff.keys()].filter((id) => !except.some(({ device }) => device.id === id));
   if (ids.length === 0) return "";

@@ -1,4 +1,4 @@
-// Lives that count as off, and who has said so: if one of them is heard again, its device has lied.
+// Remembers fenced incarnations and their devices. If one turns up alive, its device has lied.
 
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { NodeLife } from "../../kernel/messages.ts";
@@ -8,7 +8,7 @@ import type { Fence } from "./fence.ts";
 import type { StillAlive, Task } from "./terms.ts";
 import { liedWords, type Trust } from "./trust.ts";
 
-/** A node that has survived its fence is told so, and ends within this; if not, it is a member like others. */
+/** Time for a node that survived its fence to terminate. After that it is treated like any member. */
 export const SURVIVOR_MS = 15_000;
 
 interface Off {
@@ -18,7 +18,6 @@ interface Off {
   heardSinceMs: number | undefined;
 }
 
-/** The last life of each node that was read as off from here, by the node's name. */
 export class Offs {
   readonly #trust: Trust;
   readonly #offs = new Map<string, Off>();
@@ -31,7 +30,7 @@ export class Offs {
     this.#offs.set(target, { node: node ?? 0, life, way: ways[way] ?? [], heardSinceMs: undefined });
   }
 
-  /** The pulse hears this life; what follows from it. */
+  /** Handles a fenced incarnation that is still reachable. */
   heard(
     target: string,
     { id: node, incarnation }: NodeLife,
@@ -41,10 +40,10 @@ export class Offs {
     if (off?.life !== incarnation) return [];
     const device = off.way.map((task) => task.device.id).join(",");
     const about = { type: "still-alive", node, incarnation, device } as const;
-    // It has stopped everything instead of being reset.
+    // It stopped its resources instead of being reset.
     if (onlyWatchdogs(off.way)) return [];
     const isCutOff = onlyCutsOff(off.way);
-    // Who was cut off is no member like others before it has rebooted: it is told again.
+    // A cut-off node must reboot first, so it is told again.
     if (isCutOff && nowMs - (off.heardSinceMs ?? nowMs) >= SURVIVOR_MS) off.heardSinceMs = undefined;
     const isFirst = off.heardSinceMs === undefined;
     off.heardSinceMs ??= nowMs;
@@ -58,7 +57,7 @@ export class Offs {
     ];
   }
 
-  /** Members that were fenced by their watchdogs, have stopped everything instead of being reset, and are back. */
+  /** Self-fenced members that stopped their resources instead of being reset, and have rejoined. */
   returned(members: ReadonlyMap<NodeId, Incarnation>): readonly StillAlive[] {
     const back = [...this.#offs].filter(([, { node, life, way }]) => onlyWatchdogs(way) && members.get(node) === life);
     return back.map(([target, { node, life: incarnation, way }]) => {
@@ -70,7 +69,6 @@ export class Offs {
   }
 }
 
-/** Nothing was switched on this way: it was only waited for long enough. */
 export function onlyWatchdogs(way: readonly Task[]): boolean {
   return way.length > 0 && way.every((task) => task.device.type === WATCHDOG);
 }

@@ -1,7 +1,5 @@
-// What the fencers of the members share: the coordinator reports its history, and what it has under way.
-//
-// With that report a member keeps its monitors off the devices in use, knows why a node is being fenced, and can finish a reboot when it
-// becomes the coordinator.
+// Shares the coordinator's fence history and pending fences with the members, so that they keep their monitors off busy devices, know the cause of a fence, and
+// can finish a reboot after a takeover.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
@@ -13,10 +11,10 @@ import type { PowerOn, PowerOns } from "./power-ons.ts";
 import type { FenceRecord, FencesUnderWay } from "./terms.ts";
 
 const NOTHING: FencesUnderWay = { causes: [], uses: [], powerOns: [] };
-/** In this time the members of a new view report their confirmations, which may cancel an "on" that is taken over. */
+/** Time for the members of a new view to report confirmations, which may cancel an inherited power-on. */
 const CONFIRMATIONS_MS = 1_000;
 
-/** Changes when something begins or ends, not as time passes. */
+/** Ignores times, so it changes only when something begins or ends. */
 function keyOf(list: readonly { readonly target: string; readonly device: string }[]): string {
   return list.map(({ target, device }) => `${target} ${device},`).join("");
 }
@@ -32,7 +30,7 @@ export class Peers {
   readonly #devices: () => readonly FenceDevice[];
   #isCoordinator = false;
   #hasReported = false;
-  /** Keys of what the members and the host were told last. */
+  /** Keys of the last reports to the members and the host. */
   #reported = reportKey(NOTHING);
   #inUse = "";
   /** The last report of another coordinator. */
@@ -50,15 +48,12 @@ export class Peers {
     this.#devices = devices;
   }
 
-  /**
-   * Returns what this node takes over from the last coordinator. A partition without quorum takes over nothing: the others may have fenced the
-   * node again meanwhile.
-   */
+  /** Returns the power-ons inherited from the last coordinator. None without quorum: the other partition may have fenced the node again. */
   established({ coordinator, primary }: Established, records: readonly FenceRecord[], nowMs: number): PowerOn[] {
     const { from, report, atMs } = this.#heard;
     this.#isCoordinator = coordinator === this.#self;
     if (this.#isCoordinator) {
-      // A member may have missed a report while it was away, also the one that said that all is over.
+      // A member may have missed a report while it was away, even the final one.
       if (this.#hasReported) this.#reported = "";
       this.sendRecords(records);
     } else {
@@ -85,14 +80,14 @@ export class Peers {
     });
   }
 
-  /** An operator may have given them in a partition that the coordinator was not in. */
+  /** An operator may have confirmed them in another partition. */
   #sendConfirmations(to: NodeId, all: readonly FenceRecord[]): void {
     const records = all.filter(({ cause }) => cause?.code === "confirmed");
     if (records.length > 0 && !this.#callers.isOutdated(to))
       this.#emit({ type: "send", to, message: { type: "fence-records", records } });
   }
 
-  /** Records that were news to this node. */
+  /** Forwards records that were new to this node. */
   passOn(records: readonly FenceRecord[]): void {
     if (this.#isCoordinator) this.sendRecords(records);
   }
@@ -109,7 +104,7 @@ export class Peers {
     }
   }
 
-  /** After each step: tells the members and the host what has changed. */
+  /** Reports changes to the members and the host, after each step. */
   publish(fences: readonly Fence[], powerOns: PowerOns, nowMs: number): void {
     const uses = [...fences, ...powerOns.all].flatMap(({ target, switching }) => {
       if (switching === undefined || switching.order.device.type === WATCHDOG) return [];

@@ -1,8 +1,7 @@
-// The second half of a reboot: switching a fenced node on again, in the background.
+// The power-on half of a reboot, run in the background.
 //
-// Nobody waits for it, and its failure takes nothing back. Each device of the level is switched on by itself, when the minimum off time is over,
-// and is retried until its timeout: a BMC may refuse "on" for a while after "off". The coordinator reports what is pending to all members, so that
-// its successor can finish it. Two nodes that both switch on do no harm.
+// Nobody waits for it, and its failure does not undo the fence. Each device is switched on after the minimum off time and retried until its timeout, because a
+// BMC may refuse "on" for a while. The coordinator reports pending power-ons so that its successor can finish them; duplicates are harmless.
 
 import { earliest } from "../../kernel/machine.ts";
 import type { Callers } from "./callers.ts";
@@ -11,7 +10,6 @@ import type { Fence } from "./fence.ts";
 import { Switching } from "./switching.ts";
 import type { PendingPowerOn } from "./terms.ts";
 
-/** Backoff after the first "on" that failed. */
 export const POWER_ON_BACKOFF_MS = 500;
 
 export interface PowerOn {
@@ -26,12 +24,11 @@ export interface PowerOn {
   switching?: Switching | undefined;
 }
 
-/** What this node has to switch on. */
 export class PowerOns {
   readonly #callers: Callers;
   readonly #note: (target: string, text: string) => void;
   #pending: PowerOn[] = [];
-  /** Overtaken by a newer fence after the command was sent. That fence waits for them: a late "on" would undo it. */
+  /** Superseded after their command was sent. The newer fence waits for them, because a late "on" would undo it. */
   #ending: PowerOn[] = [];
 
   constructor(callers: Callers, note: (target: string, text: string) => void) {
@@ -48,7 +45,7 @@ export class PowerOns {
     if (!this.#pending.some((one) => one.target === target && one.device.id === device.id)) this.#pending.push(powerOn);
   }
 
-  /** Cancels those of a node whose fence began before `epochMs`. */
+  /** Cancels the node's power-ons whose fence began before `epochMs`. */
   cancel(target: string, why: string, epochMs = Number.POSITIVE_INFINITY): void {
     const cancelled = this.#pending.filter((one) => one.target === target && one.epochMs < epochMs);
     if (cancelled.length === 0) return;
@@ -59,7 +56,7 @@ export class PowerOns {
     this.#note(target, `it is not switched on again: ${why}${caveat}`);
   }
 
-  /** The node is to be switched off. `byHand`: an "on" of that node which is a fence of its own. */
+  /** Makes way for a new fence. `byHand` is an operator's "on" for the same node. */
   overtake(target: string, why: string, byHand?: PowerOn): void {
     const sent = [...this.#pending, ...(byHand === undefined ? [] : [byHand])].filter(
       (one) => one.target === target && one.switching !== undefined,
@@ -76,13 +73,13 @@ export class PowerOns {
     return this.#ending.some((one) => one.target === target && one.switching?.result === undefined);
   }
 
-  /** One that is due and waits for its device has no deadline: it starts in the step that frees the device. */
+  /** A due power-on that waits for its device needs no deadline: it starts in the step that frees the device. */
   deadlineMs(nowMs: number): number | undefined {
     const dueMs = ({ notBeforeMs }: PowerOn) => (notBeforeMs > nowMs ? notBeforeMs : undefined);
     return earliest(...this.all.map((one) => one.switching?.deadlineMs() ?? dueMs(one)));
   }
 
-  /** Removes those that have ended. */
+  /** Removes finished power-ons. */
   collect(): void {
     for (const { target, switching } of this.#pending) {
       if (switching?.result?.ok !== false) continue;
@@ -93,7 +90,6 @@ export class PowerOns {
     this.#ending = this.#ending.filter(({ switching }) => switching?.result === undefined);
   }
 
-  /** Starts those that are due. */
   start(hasRoom: (device: FenceDevice) => boolean, nowMs: number): void {
     for (const one of this.#pending) {
       if (one.switching !== undefined || one.notBeforeMs > nowMs || !hasRoom(one.device)) continue;
@@ -103,7 +99,6 @@ export class PowerOns {
     }
   }
 
-  /** For the other members. */
   report(nowMs: number): PendingPowerOn[] {
     return this.#pending.map(({ target, device, epochMs, notBeforeMs, timeoutMs, switching }) => ({
       target,
@@ -115,14 +110,13 @@ export class PowerOns {
   }
 }
 
-/** A fence that is switching the power of its node on, as one of these. */
+/** Converts a fence that is powering its node on. */
 export function asPowerOn({ target, epochMs, startedMs, switching }: Fence): PowerOn | undefined {
   if (switching?.order.want !== "on" || switching.order.device.cutsOff) return undefined;
   const { device, timeoutMs } = switching.order;
   return { target, device, epochMs, sinceMs: startedMs, notBeforeMs: startedMs, timeoutMs, switching };
 }
 
-/** How far it is, for people who wait for it. */
 export function powerOnWords({ target, device, notBeforeMs, switching }: PowerOn, nowMs: number): string {
   const waitSeconds = Math.ceil((notBeforeMs - nowMs) / 1000);
   const waiting = waitSeconds > 0 ? `in ${waitSeconds} s` : "when the device is free";

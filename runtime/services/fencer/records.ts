@@ -1,11 +1,10 @@
-// What was fenced, on every node, so that it is known when the coordinator is gone.
+// The fence history. Every node keeps it, so that it outlives the coordinator.
 
 import type { FenceRecord } from "./terms.ts";
 
-/** Fences that are remembered. */
 export const MAX_FENCE_HISTORY = 100;
 
-/** The ends of fences, oldest first. */
+/** Oldest first. */
 export class FenceRecords {
   readonly #records: FenceRecord[] = [];
 
@@ -18,7 +17,7 @@ export class FenceRecords {
     if (this.#records.length > MAX_FENCE_HISTORY) this.#records.shift();
   }
 
-  /** Takes in those of another coordinator. Returns the ones that were not known yet. */
+  /** Merges the records of another coordinator, and returns the new ones. */
   learn(records: readonly FenceRecord[]): readonly FenceRecord[] {
     const key = (record: FenceRecord): string => `${record.target} ${record.epochMs} ${record.state}`;
     const known = new Set(this.#records.map(key));

@@ -1,10 +1,7 @@
-// One device and one victim: switch, then read the power, at once and then with a growing pause, until it reads as wanted.
+// Switches one device for one target, then polls the power state with backoff until it matches.
 //
-// Every call gets all the time that is left, as in Pacemaker: an agent that needs most of the timeout must be able to finish. Another attempt
-// follows only an early failure, or a command that the device accepted and did not carry out.
-//
-// A reading counts only after a switch that ran to its end. Some devices read "off" as soon as the order is placed, and only their "off" command
-// waits until the machine is dead.
+// Each call gets all the remaining time, as in Pacemaker, so that a slow agent can finish. A retry follows only an early failure, or a command without effect.
+// A reading counts only after the command has returned, because some devices read "off" as soon as it is queued.
 
 import { backoff } from "../../kernel/backoff.ts";
 import { earliest } from "../../kernel/machine.ts";
@@ -14,15 +11,14 @@ import type { DeviceOutcome, OffTiming } from "../calls.ts";
 import type { Callers, PendingCall } from "./callers.ts";
 import { deviceOn, type FenceDevice, offTiming, targetName } from "./devices.ts";
 
-/** Pause after the first reading that was not as wanted; doubled each time. */
+/** Backoff between readings. */
 export const READ_AGAIN_FIRST_MS = 20;
-/** The longest pause between two readings. */
 export const READ_AGAIN_MAX_MS = 1000;
-/** Least time for a reading, also when the switch has used up the timeout. */
+/** Minimum time for a reading, even if the command used up the timeout. */
 export const LAST_READ_MS = 2000;
 /** The longest backoff between two attempts. */
 export const RETRY_MAX_MS = 5000;
-/** Where attempts are not counted: after so long without effect, an accepted command is repeated. */
+/** With unlimited attempts, a command without effect is repeated after this time. */
 export const REPEAT_MS = 10_000;
 
 export interface SwitchOrder {
@@ -30,11 +26,11 @@ export interface SwitchOrder {
   readonly target: string;
   readonly want: "off" | "on";
   readonly timeoutMs: number;
-  /** Infinity: until the timeout. 0: nothing is switched, and the power must read as wanted already. */
+  /** Infinity: until the timeout. 0: only verify the power state. */
   readonly attempts: number;
-  /** Backoff after the first attempt; doubled each time. */
+  /** Initial backoff between attempts. */
   readonly backoffMs: number;
-  /** Planted fault: an accepted command counts without a reading. */
+  /** Injected bug: an accepted command counts without a reading. */
   readonly skipsReading?: boolean;
 }
 
@@ -44,27 +40,27 @@ export type SwitchResult =
 
 export class Switching {
   readonly order: SwitchOrder;
-  /** Undefined while it is under way. */
+  /** Undefined while in progress. */
   result: SwitchResult | undefined;
   /** The node that made the last call. */
   by: string | undefined;
-  /** The victim's latest incarnation at the last switch, and at the last reading. */
+  /** The target's latest incarnation at the last command, and at the last reading. */
   life: Incarnation = 0;
   lifeAtReading: Incarnation = 0;
-  /** No attempt follows the one that is under way. */
+  /** The current attempt is the last. */
   isEnding = false;
   readonly endsMs: number;
   readonly #callers: Callers;
   #attempt = 0;
-  /** Of the pending call, or of the call that follows the pause. */
+  /** Of the pending call, or the next one. */
   #verb: "setPower" | "power" = "setPower";
   #call: PendingCall | undefined;
   #wakeMs: number | undefined;
   #pauseMs = READ_AGAIN_FIRST_MS;
-  /** Readings go on until then; after that the attempt has failed. */
+  /** The attempt fails if no reading matches by then. */
   #readUntilMs: number;
   #isRefused = false;
-  /** The device cannot do this at all. */
+  /** The device reported a permanent error. */
   #isHopeless = false;
   #lastFailure = "";
 
@@ -94,7 +90,7 @@ export class Switching {
     this.#wakeMs = undefined;
   }
 
-  /** Unlike an abort, this leaves no command behind that the device may still carry out. */
+  /** Unlike `abort`, leaves no command behind that the device may still execute. */
   endAfterAttempt(): void {
     this.isEnding = true;
     const isInBackoff = this.#call === undefined && this.#verb === "setPower";
@@ -103,7 +99,7 @@ export class Switching {
     this.#fail(this.#lastFailure);
   }
 
-  /** Acts on what is due, and on a caller that is gone. */
+  /** Handles due timers and a departed caller. */
   wake(nowMs: number): void {
     const call = this.#call;
     if (call !== undefined && this.#callers.isLost(call)) {

@@ -1,85 +1,82 @@
-// The data that the fencer exchanges with the controller and with the fencers of other nodes.
+// Types that the fencer exchanges with the controller and with other nodes.
 
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { DeviceCall } from "../calls.ts";
 import type { Cause } from "../transition.ts";
 import type { FenceDevice } from "./device.ts";
 
-/** What a fence asks of the power. */
 export type FenceAction = "off" | "on" | "reboot";
 
-/** What a fence is asked to do. */
 export interface FenceOrder {
   readonly target: string;
   readonly action: FenceAction;
-  /** How long one device may take (stonith-timeout). */
+  /** Per device (stonith-timeout). */
   readonly timeoutMs: number;
-  /** Wait before the first device (priority-fencing-delay), besides what the device is configured with. */
+  /** priority-fencing-delay, added to the device's own delay. */
   readonly delayMs: number;
-  /** The cause as a clause, and its code. For a node that is merely lost, the fencer finds a better one (causes.ts). */
+  /** The cause as a clause. For a node that is merely lost, the fencer finds a better one (causes.ts). */
   readonly why: string;
   readonly code?: string;
-  /** The incarnation of the victim that the cause is about; absent: the latest. */
+  /** The incarnation that the cause refers to; default: the latest. */
   readonly life?: Incarnation;
-  /** It is decided by `delayMs`, also where that is 0, which of two nodes that fence each other is first. */
+  /** `delayMs` decides the fence race, even if it is 0. */
   readonly isDecided?: boolean;
-  /** A person asks for it, so the other node does not do the same at this moment. */
+  /** Requested by an operator, so there is no fence race. */
   readonly byHand?: true;
-  /** Node attributes that say with which parameters the node was let in to its storage, for when it was. */
+  /** Node attributes to set after unfencing, with the digests of its parameters. */
   readonly letInWith?: Readonly<Record<string, string>>;
 }
 
-/** One fence, as `status` and the history show it. */
+/** An entry of the fence history. */
 export interface FenceRecord {
   readonly target: string;
   readonly action: FenceAction;
   readonly state: "pending" | "done" | "failed";
-  /** The device (or the devices of the level) that did it, or was tried last. */
+  /** The devices of the level that succeeded or was tried last. */
   readonly device?: string;
   /** The node that called the device. */
   readonly by?: string;
   readonly epochMs: number;
   readonly durationMs?: number;
-  /** Why it was asked for, or why it failed. */
+  /** The cause, or the reason for the failure. */
   readonly text?: string;
-  /** Why it was asked for. Only to members of level 5. */
+  /** Only sent to members of level 5. */
   readonly cause?: Cause;
 }
 
-/** What is to be done to one device. */
+/** One device of a fencing level. */
 export interface Task {
   readonly device: FenceDevice;
   readonly level: number;
 }
 
-/** This life counted as off, on the word of these devices, and lives. */
+/** These devices reported the incarnation as off, but it is alive. */
 export interface StillAlive {
   readonly type: "still-alive";
   readonly node: NodeId;
   readonly incarnation: Incarnation;
   readonly device: string;
   readonly text: string;
-  /** It was heard before, and has not ended since. */
+  /** It was found alive before, and has not terminated since. */
   readonly isStaying: boolean;
 }
 
-/** A device that is to switch a fenced node on again. */
 export interface PendingPowerOn {
   readonly target: string;
   readonly device: string;
   /** When its fence began. */
   readonly epochMs: number;
-  /** What is left of the minimum off time. */
+  /** The remaining minimum off time. */
   readonly waitMs: number;
   readonly timeoutMs: number;
 }
 
-/** Why an incarnation of a node is fenced, or will have to be. */
+/** The cause of a pending or upcoming fence. */
 export interface AnnouncedFence {
   readonly target: string;
   readonly life: Incarnation;
   readonly cause: Cause;
-  /** The action, if an operator has asked for it. */
+  /** The action, if an operator requested it. */
   readonly requested?: "off" | "reboot";
 }
 
@@ -91,24 +88,23 @@ export interface FencesUnderWay {
   readonly powerOns: readonly PendingPowerOn[];
 }
 
-/** Fencer to fencer. All but `fence-records` go only to members of level 5. */
+/** Messages between fencers. All but `fence-records` go only to members of level 5. */
 export type FencerMessage =
-  /** What the coordinator has fenced: new records as they come, and all it knows to those in a new view. To it: a member's confirmations. */
+  /** From the coordinator: new records, or all of them in a new view. To it: a member's confirmations. */
   | { readonly type: "fence-records"; readonly records: readonly FenceRecord[] }
-  /** Replaces the report before it. */
+  /** Replaces the previous report. */
   | ({ readonly type: "fences-under-way" } & FencesUnderWay)
-  /** The sender ends now without stopping its services, and will have to be fenced. */
+  /** The sender exits without stopping its services, and must be fenced. */
   | { readonly type: "node-failing"; readonly cause: Cause }
-  /** The `device-call` of this number is not wanted any more. */
+  /** Aborts the `device-call` with this id. */
   | { readonly type: "device-abort"; readonly id: number; readonly why: string };
 
 /** The feature level of the newer messages, of causes in records, and of timing in the outcomes of devices. */
 export const FENCING_LEVEL = 5;
 
-/** A device that a fence is using, somewhere in the cluster. */
 export type DeviceUse = Pick<DeviceCall, "device" | "target"> & { readonly forMs: number };
 
-/** For the host: monitors keep off the BMCs of these devices. Replaces the list before it. */
+/** Tells the host to keep monitors off these devices' BMCs. Replaces the previous list. */
 export interface DevicesInUse {
   readonly type: "devices-in-use";
   readonly uses: readonly DeviceUse[];

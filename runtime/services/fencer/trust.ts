@@ -1,22 +1,20 @@
-// Which fence devices are not believed any more: those that said "off" of a machine that went on talking.
+// Distrusts fence devices that reported "off" for a node that kept running.
 //
-// The device lies, or the configuration names the wrong outlet (pcmk_host_map). Neither mends itself, so such a device is not used again before
-// somebody has looked: its configuration has changed, or it was cleaned up like a resource that has failed.
+// Either the device lies or pcmk_host_map is wrong. It is not used again until its configuration changes or an operator cleans it up.
 
 import { cutOffWords, onlyCutsOff } from "./cutting.ts";
 import type { FenceDevice } from "./devices.ts";
 import type { Task } from "./terms.ts";
 
-/** The coordinator's opinion of its devices. */
 export class Trust {
-  /** By id: how it was configured when it lied, and of whom it said "off". */
+  /** By device id: its configuration at that time, and the target. */
   readonly #doubted = new Map<string, { readonly setup: string; readonly target: string }>();
 
   doubt(way: readonly Task[], target: string): void {
     for (const { device } of way) this.#doubted.set(device.id, { setup: setupOf(device), target });
   }
 
-  /** These said "off" of a node that is heard. Returns that in words. Who only cuts a node off from its storage has not lied. */
+  /** Distrusts the level's devices, unless they only fence storage, and returns the message. */
   contradicted(way: readonly Task[], target: string): string {
     const devices = way.map(({ device }) => device.id).join(",");
     if (onlyCutsOff(way)) return cutOffWords(devices, target);
@@ -24,18 +22,18 @@ export class Trust {
     return liedWords(devices, target);
   }
 
-  /** Somebody has looked after this device, or after all of them. */
+  /** Without an id, restores all devices. */
   restore(id: string | undefined): void {
     if (id === undefined) this.#doubted.clear();
     else this.#doubted.delete(id);
   }
 
-  /** Of each device that is not used any more, why, and what to do. */
+  /** One message per distrusted device. */
   get problems(): readonly string[] {
     return [...this.#doubted].map(([id, { target }]) => `${liedWords(id, target)}.`);
   }
 
-  /** Why these devices are not believed together; undefined when they are. */
+  /** Why the level is distrusted, if it is. */
   objection(way: readonly Task[]): string | undefined {
     for (const { device } of way) {
       const doubt = this.#doubted.get(device.id);
@@ -45,7 +43,6 @@ export class Trust {
   }
 }
 
-/** What is the case, and what to do. */
 export function liedWords(devices: string, target: string): string {
   const cleanup = devices
     .split(",")

@@ -1,14 +1,14 @@
-// The watchdogs of all nodes as a fence device among others.
+// Presents watchdog self-fencing as a fence device.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { IMPLICIT_WATCHDOG, WATCHDOG, watchdogUse } from "../../model/watchdog.ts";
 import type { FenceDevice } from "./device.ts";
 
-/** In so many times the time that a lost node takes to be off, a fence by its watchdog has to succeed: a new view begins that time anew. */
+/** The fence timeout as a multiple of stonith-watchdog-timeout, because each new view restarts the wait. */
 const PATIENCE = 4;
 
-/** Every node may wait for the watchdog of every other one, and for longer than for a switch. As in Pacemaker, the property alone is enough. */
+/** Any node may wait for any other's watchdog. As in Pacemaker, the property alone enables it. */
 export function withWatchdogs(devices: readonly FenceDevice[], cib: Element, moment: Moment): FenceDevice[] {
   const use = watchdogUse(cib, moment);
   if (use === undefined) return [...devices];

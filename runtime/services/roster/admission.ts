@@ -1,4 +1,4 @@
-// What the roster means for the controller: which nodes it manages, and what the CIB says of those that are new or removed.
+// Applies the roster to the controller: which nodes it manages, and the CIB entries of added and removed ones.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -14,14 +14,14 @@ interface KnownNodes extends Plantable {
   readonly nodes: readonly ConfiguredNode[];
 }
 
-/** The nodes that may be online and get resources. One that has not started before waits until the log says that it has. */
+/** The nodes that may run resources. A new node waits until its first start is committed. */
 export function admittedNodes(cib: Element, known: KnownNodes): readonly ConfiguredNode[] {
   const roster = rosterUsed(cib, known);
   if (roster === undefined) return known.nodes;
   return known.nodes.filter(({ id }) => entryOf(roster.nodes, id) !== undefined && !isUnstarted(cib, roster, id));
 }
 
-/** In a primary view: makes <nodes> and the node states follow the roster. Nothing is planned for a removed node, not a fence either. */
+/** Reconciles <nodes> and the node states with the roster. Nothing is planned for a removed node, not even a fence. */
 export function admissionEdits(cib: Element, known: KnownNodes): CibEdit[] {
   const roster = rosterUsed(cib, known);
   if (roster === undefined) return missingNodes(cib, known.nodes);
@@ -44,7 +44,7 @@ function isUnstarted(cib: Element, roster: Roster, id: NodeId): boolean {
   return roster.unstarted.includes(id) && committedVoters(cib)?.has(id) !== true;
 }
 
-/** A saved configuration may bring the <node> back at any time. */
+/** A restored configuration may bring the <node> back at any time. */
 function removalEdits(cib: Element, { id }: ConfiguredNode): CibEdit[] {
   const edits: CibEdit[] = [];
   if (childNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node", `${id}`) !== undefined)

@@ -1,4 +1,4 @@
-// The roster on the coordinator of a primary view: the next change of the log, for a command or for what the members' files say.
+// Decides the next roster or key change on the coordinator, from a command or from the members' files.
 
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
@@ -18,13 +18,12 @@ import { LEVEL_OF_ROSTER, type NodeFiles, type Refusal, type RosterCommand } fro
 import { beginKeyChange, dropKeyChange, keyChangeUnderWay, nextPhase } from "./key-changes.ts";
 import { addNode, type ClusterFacts, firstRoster, followFiles, removeNode } from "./node-changes.ts";
 
-/** Everything that a decision rests on. The records are the committed ones. */
+/** The inputs of a decision. The records are the committed ones. */
 export interface Situation extends Plantable {
   readonly roster: Roster | undefined;
   readonly keys: KeyState;
   readonly facts: ClusterFacts;
   readonly view: View;
-  /** Of every member that reports them. */
   readonly files: ReadonlyMap<NodeId, NodeFiles>;
   readonly twoNode: boolean;
   readonly takesPeers: boolean;
@@ -32,7 +31,7 @@ export interface Situation extends Plantable {
   readonly nameOf: (id: NodeId) => string;
 }
 
-/** One change of the log. Without edits, all is as asked already. */
+/** One change of the log; no edits if there is nothing to do. */
 export interface Decision {
   readonly edits: readonly CibEdit[];
   readonly why: string;
@@ -48,7 +47,7 @@ const PHASE_TEXTS: Readonly<Record<KeyChange["phase"], string>> = {
   dropped: "is rolled back, and the old key stays",
 };
 
-/** The change that nobody has to ask for; undefined when there is none. */
+/** The next change that needs no command, if any. */
 export function automaticChange(situation: Situation): Decision | undefined {
   const { roster, keys, facts, files, isKeyOverdue } = situation;
   if (roster === undefined) {
@@ -64,7 +63,6 @@ export function automaticChange(situation: Situation): Decision | undefined {
   return phase === change.phase ? undefined : keyDecision(keys, { ...keys, change: { ...change, phase } });
 }
 
-/** What a command changes, or why it is refused. */
 export function commandedChange(command: RosterCommand, situation: Situation): Decision | Refusal {
   const { roster, keys, facts } = situation;
   const older = olderMembers(situation);
@@ -88,7 +86,7 @@ export function commandedChange(command: RosterCommand, situation: Situation): D
         isRoutine: true,
       };
     case "change-key": {
-      // A node that only some files list yet has a copy of the old key, too.
+      // A node that only some files list so far has the old key too.
       const proposed = [...facts.files.values()].flat().filter(({ id }) => entryOf(roster.removed, id) === undefined);
       const absent = mergeLists(roster.nodes, proposed)
         .filter(({ id }) => !facts.members.includes(id))
@@ -117,7 +115,7 @@ function add(
     return {
       refused: "This token was ended by a newer invitation or a new key. Make a new one: systole cluster invite.",
     };
-  // A node that is away would not understand a new one that has only the new key.
+  // An absent node could not talk to a new one that has only the new key.
   if (isUnderWay(keys.change)) return keyChangeUnderWay(keys.change);
   const present = roster.nodes.find((node) => node.name === name);
   const refusal = present ? undefined : refuseListChange(`add ${name}`, roster.nodes.length >= 2, situation);
@@ -133,7 +131,7 @@ function add(
   return rosterDecision(next, why, situation);
 }
 
-/** `changesPair`: the cluster has its two nodes. Each reads `twoNode` from its file at its start, so they could not leave that mode together. */
+/** `changesPair`: both nodes of a two_node cluster read that option at their start, so they cannot leave the mode together. */
 function refuseListChange(what: string, changesPair: boolean, { twoNode, takesPeers }: Situation): Refusal | undefined {
   if (!takesPeers) {
     const how = `Add or remove the node there, then change "nodes" in the configuration files and restart the nodes one after the other`;

@@ -1,14 +1,13 @@
-// The phases of a key change. Each begins only when every node of the roster is through the one before, so any two nodes share a key at
-// all times, whichever of them restart in between.
+// Cluster key rotation. Each phase begins only after every node has completed the previous one, so any two nodes always share a key.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { isUnderWay, type KeyChange, type KeyState, type Roster } from "../../model/records/roster.ts";
 import type { NodeFiles, Refusal, RosterCommand, RosterOrder } from "./contract.ts";
 
-/** A change is rolled back when the key has not reached all nodes by then: the node that had it is gone. */
+/** A change is rolled back if the key has not reached all nodes by then. */
 export const LEARN_TIMEOUT_MS = 30_000;
 
-/** Begins a change, which also ends the current invitation. */
+/** Begins a change, and revokes the current invitation. */
 export function beginKeyChange(
   state: KeyState,
   { fingerprint, generated }: Extract<RosterCommand, { command: "change-key" }>,
@@ -17,7 +16,7 @@ export function beginKeyChange(
 ): KeyState | Refusal {
   const { change } = state;
   if (isUnderWay(change)) return change.fingerprint === fingerprint ? state : keyChangeUnderWay(change);
-  // The record is all that makes a node delete a key that was rolled back.
+  // Only this record makes a node delete a key that was rolled back.
   if (change !== undefined && files.some((own) => keyOrder(change, own) !== undefined))
     return { refused: `A node has not deleted the key ${change.fingerprint} yet. "systole events" may say why.` };
   if (absent.length === 0) return { change: { fingerprint, phase: "learn", generated } };
@@ -36,7 +35,7 @@ export function keyChangeUnderWay({ fingerprint }: KeyChange): Refusal {
   return { refused: `The change to the key ${fingerprint} is under way. ${how}.` };
 }
 
-/** The phase that follows from the members' files; the present one when nothing does. */
+/** The next phase if the members' files allow it, otherwise the current one. */
 export function nextPhase(
   { fingerprint, phase }: KeyChange,
   roster: Roster,
@@ -58,7 +57,7 @@ export function nextPhase(
   }
 }
 
-/** What a node with these files has to do in the committed phase. */
+/** The step that a node with these files must take in the committed phase. */
 export function keyOrder(change: KeyChange | undefined, { key, otherKey }: NodeFiles): RosterOrder | undefined {
   if (change === undefined) return undefined;
   const { fingerprint, phase, generated } = change;

@@ -1,7 +1,7 @@
-// Changes of the list of nodes, as functions from one roster to the next.
+// Membership changes as pure functions from one roster to the next.
 //
-// Commands change the roster at once, and mark the entry as outdated in every node's file until that node has rewritten it. Files change
-// the roster when all members agree on an entry that none of them has outdated. So an old file is never mistaken for an edit.
+// A command changes the roster at once, and marks the entry as outdated in every node's file until that is rewritten. Files change the roster only when all
+// members agree on an entry that none has outdated, so an old file is never mistaken for an edit.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -26,9 +26,8 @@ import type { Refusal, RosterCommand } from "./contract.ts";
 /** Older removals are remembered by `lastId` alone. */
 const MAX_REMOVED = 64;
 
-/** What the coordinator of a primary view knows. */
 export interface ClusterFacts {
-  /** With the status that the coordinator has not committed yet. */
+  /** Including uncommitted status. */
   readonly cib: Element;
   readonly members: readonly NodeId[];
   /** The list in each member's file. Members of earlier releases report none. */
@@ -46,7 +45,7 @@ export function firstRoster({ cib, files }: ClusterFacts): Roster {
   return { version: 1, nodes, lastId, removed: [], unstarted: [], outdated: [] };
 }
 
-/** The roster with a new node. A node that it has already changes nothing, least of all whether that node counts as down. */
+/** Adding an existing node changes nothing, in particular not whether it counts as down. */
 export function addNode(
   roster: Roster,
   { node }: Extract<RosterCommand, { command: "add" }>,
@@ -69,7 +68,7 @@ export function addNode(
   return commanded(withNodes(roster, mergeLists(roster.nodes, [added]), facts.cib), added.id);
 }
 
-/** The roster without a node that is known to be down. A running node that the others need for their quorum loses its vote instead. */
+/** Removes a node that is known to be down. A running node that the others need for quorum loses its vote instead. */
 export function removeNode(roster: Roster, name: string, facts: ClusterFacts): Roster | Refusal {
   const { cib, members } = facts;
   const node = roster.nodes.find((one) => one.name === name);
@@ -90,7 +89,7 @@ export function removeNode(roster: Roster, name: string, facts: ClusterFacts): R
   return commanded(withNodes(roster, nodes, cib), node.id);
 }
 
-/** What follows from the files and the view alone; the same roster when nothing does. */
+/** Reconciles the roster with the files and the view. Returns the same object if nothing changes. */
 export function followFiles(roster: Roster, facts: ClusterFacts): Roster {
   const outdated = roster.outdated.flatMap((one) => {
     const file = facts.files.get(one.node);
@@ -105,7 +104,7 @@ export function followFiles(roster: Roster, facts: ClusterFacts): Roster {
   return isSameList(nodes, roster.nodes) ? roster : withNodes(roster, nodes, facts.cib);
 }
 
-/** Whether this id belongs to a removed node of another name. */
+/** True if this id belongs to a removed node with another name. */
 export function isRetired({ removed }: Roster, { id, name }: Pick<NodeEntry, "id" | "name">): boolean {
   return removed.some((one) => one.id === id && one.name !== name);
 }
@@ -120,14 +119,14 @@ function agreedNodes(roster: Roster, { cib, members, files }: ClusterFacts): Nod
   const kept = roster.nodes.filter(
     (node) => !isAgreed(node.id) || members.includes(node.id) || whyNotDown(cib, node) !== undefined,
   );
-  // An agreed entry that collides with one that stays (the same name under a new id, say) replaces it: it is the same machine.
+  // An agreed entry replaces a colliding one, such as the same name under a new id: it is the same machine.
   return mergeLists(agreed, kept);
 }
 
 function withNodes(roster: Roster, nodes: NodeList, cib: Element): Roster {
   const has = (id: NodeId) => entryOf(nodes, id) !== undefined;
   const added = nodes.filter((node) => entryOf(roster.nodes, node.id) === undefined);
-  // A node that was renumbered lives on under its name.
+  // A renumbered node is not removed.
   const gone = roster.nodes.filter(({ id, name }) => !has(id) && !nodes.some((node) => node.name === name));
   const unused = added.filter((node) => runsNothing(roster, node, cib)).map(({ id }) => id);
   return {
@@ -141,7 +140,7 @@ function withNodes(roster: Roster, nodes: NodeList, cib: Element): Roster {
   };
 }
 
-/** Marks an entry as outdated in the files of all nodes. A node that has not started yet gets a file that is made afterwards. */
+/** Marks an entry as outdated in all files. A node that has not started yet gets a fresh file. */
 function commanded(roster: Roster, entry: NodeId): Roster {
   const outdated = roster.nodes
     .filter(({ id }) => id !== entry || !roster.unstarted.includes(id))
@@ -152,7 +151,7 @@ function commanded(roster: Roster, entry: NodeId): Roster {
   return { ...roster, outdated };
 }
 
-/** Whether a node that enters the list is new to the cluster, or was down when it left the list. */
+/** True if an added node is new to the cluster, or was down when it was removed. */
 function runsNothing(roster: Roster, node: NodeEntry, cib: Element): boolean {
   if (roster.nodes.some((one) => collide(one, node))) return false;
   if (nodeState(cib, `${node.id}`) !== undefined) return whyNotDown(cib, node) === undefined;
@@ -172,7 +171,7 @@ function whyNotDown(cib: Element, { id, name }: NodeEntry): string | undefined {
   return `${name} has stopped, but ${left.join(", ")} may still run there. ${how}.`;
 }
 
-/** Whether the other members would have no quorum without this node. */
+/** True if the other members would lose quorum without this node. */
 function isNeeded(id: NodeId, roster: Roster, { cib, members, expectedVotes }: ClusterFacts): boolean {
   const votes = committedVoters(cib) ?? new Map(roster.nodes.map((node) => [node.id, votesOf(node)]));
   const sum = (ids: Iterable<NodeId>) => [...ids].reduce((total, each) => total + (votes.get(each) ?? 0), 0);
@@ -180,7 +179,7 @@ function isNeeded(id: NodeId, roster: Roster, { cib, members, expectedVotes }: C
   return (votes.get(id) ?? 0) > 0 && sum(others) * 2 <= Math.max(sum(votes.keys()), expectedVotes ?? 0);
 }
 
-/** The id that this name had before, or one that no node has ever had. */
+/** The name's previous id, or one that was never used. */
 function idFor(roster: Roster, name: string, cib: Element): NodeId {
   const before = roster.removed.findLast((one) => one.name === name)?.id;
   if (before !== undefined) return before;

@@ -1,5 +1,5 @@
-// The roster service: keeps this node's list of nodes, its files and its key in step with the replicated log, and on the coordinator
-// makes the changes of that log. Every step follows from committed state, so a change that is interrupted anywhere goes on by itself.
+// The roster service: reconciles this node's node list, files and key with the replicated log, and on the coordinator changes the roster.
+// Every step follows from committed state, so an interrupted change resumes by itself.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
@@ -25,7 +25,7 @@ import { keyOrder, LEARN_TIMEOUT_MS } from "./key-changes.ts";
 import { isRetired } from "./node-changes.ts";
 import { entriesToWrite, type ListSources, notifiedNodes, ownNodes } from "./own-list.ts";
 
-/** Between announcements to nodes that stay outside of the view, and between attempts at a file or a change that has failed. */
+/** Interval for announcements, and for retries of a failed write or change. */
 export const RETRY_MS = 3_000;
 
 export interface RosterConfig extends Plantable {
@@ -33,7 +33,7 @@ export interface RosterConfig extends Plantable {
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
   readonly runId: string;
   readonly quorum: (cib: Element) => QuorumConfig;
-  /** On the coordinator: the CIB with the status that is not committed yet. */
+  /** On the coordinator: the CIB including uncommitted status. */
   readonly workingCib: () => Element | undefined;
 }
 
@@ -57,7 +57,7 @@ export type RosterEffect =
       readonly outcome: RequestOutcome;
     }
   | { readonly type: "event"; readonly event: Omit<ClusterEvent, "epochMs"> }
-  /** This node does not belong to the cluster, and ends. */
+  /** This node was removed from the cluster, and exits. */
   | { readonly type: "step-out"; readonly code: string; readonly text: string };
 
 type Asked = Extract<RosterInput, { type: "request" }>;
@@ -77,25 +77,25 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   #host: Host | undefined;
   #effects: RosterEffect[] = [];
   #nowMs = 0;
-  /** The roster as it was in the last primary view. */
+  /** The roster of the last primary view. */
   #committed: Roster | undefined;
   #announced: Announcement | undefined;
-  /** What the host was last ordered to use, and what that followed from. */
+  /** The last `use-nodes` order, and its inputs. */
   #used: { readonly sources: ListSources; readonly nodes: NodeList; readonly removed: NodeList } | undefined;
-  /** The host works on an order for the files. */
+  /** An order for the files is pending. */
   #isWriting = false;
   #writeRetryMs: number | undefined;
   #reportedIn: { readonly view: View; readonly files: NodeFiles } | undefined;
   #announceMs: number | undefined;
 
-  // On the coordinator:
+  // Coordinator state, from here on.
   readonly #files = new Map<NodeId, NodeFiles>();
   #asked: Asked[] = [];
   #change: Submitted | undefined;
   #changeRetryMs: number | undefined;
   #changes = 0;
   #learnUntilMs: number | undefined;
-  /** Nothing that a decision rests on has changed since the last one. */
+  /** No input of the last decision has changed since. */
   #isDecided = false;
 
   constructor(config: RosterConfig, cib: Element) {
@@ -140,7 +140,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     else if (input.type === "request") this.#asked.push(input);
     else if (input.type === "answer") this.#answered(input.requestId, input.outcome);
     else if (input.type === "roster") this.#fromHost(input);
-    // Most steps are for a new status, which matters only where a node that no file lists waits to be down.
+    // A status change matters only while an unlisted node waits to be down.
     const isSame = this.#roster === rosterOf(before) && keyStateOf(this.#cib) === keyStateOf(before);
     if (input.type !== "cib" || !isSame || this.#hasUnlistedNode()) this.#isDecided = false;
   }
@@ -178,20 +178,20 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     }
   }
 
-  /** Also without quorum: the removed node may hold the nodes that are needed for it in its own view, which this node cannot join. */
+  /** Also without quorum: the removed node may hold the voters that this node needs in a view of its own. */
   #notifyRemoved(node: NodeId): void {
     const roster = this.#roster;
     if (roster === undefined || entryOf(this.#used?.removed ?? [], node) === undefined) return;
     this.#order({ order: "notify-removed", node, ...(this.#isPrimary ? {} : { version: roster.version }) });
   }
 
-  /** Whether this node may have been added again after that version of the roster. Without a roster, it is newly installed. */
+  /** True if this node may have been re-added after that roster version, or is newly installed. */
   #mayBeAddedSince(version: number): boolean {
     const roster = this.#roster;
     return roster === undefined || Math.max(roster.version, this.#announced?.version ?? 0) > version;
   }
 
-  // --- on every node ----------------------------------------------------------------------------------------------------------
+  // --- every node ---
 
   #follow({ files, takesPeers }: Host): void {
     const { self } = this.#config;
@@ -229,7 +229,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     if (!isSame) this.#order({ order: "use-nodes", nodes, removed });
   }
 
-  /** After the view is established: the coordinator has installed it by then, and has forgotten the reports of the view before. */
+  /** Only once the view is established, when the coordinator has dropped the previous view's reports. */
   #report(files: NodeFiles): void {
     const standing = this.#standing;
     if (standing?.established !== true) return;
@@ -241,7 +241,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       this.#effects.push({ type: "send", to: coordinator, message: { type: "node-files", files } });
   }
 
-  /** A node that does not know all members cannot join their view, where it would get the log. Every member announces: it may know only one. */
+  /** A node that does not know all members cannot join them to get the log. Every member announces, because it may know only one. */
   #announce({ takesPeers }: Host): void {
     const standing = this.#standing;
     const roster = this.#roster;
@@ -260,7 +260,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     this.#order({ order: "announce", announcement, to, toOlder: standing.primary });
   }
 
-  // --- on the coordinator -----------------------------------------------------------------------------------------------------
+  // --- coordinator ---
 
   #coordinate(host: Host): void {
     const standing = this.#standing;
@@ -320,7 +320,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     };
   }
 
-  /** One at a time, and in this view only: each rests on who is a member and on the change before. */
+  /** One change at a time, and only in this view: each depends on the members and on the previous change. */
   #submit({ edits, why, isRoutine = false }: Decision, who: string, asked?: Asked): void {
     this.#changes += 1;
     const request = { id: `${this.#config.runId}:roster:${this.#changes}`, edits, who, why };
@@ -349,7 +349,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     }
   }
 
-  // --- effects ----------------------------------------------------------------------------------------------------------------
+  // --- effects ---
 
   #order(order: RosterOrder): void {
     this.#effects.push({ type: "roster", ...order });

@@ -1,8 +1,7 @@
-// This node's own watchdog: whether the others may count on it, and what must be so before anything starts here.
+// Watchdog self-fencing for this node: arms the device, and publishes the promise that others may rely on it.
 //
-// They may once the node has promised it, by an attribute in the CIB. It promises when its watchdog is armed, and from that moment nothing begins
-// here unless the pulse has said that nobody can have given this node up (runtime/kernel/watchdog). Whoever loses that stops what runs, as
-// without quorum, and is reset if it does not succeed. A promise is taken back before the watchdog is disarmed.
+// The promise is a CIB attribute, made once the watchdog is armed and withdrawn before it is disarmed. While it stands, resources start only under a valid
+// lease (kernel/watchdog). A node that loses its lease stops its resources, and is reset if that fails.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
@@ -35,11 +34,9 @@ import {
 import type { UntimedEvent } from "../node-events.ts";
 import { strandedNodes } from "./stranded.ts";
 
-/** A change that was refused is asked for again after this. */
 const ASK_AGAIN_MS = 1_000;
-/** Arming that has failed is tried again after this. */
 const ARM_AGAIN_MS = 60_000;
-/** The others must have been able to form a view without a node before it has to have stopped. */
+/** The lease must outlast the detection timeout by this factor, so that the others can form a view first. */
 const DETECTIONS_IN_LEASE = 3;
 
 export interface OwnWatchdogConfig extends Plantable {
@@ -55,37 +52,34 @@ export type OwnWatchdogEffect =
   | { readonly type: "change"; readonly request: ChangeRequest }
   | { readonly type: "event"; readonly event: UntimedEvent };
 
-/** Looks after the own watchdog. */
 export class OwnWatchdog {
   readonly #config: OwnWatchdogConfig;
   #cib: Element;
   #use: WatchdogUse | undefined;
-  /** As the CIB has it. */
+  /** The committed promise. */
   #promised: WatchdogPromise | undefined;
-  /** One of which nobody knows whether the others have committed it, until a later view with quorum shows it. */
+  /** A promise whose commit is uncertain until a later primary view. */
   #doubted: { readonly promise: WatchdogPromise; readonly view: number } | undefined;
   #standing: Standing | undefined;
   /** Nothing runs here. */
   #isQuiet = true;
   #doomed = false;
   #device: WatchdogDevice | undefined;
-  /** The total for which the device was armed last. */
+  /** The total for which the device was last armed. */
   #armedForMs = 0;
-  /** This node leaves, and something goes on running here. */
+  /** This node is leaving with services still running. */
   #retreats = false;
   /** See stranded.ts. */
   #stranded: readonly NodeId[] = [];
   #moment: Moment | undefined;
-  /** Never begins anew: a late word would be taken for one about other terms. */
+  /** Never reset, or a late status could be mistaken for one about newer terms. */
   #lastNumber = 0;
   #terms: WatchdogTerms | undefined;
   #word: WatchdogWord | undefined;
-  /** The change of the promise that is under way. */
+  /** The pending change of the promise. */
   #asked: { readonly id: string; readonly promise: WatchdogPromise | undefined } | undefined;
   #count = 0;
-  /** Something has changed. */
   #isStale = true;
-  /** No change is asked for before this. */
   #pauseUntilMs: number | undefined;
   #armAgainMs: number | undefined;
   #told = "";
@@ -96,12 +90,11 @@ export class OwnWatchdog {
     this.setCib(cib);
   }
 
-  /** There is something to look after; otherwise nothing here costs anything. */
   get isUsed(): boolean {
     return this.#use !== undefined || this.binds || this.#terms !== undefined;
   }
 
-  /** Why this node cannot be fenced by its watchdog; undefined while it can. */
+  /** Why this node cannot be fenced by its watchdog, if so. */
   get problem(): string | undefined {
     if (this.#use?.objection !== undefined) return this.#use.objection;
     if (this.#device !== undefined && "problem" in this.#device) return this.#device.problem;
@@ -129,23 +122,22 @@ export class OwnWatchdog {
     return `The watchdog of ${this.#config.name} resets after ${timeoutMs / 1000} s at the earliest, so stonith-watchdog-timeout must be ${Math.ceil(leastMs / 1000)} s or more.`;
   }
 
-  /** What holds here for a primary view; undefined: it will be known soon. */
+  /** Restricts activation to a held lease. Undefined means not known yet. */
   gate(allowed: boolean | undefined): boolean | undefined {
     if (allowed !== true || !this.binds) return allowed;
     return this.#isHeld && this.#terms?.idle === false ? true : undefined;
   }
 
-  /** The others may count on it that this node is off in time. */
+  /** True if the others may rely on this node's watchdog. */
   get binds(): boolean {
     return this.#promised !== undefined || this.#asked !== undefined || this.#doubted !== undefined;
   }
 
-  /** All that the others may count on now. */
   get #promises(): readonly WatchdogPromise[] {
     return [this.#promised, this.#asked?.promise, this.#doubted?.promise].filter((one) => one !== undefined);
   }
 
-  /** Said of the present terms. Messages on a shared disk must be read before anybody counts on that. */
+  /** The lease is held under the current terms. With a shared disk, the SBD slot must have been read too. */
   get #isHeld(): boolean {
     const word = this.#word;
     const isObeyed = this.#terms?.usesDisk !== true || word?.readsSlot === true;
@@ -162,7 +154,7 @@ export class OwnWatchdog {
     this.#moment = moment;
     this.#findStranded();
     const use = watchdogUse(cib, moment);
-    // Most changes concern the status alone.
+    // Most changes affect only the status.
     if (before === childNamed(cib, "configuration") && use === this.#use && !this.#isStale) return;
     this.#use = use;
     this.#promised = promiseOfNode(cib, `${this.#config.self}`);
@@ -186,7 +178,7 @@ export class OwnWatchdog {
     this.#isStale ||= wasStranded !== this.#stranded.includes(self);
   }
 
-  /** If this node left now, the watchdog of another one would reset it. */
+  /** True if another node's watchdog would reset it once this node leaves. */
   get wouldStrand(): boolean {
     return this.#stranded.some((id) => id !== this.#config.self && promiseOfNode(this.#cib, `${id}`) !== undefined);
   }
@@ -206,12 +198,12 @@ export class OwnWatchdog {
     this.#isStale = true;
   }
 
-  /** This machine is about to be reset: it fences nobody. */
+  /** A node that is about to be reset fences nobody. */
   get isDoomed(): boolean {
     return this.#doomed || this.#word?.doomed === true;
   }
 
-  /** Somebody wants this machine reset, and nothing can change that any more. */
+  /** Irrevocable. */
   doom(): void {
     this.#doomed = this.isUsed;
     this.#isStale = true;
@@ -221,7 +213,7 @@ export class OwnWatchdog {
     if (requestId !== this.#asked?.id) return;
     const { promise } = this.#asked;
     if (outcome.outcome === "done") this.#promised = promise;
-    // Perhaps it is in, and then the others count on it.
+    // It may have been committed, and then the others rely on it.
     else if (outcome.outcome === "unknown" && promise !== undefined)
       this.#doubted = { promise, view: this.#standing?.view.id.number ?? 0 };
     this.#asked = undefined;
@@ -229,7 +221,7 @@ export class OwnWatchdog {
     if (outcome.outcome !== "done") this.#pauseUntilMs = nowMs + ASK_AGAIN_MS;
   }
 
-  /** The promise is taken back, because something goes on running here when this node has left. */
+  /** Withdraws the promise, because services keep running after this node leaves. */
   retreat(): void {
     this.#isStale ||= !this.#retreats;
     this.#retreats = true;
@@ -240,7 +232,7 @@ export class OwnWatchdog {
     return this.isUsed && nextMs !== undefined ? Math.max(nowMs, nextMs) : undefined;
   }
 
-  /** Everything that follows from what has changed. */
+  /** Reconciles the device and the promise. */
   settle(nowMs: number): OwnWatchdogEffect[] {
     const isDue = (atMs: number | undefined) => atMs !== undefined && atMs <= nowMs;
     if (!this.isUsed || !(this.#isStale || isDue(this.#pauseUntilMs) || isDue(this.#armAgainMs))) return [];
@@ -254,7 +246,7 @@ export class OwnWatchdog {
     if (this.#hasFailed) this.#armAgainMs ??= nowMs + ARM_AGAIN_MS;
     const order = this.#order(isFit);
     if (order !== undefined) effects.push(order);
-    // Before it is known whether the device works, an earlier promise stands.
+    // An earlier promise stands until it is known whether the device works.
     if (isFit && this.#device === undefined) return effects;
     const request = this.#promise(isFit ? this.#use : undefined);
     if (request !== undefined) effects.push({ type: "change", request });
@@ -265,7 +257,7 @@ export class OwnWatchdog {
     return this.#device !== undefined && "problem" in this.#device;
   }
 
-  /** Somebody may have loaded the driver. */
+  /** The driver may have been loaded since. */
   #armAgain(): void {
     this.#armAgainMs = undefined;
     if (!this.#hasFailed) return;
@@ -295,7 +287,7 @@ export class OwnWatchdog {
     const standing = this.#standing;
     const disk = this.#use?.disk;
     const promises = this.#promises;
-    // Before it has promised anything it must not be reset, and tries whether the others vouch for it.
+    // Before it has promised, the node must not be reset; it only tests whether it gets a lease.
     const isBusy = this.binds ? this.#acts || !this.#isQuiet : isFit && this.#acts && this.#word?.held === true;
     return {
       number: this.#lastNumber + 1,
@@ -304,7 +296,7 @@ export class OwnWatchdog {
       rivals: this.#rivals(),
       idle: !isBusy,
       ...given({ disk }),
-      // Who writes to another disk, or to none, counts on something else.
+      // A promise for another disk, or for none, needs the network lease.
       usesDisk: disk !== undefined && promises.length > 0 && promises.every((promise) => promise.disk === disk),
       doomed: this.#doomed,
     };
@@ -316,7 +308,7 @@ export class OwnWatchdog {
     return rivalsOf(effectiveQuorum(quorum(this.#cib), standing?.view), self, standing);
   }
 
-  /** Asks for what the promise should be; for more only when the pulse keeps it already. */
+  /** Requests a change of the promise. It promises only what the lease already guarantees. */
   #promise(use: WatchdogUse | undefined): ChangeRequest | undefined {
     if (!this.#acts || this.#asked !== undefined || this.#pauseUntilMs !== undefined) return undefined;
     const promise = use && { totalMs: use.totalMs, ...given({ disk: use.disk }) };

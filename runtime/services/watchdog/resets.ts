@@ -1,8 +1,7 @@
-// Fences nodes by their own watchdogs: answers the calls of the device `systole:watchdog`, which exists nowhere else.
+// Implements the virtual fence device `systole:watchdog`, which waits instead of switching.
 //
-// Nothing is switched. A node that has promised it is off, or runs nothing any more, when a part of the cluster with quorum has been without it for the
-// promised time. A new view begins that time anew, because somebody in it may have counted on the node until then. A member is told first to let
-// itself be reset.
+// A node that has promised self-fencing runs nothing once a quorate partition has been without it for the promised time. Each new view restarts the wait,
+// because one of its members may have granted a lease until then. A target that is still a member is first told to reset.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
@@ -15,24 +14,24 @@ import { sameText } from "../../model/values/text.ts";
 import { promiseOfNode, unarmedWords, type WatchdogPromise } from "../../model/watchdog.ts";
 import type { DeviceCall, DeviceOutcome } from "../calls.ts";
 
-/** Clocks differ. */
+/** Allows for clock drift. */
 const DRIFT = 1.02;
 
 export type ResetsEffect =
   | { readonly type: "outcome"; readonly id: number; readonly outcome: DeviceOutcome }
-  /** To this member: be reset. */
+  /** Tells a member to reset. */
   | { readonly type: "reset"; readonly node: NodeId; readonly incarnation: Incarnation }
   | SlotOrder;
 
 interface Wait {
   readonly callId: number;
   readonly node: NodeId;
-  /** The life that is to end. */
+  /** The target incarnation. */
   life: Incarnation | undefined;
   readonly totalMs: number;
-  /** When the message on the shared disk was written; undefined: not yet. */
+  /** When the SBD message was written; undefined until then. */
   writtenMs: number | undefined;
-  /** Undefined: it does not count now. */
+  /** Undefined while the wait is suspended. */
   untilMs: number | undefined;
 }
 
@@ -40,13 +39,12 @@ export interface ResetsConfig extends Plantable {
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
 }
 
-/** The waits that are under way on this node. */
 export class Resets {
   readonly #config: ResetsConfig;
   #cib: Element;
   #standing: Standing | undefined;
   readonly #waits = new Map<number, Wait>();
-  /** What the last call has made of a node. */
+  /** The power state to report for each node. */
   readonly #power = new Map<NodeId, "on" | "off">();
 
   constructor(config: ResetsConfig, cib: Element) {
@@ -62,7 +60,6 @@ export class Resets {
     return earliest(...[...this.#waits.values()].map(({ untilMs }) => untilMs));
   }
 
-  /** `ownProblem`: why this node's own watchdog cannot fence it. */
   call(call: DeviceCall, own: { readonly problem?: string | undefined; readonly isDoomed: boolean }, nowMs: number) {
     const answer = (outcome: DeviceOutcome): ResetsEffect[] => [{ type: "outcome", id: call.id, outcome }];
     if (call.verb === "identity") return answer({ outcome: "identity" });
@@ -76,7 +73,7 @@ export class Resets {
     }
     if (call.verb === "power") return answer({ outcome: "power", power: this.#power.get(node.id) ?? "on" });
     this.#power.set(node.id, "on");
-    // Whoever was reset comes up by itself.
+    // A reset node starts by itself.
     if (call.want === "on") return answer({ outcome: "done" });
     if (own.isDoomed) return answer({ outcome: "error", reason: "this node is about to be reset itself" });
     return this.#wait(call.id, node, promise, nowMs);
@@ -97,7 +94,7 @@ export class Resets {
     return [...order, ...this.#beginAnew(wait, nowMs)];
   }
 
-  /** The message stands on the shared disk, or could not be written. */
+  /** The SBD write has finished or failed. */
   written(callId: number, problem: string | undefined, nowMs: number): ResetsEffect[] {
     const wait = this.#waits.get(callId);
     if (wait === undefined) return [];
@@ -130,7 +127,7 @@ export class Resets {
     }
     const { incarnation } = member;
     wait.life ??= incarnation;
-    // On a machine whose watchdog was not disarmed nothing starts before it has booted anew.
+    // After an armed watchdog, no new incarnation starts before a reboot.
     if (incarnation > wait.life) wait.untilMs = nowMs;
     else return [{ type: "reset", node: wait.node, incarnation }];
     return [];
@@ -144,7 +141,7 @@ export class Resets {
     return lives.length === 0 ? undefined : Math.max(...lives);
   }
 
-  /** Those whose time is over. */
+  /** Completes the waits that have expired. */
   wake(nowMs: number): ResetsEffect[] {
     const over = [...this.#waits.values()].filter(({ untilMs }) => untilMs !== undefined && untilMs <= nowMs);
     return over.map(({ callId, node }) => {

@@ -1,8 +1,7 @@
-// Nodes that a clean stop of others would leave without quorum while they run unmanaged services, as in maintenance.
+// Finds nodes with unmanaged services that a clean stop of others would leave without quorum.
 //
-// Such a node stops nothing, so its watchdog would reset it. Nor may it simply go on feeding: the others can start again, reach quorum without it, and
-// count it as off. So it withdraws its promise while there still is quorum to record that, and the nodes that stop wait for it. A node that is cut off
-// instead withdraws nothing, and is reset.
+// Such a node stops nothing, so its watchdog would reset it. It cannot keep feeding either: the others may restart, reach quorum and count it as off. So it
+// withdraws its promise while there is still quorum, and the stopping nodes wait for that. A partitioned node is reset as usual.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -15,7 +14,7 @@ import { nodeState, transientAttribute } from "../attributes/edits.ts";
 import { unmanagedServices } from "../controller/maintenance/unmanaged.ts";
 import { isLeaving } from "../controller/status/node-states.ts";
 
-/** Follows from the committed CIB and the view alone, so the node that stops and the node that stays agree on it. */
+/** Depends only on the committed CIB and the view, so all members agree. */
 export function strandedNodes(
   cib: Element,
   standing: Standing | undefined,

@@ -1,4 +1,4 @@
-// Watchdogs as a part of the node: its own, and the waits for those of others.
+// The watchdog component: this node's own watchdog, and the waits for those of others.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
@@ -17,24 +17,24 @@ export type WatchdogsInput =
   | WatchdogReport
   | { readonly type: "cib"; readonly cib: Element; readonly moment?: Moment }
   | { readonly type: "standing"; readonly standing: Standing }
-  /** Whether anything runs on this node, or may. */
+  /** Quiet: nothing can be running on this node. */
   | { readonly type: "quiet"; readonly isQuiet: boolean }
-  /** Of the device `systole:watchdog`. */
+  /** A call to the device `systole:watchdog`. */
   | { readonly type: "call"; readonly call: DeviceCall }
   | { readonly type: "abort"; readonly id: number }
   | { readonly type: "answer"; readonly requestId: string; readonly outcome: ChangeOutcome }
-  /** This node is about to leave, and something goes on running here. */
+  /** This node is about to leave with services still running. */
   | { readonly type: "retreat" }
-  /** This life of the node is to be reset. */
+  /** This incarnation must be reset. */
   | { readonly type: "doom"; readonly incarnation: Incarnation };
 
 export type WatchdogsEffect =
   | OwnWatchdogEffect
   | ResetsEffect
-  /** It may have changed whether anything may start here. */
+  /** The permission to activate resources may have changed. */
   | { readonly type: "gate" };
 
-/** What is asked of the fence device `systole:watchdog` is answered here, and nobody outside hears of it. */
+/** Intercepts calls to `systole:watchdog`, which never reach the host. */
 export function askedOfWatchdogs(effect: NodeEffect): WatchdogsInput | undefined {
   if (effect.type !== "plugin-call" || effect.kind !== "fence-device") return undefined;
   return effect.call.device.type === WATCHDOG ? { type: "call", call: effect.call } : undefined;
@@ -56,22 +56,21 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
     return this.#own.isUsed;
   }
 
-  /** The others count on it that this node is off when it is lost. */
+  /** True if the others may rely on this node's watchdog. */
   get binds(): boolean {
     return this.#own.binds;
   }
 
-  /** If this node left now, the watchdog of another one would reset it. */
+  /** True if another node's watchdog would reset it once this node leaves. */
   get wouldStrand(): boolean {
     return this.#own.wouldStrand;
   }
 
-  /** Why this node cannot be fenced by its watchdog, where it should be. */
   get problems(): readonly string[] {
     return this.#own.isUsed && this.#own.problem !== undefined ? [this.#own.problemText] : [];
   }
 
-  /** Whether anything may start here, if the view is such that it `may`. */
+  /** Restricts the view's permission to activate resources to a held lease. */
   gate(may: boolean | undefined): boolean | undefined {
     return this.#own.gate(may);
   }

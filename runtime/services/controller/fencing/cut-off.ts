@@ -1,9 +1,8 @@
-// Nodes that were cut off from their storage and whose machines have not rebooted since.
+// Tracks nodes that were cut off from their storage and have not rebooted since.
 //
-// A device that switches no power leaves the machine running. What ran there may still hold data that it has not written yet. If the node were let in
-// to its storage again, that would be written over what others have written since. So such a node runs no services before it has rebooted; a node
-// that comes back without that counts as one that was never fenced. This must outlive a restart of the whole cluster, so it stands in the configuration.
-// The mark is INCARNATION.MACHINE.BOOT of the incarnation that was cut off, or INCARNATION alone where the boot is not known.
+// Storage fencing leaves the machine running, perhaps with unwritten data that would overwrite newer data after unfencing. So such a node runs no services
+// until it has rebooted, and counts as unfenced if it returns earlier. The mark is in the configuration, to survive a cluster restart:
+// INCARNATION.MACHINE.BOOT, or INCARNATION alone if the boot is unknown.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId, View } from "../../../kernel/membership/view.ts";
@@ -16,10 +15,10 @@ import { namesOnlyCutting } from "../../fencer/cutting.ts";
 import { readDevices } from "../../fencer/devices.ts";
 import { type ConfiguredNode, statusBoot } from "../status/node-states.ts";
 
-/** A coordinator of a lower level does not record boots, so the records would be out of date after its term. */
+/** A coordinator of a lower level does not record boots, which would leave the records stale. */
 const LEVEL_OF_BOOT_RECORDS = 5;
 
-/** By the element that has them: they are asked for after each step. */
+/** Cached, because they are read after every step. */
 const knownMarks = new WeakMap<Element, ReadonlyMap<string, string>>();
 
 function marksIn(cib: Element): ReadonlyMap<string, string> {
@@ -37,7 +36,7 @@ function marksIn(cib: Element): ReadonlyMap<string, string> {
   return marks;
 }
 
-/** Which boot of which machine this is; "" if that is not known. */
+/** MACHINE.BOOT, or "" if unknown. */
 function bootIn(text: string | undefined): string {
   return text?.split(".").slice(1).join(".") ?? "";
 }
@@ -47,10 +46,7 @@ function hasRebooted(cib: Element, id: string, mark: string): boolean {
   return before !== "" && now !== "" && before !== now;
 }
 
-/**
- * The life of the node that was cut off, if this is that one or a later one on the same boot of its machine. That one can be here, too: it hung, and who has
- * cut it off is not the coordinator any more.
- */
+/** The cut-off incarnation, unless the machine has rebooted since. It may equal `incarnation`, if that hung and another coordinator cut it off. */
 export function cutOffBefore(cib: Element, id: NodeId, incarnation: Incarnation): Incarnation | undefined {
   const mark = marksIn(cib).get(`${id}`);
   if (mark === undefined || hasRebooted(cib, `${id}`, mark)) return undefined;
@@ -58,7 +54,7 @@ export function cutOffBefore(cib: Element, id: NodeId, incarnation: Incarnation)
   return life <= incarnation ? life : undefined;
 }
 
-/** What a fence means for the mark: `device` has ended this life. Whoever switched the power, or answers for it, has ended more than a device that cuts off. */
+/** Updates the mark after a fence: storage fencing sets it; power fencing or an operator's confirmation removes it. */
 export function markEdits(
   cib: Element,
   id: NodeId,
@@ -66,29 +62,29 @@ export function markEdits(
   device: string | undefined,
   moment = lastWritten(cib),
 ): readonly CibEdit[] {
-  // Whoever is fenced by his watchdog may have stopped everything instead of being reset.
+  // A self-fencing node may have stopped its resources instead of being reset.
   const isByWatchdog = readDevices(cib, moment).some((one) => one.id === device && one.type === WATCHDOG);
   if (isByWatchdog) return [];
   if (!namesOnlyCutting(cib, device)) return nodeRecordEdits(cib, `${id}`, CUT_OFF, undefined);
-  // The status knows no boot of a node that has not been seen since the cluster started.
+  // The status has no boot for a node unseen since the cluster started.
   const boots = [statusBoot(cib, `${id}`), nodeRecord(cib, `${id}`, LAST_BOOT), bootIn(marksIn(cib).get(`${id}`))];
   const boot = boots.find((one) => one !== undefined && one !== "");
   return nodeRecordEdits(cib, `${id}`, CUT_OFF, boot === undefined ? `${incarnation}` : `${incarnation}.${boot}`);
 }
 
-/** Whether a mark is written and not committed. Nothing may be recovered until it is: the next coordinator would let that node unfence itself. */
+/** Recovery must wait for a mark to commit, or the next coordinator would let that node unfence itself. */
 export function hasUncommittedMark(committed: Element, working: Element): boolean {
   const known = marksIn(committed);
   return [...marksIn(working)].some(([id, mark]) => known.get(id) !== mark);
 }
 
-/** Who is here again and has rebooted needs no mark any more. */
+/** Removes the marks of nodes that have rebooted. */
 export function outdatedMarks(cib: Element): readonly CibEdit[] {
   const outdated = [...marksIn(cib)].filter(([id, mark]) => hasRebooted(cib, id, mark));
   return outdated.flatMap(([id]) => nodeRecordEdits(cib, id, CUT_OFF, undefined));
 }
 
-/** This is asked after each step. */
+/** Cached, because it is read after every step. */
 const usesStorageFencing = new WeakMap<Configuration, boolean>();
 
 function hasCuttingDevice(cib: Element, moment: Moment): boolean {
@@ -99,8 +95,8 @@ function hasCuttingDevice(cib: Element, moment: Moment): boolean {
 }
 
 /**
- * Records the boot of each member, so that a node that is cut off while the cluster starts without it needs only one reboot. A record that nobody
- * keeps up to date would pass an old boot off as a reboot, so then there is none.
+ * Records each member's boot, so that a node fenced at cluster start needs only one reboot. A stale record would fake a reboot, so records that cannot be
+ * maintained are removed.
  */
 export function lastBootEdits(
   cib: Element,
@@ -118,7 +114,7 @@ export function lastBootEdits(
   });
 }
 
-/** Whether the committed record of a node names an earlier boot than the one that it runs on: nothing may start there before that is replaced. */
+/** True if a node's committed boot record is outdated. Nothing may start until it is replaced. */
 export function hasStaleBoot(committed: Element, working: Element, nodes: readonly ConfiguredNode[]): boolean {
   if (childNamed(committed, "configuration") === childNamed(working, "configuration")) return false;
   return nodes.some(({ id }) => {
@@ -127,7 +123,7 @@ export function hasStaleBoot(committed: Element, working: Element, nodes: readon
   });
 }
 
-/** What there is to do about a node that was cut off; undefined if it was not, or has rebooted. */
+/** The advice for a node that was cut off and has not rebooted, if so. */
 export function notRebootedWords(cib: Element, id: NodeId, name: string): string | undefined {
   if (cutOffBefore(cib, id, Number.POSITIVE_INFINITY) === undefined) return undefined;
   return `${name} was cut off from its storage. It runs no services until its machine has rebooted. Reboot ${name}, and start the node`;

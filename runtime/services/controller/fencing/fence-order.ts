@@ -1,4 +1,4 @@
-// The order for the fencer that a fencing action of the plan becomes, with its cause as far as the plan and the status know it.
+// Translates a fencing action of the transition graph into an order for the fencer, with its cause.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { baseId } from "../../../model/cib/resources.ts";
@@ -12,10 +12,9 @@ import { INCARNATION } from "../status/node-states.ts";
 import { digestAttributes } from "../transition/cluster-actions.ts";
 import { metaOf } from "../transition/operations.ts";
 
-/** Of an agent's exit reason. */
 const MAX_REASON_CHARACTERS = 200;
 
-/** The scheduler's codes that say no more than that the node is no member. */
+/** Scheduler codes that only mean "not a member". */
 const MERELY_LOST: ReadonlySet<string> = new Set([LOST, "manager-lost", "node-unseen", "node-unclean"]);
 
 export function fenceActionOf(action: GraphAction): FenceAction {
@@ -49,7 +48,7 @@ function causeOf(action: GraphAction, cib: Element): Cause {
   return failure ?? cause;
 }
 
-/** Which operation failed, and what its agent said. An instance of an anonymous clone has its history under the plain id. */
+/** The failed operation and its exit reason. An anonymous clone instance has its history under the plain id. */
 function failureOf(cib: Element, nodeId: string, resource: string): Cause | undefined {
   const history = historyOf(cib, nodeId, resource) ?? historyOf(cib, nodeId, baseId(resource));
   const entry = history?.children.find(({ attributes }) => attributes["id"]?.endsWith("_last_failure_0"));

@@ -1,15 +1,12 @@
-// When a fence may be asked for: once until it is answered, and after a failure not before a pause is over.
-//
-// Plans are made faster than fences are answered: several results that arrive together make several plans, and each wants the same fence.
+// Deduplicates fence requests, which successive plans repeat, and backs off after a failure.
 
 import { backoff } from "../../../kernel/backoff.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { FenceAction } from "../../fencer/fencer.ts";
 import type { TransitionGraph } from "../../transition.ts";
 
-/** Pause after the first fence of a node that failed; doubled each time. */
 export const FENCE_RETRY_FIRST_MS = 1000;
-/** The longest pause between two tries to fence a node. It is never given up: what it runs cannot be recovered before. */
+/** Fencing is never given up, because the node's resources cannot be recovered without it. */
 export const FENCE_RETRY_MAX_MS = 30_000;
 
 interface Trouble {
@@ -17,24 +14,21 @@ interface Trouble {
   notBeforeMs: number;
 }
 
-/** The coordinator's account of fences that it waits for, and of those that have failed, by the victim's name. */
+/** Keyed by target name. */
 export class FenceRetries {
   readonly #asked = new Map<string, FenceAction>();
   readonly #troubles = new Map<string, Trouble>();
 
-  /** The pause after a failure is still on. */
   isPaused(target: string, nowMs: number): boolean {
     return (this.#troubles.get(target)?.notBeforeMs ?? nowMs) > nowMs;
   }
 
-  /** Some fence has failed and not succeeded since. */
+  /** True if some fence has failed and not succeeded since. */
   get isTroubled(): boolean {
     return this.#troubles.size > 0;
   }
 
-  /**
-   * The coordinator leaves last, after every fence. One that has failed may fail for ever, and is the next coordinator's to try: nobody stays for it.
-   */
+  /** A leaving coordinator waits for every fence, except failed ones: they may fail forever, and the next coordinator retries them. */
   spareLeavers(graph: TransitionGraph): TransitionGraph {
     if (!this.isTroubled) return graph;
     const failed = graph.synapses.filter(
@@ -49,7 +43,7 @@ export class FenceRetries {
     return { ...graph, synapses };
   }
 
-  /** Notes that the fence is wanted; says whether it has to be asked for, because no such fence is under way already. */
+  /** Returns false if the same fence is already pending. */
   ask(target: string, action: FenceAction): boolean {
     if (this.#asked.get(target) === action) return false;
     this.#asked.set(target, action);
@@ -61,12 +55,11 @@ export class FenceRetries {
     this.#troubles.delete(target);
   }
 
-  /** Nothing was tried. */
   dropped(target: string): void {
     this.#asked.delete(target);
   }
 
-  /** What was asked for before the pause, or by a person meanwhile, does not make it longer. */
+  /** A failure during the backoff does not extend it. */
   failed(target: string, nowMs: number): void {
     this.#asked.delete(target);
     if (this.isPaused(target, nowMs)) return;
@@ -75,7 +68,6 @@ export class FenceRetries {
     this.#troubles.set(target, { failures: failures + 1, notBeforeMs: nowMs + pauseMs });
   }
 
-  /** The end of the first pause among these victims. */
   deadlineMs(targets: readonly string[], nowMs: number): number | undefined {
     let first: number | undefined;
     for (const target of targets) {
@@ -84,12 +76,12 @@ export class FenceRetries {
     return first;
   }
 
-  /** What stood in the way may be gone (other devices, other members): the next try need not wait. */
+  /** Resets the backoff after a change of devices or members. */
   endPauses(): void {
     this.#troubles.clear();
   }
 
-  /** Answers that came while a view formed were not heard, so everything is asked again; the fencer joins what is the same. */
+  /** Outcomes may be lost during view formation, so everything is requested again. The fencer merges duplicates. */
   clear(): void {
     this.#asked.clear();
     this.#troubles.clear();

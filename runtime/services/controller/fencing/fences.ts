@@ -1,7 +1,6 @@
-// What the controller knows of fencing: which life of a node each fence is meant for, which lives are over, and who waits for an answer.
+// The controller's fencing state: target incarnations, fenced incarnations, and operator requests.
 //
-// A fence ends the lives that were known when it was asked for, or when the victim was switched off last. A node that is back by the time it was read as
-// off is another life, of which nothing was said.
+// A fence ends the incarnations known when it was requested or when the target was last powered off. It says nothing about a later one.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
@@ -16,25 +15,23 @@ import { unfencedEdits } from "../transition/cluster-actions.ts";
 import { markEdits, outdatedMarks } from "./cut-off.ts";
 import type { Lives } from "./incarnations.ts";
 
-/** For a fence that a person asks for before there was any plan. */
+/** For a fence requested before the first plan. */
 export const DEFAULT_STONITH_TIMEOUT_MS = 60_000;
-/** Requests for fencing that may wait for an answer. */
 export const MAX_WAITING_REQUESTS = 256;
 
-/** The coordinator's account of fences. */
 export class Fences {
-  /** How long a device may take, as the last plan said. */
+  /** The stonith timeout of the last plan. */
   timeoutMs = DEFAULT_STONITH_TIMEOUT_MS;
   readonly #config: ControllerConfig;
   readonly #lives: Lives;
   readonly #emit: (effect: ControllerEffect) => void;
-  /** The last life of a node that was read as off from here. */
+  /** The last incarnation of each node that was confirmed off here. */
   readonly #off = new Map<NodeId, Incarnation>();
-  /** The life that a fence under way is meant for, by name. */
+  /** The target incarnation of each pending fence, by node name. */
   readonly #targets = new Map<string, Incarnation>();
-  /** Node attributes for when a node was let in to its storage, by its name. */
+  /** Attributes to set when a node is unfenced, by node name. */
   readonly #letInWith = new Map<string, Readonly<Record<string, string>>>();
-  /** Fences that are not written into the configuration yet: which device ended which life. */
+  /** Fences whose cut-off mark is not written yet. */
   readonly #unmarked = new Map<NodeId, { readonly life: Incarnation; readonly device: string | undefined }>();
   /** The last incarnation of each node whose fence has ended during this term as coordinator. */
   readonly #witnessed = new Map<NodeId, Incarnation>();
@@ -50,7 +47,7 @@ export class Fences {
     return this.#off.get(id);
   }
 
-  /** Remembers which life each fence that is asked for now is meant for. */
+  /** Records the target incarnation of each new fence order. */
   noteTargets(effects: readonly ControllerEffect[], lastLifeOf: (id: NodeId) => Incarnation): void {
     for (const effect of effects) {
       if (effect.type !== "fence") continue;
@@ -61,7 +58,7 @@ export class Fences {
     }
   }
 
-  /** Ends fences of lives that are over for certain, where a later one is a member now. */
+  /** Cancels fences whose target incarnation has certainly ended and been replaced by a member. */
   spareNewcomers(incarnationOf: (id: NodeId) => Incarnation | undefined): void {
     for (const [target, incarnation] of this.#targets) {
       const node = nodeNamed(this.#config, target);
@@ -74,7 +71,7 @@ export class Fences {
     }
   }
 
-  /** It came back in time: nothing was switched, and nothing is over. */
+  /** The target returned in time, and was not fenced. */
   dropped(target: string): void {
     this.#targets.delete(target);
     const reason = `${target} is here again, so it was not switched off. Ask again if you want it off.`;
@@ -88,7 +85,7 @@ export class Fences {
     }
   }
 
-  /** A fence has ended: what it means for the node, whatever the view is doing meanwhile, and the answers. */
+  /** Records a finished fence, regardless of the view, and answers its requests. */
   ended(record: FenceRecord, ok: boolean, life: Incarnation = 0): void {
     const node = nodeNamed(this.#config, record.target);
     const incarnation = Math.max(life, this.#targets.get(record.target) ?? 0);
@@ -112,7 +109,7 @@ export class Fences {
     this.markCutOff(context);
   }
 
-  /** Writes down who has to reboot before it runs services, as soon as that can be written. */
+  /** Writes the cut-off marks as soon as the view is primary. */
   markCutOff({ writer, primary, epochMs, config }: ControllerContext): void {
     if (!primary) return;
     writer.write(outdatedMarks(writer.working));
@@ -122,13 +119,13 @@ export class Fences {
     this.#unmarked.clear();
   }
 
-  /** It counted as off and is not: as a member it is one like others, on which is looked for what it runs. */
+  /** The node counted as off but is alive. It is probed like any other member. */
   stillAlive(id: NodeId, incarnation: Incarnation): void {
     if ((this.#off.get(id) ?? 0) <= incarnation) this.#off.delete(id);
     this.#lives.reopen(id, incarnation);
   }
 
-  /** What stands in the status afterwards. */
+  /** Writes the outcome to the status. */
   writeDown(record: FenceRecord, ok: boolean, context: ControllerContext): void {
     const { writer } = context;
     // The CIB may list a node that the configuration files do not name any more.
@@ -141,7 +138,7 @@ export class Fences {
     tellFence(record, ok, context);
   }
 
-  /** A person asks for a fence. */
+  /** An operator's fence request. */
   request(
     from: NodeId,
     requestId: string,
@@ -161,7 +158,7 @@ export class Fences {
     context.emit({ type: "fence", target, action, timeoutMs, delayMs: 0, byHand: true, why, code: "operator" });
   }
 
-  /** Somebody answers for it that the node is off: a fence that is done. What runs operations for this cluster now is not off. */
+  /** An operator's confirmation that a node is off. Refused for an active member. */
   confirm(
     from: NodeId,
     requestId: string,
@@ -185,7 +182,7 @@ export class Fences {
     return { target, action: "off", state: "done", device, epochMs, durationMs: 0, text: cause.text, cause };
   }
 
-  /** Another node is the coordinator: it does not know who asked here. */
+  /** On stepping down: the next coordinator does not know these requests. */
   giveUpRequests(): void {
     this.#witnessed.clear();
     this.#unmarked.clear();
@@ -209,7 +206,7 @@ export class Fences {
   }
 }
 
-/** The latest life of a node that anything here speaks of. */
+/** The latest known incarnation of a node. */
 export function lastLife(standing: Standing | undefined, state: Element | undefined, id: NodeId): Incarnation {
   const sources = [standing?.view.members, standing?.missing, standing?.view.departures];
   const lives = sources.map((source) => source?.find((candidate) => candidate.id === id)?.incarnation ?? 0);

@@ -1,4 +1,4 @@
-// The way back from `systole cluster stop` (model/edits/standstill.ts), as far as nobody has to be there for it.
+// Automatic restart after `systole cluster stop`.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { momentAt } from "../../../model/cib/moment.ts";
@@ -7,7 +7,7 @@ import { pendingAttributes } from "../../../model/pending-attributes.ts";
 import { holdOf, isDueToStart } from "../../../model/records/cluster-stop.ts";
 import type { ControllerContext } from "../effects.ts";
 
-/** Lets the services start when all nodes are back, if that was asked for. */
+/** Starts the services once all nodes are back, if that was requested. */
 export function startWhenAllAreBack(context: ControllerContext): void {
   const { working } = context.writer;
   if (holdOf(working) === undefined || !isDueToStart(working, context.incarnationOf)) return;
@@ -19,10 +19,10 @@ export function startWhenAllAreBack(context: ControllerContext): void {
   context.replan("the cluster starts again");
 }
 
-/** Sections without such places: looked at with every plan, and seldom changed. */
+/** Constraint sections known to have no pins; checked with every plan. */
 const withoutPlaces = new WeakSet<Element>();
 
-/** Nothing is left to be done, so every service is back where it was, or cannot be: from now on it may move as ever. */
+/** Removes the constraints that pinned services to their nodes, once a plan has nothing left to do. */
 export function forgetOldPlaces(context: ControllerContext): void {
   const { working } = context.writer;
   const constraints = childNamed(childNamed(working, "configuration"), "constraints");

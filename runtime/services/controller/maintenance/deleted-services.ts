@@ -1,5 +1,5 @@
-// Services that a node has left running and that were deleted from the configuration while it was away. The scheduler probes only what is
-// configured, and the node's new incarnation has no history. So their probes are added to the plan: what they find is an orphan like any other.
+// Adds probes for services that were left running on a node and deleted while it was away. The scheduler probes only configured resources, and the new
+// incarnation has no history. Whatever the probes find is handled as an orphan.
 
 import { keptStateOf } from "../../../model/records/kept-state.ts";
 import { DELETED_PROBE } from "../../calls.ts";
@@ -14,7 +14,6 @@ import { isConfigured } from "./kept-services.ts";
 /** The configured timeout was deleted too. A probe that times out counts as a failure, so the service is stopped all the same. */
 const PROBE_TIMEOUT_MS = 60_000;
 
-/** The plan with a probe of each such service. */
 export function withDeletedServicesProbed(graph: TransitionGraph, context: ControllerContext): TransitionGraph {
   // Without quorum the record cannot be removed, and the probe would be repeated whenever the orphan's history is deleted.
   if (!context.primary) return graph;

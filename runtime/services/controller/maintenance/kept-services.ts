@@ -1,10 +1,8 @@
-// Services that a node leaves running when it stops (`stop --keep-services`, maintenance) are probed when it returns, even where probes are disabled.
-// So are running services whose history a cleanup deletes.
+// Forces probes of services that were left running (`stop --keep-services`, maintenance) or cleaned up, even where probes are disabled.
 //
-// A new incarnation has no operation history, so without a probe its services would count as stopped and start a second time. While
-// enable-startup-probes or resource-discovery disable any probe, the coordinator therefore lists such services in an attribute of their node. That is
-// in the configuration because the status does not survive a restart of all nodes. The scheduler knows nothing of it: it is given a CIB in which
-// the probes are enabled, and those that nobody needs are taken out of its plan.
+// Without history or a probe they would count as stopped, and start twice. So while enable-startup-probes or resource-discovery disable any probe, the
+// coordinator lists such services in a node attribute, in the configuration to survive a cluster restart. The scheduler gets a CIB with probes enabled, and the
+// unwanted probes are removed from its plan.
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
@@ -41,14 +39,14 @@ export function recordKeptServices(context: ControllerContext): void {
   }
 }
 
-/** The edits that have these running services of a member probed once their history is deleted. None where every probe is made anyway. */
+/** Lists running services for a probe after their history is deleted. Empty if probes are enabled anyway. */
 export function probeAgainEdits(context: ControllerContext, id: string, services: readonly string[]): CibEdit[] {
   if (services.length === 0 || !skipsProbes(configurationOf(context))) return [];
   const cib = context.writer.working;
   return nodeRecordEdits(cib, id, KEPT_SERVICES, [...new Set([...keptOn(cib, id), ...services])].sort().join(" "));
 }
 
-/** Why a node cannot go into maintenance now: without quorum its services cannot be listed, so nothing would probe them later. */
+/** Refuses maintenance without quorum: the services could not be listed, so nothing would probe them later. */
 export function refusedKeeping(cib: Element, node: ConfiguredNode, isPrimary: boolean): string | undefined {
   if (isPrimary || !skipsProbes(configurationAt(cib, lastWritten(cib)))) return undefined;
   const listed = keptOn(cib, `${node.id}`);
@@ -57,7 +55,7 @@ export function refusedKeeping(cib: Element, node: ConfiguredNode, isPrimary: bo
   return `${node.name} has no quorum and probes are disabled, so ${unlisted.join(", ")} could start a second time later. Restore quorum first, or stop ${node.name} with its services.`;
 }
 
-/** The CIB to plan from: one in which nothing prevents the probes of kept services. Usually the working CIB itself. */
+/** The scheduler's input, with the probes of kept services enabled. Usually the working CIB itself. */
 export function withKeptServicesProbed({
   writer: { working: cib },
   config,
@@ -84,7 +82,7 @@ export function withKeptServicesProbed({
 
 const HOLDS_PROBE_SETTINGS = new Set(["cib", "configuration", "crm_config", "cluster_property_set", "constraints"]);
 
-/** The plan of that CIB without the probes that enable-startup-probes=false forbids. They remain as steps that only order others. */
+/** Turns the other probes, which enable-startup-probes=false forbids, into pseudo actions. */
 export function withOnlyKeptProbes(graph: TransitionGraph, context: ControllerContext): TransitionGraph {
   if (propertiesIn(configurationOf(context)).startupProbes) return graph;
   const cib = context.writer.working;
@@ -104,7 +102,7 @@ function unprobedOn(cib: Element, id: string): readonly string[] {
   return keptOn(cib, id).filter((resource) => lastCallId(cib, id, resource) <= 0 && isConfigured(cib, resource));
 }
 
-/** Whether the configuration has this primitive, or the one that it is an instance of. */
+/** Accepts clone instance ids too. */
 export function isConfigured(cib: Element, resource: string): boolean {
   return lineage(cib, resource).length > 0;
 }

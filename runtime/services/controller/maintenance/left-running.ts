@@ -1,4 +1,4 @@
-// What a node that has left in maintenance goes on running. Its history stands in the status although the node is down.
+// Prevents a second start of services left running on a node that left in maintenance. Its history stays in the status although it is down.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { primitivesIn } from "../../../model/cib/resources.ts";
@@ -7,7 +7,7 @@ import type { GraphAction } from "../../transition.ts";
 import { activeResources, isPromotedOn } from "../status/history.ts";
 import { type ConfiguredNode, isDown } from "../status/node-states.ts";
 
-/** The node that is away and still has what this action would make active a second time. */
+/** The absent node that still runs what this action would activate. */
 export function nodeWithLeftover(
   cib: Element,
   nodes: readonly ConfiguredNode[],
@@ -17,7 +17,7 @@ export function nodeWithLeftover(
   return nodes.find(({ id }) => {
     const state = nodeState(cib, `${id}`);
     if (state === undefined || !isDown(state) || !activeResources(cib, `${id}`).includes(primitive.id)) return false;
-    // Of a clone there may be one on each node, but not a promoted one more.
+    // A clone may run on every node, but must not get an extra promoted instance.
     return operation === "promote" ? isPromotedOn(cib, `${id}`, primitive.id) : !isCloned(cib, primitive.id);
   });
 }

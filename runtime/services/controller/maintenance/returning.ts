@@ -1,9 +1,8 @@
-// A node that leaves services running (`stop --keep-services`, maintenance) and returns must disturb nothing.
+// Lets a node that left services running (`stop --keep-services`, maintenance) return without disturbing them.
 //
-// Its new incarnation has neither transient attributes nor history, and a plan made from half of either would stop or move what runs there. So the
-// coordinator records both when it lets the node go: in the configuration, because the status does not survive a restart of all nodes. When the node
-// returns, it gets its attributes back, and only probes run there, or of anything related to its services, until all their results are committed.
-// The scheduler only reads that there is a record: while the node is away, its services satisfy order constraints.
+// Its new incarnation has neither transient attributes nor history, and a plan based on part of either would stop or move its services. So the coordinator
+// records both in the configuration when the node leaves. On its return the attributes are restored, and only probes run on it and on related resources until
+// all their results are committed. While the node is away, its recorded services satisfy order constraints.
 
 import { childNamed, type Element, sameElement } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
@@ -19,10 +18,9 @@ import { activeResources, historyOf } from "../status/history.ts";
 import { type ConfiguredNode, INCARNATION, isLeaving, statusBoot } from "../status/node-states.ts";
 import { isProbe } from "../transition/operations.ts";
 
-/** The attribute of <node_state> that names the incarnation which has had its attributes back. */
+/** Names the incarnation whose attributes were restored, in <node_state>. */
 const RESTORED = "systole-restored";
 
-/** These were about the stop itself. */
 const OF_THE_STOP: ReadonlySet<string> = new Set(["shutdown", "terminate", "maintenance"]);
 
 /** Each incarnation is unfenced ("#"), and its probes make their own reports. */
@@ -61,7 +59,7 @@ function keptStateText(cib: Element, id: string): string | undefined {
   return JSON.stringify({ incarnation, boot: statusBoot(cib, id), services, agents, attributes } satisfies KeptState);
 }
 
-/** The record of a member that is a later incarnation. */
+/** The member's record, if an earlier incarnation left one. */
 function returnedWith(
   cib: Element,
   { id }: ConfiguredNode,
@@ -72,7 +70,7 @@ function returnedWith(
   return kept?.incarnation === incarnation ? undefined : kept;
 }
 
-/** Gives returning nodes their attributes back: once, and before their agents say anything. A reboot has ended what they described. */
+/** Restores the attributes of returning nodes, once, before their agents run. After a reboot they no longer apply. */
 export function restoreAttributes(context: ControllerContext): void {
   for (const node of context.config.nodes) {
     const cib = context.writer.working;
@@ -84,7 +82,7 @@ export function restoreAttributes(context: ControllerContext): void {
     const missing = isValid ? kept.attributes.filter(([name]) => transientAttribute(cib, id, name) === undefined) : [];
     const edits = missing.flatMap(([name, value]) => attributeEdit(cib, id, name, value) ?? []);
     const mark: CibEdit = { edit: "set", path: nodeStatePath(id), attributes: { [RESTORED]: incarnation } };
-    // As a report it ends with the view: in the next one, this may be another incarnation.
+    // A report is dropped at a view change, after which this may be another incarnation.
     context.writer.report([...edits, mark], undefined);
     if (edits.length > 0) context.replan(`${node.name} has its attributes back`);
   }
@@ -95,8 +93,8 @@ function hasHistory(cib: Element, id: string): boolean {
 }
 
 /**
- * Which actions may start as far as returning nodes are concerned. Removes the record of a node whose probes are all in. The hold lasts until that is
- * committed, and with it the attributes that the probes have set.
+ * Returns a filter for the actions that may start. Removes a node's record once all its probes are in; the hold lasts until that is committed, together
+ * with the attributes that the probes set.
  */
 export function despiteReturning(
   context: ControllerContext,
@@ -126,7 +124,7 @@ export function despiteReturning(
   return (action) => action.kind === "cluster" || !holds.some((isHeld) => isHeld(action));
 }
 
-/** By configuration: it is needed after each result. */
+/** Cached per configuration, because it is needed after each result. */
 const relations = new WeakMap<Element, Related>();
 
 function relatedTo(services: readonly string[], cib: Element): (resource: string) => boolean {

@@ -1,4 +1,4 @@
-// The services that keep running on a node whatever happens to the node or its quorum, because the cluster does not manage them.
+// Finds unmanaged services, which keep running whatever happens to their node or its quorum.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { type Configuration, cachedPerConfiguration } from "../../../model/cib/configuration.ts";

@@ -1,22 +1,19 @@
-// A plan that another thread makes, because it takes long. The node goes on meanwhile, but no action begins.
+// State of a slow plan that the scheduler thread computes in the background. No action starts meanwhile.
 //
-// What members report meanwhile is held back until the plan has begun, as if it had been longer on its way. Anything else that matters makes
-// the plan stale, and a stale plan is never carried out. A cluster that changes all the time would then get nothing done: so after some stale
-// plans, one is made on the spot.
+// Members' reports are held until the plan begins, as if the network had delayed them. Any other relevant input makes the plan stale, and it is discarded. To
+// avoid starvation under constant change, the plan is computed synchronously after `MAX_STALE_PLANS`.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Plan } from "../../messages.ts";
 import type { ControllerInput } from "../inputs.ts";
 
-/** So many plans with something to do may be stale in a row. */
+/** Consecutive non-empty plans that may be discarded. */
 export const MAX_STALE_PLANS = 2;
-/** The other thread is not waited for longer. */
+/** After this, the plan is computed synchronously. */
 export const PLAN_PATIENCE_MS = 10_000;
 
-/** What a member says of its operations. */
 export type Report = Extract<ControllerInput, { type: "operation-result" | "operations-under-way" }>;
 
-/** A plan that is being made. */
 export interface Awaited {
   readonly id: number;
   readonly cib: Element;
@@ -25,14 +22,12 @@ export interface Awaited {
   readonly epochMs: number;
 }
 
-/** See the head of the file. */
 export class PlanAside {
   awaited: Awaited | undefined;
   #held: Report[] = [];
   #lastId = 0;
   #stale = 0;
 
-  /** Whether the next plan may be made aside. */
   get isWorthIt(): boolean {
     return this.#stale < MAX_STALE_PLANS;
   }
@@ -41,7 +36,7 @@ export class PlanAside {
     return this.awaited === undefined ? undefined : this.awaited.sinceMs + PLAN_PATIENCE_MS;
   }
 
-  /** Returns the number under which the plan is expected. */
+  /** Returns the plan's id. */
   ask(wanted: Omit<Awaited, "id">): number {
     this.#lastId += 1;
     this.awaited = { ...wanted, id: this.#lastId };
@@ -52,17 +47,16 @@ export class PlanAside {
     this.#held.push(report);
   }
 
-  /** What was held back, in order. */
   release(): readonly Report[] {
     return this.#held.splice(0);
   }
 
-  /** Something had to be done, and the plan was stale or did not come. */
+  /** A needed plan was stale or timed out. */
   missed(plan: Plan | undefined): void {
     this.#stale = plan === undefined ? MAX_STALE_PLANS : this.#stale + 1;
   }
 
-  /** A plan has begun, or none is wanted any more. */
+  /** A plan has begun, or none is needed any more. */
   settled(): void {
     this.awaited = undefined;
     this.#stale = 0;

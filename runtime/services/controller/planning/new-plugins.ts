@@ -1,6 +1,4 @@
-// A resource can stand in the configuration before its plugin does. Then each node has said that the agent is not installed, and is not
-// asked again. As soon as the cluster agrees on the plugin, or on another version of it, that is forgotten: the nodes look again, and the
-// resource starts by itself.
+// Cleans up resources that failed only because their plugin was missing, once the cluster approves that plugin or a new version of it.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { isPluginKind, KINDS } from "../../../model/plugin-kinds.ts";
@@ -10,14 +8,12 @@ import type { ControllerContext } from "../effects.ts";
 import { cleanUp } from "../requests.ts";
 import type { StatusWriter } from "../status/status-writer.ts";
 
-/** What the coordinator knows of the plugins that the cluster has agreed on. */
 export class NewPlugins {
   #writer: StatusWriter | undefined;
   #config: Element | undefined;
-  /** The bytes that may run, by kind and name. */
+  /** The approved hash, by kind and name. */
   #known: ReadonlyMap<string, string> = new Map();
 
-  /** Has the nodes look again at what they could not run without the plugins that are new since the last time. */
   welcome(context: ControllerContext): void {
     const config = crmConfig(context.writer.working);
     if (config === this.#config && context.writer === this.#writer) return;
@@ -27,7 +23,7 @@ export class NewPlugins {
     const before = this.#known;
     this.#known = new Map(approved.map((plugin) => [keyOf(plugin), plugin.current.sha512]));
     this.#config = config;
-    // To a coordinator that has just taken over, nothing is new.
+    // A new coordinator has no baseline to compare with.
     const isNewHere = context.writer !== this.#writer;
     this.#writer = context.writer;
     if (isNewHere) return;
@@ -53,7 +49,7 @@ function lookAgain({ kind, name }: LockedPlugin, context: ControllerContext): vo
   }
 }
 
-/** All that the node has ever said of the resource is that its agent is not installed. */
+/** True if every recorded result is "not installed". */
 function wasNeverThere({ children }: Element): boolean {
   return children.length > 0 && children.every(({ attributes }) => attributes["rc-code"] === `${OCF_NOT_INSTALLED}`);
 }

@@ -1,29 +1,24 @@
-// When the next plan is made. Most are made at once. But a flood of changes or of surprising results must cost a few plans, not one each: those
-// wait until the time of the last plan is made up for.
+// Rate limit for the scheduler. Most plans are made at once, but a flood of changes or unexpected results is coalesced into a few.
 
-/** Plans that can wait are this far apart in the mean. */
+/** Mean interval between throttled plans. */
 export const CHANGES_PAUSE_MS = 50;
-/** So many are made at once before that. */
+/** Burst allowance. */
 export const CHANGES_AT_ONCE = 8;
-/** Of the time of the coordinator, they take one part in so many. */
+/** Throttled plans get at most 1/N of the coordinator's time. */
 export const PLAN_TIME_PARTS = 5;
-/** They come after this time at the latest, however long plans take. */
+/** Upper bound on the delay, however long plans take. */
 export const MAX_CHANGES_PAUSE_MS = 2000;
 
-/** Whether a plan is wanted, and from when on. */
 export class PlanPace {
-  /** Why a plan is wanted: the first reason since the last one. */
+  /** The first reason for a plan since the last one. */
   reason: string | undefined;
-  /**
-   * The plan waits until then, and so do the actions of the one before. It is made by a tick: who made a change is answered first, and does not
-   * pay for the plan.
-   */
+  /** Delays the plan and the remaining actions of the previous one. A tick triggers it, so that a client's change is answered before planning. */
   pausesUntilMs: number | undefined;
-  /** It waits for nothing but further results, so the plan before may go on looking. */
+  /** The delay only collects results, so the previous plan's probes may continue. */
   gathers = false;
-  /** How far plans are ahead of one each CHANGES_PAUSE_MS, as a moment. */
+  /** Virtual time of the leaky bucket. */
   #plannedUpToMs = 0;
-  /** Until then the time of the last plan is made up for. */
+  /** End of the rest period after the last plan. */
   #restsUntilMs = 0;
 
   atOnce(reason: string): void {
@@ -32,7 +27,6 @@ export class PlanPace {
     this.gathers = false;
   }
 
-  /** The CIB has changed. */
   afterChange(reason: string, nowMs: number): void {
     const canWait = this.reason === undefined || this.pausesUntilMs !== undefined;
     this.atOnce(reason);
@@ -44,20 +38,18 @@ export class PlanPace {
       );
   }
 
-  /** A result was not the one that the plan expected. */
   afterResult(reason: string, nowMs: number): void {
     const gathers = this.reason === undefined || this.gathers;
     this.afterChange(reason, nowMs);
     this.gathers = gathers;
   }
 
-  /** A plan was begun at that time. */
   made(nowMs: number, tookMs: number): void {
     this.clear();
     this.#count(nowMs, tookMs);
   }
 
-  /** The same for one that was stale. The next one is still wanted. */
+  /** Accounts for a stale plan. The next one is still needed. */
   inVain(nowMs: number, tookMs: number): void {
     this.#count(nowMs, tookMs);
     if (this.reason !== undefined) this.afterChange(this.reason, this.pausesUntilMs ?? nowMs);

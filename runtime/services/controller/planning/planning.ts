@@ -1,4 +1,4 @@
-// From the wish for a plan to its first actions: has the plan made when it is due, here or aside, and hands it to the conductor.
+// Invokes the scheduler when a plan is due, synchronously or in the background, and hands the graph to the transition engine.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
@@ -20,31 +20,27 @@ import { isProbe } from "../transition/operations.ts";
 import { type Awaited, PlanAside, type Report } from "./background-plan.ts";
 import { PlanPace } from "./plan-throttle.ts";
 
-/** Plans made in one step; more are left to the next, so that a plan that fails at once cannot hold the node up. */
+/** Further plans wait for the next step, so that plans which fail at once cannot block the node. */
 export const MAX_PLANS_PER_STEP = 8;
-/** How soon the next plan is made after that. */
 export const PLAN_AGAIN_MS = 100;
-/** With so many operations under way, a surprising result waits for others. So it does when plans take this long. */
+/** Unexpected results are coalesced when this many operations are pending, or plans take this long. */
 const MANY_FLIGHTS = 8;
 const LONG_PLAN_MS = 100;
-/** Plans in a row that followed from nothing but the end of the one before; then it is a fault, and a change from outside is awaited. */
+/** Loop guard: after this many plans triggered only by the previous one, wait for an external change. */
 export const MAX_FOLLOW_UP_PLANS = 20;
-/** The soonest a recheck asked for by the scheduler happens. */
+/** Lower bound for the scheduler's recheck time. */
 export const MIN_RECHECK_MS = 1000;
 
-/** What it needs of the controller. */
 export interface PlanningParts {
   readonly conductor: TransitionEngine;
-  /** Fences that people ask for take their time limit from the last plan. */
+  /** Operator-requested fences use the timeout of the last plan. */
   readonly fences: { timeoutMs: number };
   readonly options: () => Properties;
-  /** Until then nodes that were never seen are waited for. */
+  /** End of the wait for unseen nodes. */
   readonly startupUntilMs: () => number;
-  /** Takes in what a member has reported. */
   readonly hear: (report: Report) => void;
 }
 
-/** The plans of one coordinator. */
 export class Planning {
   readonly #parts: PlanningParts;
   readonly #pace = new PlanPace();
@@ -56,14 +52,14 @@ export class Planning {
   #againMs: number | undefined;
   #waitsForNodes = false;
   #toldProblems = new Set<string>();
-  /** The present plan, until the first of its actions that stop something has begun. */
+  /** The current plan, until its first disruptive action begins. */
   #unexplained: { readonly plan: DisturbingPlan; readonly actionIds: readonly number[] } | undefined;
 
   constructor(parts: PlanningParts) {
     this.#parts = parts;
   }
 
-  /** The plan that is being carried out, or being made. */
+  /** The transition that is running or being computed. */
   get transition(): TransitionStatus | undefined {
     const { walk } = this.#parts.conductor;
     if (walk !== undefined) return progressOf(walk);
@@ -76,13 +72,12 @@ export class Planning {
     return this.#aside.deadlineMs ?? earliest(this.#parts.conductor.deadlineMs(nowMs), this.#recheckAtMs, planAt);
   }
 
-  /** A plan is wanted now. */
   atOnce(reason: string): void {
     this.#pace.atOnce(reason);
     this.#followUps = 0;
   }
 
-  /** A plan is wanted, and may fail as the last one did. */
+  /** Requests a delayed plan, because it may fail like the last one. */
   later(reason: string, nowMs: number): void {
     this.atOnce(reason);
     this.#pace.pausesUntilMs = nowMs + MIN_RECHECK_MS;
@@ -93,7 +88,6 @@ export class Planning {
     this.#followUps = 0;
   }
 
-  /** A result was not the one that the plan expected. */
   surprised(reason: string, nowMs: number): void {
     const isFlood = this.#parts.conductor.flights.size >= (this.#pace.gathers ? 1 : MANY_FLIGHTS);
     if (isFlood || this.#tookMs >= LONG_PLAN_MS) this.#pace.afterResult(reason, nowMs);
@@ -106,7 +100,7 @@ export class Planning {
     else this.#aside.hold(report);
   }
 
-  /** Something is about to happen that a plan which is being made does not know. What was reported before it comes first. */
+  /** Marks a background plan stale, and first processes the reports held for it. */
   interrupt(): void {
     const { awaited } = this.#aside;
     if (awaited === undefined) return;
@@ -114,7 +108,6 @@ export class Planning {
     this.#hearHeld();
   }
 
-  /** Another node is the coordinator. */
   clear(): void {
     this.#pace.clear();
     this.#aside.settled();
@@ -132,7 +125,7 @@ export class Planning {
     }
   }
 
-  /** The other thread has answered. There is no desk while a view forms. */
+  /** The scheduler thread's response. `context` is undefined during view formation. */
   planned(id: number, plan: Plan | undefined, context: ControllerContext | undefined): void {
     const { awaited } = this.#aside;
     if (awaited?.id !== id) return;
@@ -158,7 +151,7 @@ export class Planning {
   /** Makes a plan if one is due, and starts what can be started. */
   advance(context: ControllerContext, isTick: boolean): void {
     const { conductor } = this.#parts;
-    // Nor is anything late meanwhile: its result may be held back.
+    // Timeouts are suspended too, because their results may be held.
     if (this.#aside.awaited !== undefined) return;
     conductor.dropLate(context);
     this.#againMs = undefined;
@@ -185,7 +178,7 @@ export class Planning {
     this.#explainIfBegun(context);
   }
 
-  /** A plan that waits for probes takes what they look for as stopped. It is replaced if they find it running, and then has disturbed nothing. */
+  /** A plan assumes that unprobed resources are stopped, and may be replaced without disrupting anything. So report it only once it acts. */
   #explainIfBegun(context: ControllerContext): void {
     const { walk } = this.#parts.conductor;
     if (walk === undefined || !this.#unexplained?.actionIds.some((id) => walk.hasBegun(id))) return;
@@ -193,7 +186,7 @@ export class Planning {
     this.#unexplained = undefined;
   }
 
-  /** Nodes that were never seen may run something: they get some time to appear before anything is decided about them. */
+  /** Unseen nodes may run resources, so they get time to appear before any decision about them. */
   #missesUnseenNodes({ config, writer, nowMs, incarnationOf }: ControllerContext): boolean {
     if (nowMs >= this.#parts.startupUntilMs()) return false;
     const nodes = admittedNodes(writer.working, config);
@@ -251,7 +244,7 @@ export class Planning {
     this.#toldProblems = new Set(problems.map(({ text }) => text));
   }
 
-  /** The plan is carried out as far as it goes. One look more shows whether that was all. */
+  /** Plans once more after a finished transition, to verify that nothing is left. */
   #finish(context: ControllerContext): void {
     const { conductor } = this.#parts;
     const { walk } = conductor;
@@ -272,14 +265,13 @@ function hasProbes(graph: TransitionGraph | undefined): boolean {
   return graph?.synapses.some(({ action }) => isProbe(action)) === true;
 }
 
-/** A node that was let go stays in the plan until it is gone; when that is all, there is nothing to do. */
+/** A released node stays in the plan until it has left. If that is all, the plan is empty. */
 function withoutDone(graph: TransitionGraph, cib: Element): TransitionGraph {
   const isDone = ({ action }: Synapse) =>
     action.kind === "pseudo" || (action.operation === "do_shutdown" && isLeaving(nodeState(cib, action.nodeId ?? "")));
   return graph.synapses.every(isDone) ? { ...graph, synapses: [] } : graph;
 }
 
-/** The ids of the actions that stop something that runs. */
 function disturbingActions({ synapses }: TransitionGraph): number[] {
   return synapses.flatMap(({ action }) =>
     action.kind !== "pseudo" && DISTURBING.has(action.operation) ? action.id : [],

@@ -1,11 +1,8 @@
-// Which resources have to do with one another: those that constraints, groups and clones tie together, directly or through others.
-//
-// When a new plan is made while an operation of the old one still runs, what has nothing to do with it need not wait for it.
+// Partitions resources into sets connected by constraints, groups and clones (union-find). An action need not wait for unrelated operations.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { baseId, isResource } from "../../../model/cib/resources.ts";
 
-/** Gives each resource the name of the set it belongs to; equal names mean related. */
 export class Related {
   readonly #parents = new Map<string, string>();
   /** The members of each tag, template and resource set, by its id. They are related only if a constraint names it. */
@@ -22,7 +19,7 @@ export class Related {
     for (const constraint of constraints) this.#addConstraint(constraint);
   }
 
-  /** Instances of a clone (`db:0`) belong to what they are instances of. */
+  /** A clone instance (`db:0`) is in its primitive's set. */
   setOf(resource: string): string {
     return this.#find(baseId(resource));
   }

@@ -1,11 +1,8 @@
-// Did the CIB change in a way that the coordinator did not cause itself? Then its plan is out of date.
-//
-// Trees share what did not change, so only what differs from the tree before is looked at.
+// Detects CIB changes that the coordinator did not make, which invalidate its plan. Shared subtrees are skipped.
 
 import { type Element, sameKey } from "../../../kernel/cib/element.ts";
 import { hasPassiveAttributes, withoutPassiveAttributes } from "../../../model/passive-attributes.ts";
 
-/** Attributes of <cib> that count changes and say who did them. */
 const BOOKKEEPING = new Set([
   "epoch",
   "num_updates",
@@ -17,19 +14,16 @@ const BOOKKEEPING = new Set([
   "dc-uuid",
 ]);
 
-/** Cluster properties of Systole's own, and notes of people, begin so; no plan depends on them. */
+/** Prefix of Systole's own properties and of operators' notes, on which no plan depends. */
 const OWN_PROPERTY = "systole-";
 const PROPERTIES = "cluster_property_set";
 
-/**
- * Where `after` differs from `before` in another way than `expected` does, as a path of names and ids for people; undefined when
- * nowhere. `expected` is `before` with one's own edits; what of those is not in `after` yet counts as no difference.
- */
+/** The path of the first change that `expected` (`before` plus the coordinator's edits) does not explain. Edits that are still missing are ignored. */
 export function unexpectedChange(before: Element, after: Element, expected: Element): string | undefined {
   return differenceIn(before, after, expected, after);
 }
 
-/** A path from `after` on, itself included. `cib` is the root that `after` belongs to. */
+/** Returns a path starting at `after`, whose root is `cib`. */
 function differenceIn(before: Element, after: Element, expected: Element, cib: Element): string | undefined {
   if (before === after || after === expected) return undefined;
   if (hasOtherAttributes(before, after, expected, after === cib)) return `/${labelOf(after)}`;
@@ -56,7 +50,7 @@ function hasOtherAttributes(before: Element, after: Element, expected: Element, 
   return false;
 }
 
-/** How many children all three begin with, in the same order; nearly always all but those that were added. */
+/** Length of the common prefix of the three child lists, by name and id. */
 function alignedCount(before: Element, after: Element, expected: Element): number {
   const other = after.children.findIndex(
     (child, at) => !sameKey(child, before.children[at]) || !sameKey(child, expected.children[at]),
@@ -71,7 +65,7 @@ function differenceInPlace(
   count: number,
   cib: Element,
 ): string | undefined {
-  // After each change, among many siblings of which one has changed: nothing is made for those that have not.
+  // Hot path: allocates nothing for unchanged siblings.
   for (let at = 0; at < count; at += 1) {
     const child = after.children[at];
     const old = before.children[at];
@@ -132,7 +126,7 @@ function sameTree(one: Element, other: Element): boolean {
   return true;
 }
 
-/** Children by name and id; those without an id by their place among their like. */
+/** Children by name and id; duplicates are numbered. */
 function indexed(parent: Element, from = 0): Map<string, Element> {
   const map = new Map<string, Element>();
   for (const child of parent.children.slice(from)) {

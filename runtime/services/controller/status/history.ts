@@ -1,16 +1,14 @@
-// What the operation history in the status section says: what a node runs, and which results are known.
+// Queries on the operation history in the status section.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { nodeState } from "../../attributes/edits.ts";
 import type { OperationResult } from "../../messages.ts";
 
-/** The history of a resource on a node, as the status has it. */
 export function historyOf(cib: Element, nodeId: string, resource: string): Element | undefined {
   const lrm = childNamed(nodeState(cib, nodeId), "lrm");
   return childNamed(childNamed(lrm, "lrm_resources"), "lrm_resource", resource);
 }
 
-/** The number of the youngest result in a resource's history on a node. */
 export function lastCallId(cib: Element, nodeId: string, resource: string): number {
   let last = 0;
   for (const entry of historyOf(cib, nodeId, resource)?.children ?? []) {
@@ -19,7 +17,7 @@ export function lastCallId(cib: Element, nodeId: string, resource: string): numb
   return last;
 }
 
-/** The resources that the history shows as active on a node, in its order. Fence devices run nowhere, so they do not count. */
+/** Excludes fence devices, which run nowhere. */
 export function activeResources(cib: Element, nodeId: string): string[] {
   const lrm = childNamed(nodeState(cib, nodeId), "lrm");
   const histories = childrenNamed(childNamed(lrm, "lrm_resources"), "lrm_resource");
@@ -27,7 +25,6 @@ export function activeResources(cib: Element, nodeId: string): string[] {
   return active.map((history) => history.attributes["id"] ?? "");
 }
 
-/** Whether the history shows the resource as promoted on a node. */
 export function isPromotedOn(cib: Element, nodeId: string, resource: string): boolean {
   let promoted = false;
   for (const { attributes } of byAge(historyOf(cib, nodeId, resource))) {
@@ -43,7 +40,7 @@ function byAge(history: Element | undefined): readonly Element[] {
   return [...(history?.children ?? [])].sort((a, b) => callId(a) - callId(b));
 }
 
-/** The youngest operation that says anything decides. */
+/** The latest conclusive operation decides. */
 function isActive(history: Element): boolean {
   let active = false;
   for (const entry of byAge(history)) {
@@ -55,7 +52,7 @@ function isActive(history: Element): boolean {
   return active;
 }
 
-/** Whether the history knows this very operation: a late word of a monitor that was cancelled is about nothing. */
+/** False for a late result of a cancelled monitor. */
 export function knowsOperation(cib: Element, result: OperationResult): boolean {
   const history = historyOf(cib, `${result.node}`, result.operation.resource.id);
   const key = result.operation.transitionKey;

@@ -1,9 +1,6 @@
-// What the status section says of each node: <node_state in_ccm crmd join expected>, kept equal to the agreed view.
+// Reconciles each <node_state in_ccm crmd join expected> with the view, in the form of Pacemaker 2.1.5.
 //
-// A member of the view is online. A node that is not in it is down when it left cleanly or was confirmed off; anything else makes it
-// unclean (expected to be a member and not one), which only a fence, or its coming back, ends. Which life of a node an element speaks of
-// stands in systole-incarnation, so what an earlier life did is not taken for what this one does.
-// Source of the form: node_state as Pacemaker 2.1.5 writes it.
+// A member is online. An absent node is down if it left cleanly or was fenced, and otherwise unclean until it is fenced or returns.
 
 import { childNamed, childrenNamed, type Element, element, withAttributes } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
@@ -17,10 +14,10 @@ import type { TransitionGraph } from "../../transition.ts";
 import { metaOf } from "../transition/operations.ts";
 import { activeResources } from "./history.ts";
 
-/** The attribute of <node_state> that names the life of the node it speaks of. */
+/** Names the incarnation that a <node_state> describes, so that an earlier one's history is not mistaken for the current one's. */
 export const INCARNATION = "systole-incarnation";
 
-/** The attribute of <node_state> in which a life says where it runs: INCARNATION.MACHINE.BOOT. It may be that of a later life than the element speaks of. */
+/** INCARNATION.MACHINE.BOOT. May belong to a later incarnation than the <node_state> describes. */
 export const BOOT = "systole-boot";
 
 /** MACHINE.BOOT of a node by the status; empty where it is not known. */
@@ -33,19 +30,15 @@ export interface ConfiguredNode {
   readonly name: string;
 }
 
-/** What a node is now, and the edits that make the status say so. */
 export interface NodeStateUpdate {
   readonly edits: readonly CibEdit[];
-  /** What has changed for people; undefined when nothing has. */
+  /** The state change to report, if any. */
   readonly became?: "online" | "restarted" | "unclean" | "down";
   /** The incarnation whose fence makes it down. */
   readonly fencedIncarnation?: Incarnation;
 }
 
-/**
- * Compares what the status says of a node with the view. `fenced` is the last life of it that was read as off; `haunting` is an earlier
- * life of it that is not accounted for, whether a later one is here or has left again.
- */
+/** `fenced` is the node's last incarnation confirmed off. `unfenced` is an earlier one that is unaccounted for, whether or not a later one is present. */
 export function nodeStateUpdate(
   cib: Element,
   node: ConfiguredNode,
@@ -55,7 +48,7 @@ export function nodeStateUpdate(
 ): NodeStateUpdate {
   const state = nodeState(cib, `${node.id}`);
   const member = standing.view.members.find((candidate) => candidate.id === node.id);
-  // A member that was read as off is none any more; the view will say so when its silence was noticed.
+  // A member that was confirmed off is gone, even before the failure detector notices.
   const wasRead = member !== undefined && fenced !== undefined && fenced >= member.incarnation;
   if (member !== undefined && !wasRead && haunting === undefined) return memberUpdate(state, node, member.incarnation);
   if (state === undefined) return { edits: [] };
@@ -85,9 +78,9 @@ function saysOnline(state: Element, node: ConfiguredNode, expected: string): boo
 function memberUpdate(state: Element | undefined, node: ConfiguredNode, incarnation: Incarnation): NodeStateUpdate {
   const id = `${node.id}`;
   const sameLife = state !== undefined && state.attributes[INCARNATION] === `${incarnation}`;
-  // "down" of a member: it has been told to leave, and does.
+  // A member expected "down" has been released and is leaving.
   const expected = sameLife && isLeaving(state) ? "down" : "member";
-  // Nearly always so, and looked at after each step.
+  // Fast path: this runs after every step.
   if (sameLife && saysOnline(state, node, expected)) return NOTHING_CHANGES;
   const wanted = { uname: node.name, ...ONLINE, expected, [INCARNATION]: `${incarnation}` };
   const edits: CibEdit[] = [];
@@ -98,15 +91,14 @@ function memberUpdate(state: Element | undefined, node: ConfiguredNode, incarnat
   return { edits, became: restarted ? "restarted" : "online" };
 }
 
-/** It is still here, and its resources have moved away: it may go. */
+/** Still a member, but released to leave. */
 export function isLeaving(state: Element | undefined): boolean {
   return state?.attributes["expected"] === "down" && state.attributes["in_ccm"] === "true";
 }
 
-/** What a node has to do before it goes. */
 const BEFORE_LEAVING: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to"]);
 
-/** Ids of the nodes on which a plan ends something. A fence ends everything, and the plan has no stops of its own for that. */
+/** Nodes on which the plan stops something. A fence counts, because the plan has no explicit stops for it. */
 export function busyNodes(graph: TransitionGraph): ReadonlySet<string | undefined> {
   const ending = graph.synapses.filter(({ action }) =>
     action.kind === "resource"
@@ -116,10 +108,7 @@ export function busyNodes(graph: TransitionGraph): ReadonlySet<string | undefine
   return new Set(ending.map(({ action }) => action.nodeId));
 }
 
-/**
- * Who was let go in maintenance, with services running, and is managed again before it has gone, has to stop them first: it stays until the
- * plan lets it go again.
- */
+/** Revokes the release of a node that left maintenance before leaving: it must stop its services first. */
 export function stayEdits(graph: TransitionGraph, cib: Element, nodes: readonly ConfiguredNode[]): CibEdit[] {
   const busy = busyNodes(graph);
   return nodes
@@ -127,12 +116,11 @@ export function stayEdits(graph: TransitionGraph, cib: Element, nodes: readonly 
     .map(({ id }) => ({ edit: "set", path: nodeStatePath(`${id}`), attributes: { expected: "member" } }));
 }
 
-/** The status says that it is gone for good. */
 export function isDown(state: Element): boolean {
   return state.attributes["in_ccm"] === "false" && state.attributes["expected"] === "down";
 }
 
-/** A life that leaves speaks for itself alone. */
+/** Only this incarnation's own leave counts. */
 function hasLeft(standing: Standing, id: NodeId, incarnation: Incarnation): boolean {
   const left = standing.view.departures.some(
     (departure) => departure.id === id && departure.cause === "left" && departure.incarnation === incarnation,
@@ -141,7 +129,7 @@ function hasLeft(standing: Standing, id: NodeId, incarnation: Incarnation): bool
   return left || standing.missing.some((member) => isThis(member) && member.account === "left");
 }
 
-/** Power that goes ends every life before. */
+/** A fence also ends all earlier incarnations. */
 function isOff(standing: Standing, id: NodeId, incarnation: Incarnation): boolean {
   return standing.missing.some(
     (member) => member.id === id && member.account === "fenced" && member.incarnation >= incarnation,
@@ -155,7 +143,7 @@ function uncleanUpdate(
   haunting: Incarnation | undefined,
 ): NodeStateUpdate {
   const lost = { in_ccm: "false", crmd: "offline", join: "down", expected: "member" };
-  // The life that is lost is named, so that a coordinator that never met it does not take a later one's leave for its own.
+  // Name the lost incarnation, so that another coordinator does not mistake a later one's leave for its own.
   const wanted = haunting === undefined ? lost : { ...lost, [INCARNATION]: `${haunting}` };
   const differs = !hasAttributes(state, wanted);
   const overrides = EXCUSES.flatMap((name) => overrideEdit(cib, `${node.id}`, name) ?? []);
@@ -166,10 +154,7 @@ function uncleanUpdate(
   };
 }
 
-/**
- * With one of these attributes, the scheduler takes a lost node for one that has shut down or was fenced. Neither is known: it may have been lost
- * while it shut down or before its fence, a later incarnation may have set it, or a user.
- */
+/** These attributes would make the scheduler treat a lost node as shut down or fenced. But it may have been lost before that, or somebody else set them. */
 const EXCUSES = ["shutdown", "terminate"];
 
 /** Removes a transient attribute. A permanent one is the user's, so it is overridden by a transient "0" instead. */
@@ -178,10 +163,7 @@ function overrideEdit(cib: Element, id: string, name: string): CibEdit | undefin
   return (transientAttribute(cib, id, name) ?? null) === value ? undefined : attributeEdit(cib, id, name, value);
 }
 
-/**
- * A node that has left. What nobody managed there (maintenance) runs on, and its history stays to say so: it is not started elsewhere, and
- * when it is managed again before the node is back, the node is fenced first.
- */
+/** A clean leave. Unmanaged services keep their history, so they are not started elsewhere; if they become managed before the node returns, it is fenced. */
 function leftEdits(cib: Element, node: ConfiguredNode): CibEdit[] {
   const id = `${node.id}`;
   if (activeResources(cib, id).length === 0) return downEdits(cib, node);
@@ -191,10 +173,9 @@ function leftEdits(cib: Element, node: ConfiguredNode): CibEdit[] {
   return [...edits, { edit: "set", path: nodeStatePath(id), attributes: { uname: node.name, ...DOWN } }];
 }
 
-/** Of a node that has stopped, and runs nothing. */
 export const DOWN = { in_ccm: "false", crmd: "offline", join: "down", expected: "down" } as const;
 
-/** A node that is off, or gone for good: nothing of what it did is left. */
+/** Marks a node as down, and deletes its history and attributes. */
 export function downEdits(cib: Element, node: ConfiguredNode): CibEdit[] {
   const id = `${node.id}`;
   const attributes = { uname: node.name, ...DOWN };
@@ -214,7 +195,6 @@ function forgetEdits(state: Element, id: string): CibEdit[] {
   return edits;
 }
 
-/** A node of the CIB, by its name. */
 export function listedNode(cib: Element, name: string): ConfiguredNode | undefined {
   const id = Number(listedAs(cib, name)?.attributes["id"]);
   return Number.isInteger(id) ? { id, name } : undefined;
@@ -226,9 +206,8 @@ function listedAs(cib: Element, name: string): Element | undefined {
 }
 
 /**
- * The edits that list every configured node under its id and its name, as a cluster member. Otherwise the scheduler would not know the node, take it
- * for a remote one that needs no fence, or have another machine fenced. A CIB of another cluster may have the nodes under other ids; what it says of
- * a name stays with that name.
+ * Lists every configured node as a cluster member with the right id and name; otherwise the scheduler could skip a fence or fence the wrong machine. An
+ * imported CIB may use other ids; its settings follow the name.
  */
 export function missingNodes(cib: Element, nodes: readonly ConfiguredNode[]): CibEdit[] {
   const listed = childNamed(childNamed(cib, "configuration"), "nodes");

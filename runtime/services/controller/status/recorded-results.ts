@@ -1,16 +1,14 @@
-// Which results the coordinator has taken in already. Nodes report a result until it was noted, and everything again after a view
-// change, so some come twice.
+// Deduplicates operation results. Nodes resend a result until it is acknowledged, and everything after a view change.
 
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
 
-/** Results remembered for each node; reports come in the order of their numbers, so the oldest are never asked for again. */
+/** Results arrive in call id order, so the oldest can be evicted. */
 export const MAX_SEEN_PER_NODE = 16_384;
 
-/** The results seen in one coordinator's time. */
 export class Seen {
   readonly #nodes = new Map<NodeId, { readonly incarnation: Incarnation; readonly calls: Map<number, boolean> }>();
 
-  /** Whether this result is new; if so it is remembered from now on. */
+  /** Returns the result's state, and records it if it is new. */
   look(node: NodeId, incarnation: Incarnation, callId: number): "new" | "taken" | "noted" {
     let entry = this.#nodes.get(node);
     if (entry?.incarnation !== incarnation) {
@@ -27,7 +25,7 @@ export class Seen {
     return "new";
   }
 
-  /** It stands in the CIB. */
+  /** The result is committed. */
   noted(node: NodeId, incarnation: Incarnation, callId: number): void {
     const entry = this.#nodes.get(node);
     if (entry?.incarnation === incarnation && entry.calls.has(callId)) entry.calls.set(callId, true);

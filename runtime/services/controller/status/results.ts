@@ -1,5 +1,4 @@
-// What a result changes in the status section: the operation history, and the counting of failures.
-// Source of the rules: Pacemaker's controller (which failures count, and as how much) as observed with 2.1.5.
+// Status edits for operation results: history and fail counts, as observed with Pacemaker 2.1.5.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
@@ -17,12 +16,11 @@ import type { OperationResult } from "../../messages.ts";
 import { historyOf } from "./history.ts";
 import type { ConfiguredNode } from "./node-states.ts";
 
-/** The <lrm_resources> of a node. */
 function historyPath(nodeId: string) {
   return [...nodeStatePath(nodeId), { name: "lrm", id: nodeId }, { name: "lrm_resources" }];
 }
 
-/** Writes a result into the history; nothing when something newer stands there. */
+/** Empty if the history has a newer result. */
 export function historyEdits(
   cib: Element,
   node: ConfiguredNode,
@@ -43,20 +41,20 @@ export function historyEdits(
   ];
 }
 
-/** Takes a cancelled recurring operation out of the history. */
+/** Removes a cancelled recurring operation. */
 export function cancelEdits(cib: Element, nodeId: string, resource: string, operationKey: string): CibEdit[] {
   const history = historyOf(cib, nodeId, resource);
   if (childNamed(history, "lrm_rsc_op", operationKey) === undefined || history === undefined) return [];
   return [{ edit: "put", parent: historyPath(nodeId), element: forgetOperation(history, operationKey) }];
 }
 
-/** Takes a resource out of a node's history, so that it is probed there again. */
+/** Removes a resource's history, so that it is probed again. */
 export function forgetResourceEdits(cib: Element, nodeId: string, resource: string): CibEdit[] {
   if (historyOf(cib, nodeId, resource) === undefined) return [];
   return [{ edit: "delete", path: [...historyPath(nodeId), { name: "lrm_resource", id: resource }] }];
 }
 
-/** Takes an operation that stands as under way, and never was or is no more, out of the history. */
+/** Removes the pending entry of an operation that will have no result. */
 export function forgetPendingEdits(cib: Element, nodeId: string, resource: string, transitionKey: string): CibEdit[] {
   const entry = historyOf(cib, nodeId, resource)?.children.find(
     ({ attributes }) => isPending(attributes) && attributes["transition-key"] === transitionKey,
@@ -67,7 +65,6 @@ export function forgetPendingEdits(cib: Element, nodeId: string, resource: strin
   return [{ edit: "delete", path }];
 }
 
-/** Takes the record of the last failure out of the history. */
 export function forgetFailureEdits(cib: Element, nodeId: string, resource: string): CibEdit[] {
   const id = `${resource}_last_failure_0`;
   if (childNamed(historyOf(cib, nodeId, resource), "lrm_rsc_op", id) === undefined) return [];
@@ -75,24 +72,21 @@ export function forgetFailureEdits(cib: Element, nodeId: string, resource: strin
   return [{ edit: "delete", path }];
 }
 
-/** How much a failed start or stop counts, as the graph says. */
+/** The fail count for a failed start or stop, from the graph. */
 export interface FailureOffsets {
   readonly start: string;
   readonly stop: string;
 }
 
 export interface FailureContext {
-  /** on-fail=ignore: the time is noted, the failure not counted. */
+  /** on-fail=ignore: records the time, but not the count. */
   readonly ignored: boolean;
-  /** Another coordinator asked for the operation, and may have counted its result before it was gone. */
+  /** An earlier coordinator requested the operation, and may have counted its result. */
   readonly inherited: boolean;
   readonly nowEpochSeconds: number;
 }
 
-/**
- * Counts a failure: fail-count-RESOURCE#OPERATION_INTERVAL and last-failure-... of the node. Nothing when the result was as expected,
- * of a kind that does not count (probes), or counted already.
- */
+/** Updates fail-count-RESOURCE#OPERATION_INTERVAL and last-failure-…. Empty for successes, probes, and failures that were already counted. */
 export function failureEdits(
   cib: Element,
   result: OperationResult,
@@ -107,7 +101,7 @@ export function failureEdits(
   const suffix = `${operation.resource.id}#${operation.action}_${operation.intervalMs}`;
   const last = transientAttribute(cib, nodeId, `last-failure-${suffix}`);
   const count = transientAttribute(cib, nodeId, `fail-count-${suffix}`);
-  // A result that the coordinator before this one had counted is reported again.
+  // The previous coordinator already counted this result.
   const endedSeconds = Math.floor((result.startedEpochMs + result.execTimeMs) / 1000);
   if (context.inherited && count !== undefined && Number(last ?? 0) > endedSeconds) return [];
   const edits: (CibEdit | undefined)[] = [];
@@ -125,7 +119,7 @@ function countFor(action: string, intervalMs: number, offsets: FailureOffsets): 
   return action === "stop" ? offsets.stop : undefined;
 }
 
-/** Forgets the failures of a resource on a node: counts and times. `resource` undefined: of all. */
+/** Without `resource`, clears all. */
 export function clearFailureEdits(cib: Element, nodeId: string, resource: string | undefined): CibEdit[] {
   const edits: CibEdit[] = [];
   for (const pair of transientPairs(cib, nodeId)) {

@@ -1,24 +1,20 @@
-// What the coordinator knows of the status, ahead of what is committed.
+// Write-behind buffer for the coordinator's status edits.
 //
-// The controller never waits for its own writes: it edits `working`, a tree that is the committed CIB with its own edits on top, and goes
-// on from there. The edits reach the kernel in batches, one at a time; whatever gathers while one is under way goes out as the next,
-// so many results make few changes. Edits are levels, so doing one twice does no harm. A batch that is
-// refused goes out again piece by piece: what somebody's change has made impossible takes nothing else with it.
+// The controller works on `working`, the committed CIB plus its own edits, and never waits for a commit. Edits are idempotent, and go to the kernel one batch
+// at a time. A refused batch is retried item by item, so that one impossible edit loses nothing else.
 //
-// Reports of results are levels only as long as nothing newer is known. When the view changes, the members themselves say what they have
-// done, and report again what was not noted; so reports that were not committed by then are dropped, or they would put something older
-// in the place of something newer, or say of a node's new life what an earlier one did.
+// Uncommitted reports are dropped at a view change, because members resend them. Replaying them could overwrite newer results, or credit a new incarnation with
+// those of an earlier one.
 
 import { applyEdits, fitEdits, isStatusEdit } from "../../../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit } from "../../../kernel/messages.ts";
 import { unexpectedChange } from "../planning/unexpected-changes.ts";
 
-/** Most edits of one change; a larger backlog goes out in several. */
 export const MAX_EDITS_PER_CHANGE = 2000;
-/** How often edits that were refused or whose outcome is unknown are tried again before they are given up with a warning. */
+/** After that, the edits are dropped with a warning. */
 export const MAX_WRITE_ATTEMPTS = 5;
-/** While so many results are still to come, reports wait this long for one another: each change costs every member time. */
+/** While this many results are outstanding, reports are batched for `GATHER_MS`, because each change costs every member time. */
 export const MANY_RESULTS = 24;
 export const GATHER_MS = 100;
 
@@ -34,12 +30,10 @@ interface Batch {
   readonly attempts: number;
 }
 
-/** How a batch ended. */
 export type Written =
   | { readonly written: "mine"; readonly warning?: string; readonly lost?: boolean }
   | { readonly written: "not-mine" };
 
-/** Gathers the coordinator's edits of the status section. */
 export class StatusWriter {
   readonly #idPrefix: string;
   readonly #who: string;
@@ -48,11 +42,11 @@ export class StatusWriter {
   #waiting: Item[] = [];
   #batch: Batch | undefined;
   #attempts = 0;
-  /** So many of those that wait go out alone: together they were refused. */
+  /** This many waiting items are sent singly, because their batch was refused. */
   #alone = 0;
   #count = 0;
   #gathersUntilMs: number | undefined;
-  /** Edits that this configuration does not allow. They are written from the state, so they would be written again and again. */
+  /** Edits that this configuration refuses. Reconciliation would otherwise repeat them forever. */
   readonly #hopeless = new Set<string>();
 
   constructor(idPrefix: string, who: string, committed: Element) {
@@ -62,7 +56,6 @@ export class StatusWriter {
     this.#workingTree = committed;
   }
 
-  /** The committed CIB with everything that was edited here on top. */
   get working(): Element {
     return this.#workingTree;
   }
@@ -71,17 +64,16 @@ export class StatusWriter {
     return this.#committedTree;
   }
 
-  /** Everything that was edited here is committed. */
   get isSettled(): boolean {
     return this.#batch === undefined && this.#waiting.length === 0;
   }
 
-  /** Edits the working tree at once and the committed one soon. `receipt` is called when it is committed. */
+  /** Applies the edits to the working tree at once. `receipt` is called on commit. */
   write(edits: readonly CibEdit[], receipt?: () => void): void {
     this.#add({ edits, receipt, isReport: false });
   }
 
-  /** The same for what a node has reported, which does not outlive the view. */
+  /** Like `write`, but dropped at a view change. */
   report(edits: readonly CibEdit[], receipt: (() => void) | undefined): void {
     this.#add({ edits, receipt, isReport: true });
   }
@@ -93,7 +85,7 @@ export class StatusWriter {
     if (edits.length > 0) {
       if (this.#hopeless.size > 0 && this.#hopeless.has(JSON.stringify(edits))) return;
       const edited = applyEdits(this.#workingTree, edits);
-      // An edit that makes no sense in this tree makes none in the committed one.
+      // It would fail on the committed tree too.
       if (!edited.ok) return;
       this.#workingTree = edited.cib;
     } else if (receipt === undefined) {
@@ -105,12 +97,11 @@ export class StatusWriter {
     this.#waiting.push({ edits, receipt, isReport });
   }
 
-  /** When reports that are being gathered go out. */
   get deadlineMs(): number | undefined {
     return this.#batch === undefined && this.#waiting.length > 0 ? this.#gathersUntilMs : undefined;
   }
 
-  /** The next batch, if none is under way and there is something to write. `expected`: how many further results are to come. */
+  /** The next batch, unless one is pending. `expected` is the number of outstanding results. */
   flush(nowMs: number, expected: number): ChangeRequest | undefined {
     if (this.#batch !== undefined || this.#waiting.length === 0) return undefined;
     this.#gathersUntilMs ??= nowMs + GATHER_MS;
@@ -131,7 +122,7 @@ export class StatusWriter {
     return { id: this.#batch.id, edits, who: this.#who, why };
   }
 
-  /** The kernel has committed a CIB. Returns where it differs from what was to be expected; undefined when it does not. */
+  /** Rebases on a committed CIB. Returns the path of an unexpected change, if any. */
   committed(cib: Element): string | undefined {
     const before = this.#committedTree;
     if (childNamed(before, "configuration") !== childNamed(cib, "configuration")) this.#hopeless.clear();
@@ -143,7 +134,7 @@ export class StatusWriter {
     return difference;
   }
 
-  /** Another view was established, with this committed CIB. What waits is written there, but for reports; see the head of the file. */
+  /** Rebases on the CIB of a new view, and drops uncommitted reports. */
   viewChanged(cib: Element): void {
     this.#waiting = [...(this.#batch?.items ?? []), ...this.#waiting].filter((item) => !item.isReport);
     this.#batch = undefined;
@@ -154,7 +145,6 @@ export class StatusWriter {
     this.#workingTree = withEdits(cib, editsOf(this.#waiting));
   }
 
-  /** The kernel's answer to a batch. */
   answered(id: string, outcome: ChangeOutcome): Written {
     const batch = this.#batch;
     if (batch?.id !== id) return { written: "not-mine" };
@@ -190,7 +180,7 @@ function editsOf(items: readonly Item[]): CibEdit[] {
   return items.flatMap((item) => item.edits);
 }
 
-/** Edits that no longer fit (what they were about is gone) are left out. */
+/** Skips edits that no longer apply. */
 function withEdits(cib: Element, edits: readonly CibEdit[]): Element {
   const all = applyEdits(cib, edits);
   if (all.ok) return all.cib;

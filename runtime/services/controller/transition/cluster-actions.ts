@@ -1,4 +1,4 @@
-// Actions that the coordinator does itself by writing into the status section: clearing failures, letting a node go, and the like.
+// Cluster actions of a transition graph that only edit the status section, such as clearing failures or releasing a node.
 
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { given } from "../../../kernel/objects.ts";
@@ -11,7 +11,7 @@ import type { ConfiguredNode } from "../status/node-states.ts";
 import { clearFailureEdits, forgetFailureEdits, forgetResourceEdits } from "../status/results.ts";
 import { metaOf } from "./operations.ts";
 
-/** Does an action of kind `cluster` that is not fencing. Its effect stands in the status at once, so it is done when this returns. */
+/** Performs a non-fencing cluster action, which completes synchronously. */
 export function clusterAction(
   action: GraphAction,
   node: ConfiguredNode | undefined,
@@ -31,7 +31,7 @@ export function clusterAction(
       if (resource !== undefined) edits.push(...forgetResourceEdits(writer.working, nodeId, resource));
       break;
     case "do_shutdown":
-      // The node sees this in the status, and leaves. Repeated in a later view, it could let the next incarnation go before that is probed.
+      // The node leaves when it sees this. It is a report: replayed in a later view, it could release the next incarnation unprobed.
       writer.report([{ edit: "set", path: nodeStatePath(nodeId), attributes: { expected: "down" } }], undefined);
       context.tell({
         kind: "view",
@@ -57,13 +57,13 @@ export function clusterAction(
   writer.write(edits);
 }
 
-/** With which parameters a node is let in to its storage: when they change, it is done again. */
+/** Digests of the unfencing parameters. Unfencing is repeated when they change. */
 export function digestAttributes(action: GraphAction): Readonly<Record<string, string>> {
   const [all, secure] = [metaOf(action, "digests_all"), metaOf(action, "digests_secure")];
   return { ...given({ "#digests-all": all }), ...given({ "#digests-secure": secure }) };
 }
 
-/** Marks a node as unfenced, for resources that want that before they start. */
+/** Marks a node as unfenced, for resources that require it. */
 export function unfencedEdits(
   context: ControllerContext,
   node: ConfiguredNode,

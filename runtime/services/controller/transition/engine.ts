@@ -1,8 +1,7 @@
-// The conductor carries a plan out: gives actions to the nodes as soon as nothing stands before them, and takes in what comes of them.
+// The transition engine: dispatches each action of a graph once its inputs are confirmed, and processes the results.
 //
-// When a new plan is made, operations of the old one may still run. What the new plan wants of resources that are related to such an
-// operation waits for it; everything else goes ahead, and fencing never waits. An operation that the new plan wants just like that is
-// taken over. When the last old operation of a set of related resources has ended, the plan is made again.
+// Operations of an aborted transition may still be running. Actions on related resources wait for them; others proceed, and fencing never waits. An identical
+// pending operation is adopted. When the last old operation of a related set ends, the plan is recomputed.
 
 import { earliest } from "../../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
@@ -33,33 +32,32 @@ import { Probes } from "./probes.ts";
 import { TransitionRun } from "./run.ts";
 import { Announced, Unfinished } from "./unfinished.ts";
 
-/** Actions that only a primary view may do: they make something active. */
+/** Allowed only in a primary view. */
 const ACTIVATING = new Set(["start", "promote", "migrate_to", "migrate_from"]);
 
 type Wanted = (action: GraphAction) => boolean;
 
-/** Carries out transitions, one after the other. */
 export class TransitionEngine {
   readonly flights = new Flights();
   walk: TransitionRun | undefined;
   #related = new Related({ name: "cib", attributes: {}, children: [] });
-  /** Actions that wait for a fence, by the victim's name. */
+  /** Actions that wait for a fence, by target name. */
   readonly #fences = new Map<string, { readonly id: number; readonly isOn: boolean }[]>();
   readonly #retries = new FenceRetries();
   readonly #operationRetries = new OperationRetries();
   readonly #seen = new Seen();
-  /** The operations of other transitions that stand in the way of this one. */
+  /** The resource sets blocked by operations of other transitions. */
   #held = new Set<string>();
   #toldWaiting = "";
   #probes: Probes | undefined;
   readonly #rollCall = new RollCall();
-  /** The operations that the plan's actions become, as far as they were needed yet, by the action's number. */
+  /** Cache, by action id. */
   readonly #operations = new Map<number, Operation>();
   readonly #unfinished = new Unfinished();
   readonly #announced = new Announced();
   #offsets = { start: "INFINITY", stop: "INFINITY" };
 
-  /** Begins with a new plan; what remains of the old one is dropped. */
+  /** Starts a new transition and aborts the previous one. */
   begin(graph: TransitionGraph, number: number, reason: string, context: ControllerContext): void {
     if (this.walk !== undefined) this.#unfinished.add(this.walk);
     this.walk = new TransitionRun(this.#retries.spareLeavers(graph), number, reason);
@@ -75,7 +73,7 @@ export class TransitionEngine {
     this.#probes = hasProbes ? new Probes(this.walk, this.#related, context) : undefined;
   }
 
-  /** Another view: its members say what they do, and what was not noted before it is reported again and counts as new. */
+  /** After a view change, members report their pending operations and resend unacknowledged results. */
   viewChanged(members: readonly NodeLife[], nowMs: number): void {
     this.flights.viewChanged();
     this.#rollCall.begin(members, nowMs);
@@ -84,22 +82,20 @@ export class TransitionEngine {
     this.#announced.clear();
   }
 
-  /** A fence has failed: other devices would make a difference. */
+  /** True after a failed fence. */
   get waitsToFence(): boolean {
     return this.#retries.isTroubled;
   }
 
-  /** A person has changed something: what failed may work now. */
+  /** Resets the backoff after an operator's change. */
   retryNow(): void {
     this.#operationRetries.clear();
   }
 
-  /** Other fence devices: a fence that failed with those before is tried again at once. */
   fenceDevicesChanged(): void {
     this.#retries.endPauses();
   }
 
-  /** Forgets everything: another node is the coordinator. */
   clear(): void {
     this.walk = undefined;
     this.flights.clear();
@@ -119,7 +115,7 @@ export class TransitionEngine {
     return earliest(this.flights.deadlineMs(), this.#rollCall.deadlineMs, fenceMs, retryMs);
   }
 
-  /** Starts everything that may start now, as far as it is wanted. */
+  /** Starts every ready action that `isWanted` accepts. */
   advance(context: ControllerContext, isWanted: Wanted): void {
     const { walk } = this;
     if (walk === undefined) return;
@@ -129,7 +125,7 @@ export class TransitionEngine {
     for (let round = 0; round <= walk.size; round++) if (!this.#startSome(walk, context, isWanted)) return;
   }
 
-  /** False when nothing could start. */
+  /** Returns false if nothing could start. */
   #startSome(walk: TransitionRun, context: ControllerContext, isWanted: Wanted): boolean {
     const members = context.config.nodes.filter(({ id }) => context.incarnationOf(id) !== undefined).length;
     let progress = false;
@@ -140,11 +136,11 @@ export class TransitionEngine {
     for (const action of walk.clusterCandidates()) if (action.operation === "stonith") attempt(action);
     if (!this.#rollCall.isOver) return progress;
     for (const action of walk.candidates()) {
-      // Thousands may wait for their turn: they are not looked at for each result.
+      // Thousands may be waiting, so do not scan them after each result.
       if (this.flights.isFull(walk.graph, members)) break;
       attempt(action);
     }
-    // What is taken over needs no room.
+    // Adopting a pending operation does not count against the batch limit.
     for (const { transition, operation } of this.#held.size > 0 ? this.flights.all : []) {
       if (transition !== walk.number) for (const action of walk.candidatesOf(operation.resource.id)) attempt(action);
     }
@@ -152,12 +148,11 @@ export class TransitionEngine {
     return progress;
   }
 
-  /** Whether the plan is carried out, as far as it can be. */
   get isOver(): boolean {
     return this.walk?.isOver ?? true;
   }
 
-  /** Whether a probe of the node is under way, or can be expected to begin. */
+  /** True if a probe of the node is pending or planned. */
   isProbing(node: NodeId): boolean {
     const isItsProbe = ({ node: on, operation: { action, intervalMs } }: Flight) =>
       on === node && action === "monitor" && intervalMs === 0;
@@ -208,7 +203,7 @@ export class TransitionEngine {
     return true;
   }
 
-  /** Notifications that transitions before this one still owe. */
+  /** Sends the notifications that aborted transitions still owe. */
   #finishOld(context: ControllerContext): void {
     for (const { walk, action } of this.#unfinished.candidates) {
       const node = nodeNamed(context.config, action.routerNode ?? action.nodeId ?? action.node);
@@ -248,7 +243,7 @@ export class TransitionEngine {
       context.tell({ kind: "operation", code: action.operation, text, severity: "info", ...about });
   }
 
-  /** What cannot start yet is looked at again after every step, so its operation is made once. */
+  /** Cached, because a blocked action is retried after every step. */
   #operationOf(walk: TransitionRun, action: GraphAction, context: ControllerContext): Operation | undefined {
     const known = this.#operations.get(action.id);
     if (known !== undefined) return known;
@@ -257,14 +252,12 @@ export class TransitionEngine {
     return operation;
   }
 
-  /** Something of an older transition runs that has to do with this resource. */
+  /** True if an operation of an older transition is pending on a related resource. */
   #isHeld(resource: string): boolean {
     return this.#held.size > 0 && this.#held.has(this.#related.setOf(resource));
   }
 
-  /**
-   * It was left running on a node that is away. The plan knows where there is fencing; without it nobody would have looked at that node.
-   */
+  /** True if the resource was left running on an absent node. The scheduler handles that only with fencing enabled. */
   #runsElsewhere(action: GraphAction, context: ControllerContext): boolean {
     const left = nodeWithLeftover(context.writer.working, context.config.nodes, action);
     if (left === undefined) return false;
@@ -275,7 +268,7 @@ export class TransitionEngine {
     return true;
   }
 
-  /** The channel to a node keeps the order, so what only makes it forget something needs no answer. */
+  /** The channel is FIFO, so cancellations and deletions need no response. */
   #isDoneAtOnce(walk: TransitionRun, action: GraphAction, node: NodeId, context: ControllerContext): boolean {
     const resource = action.primitive?.id ?? "";
     const { writer } = context;
@@ -315,10 +308,7 @@ export class TransitionEngine {
     return true;
   }
 
-  /**
-   * What is managed on the node was stopped before, by the order of the plan. What is not (maintenance) runs on, and its history stays in the
-   * status. So the node may not go while it is being looked at: what is found there may run.
-   */
+  /** Unmanaged resources keep running and keep their history, so the node must not leave while it is being probed. */
   #mayLeave(walk: TransitionRun, node: ConfiguredNode): boolean {
     return !this.flights.othersOn(walk.number, node.id) && !walk.isBusyOn(`${node.id}`);
   }
@@ -327,7 +317,7 @@ export class TransitionEngine {
     const target = action.node ?? "";
     if (this.#retries.isPaused(target, context.nowMs)) return false;
     const wanted = fenceActionOf(action);
-    // Outside of a primary view, the other one of two nodes may just have cut this one off, and counts on that.
+    // Outside a primary view, the other node of a pair may just have cut this one off, and relies on that.
     if (wanted === "on" && !context.primary) return false;
     walk.start(action.id);
     const waiting = { id: action.id, isOn: wanted === "on" };
@@ -338,16 +328,15 @@ export class TransitionEngine {
     return true;
   }
 
-  /** Whoever waits for it gets a new plan. */
   fenceDropped(target: string): void {
     this.#fences.delete(target);
     this.#retries.dropped(target);
   }
 
-  /** A fence has ended. The status was told already (see Controller). */
+  /** The controller has already updated the status. */
   fenceEnded(record: FenceRecord, ok: boolean, context: ControllerContext): void {
     const all = this.#fences.get(record.target) ?? [];
-    // That a node was read as on says nothing to who waits for it to be off.
+    // An "on" does not complete an action that waits for "off".
     const waiting = all.filter(({ isOn }) => isOn === (record.action === "on"));
     this.#fences.set(
       record.target,
@@ -356,7 +345,7 @@ export class TransitionEngine {
     if (ok) {
       this.#retries.succeeded(record.target);
       for (const { id } of waiting) this.walk?.confirm(id);
-      // A person's word, or a fence that a person asked for: what the plan had still before it is done.
+      // An operator's fence or confirmation makes the planned fence unnecessary.
       if (waiting.length === 0) context.replan(`${record.target} is off`);
       return;
     }
@@ -365,12 +354,11 @@ export class TransitionEngine {
     context.replan(`fencing of ${record.target} failed`);
   }
 
-  /** A node reports how an operation ended. */
   result(result: OperationResult, context: ControllerContext): void {
     const { node, incarnation, callId, operation } = result;
     if (context.incarnationOf(node) !== incarnation) return;
     const note = () => {
-      // Once it is committed the node may have started again, and would forget a result of its own with that number.
+      // The node may have restarted before the commit, and would discard its own result with this id.
       if (context.incarnationOf(node) !== incarnation) return;
       context.emit({ type: "send", to: node, message: { type: "operation-noted", callId } });
     };
@@ -401,7 +389,7 @@ export class TransitionEngine {
     this.#settle(result, flight, failed, context);
   }
 
-  /** Writes the result down. Says whether it is a failure that changes the plan. */
+  /** Writes the result to the status. Returns true for a failure that changes the plan. */
   #record(
     result: OperationResult,
     flight: Flight | undefined,
@@ -417,7 +405,7 @@ export class TransitionEngine {
     const history = historyEdits(writer.working, node, result, config.digest);
     const failure = failureEdits(writer.working, result, this.#offsets, {
       ignored,
-      // Of what nobody here waits for any more: reported again after a view change, or asked for by the coordinator before.
+      // Resent after a view change, or requested by an earlier coordinator.
       inherited:
         flight === undefined || parseTransitionKey(result.operation.transitionKey)?.coordinator !== config.runId,
       nowEpochSeconds: Math.floor(context.epochMs / 1000),
@@ -451,7 +439,7 @@ export class TransitionEngine {
     }
   }
 
-  /** The plan was made while this operation ran: when nothing related runs any more, it is made again. */
+  /** The plan was made while this operation ran, so replan once nothing related is pending. */
   #oldFlightEnded(flight: Flight, failed: boolean, context: ControllerContext): void {
     const { resource, action } = flight.operation;
     this.#unfinished.ended(flight, !failed);
@@ -460,7 +448,7 @@ export class TransitionEngine {
     if (failed || !stillHeld) context.replan(`${action} of ${resource.id}, which was still running, has ended`);
   }
 
-  /** The view has changed or a node was fenced: what was given to lives that are gone has no result any more. */
+  /** Fails the operations of incarnations that have left or were fenced. */
   dropLost(context: ControllerContext): void {
     for (const flight of this.flights.dropLost((id) => context.incarnationOf(id))) {
       if (flight.transition === this.walk?.number) this.walk.fail(flight.actionId);
@@ -469,10 +457,7 @@ export class TransitionEngine {
     }
   }
 
-  /**
-   * A member answers the roll call. What it was given and does not speak of never arrived there; what it does for another coordinator,
-   * which is gone or gave way to this one, counts as under way like what was asked for here.
-   */
+  /** Reconciles a member's pending operations after a view change: those that it omits never arrived, and those of another coordinator are adopted. */
   heard(node: NodeId, operations: readonly Operation[], context: ControllerContext): void {
     const incarnation = context.incarnationOf(node);
     this.#rollCall.heard(node);
@@ -490,11 +475,11 @@ export class TransitionEngine {
     if (others.length > 0) this.#related = new Related(context.writer.working);
   }
 
-  /** An operation without a result in its time and more counts as one that timed out. */
+  /** Records overdue operations as timed out. */
   dropLate(context: ControllerContext): void {
     this.#rollCall.expire(context.nowMs);
     for (const flight of this.flights.dropLate(context.nowMs)) {
-      // As young as what stands in the history, so that it is written, and older than whatever is reported still.
+      // New enough to be written, and older than any result still to come.
       const callId = lastCallId(context.writer.working, `${flight.node}`, flight.operation.resource.id);
       const result = lateResult(flight, nodeName(context.config, flight.node), callId, context);
       const failed = this.#record(result, flight, context, undefined);

@@ -1,37 +1,32 @@
-// How far a plan is, and with it what moves now: a resource that is stopped on one node and started on another one by the same plan.
+// Progress of a transition, including the resources that it moves between nodes.
 
 import type { GraphAction } from "../../transition.ts";
 import type { TransitionRun } from "./run.ts";
 
-/** A resource on its way. */
 export interface ResourceMove {
   readonly resource: string;
   readonly from: string;
   readonly to: string;
-  /** `migrating`: without a stop. */
+  /** `migrating`: live migration. */
   readonly step: "waiting" | "stopping" | "stopped" | "starting" | "migrating";
 }
 
-/** Where a transition stands. */
 export interface TransitionStatus {
   readonly number: number;
-  /** Actions in the plan, and those that are done. */
   readonly actions: number;
   readonly confirmed: number;
   readonly reason: string;
   readonly moves: readonly ResourceMove[];
 }
 
-/** Of a plan that is being carried out. */
 export function progressOf(walk: TransitionRun): TransitionStatus {
   const { number, size: actions, confirmed, reason } = walk;
   return { number, actions, confirmed, reason, moves: movesOf(walk) };
 }
 
-/** What ends a resource in one place, and what begins it in another. */
 type Pair = readonly [end: GraphAction, begin: GraphAction];
 
-/** Asked for with every status. */
+/** Cached, because every status request reads it. */
 const known = new WeakMap<TransitionRun, readonly Pair[]>();
 
 function pairsOf(walk: TransitionRun): readonly Pair[] {
@@ -39,7 +34,7 @@ function pairsOf(walk: TransitionRun): readonly Pair[] {
   for (const { action } of walk.graph.synapses) {
     const { primitive, operation } = action;
     const isLive = operation === "migrate_to";
-    // Of a live migration, the stop comes afterwards and only tidies up.
+    // In a live migration, the stop only cleans up afterwards.
     if (primitive !== undefined && (isLive || (operation === "stop" && !ending.has(primitive.id))))
       ending.set(primitive.id, action);
   }

@@ -1,21 +1,17 @@
-// How soon something that fails again and again is tried again.
-//
-// The first recovery is at once: it is what the cluster is for. What goes on failing is tried after pauses that grow, so that a service that
-// cannot run, or an action that cannot work, takes no node's time away. People end the pauses by changing the configuration or cleaning up.
+// Exponential backoff for operations that keep failing. The first recovery is immediate; a configuration change or a cleanup resets the backoff.
 
 import { backoff } from "../../../kernel/backoff.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { Operation, OperationResult } from "../../messages.ts";
 
-/** Pause before the second try after a failure; doubled each time. */
+/** Delay after the second failure. */
 export const RETRY_FIRST_MS = 250;
-/** The longest pause. */
 export const RETRY_MAX_MS = 30_000;
-/** After so long without a failure it counts as the first one again. */
+/** The failure count resets after this time without a failure. */
 const CALM_MS = 120_000;
 
-/** Actions that wait as well when another one of the resource has failed. */
+/** Delayed after any failure of the resource. */
 const RECOVERY = new Set(["start", "promote", "migrate_to", "migrate_from"]);
 
 interface Trouble {
@@ -25,11 +21,11 @@ interface Trouble {
   notBeforeMs: number;
 }
 
-/** What has failed of late, by node and resource. */
+/** Keyed by node and resource. */
 export class OperationRetries {
   readonly #troubles = new Map<string, Trouble>();
 
-  /** An operation has failed, whether that counts for the plan or not. */
+  /** Includes failures that the plan ignores. */
   failed({ node, operation }: OperationResult, nowMs: number): void {
     const key = `${node} ${operation.resource.id}`;
     let trouble = this.#troubles.get(key);
@@ -44,14 +40,12 @@ export class OperationRetries {
     trouble.notBeforeMs = nowMs + pauseMs;
   }
 
-  /** The pause before this one is still on. */
   isPaused(node: NodeId, { action, resource }: Operation, nowMs: number): boolean {
     const trouble = this.#troubles.get(`${node} ${resource.id}`);
     if (trouble === undefined || trouble.notBeforeMs <= nowMs) return false;
     return trouble.actions.has(action) || RECOVERY.has(action);
   }
 
-  /** The end of the first pause. */
   deadlineMs(nowMs: number): number | undefined {
     let first: number | undefined;
     for (const { notBeforeMs } of this.#troubles.values()) {

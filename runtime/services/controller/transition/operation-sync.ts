@@ -1,12 +1,11 @@
-// Before anything is asked of anybody in a new view, each member says what it is doing. A coordinator that is gone, or that led the other
-// half of a divided cluster, may have asked for a stop that is still going on; who does not know of it would start on top of what is going.
+// Barrier at the start of a view: each member reports its pending operations before any action is dispatched. Otherwise a start could overlap a stop that
+// another coordinator ordered.
 
 import type { NodeId } from "../../../kernel/membership/view.ts";
 
-/** A member that has not answered by then is not waited for: it is hung or of another release, and its own deadlines will tell. */
+/** A member that is silent for this long is hung or of another release, and is not waited for. */
 export const ROLL_CALL_MS = 2000;
 
-/** Whose answer is missing in this view. */
 export class RollCall {
   readonly #missing = new Set<NodeId>();
   #untilMs: number | undefined;
@@ -21,7 +20,6 @@ export class RollCall {
     this.#missing.delete(node);
   }
 
-  /** Nobody is waited for any longer than that. */
   expire(nowMs: number): void {
     if (this.#untilMs !== undefined && this.#untilMs <= nowMs) this.clear();
   }

@@ -1,4 +1,4 @@
-// From an action of the graph to an operation for an executor: parameters apart from meta attributes, and the transition key.
+// Translates graph actions into executor operations.
 
 import { given } from "../../../kernel/objects.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
@@ -7,25 +7,24 @@ import { formatTransitionKey, operationKey } from "../../scheduler/state/operati
 import { attributesOnNode, type GraphAction } from "../../transition.ts";
 
 const META = "CRM_meta_";
-/** Told to scripts, not a parameter of the agent. */
+/** Passed to scripts, but not an agent parameter. */
 const FEATURE_SET = "crm_feature_set";
 
-/** A meta attribute of an action, by its plain name with underscores. */
+/** `name` is without prefix, and with underscores. */
 export function metaOf(action: GraphAction, name: string): string | undefined {
   return action.attributes[`${META}${name}`];
 }
 
-/** The result that counts as success. */
+/** The exit code that counts as success. */
 export function targetRcOf(action: GraphAction): number {
   return Number(metaOf(action, "op_target_rc") ?? 0);
 }
 
-/** Interval of an action, 0 for one that runs once. */
 export function intervalOf(action: GraphAction): number {
   return Number(metaOf(action, "interval") ?? 0);
 }
 
-/** The operation that carries out a resource action. Only for actions with a primitive. */
+/** Undefined for an action without a primitive. */
 export function operationOf(action: GraphAction, transition: number, runId: string): Operation | undefined {
   const { primitive } = action;
   if (primitive === undefined) return undefined;
@@ -42,7 +41,7 @@ export function operationOf(action: GraphAction, transition: number, runId: stri
       expectedResult: targetRcOf(action),
       coordinator: runId,
     }),
-    // The graph may have the number of a clone's instance in it, which changes from plan to plan.
+    // The graph's key may contain a clone instance number, which changes between plans.
     operationKey: operationKey(primitive.id, action.operation, intervalOf(action)),
     resource: {
       id: primitive.id,
@@ -59,14 +58,14 @@ export function operationOf(action: GraphAction, transition: number, runId: stri
   };
 }
 
-/** start_delay stands in milliseconds in the graph, without a unit. */
+/** The graph has start_delay in milliseconds, without a unit. */
 function delayText(text: string | undefined): string | undefined {
   return text !== undefined && /^\d+$/.test(text) ? `${text}ms` : text;
 }
 
-/** The same thing with the same parameters: one that runs already can stand for one that is wanted. */
+/** True if a pending operation can stand in for a wanted one. */
 export function sameOperation(one: Operation, other: Operation): boolean {
-  // Notifications differ in what they tell.
+  // Notifications differ in their content.
   if (one.action === "notify" || one.operationKey !== other.operationKey || one.action !== other.action) return false;
   if (one.resource.id !== other.resource.id || one.timeoutMs !== other.timeoutMs) return false;
   const names = Object.keys(one.parameters);
@@ -74,7 +73,6 @@ export function sameOperation(one: Operation, other: Operation): boolean {
   return names.every((name) => one.parameters[name] === other.parameters[name]);
 }
 
-/** A look at whether a resource runs somewhere. */
 export function isProbe(action: GraphAction): boolean {
   return action.kind === "resource" && action.operation === "monitor" && intervalOf(action) === 0;
 }

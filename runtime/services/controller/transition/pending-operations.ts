@@ -1,5 +1,4 @@
-// Operations that were given to a node and have no result yet. They outlive the transition that asked for them: a new plan is made at
-// once, and only what has to do with such an operation waits for it.
+// Dispatched operations without a result. They outlive their transition, and block only related actions of the next one.
 
 import { earliest } from "../../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
@@ -8,12 +7,12 @@ import type { GraphAction, TransitionGraph } from "../../transition.ts";
 import type { Related } from "../planning/related.ts";
 import { sameOperation } from "./operations.ts";
 
-/** Operations in flight at once when batch-limit is 0 (no limit given), for each member. */
+/** Concurrent operations per member when batch-limit is 0. */
 const OPERATIONS_PER_NODE = 32;
 
-/** A node ends each operation at its own deadline and reports it; this only bounds what a fault there could hold up. */
+/** A safety net: the node enforces each operation's own timeout. */
 const INHERITED_PATIENCE_MS = 3_600_000;
-/** The transition to which what was inherited belongs: none of this coordinator's. */
+/** The transition number of operations inherited from another coordinator. */
 const NO_TRANSITION = -1;
 
 export interface Flight {
@@ -21,18 +20,16 @@ export interface Flight {
   readonly node: NodeId;
   readonly incarnation: Incarnation;
   readonly sinceMs: number;
-  /** Without a result by then it counts as failed. */
   readonly deadlineMs: number;
-  /** The transition, and the action in it, that the result counts for. */
+  /** The transition and action that the result confirms. */
   transition: number;
   actionId: number;
-  /** Sent in this view, or its node has said in this view that it knows of it. */
+  /** Sent in this view, or reported by its node in this view. */
   confirmed: boolean;
-  /** This transition must not take it over: it is what keeps that plan from acting on a result that it does not know. */
+  /** The transition that this operation blocks, and that must therefore not adopt it. */
   holds?: number;
 }
 
-/** All operations in flight. */
 export class Flights {
   readonly #flights = new Map<string, Flight>();
 
@@ -40,7 +37,7 @@ export class Flights {
     return this.#flights.size;
   }
 
-  /** In the order in which they were sent. */
+  /** In dispatch order. */
   get all(): readonly Flight[] {
     return [...this.#flights.values()];
   }
@@ -53,12 +50,12 @@ export class Flights {
     return this.#flights.has(transitionKey);
   }
 
-  /** Another view: what was on its way when the one before ended may have been lost. */
+  /** Requests sent in the previous view may have been lost. */
   viewChanged(): void {
     for (const flight of this.#flights.values()) flight.confirmed = false;
   }
 
-  /** A node has said what it knows of: drops the rest of what was sent there before this view; returns it. */
+  /** Removes and returns the operations from earlier views that the node does not know. */
   dropUnknown(node: NodeId, known: ReadonlySet<string>): Flight[] {
     for (const flight of this.#flights.values()) {
       if (flight.node === node && known.has(flight.operation.transitionKey)) flight.confirmed = true;
@@ -66,7 +63,6 @@ export class Flights {
     return this.#drop((flight) => flight.node === node && !flight.confirmed);
   }
 
-  /** Takes out the operation that a result is about. */
   take(transitionKey: string, node: NodeId): Flight | undefined {
     const flight = this.#flights.get(transitionKey);
     if (flight?.node !== node) return undefined;
@@ -81,7 +77,7 @@ export class Flights {
     return undefined;
   }
 
-  /** One that does already what is wanted now. */
+  /** An equivalent pending operation. */
   same(node: NodeId, operation: Operation): Flight | undefined {
     for (const flight of this.#flights.values()) {
       if (flight.node === node && sameOperation(flight.operation, operation)) return flight;
@@ -89,12 +85,12 @@ export class Flights {
     return undefined;
   }
 
-  /** Drops what was given to lives that are gone; returns it. */
+  /** Removes and returns the operations of departed incarnations. */
   dropLost(incarnationOf: (id: NodeId) => Incarnation | undefined): Flight[] {
     return this.#drop((flight) => incarnationOf(flight.node) !== flight.incarnation);
   }
 
-  /** Drops what should have had a result by now; returns it. */
+  /** Removes and returns overdue operations. */
   dropLate(nowMs: number): Flight[] {
     return this.#drop((flight) => flight.deadlineMs <= nowMs);
   }
@@ -109,7 +105,7 @@ export class Flights {
     return first;
   }
 
-  /** The sets of related resources in which an operation of another transition than this one is in flight. */
+  /** The resource sets with a pending operation of another transition. */
   setsOfOthers(transition: number, related: Related): Set<string> {
     const sets = new Set<string>();
     for (const flight of this.#flights.values()) {
@@ -118,7 +114,7 @@ export class Flights {
     return sets;
   }
 
-  /** What other transitions have in flight for related resources holds this one until it ends. False when there is nothing. */
+  /** Makes related operations of other transitions block this one. Returns false if there are none. */
   hold(transition: number, resource: string, related: Related): boolean {
     const set = related.setOf(resource);
     const others = this.all.filter(
@@ -128,12 +124,12 @@ export class Flights {
     return others.length > 0;
   }
 
-  /** As many as may be at once. */
+  /** Enforces batch-limit. */
   isFull({ batchLimit }: TransitionGraph, members: number): boolean {
     return this.size >= (batchLimit > 0 ? batchLimit : OPERATIONS_PER_NODE * members);
   }
 
-  /** As many migrations as may be at once on that node, if it is one. */
+  /** Enforces migration-limit. */
   hasMigrations({ migrationLimit }: TransitionGraph, action: GraphAction, node: NodeId): boolean {
     if (migrationLimit === undefined || migrationLimit < 0 || !action.operation.startsWith("migrate_")) return false;
     const migrations = this.all.filter(
@@ -147,7 +143,7 @@ export class Flights {
   }
 
   #drop(which: (flight: Flight) => boolean): Flight[] {
-    // Asked after each step, and nearly always of nothing or in vain.
+    // A plain loop, because this runs after every step.
     const dropped: Flight[] = [];
     for (const flight of this.#flights.values()) if (which(flight)) dropped.push(flight);
     for (const flight of dropped) this.#flights.delete(flight.operation.transitionKey);
@@ -155,14 +151,13 @@ export class Flights {
   }
 }
 
-/** An operation that another coordinator has asked for. */
 export function inheritedFlight(operation: Operation, node: NodeId, incarnation: Incarnation, nowMs: number): Flight {
   const deadlineMs = nowMs + operation.startDelayMs + operation.timeoutMs + INHERITED_PATIENCE_MS;
   const whose = { transition: NO_TRANSITION, actionId: NO_TRANSITION };
   return { operation, node, incarnation, sinceMs: nowMs, deadlineMs, ...whose, confirmed: true };
 }
 
-/** What counts as the result of an operation of which none has come. */
+/** The timeout result for an operation that was never reported. */
 export function lateResult(
   { operation, node, incarnation, sinceMs }: Flight,
   name: string,

@@ -1,7 +1,8 @@
-// The probes of a plan. The plan takes for granted that they find nothing, and orders only the start of the same resource after them. But what is found
-// may forbid other things as well (a second promoted instance), so nothing related becomes active meanwhile. It may also make a stop needless (an address
-// that is found before its database), so nothing related is stopped either. Where resources are placed by utilization, both wait for every probe
-// that is under way: what is not found yet leaves capacity that only seems free.
+// Holds back actions while the probes of a plan are pending.
+//
+// The plan assumes that probes find nothing, and orders only the same resource's start after them. But a finding may forbid related activations (a second
+// promoted instance) or make a stop needless, so both wait. With utilization placement they wait for every probe, because unprobed resources occupy capacity
+// that seems free.
 
 import { propertiesIn } from "../../../model/cib/properties.ts";
 import type { GraphAction } from "../../transition.ts";
@@ -10,7 +11,7 @@ import type { Related } from "../planning/related.ts";
 import { isProbe } from "./operations.ts";
 import type { TransitionRun } from "./run.ts";
 
-/** What a plan that knows only some of the results may do needlessly. */
+/** Actions that a later probe result may make needless. */
 const DISTURBING: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to", "notify"]);
 
 function addTo<Key>(lists: Map<Key, number[]>, key: Key, id: number): void {
@@ -19,16 +20,15 @@ function addTo<Key>(lists: Map<Key, number[]>, key: Key, id: number): void {
   else ids.push(id);
 }
 
-/** See the head of the file. */
 export class Probes {
   readonly #walk: TransitionRun;
   readonly #related: Related;
-  /** By the set of related resources that they look at. */
+  /** By resource set. */
   readonly #ids = new Map<string, number[]>();
-  /** Probes that wait for the unfencing of their node. Others that wait may do so for a related start, which must not wait for them in turn. */
+  /** Probes that wait for unfencing. Other waiting probes may depend on a related start, which must not wait for them in turn. */
   readonly #afterUnfencing = new Set<number>();
   readonly #byNode = new Map<string | undefined, number[]>();
-  /** With placement by utilization: the probes that may have no result yet. */
+  /** With utilization placement: the probes that may still be pending. */
   readonly #ofCapacity = new Set<number>();
 
   constructor(walk: TransitionRun, related: Related, context: ControllerContext) {
@@ -44,25 +44,25 @@ export class Probes {
     }
   }
 
-  /** Whether the resource, or something related to it, is being looked for somewhere. */
+  /** True if a probe of this or a related resource is pending. */
   lookFor(resource: string): boolean {
     if (this.#isCapacityUnknown()) return true;
     return this.#ids.get(this.#related.setOf(resource))?.some((id) => this.#isOwed(id)) === true;
   }
 
-  /** Whether the action waits for a result that may make it needless. Not for one behind an unfencing, which may in turn wait for a stop. */
+  /** True if a pending probe may make the action needless. Probes behind an unfencing do not count, as that may wait for a stop. */
   maySpare({ operation, primitive }: GraphAction): boolean {
     if (!DISTURBING.has(operation)) return false;
     if (this.#isCapacityUnknown()) return true;
     return this.#ids.get(this.#related.setOf(primitive?.id ?? ""))?.some((id) => this.#walk.isOpen(id)) === true;
   }
 
-  /** Whether the node has yet to look for something. */
+  /** True if the node has a pending probe. */
   areOwedBy(nodeId: string): boolean {
     return this.#byNode.get(nodeId)?.some((id) => this.#isOwed(id)) === true;
   }
 
-  /** Asked for each action after each result, so finished probes are dropped. */
+  /** Called for each action after each result, so it drops finished probes. */
   #isCapacityUnknown(): boolean {
     for (const id of this.#ofCapacity) {
       if (this.#walk.isOpen(id)) return true;

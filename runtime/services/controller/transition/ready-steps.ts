@@ -1,20 +1,18 @@
-// The steps of a plan that may start now, best first. There can be many thousands while only a few are taken at a time, so taking one must not look at the
-// others: what was taken stays in its place until much of the list is like that.
+// Priority queue of a transition's ready steps. There can be thousands, so removal is lazy.
 
-/** What is known of a step: its rank, and whether it still waits to be taken. */
 export interface Ranked {
   readonly priority: number;
   readonly id: number;
   readonly isReady: boolean;
 }
 
-/** So many places may be void before the list is written anew. */
+/** Minimum number of stale entries before compaction. */
 const MIN_VOID = 64;
 
-/** An ordered list. The higher priority is first, then the lower number. */
+/** Ordered by descending priority, then by id. */
 export class ReadySteps<Step extends Ranked> {
   #steps: Step[] = [];
-  /** Everything before was taken. */
+  /** Everything before this index was taken. */
   #head = 0;
   #count = 0;
 
@@ -22,7 +20,7 @@ export class ReadySteps<Step extends Ranked> {
     return this.#count;
   }
 
-  /** Its `isReady` is true from now on, until `took`. */
+  /** The step's `isReady` must stay true until `took`. */
   add(step: Step): void {
     let [low, high] = [0, this.#steps.length];
     while (low < high) {
@@ -36,7 +34,7 @@ export class ReadySteps<Step extends Ranked> {
     this.#count += 1;
   }
 
-  /** One of them is not ready any more. */
+  /** Call after a step's `isReady` has become false. */
   took(): void {
     this.#count -= 1;
     while (this.#steps[this.#head]?.isReady === false) this.#head += 1;
@@ -49,9 +47,7 @@ export class ReadySteps<Step extends Ranked> {
     return this.#count === 0 ? undefined : this.#steps[this.#head];
   }
 
-  /**
-   * In their order. Steps may be taken and added meanwhile: one that was taken does not come any more, one that was added may come or not.
-   */
+  /** Steps may be taken and added during iteration; added ones may or may not be visited. */
   *[Symbol.iterator](): Generator<Step> {
     const steps = this.#steps;
     for (let at = this.#head; at < steps.length; at += 1) {

@@ -1,7 +1,6 @@
-// A transition on its way: which actions of the graph may start now, which are under way, what is done.
+// Execution state of one transition graph.
 //
-// An action may start when everything before it is confirmed. Pseudo actions only order others, so they are confirmed at once.
-// Among those that may start, the higher priority is first, then the lower number, so the same graph is walked the same way everywhere.
+// An action is ready when all its inputs are confirmed; pseudo actions are confirmed at once. Ready actions are ordered by priority, then id.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
@@ -10,7 +9,7 @@ import { ReadySteps } from "./ready-steps.ts";
 
 class Step {
   readonly synapse: Synapse;
-  /** Inputs that are not confirmed yet. */
+  /** The number of unconfirmed inputs. */
   missing = 0;
   state: "waiting" | "ready" | "started" | "confirmed" | "failed" = "waiting";
   readonly priority: number;
@@ -33,19 +32,17 @@ function addTo<Key>(lists: Map<Key, Step[]>, key: Key, step: Step): void {
   else list.push(step);
 }
 
-/** Walks one transition graph. */
 export class TransitionRun {
   readonly graph: TransitionGraph;
   readonly number: number;
   readonly reason: string;
   readonly #steps = new Map<number, Step>();
   readonly #dependents = new Map<number, Step[]>();
-  /** Filled when it is first needed. */
+  /** Built lazily. */
   readonly #ofResources = new Map<string | undefined, Step[]>();
-  /** Ready to start. Those of the cluster itself, such as fences, are in a list of their own besides. */
+  /** Cluster actions, such as fences, are also in a list of their own. */
   readonly #ready = new ReadySteps<Step>();
   readonly #readyOfCluster = new ReadySteps<Step>();
-  /** Pseudo actions that are ready: they are confirmed at once. */
   readonly #pseudo = new ReadySteps<Step>();
   #confirmedCount = 0;
   #startedCount = 0;
@@ -59,7 +56,7 @@ export class TransitionRun {
     }
     for (const step of this.#steps.values()) {
       for (const input of new Set(step.synapse.inputs)) {
-        // What is not in the graph needs not be done.
+        // Inputs that are not in the graph count as confirmed.
         if (!this.#steps.has(input)) continue;
         step.missing += 1;
         addTo(this.#dependents, input, step);
@@ -77,12 +74,11 @@ export class TransitionRun {
     return this.#confirmedCount;
   }
 
-  /** Nothing is under way and nothing can start. */
+  /** Nothing is running and nothing can start. */
   get isOver(): boolean {
     return this.#startedCount === 0 && this.#ready.size === 0;
   }
 
-  /** Everything was done. */
   get isComplete(): boolean {
     return this.#confirmedCount === this.#steps.size;
   }
@@ -91,7 +87,6 @@ export class TransitionRun {
     return this.#steps.get(id)?.synapse.action;
   }
 
-  /** How far one action is. */
   stateOf(id: number): Step["state"] | undefined {
     return this.#steps.get(id)?.state;
   }
@@ -101,13 +96,13 @@ export class TransitionRun {
     return state === "started" || state === "confirmed" || state === "failed";
   }
 
-  /** Nothing stands before the action, and it has no result yet. */
+  /** Ready or running. */
   isOpen(id: number): boolean {
     const state = this.#steps.get(id)?.state;
     return state === "ready" || state === "started";
   }
 
-  /** A probe of the node has no result yet: something may be found there. */
+  /** True if a probe of the node has no result yet. */
   isBusyOn(nodeId: string): boolean {
     for (const { state, synapse } of this.#steps.values()) {
       const { action } = synapse;
@@ -117,12 +112,11 @@ export class TransitionRun {
     return false;
   }
 
-  /** What may start now, best first. Take it with `start`, also while this goes on, or leave it for later. */
+  /** The ready actions, in order. `start` may be called during iteration. */
   *candidates(): Generator<GraphAction> {
     for (const { synapse } of this.#ready) yield synapse.action;
   }
 
-  /** Those of one resource. */
   *candidatesOf(resource: string): Generator<GraphAction> {
     if (this.#ofResources.size === 0) {
       for (const step of this.#steps.values()) addTo(this.#ofResources, step.synapse.action.primitive?.id, step);
@@ -130,18 +124,15 @@ export class TransitionRun {
     for (const step of this.#ofResources.get(resource) ?? []) if (step.isReady) yield step.synapse.action;
   }
 
-  /** Nodes whose fence may start now. */
   get fenceTargets(): readonly string[] {
     const fences = [...this.#readyOfCluster].filter(({ synapse }) => synapse.action.operation === "stonith");
     return fences.map(({ synapse }) => synapse.action.node ?? "");
   }
 
-  /** Of those, what the cluster itself does: fences, for example. */
   *clusterCandidates(): Generator<GraphAction> {
     for (const { synapse } of this.#readyOfCluster) yield synapse.action;
   }
 
-  /** The action is under way from now on. */
   start(id: number): void {
     const step = this.#steps.get(id);
     if (step?.state !== "ready") return;
@@ -149,7 +140,6 @@ export class TransitionRun {
     this.#startedCount += 1;
   }
 
-  /** The action has had the result that was wanted. */
   confirm(id: number): void {
     const step = this.#steps.get(id);
     if (step === undefined || !this.#leave(step)) return;
@@ -157,7 +147,7 @@ export class TransitionRun {
     this.#settlePseudo();
   }
 
-  /** The action has failed: what depends on it does not happen, unless it may fail. */
+  /** Dependent actions never start, unless the action has can_fail. */
   fail(id: number): void {
     const step = this.#steps.get(id);
     if (step === undefined || !this.#leave(step)) return;
@@ -169,7 +159,7 @@ export class TransitionRun {
     }
   }
 
-  /** Another plan counts from now on. What is under way ends, and who was told before is told after; nothing else begins. */
+  /** Aborts the transition. Running actions finish and post-notifications are still sent; nothing else starts. */
   giveUp(): void {
     for (const step of this.#steps.values()) {
       if (step.state !== "waiting" && step.state !== "ready") continue;

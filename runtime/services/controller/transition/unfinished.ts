@@ -1,26 +1,22 @@
-// What remains of transitions that a newer plan has taken the place of.
+// Completes the post-notifications of aborted transitions, and suppresses repeated pre-notifications.
 //
-// A promotion that is under way when somebody sets an attribute goes on, and the new plan, made while it was going on, may find it done and say
-// no more of it. But all instances were told that it was coming, and wait to be told that it has happened. So the notifications after something
-// was done belong to the old transition and are carried out with it; everything else of it is dropped.
-// Source of the rule: in Pacemaker's graphs these actions have the priority INFINITY, and an aborted transition still does them.
+// A new plan may find a promotion done and not mention it, although the instances were pre-notified and wait for the post-notification. As in Pacemaker, these
+// actions have priority INFINITY, and an aborted transition still performs them.
 
 import type { Operation } from "../../messages.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { Flight } from "./pending-operations.ts";
 import type { TransitionRun } from "./run.ts";
 
-/** Transitions that were given up and have still something under way, by number. */
 export class Unfinished {
   readonly #walks = new Map<number, TransitionRun>();
 
-  /** Another plan takes the place of this one. */
   add(walk: TransitionRun): void {
     walk.giveUp();
     if (!walk.isOver) this.#walks.set(walk.number, walk);
   }
 
-  /** An operation of one of them has ended, or its result counts for another transition now. */
+  /** An operation has ended, or was adopted by another transition. */
   ended({ transition, actionId }: Flight, done: boolean): void {
     const walk = this.#walks.get(transition);
     if (walk === undefined) return;
@@ -29,7 +25,6 @@ export class Unfinished {
     if (walk.isOver) this.#walks.delete(transition);
   }
 
-  /** Notifications that may be given now. */
   get candidates(): readonly { readonly walk: TransitionRun; readonly action: GraphAction }[] {
     return [...this.#walks.values()].flatMap((walk) => [...walk.candidates()].map((action) => ({ walk, action })));
   }
@@ -39,19 +34,16 @@ export class Unfinished {
   }
 }
 
-/**
- * Which instances know already what is about to happen: a plan that is made anew before it has happened need not tell them again, and for each
- * time they are told before they are told once after.
- */
+/** The pre-notification that each instance last received. A recomputed plan must not repeat it, because only one post-notification follows. */
 export class Announced {
   readonly #told = new Map<string, string>();
 
-  /** The same was said to this instance, and nothing has been done since. */
+  /** True if the instance has received this notification, and nothing has happened since. */
   knows(node: number, operation: Operation): boolean {
     return this.#told.get(`${node} ${operation.resource.id}`) === contentOf(operation);
   }
 
-  /** An operation has ended as it should. */
+  /** Records a successful operation. */
   ended(node: number, operation: Operation): void {
     const { action, meta, resource } = operation;
     if (action === "notify" && meta["notify_type"] === "pre") {
@@ -59,7 +51,7 @@ export class Announced {
     }
   }
 
-  /** Something is done with the resource: what was announced begins. */
+  /** Any other action on the resource consumes its pre-notifications. */
   begins({ action, resource }: Operation): void {
     if (action === "notify" || action === "monitor") return;
     for (const key of this.#told.keys()) if (key.endsWith(` ${resource.id}`)) this.#told.delete(key);
