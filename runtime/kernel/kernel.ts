@@ -250,14 +250,14 @@ class NodeKernel implements Kernel {
       this.#stepOut("diverged", `${text} This came back within a minute, so this node must stop. Start it again.`);
       return;
     }
-    this.#emit({ type: "note", code: "fell-behind", text: `${text} This node asks for everything anew.` });
+    this.#emit({ type: "note", code: "fell-behind", text: `${text} This node resynchronizes its CIB.` });
     this.#emit({ type: "shun", node: this.#config.self });
   }
 
   /** Delivers loopback messages like those from other nodes. */
   #handleOwn(): void {
     for (let handled = 0; this.#own.length > 0; handled += 1) {
-      assert(handled < MAX_OWN_MESSAGES, "a node talks to itself without end");
+      assert(handled < MAX_OWN_MESSAGES, "loopback messages do not terminate");
       const batch = this.#own;
       this.#own = [];
       for (const message of batch) {

@@ -63,7 +63,7 @@ export type PulseEffect =
 
 /** The first step installs a singleton view. */
 export function createPulse(config: PulseConfig): Machine<PulseInput, PulseEffect> {
-  assert(config.links >= 1, "a pulse needs at least one link");
+  assert(config.links >= 1, "membership needs at least one link");
   assert(config.fragmentBytes >= 1, "a fragment must hold at least one byte");
   assert(
     config.heartbeatIntervalMs * 2 <= config.detectionTimeoutMs,

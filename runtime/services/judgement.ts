@@ -101,7 +101,7 @@ function refusedVoters(next: Element, previous: Element, settings: VoteSettings)
   const how = `The cluster changes it by itself after "nodes" in the configuration files, one vote at a time: change these files on all nodes, and start the nodes again one after the other.`;
   if (to === undefined) return `${VOTERS} is "${after}", and should be ids with votes, such as "1:1 2:1 3:1". ${how}`;
   if (votesBetween(from, to) <= (after === undefined ? 0 : 1)) return undefined;
-  return `${VOTERS} would go from "${before ?? formatVoters(wanted)}" to "${after ?? formatVoters(wanted)}", more than one vote at once, and two halves of a cluster that counts in two ways could both have a majority. ${how}`;
+  return `${VOTERS} would go from "${before ?? formatVoters(wanted)}" to "${after ?? formatVoters(wanted)}", more than one vote at once, which could give both sides of a partition a majority (split brain). ${how}`;
 }
 
 /** The arbiter's vote must not change together with the voter list, nor the list while the arbiter has a vote. */
@@ -114,7 +114,7 @@ function refusedArbiter(next: Element, previous: Element, settings: VoteSettings
     before === after || !sameVoters
       ? `${VOTERS} and ${ARBITER} would count together what one of them may change at a time`
       : `${ARBITER} would go from "${before}" to "${after}", to another register at once`;
-  return `${what}, and two halves of a cluster that counts in two ways could both have a majority. The cluster changes both by itself, after "nodes" and "quorum.arbiter" in the configuration files.`;
+  return `${what}, which could give both sides of a partition a majority (split brain). The cluster changes both by itself, after "nodes" and "quorum.arbiter" in the configuration files.`;
 }
 
 function impossibleVotes(cib: Element, settings: VoteSettings): string | undefined {

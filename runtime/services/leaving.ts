@@ -139,7 +139,7 @@ export class Leaving {
   #givenUp(active: readonly string[]): Departure {
     const waited = this.#parts.watchdogs.wouldStrand
       ? "a node that loses quorum with it has not disarmed its watchdog"
-      : "the coordinator has not let it go";
+      : "the coordinator has not released it";
     const still = active.length === 0 ? waited : `${active.join(", ")} may still run there`;
     const text = `The time for a graceful shutdown (shutdown-escalation) is over and ${still}; ${this.#name} stops now. The other nodes will fence it before they start its resources.`;
     return { code: 1, text, farewell: false };

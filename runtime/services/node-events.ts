@@ -23,7 +23,7 @@ export function viewEvents(
     const node = nameOf(member.id);
     const cause = view.departures.find((departure) => departure.id === member.id)?.cause ?? "unreachable";
     const durationMs = detectedAfterMs[`${member.id}`];
-    const after = durationMs === undefined ? "" : `, ${Math.round(durationMs)} ms after it was last heard`;
+    const after = durationMs === undefined ? "" : `, ${Math.round(durationMs)} ms after its last message`;
     return {
       kind: "view",
       code: "departed",
@@ -61,7 +61,7 @@ export function standingEvent(
 
 export function fenceEvent(target: string, action: string, why: string): UntimedEvent {
   if (action === "on") {
-    const text = `${target} is being switched on, or let in to its storage, because ${why}`;
+    const text = `${target} is being powered on or unfenced, because ${why}`;
     return { kind: "fence", code: "fence-begins", text, severity: "info", node: target };
   }
   const text = `${target} is being fenced (${action}), because ${why}`;

@@ -44,7 +44,7 @@ export class NodeRequests {
     else if (standing?.established !== true) {
       refuse("no-coordinator", "The cluster has not formed a view yet. Ask again in a moment.");
     } else if (this.#asked.size >= MAX_ASKED_REQUESTS) {
-      refuse("busy", `${MAX_ASKED_REQUESTS} requests wait for an answer already. Ask again later.`);
+      refuse("busy", `${MAX_ASKED_REQUESTS} requests are already pending. Try again later.`);
     } else {
       this.#asked.add(request.id);
       this.#around.send(standing.coordinator, { type: "request", request });

@@ -70,7 +70,7 @@ export class Parts extends Components {
       this.#handovers = [];
       for (const handover of batch) {
         count += 1;
-        assert(count <= MAX_HANDOVERS_PER_STEP, "the parts of a node talk to one another without end");
+        assert(count <= MAX_HANDOVERS_PER_STEP, "the components of a node exchange inputs without end");
         this.#deliver(handover);
       }
       if (this.#handovers.length === 0 && this.watchdogs.isUsed) this.#tellQuiet();

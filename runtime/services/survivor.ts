@@ -63,7 +63,7 @@ export class Survivor {
     this.#isCutOff = namesOnlyCutting(cib, device);
     this.#why = this.#isCutOff
       ? `${device} has cut ${name} off from its storage. Reboot ${name}: it runs no services before that`
-      : `${device} said that ${name} is off, and the others count on it, but ${name} lives. Check which machine ${device} switches for ${name}`;
+      : `${device} said that ${name} is off, and the others count on it, but ${name} is still running. Check which machine ${device} switches for ${name}`;
     if (propertiesOf(cib, moment).fenceReaction === "panic") {
       this.#config.emit({ type: "panic", text: `${this.#why}. The machine reboots now (fence-reaction=panic)` });
     }

@@ -254,7 +254,7 @@ test("a fence device that refuses, lies or hangs: nothing starts elsewhere, and 
     );
   }
   await field.give(one, give(field, "fail"));
-  assert.match(await done(field, two, "fence", "confirm", "n3", "--yes"), /n3 counts as off, on the word of/);
+  assert.match(await done(field, two, "fence", "confirm", "n3", "--yes"), /n3 counts as off, as confirmed by/);
   await field.runs(one, "app", (where) => where !== "n3");
 });
 

@@ -184,7 +184,11 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     const link = this.#links.get(to);
     if (link?.sender === undefined) return;
     if (link.sender.submit(bytes, nowMs)) this.#work(link, nowMs);
-    else this.#breakLink(link, `Node ${to} takes messages too slowly: its queue is full, so it cannot stay a member.`);
+    else
+      this.#breakLink(
+        link,
+        `Node ${to} receives messages too slowly: its queue is full, so it is removed from the membership.`,
+      );
   }
 
   #breakLink(link: Link, text: string): void {
@@ -212,7 +216,10 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     if (sender === undefined) return;
     for (const datagram of sender.pump(nowMs)) this.#out.push({ type: "send", to: peer, datagram, everywhere });
     if (sender.isStalled(nowMs)) {
-      this.#breakLink(link, `Node ${peer} is heard, but no message gets through to it: it cannot stay a member.`);
+      this.#breakLink(
+        link,
+        `Node ${peer} sends heartbeats but acknowledges no messages, so it is removed from the membership.`,
+      );
     }
   }
 }

@@ -45,7 +45,7 @@ export class Clients {
       return refuse(
         request.id,
         "busy",
-        `${MAX_OPEN_REQUESTS} changes wait for an answer on this node already. Ask again later.`,
+        `${MAX_OPEN_REQUESTS} changes are already pending on this node. Try again later.`,
       );
     }
     const deadlineMs = nowMs + this.#timeoutMs;
@@ -115,7 +115,7 @@ export class Clients {
 
   #giveUp(id: string, open: OpenRequest, cause: string): KernelEffect {
     if (!open.sent) {
-      return refuse(id, "unavailable", `${cause} Nothing was changed. Ask again when the cluster has formed a view.`);
+      return refuse(id, "unavailable", `${cause} Nothing was changed. Try again when the cluster has formed.`);
     }
     const reason = `${cause} The change may or may not have been made. Ask again with the same id: it is not made twice.`;
     return { type: "answer", requestId: id, outcome: { outcome: "unknown", reason } };

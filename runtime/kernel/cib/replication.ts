@@ -228,7 +228,7 @@ export class Replication {
     if (base.adminEpoch === version.adminEpoch && base.epoch === version.epoch) return undefined;
     return (
       `The configuration has changed since: the change was made for version ${base.adminEpoch}.${base.epoch}, now it is ` +
-      `${formatVersion(version)}. Look at it again, and make the change anew.`
+      `${formatVersion(version)}. Review the current configuration and make the change again.`
     );
   }
 
@@ -246,7 +246,7 @@ export class Replication {
       return { code: "no-quorum", text: `The configuration cannot be changed here. ${reason}` };
     }
     if (this.#pending.length >= MAX_PENDING_ENTRIES) {
-      return { code: "busy", text: `${MAX_PENDING_ENTRIES} changes are under way already. Ask again later.` };
+      return { code: "busy", text: `${MAX_PENDING_ENTRIES} changes are already pending. Try again later.` };
     }
     const edited = applyEdits(previous, request.edits);
     if (!edited.ok) return { code: edited.code, text: edited.reason };
@@ -444,7 +444,7 @@ export class Replication {
     const late = this.#parts.view.members.filter((member) => (this.#storedBy.get(member.id) ?? 0) < first.sequence);
     const text =
       `A change has waited ${Math.round(nowMs - deadlineMs + this.#parts.patienceMs)} ms until node ${late.map((member) => member.id).join(", ")} has stored it. ` +
-      `Changes are acknowledged when all members have stored them, so the view is formed anew without it. Look at its log and its disk.`;
+      `Changes are acknowledged when all members have stored them, so it is removed from the membership. Check its log and its disk.`;
     this.#parts.outlet.emit({ type: "note", code: "commit-stalled", text, ...(late[0] ? { node: late[0].id } : {}) });
     for (const { id } of late) if (id !== this.#parts.self) this.#parts.outlet.emit({ type: "shun", node: id });
   }

@@ -297,7 +297,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     }
     if (first) {
       this.#detector.found(nowMs);
-      this.#note("peer-heard", `Node ${peer.id} is heard.`, peer.id);
+      this.#note("peer-heard", `Node ${peer.id} is reachable.`, peer.id);
     }
     if (news.rowChanged || news.viewChanged) {
       if (first) this.#rowStale = true;

@@ -46,7 +46,7 @@ export class SilenceDetector implements FailureDetector {
         continue;
       }
       const silentMs = Math.round(nowMs - peer.lastHeardMs);
-      lost.push({ peer, text: `Nothing was heard of node ${peer.id} for ${silentMs} ms on any link.` });
+      lost.push({ peer, text: `Node ${peer.id} has not responded on any link for ${silentMs} ms.` });
     }
     return lost;
   }

@@ -71,7 +71,7 @@ export class ArbiterClaim {
 
   tick(nowMs: number): void {
     if (this.state.state === "asking" && nowMs >= this.#untilMs) {
-      const text = `The arbiter has not answered within ${PATIENCE_MS} ms; it is asked again and again.`;
+      const text = `The arbiter has not answered within ${PATIENCE_MS} ms; retrying.`;
       this.state = { state: "unreachable", text };
     }
     if (this.#pauseUntilMs !== undefined && nowMs >= this.#pauseUntilMs) this.#read();
@@ -90,7 +90,7 @@ export class ArbiterClaim {
     else {
       if (open.written !== undefined) this.#perhaps.add(open.written.claim);
       const cause = "reason" in outcome ? outcome.reason : `It answered "${outcome.outcome}" to what it was not asked.`;
-      const text = `The arbiter cannot be asked: ${cause} It is asked again and again; look at it, and at the way to it.`;
+      const text = `The arbiter cannot be asked: ${cause} Retrying. Check the arbiter and the network path to it.`;
       this.#pause("unreachable", text, PAUSE_MS, nowMs);
     }
   }
@@ -153,7 +153,7 @@ export class ArbiterClaim {
   #lost(nowMs: number): void {
     const text =
       `The arbiter's register is empty: it has lost what it knew, so nobody can say whether another half has gone on. A majority of the ` +
-      `nodes sets it up anew by itself; until then it gives no vote.`;
+      `nodes reinitialises it automatically; until then it gives no vote.`;
     this.#pause("refused", text, REFUSED_PAUSE_MS, nowMs);
   }
 

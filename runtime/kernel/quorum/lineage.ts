@@ -53,7 +53,7 @@ export function judgeLineage(held: Lineage, half: Half): LineageVerdict {
   if (held.register !== half.register) {
     const reason =
       `The arbiter's register is not the one that the cluster has agreed on (it belongs to ${held.cluster}, ${held.register}): it was lost, or it is ` +
-      `another cluster's. A majority of the nodes sets it up anew by itself; until then it gives no vote.`;
+      `another cluster's. A majority of the nodes reinitialises it automatically; until then it gives no vote.`;
     return { granted: false, code: "unknown-register", reason };
   }
   if (half.adopted >= held.number) return { granted: true, base: held.number, above: 0 };

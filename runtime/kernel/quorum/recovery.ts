@@ -66,7 +66,7 @@ export function goesOnWhole(config: EffectiveQuorum, view: View, states: readonl
 
 export function wholeReason(votes: number, expectedVotes: number): string {
   return (
-    `${votes} of ${expectedVotes} expected votes are here, and go on by the operator's word ("${START_OVERRIDE_COMMAND}"), ` +
+    `${votes} of ${expectedVotes} expected votes are here, and continue by operator override ("${START_OVERRIDE_COMMAND}"), ` +
     `because no member of the view before is missing.`
   );
 }
@@ -99,7 +99,7 @@ export function withoutRecoveryAtStart(reason: string, view: View): string {
 
 export function recoveredReason({ confirmed }: Recovery, votes: number, expectedVotes: number): string {
   return (
-    `${votes} of ${expectedVotes} expected votes are here, and go on by the operator's word ("${START_OVERRIDE_COMMAND}"): ${names(confirmed)} ` +
+    `${votes} of ${expectedVotes} expected votes are here, and continue by operator override ("${START_OVERRIDE_COMMAND}"): ${names(confirmed)} ` +
     `${confirmed.length === 1 ? "is" : "are"} confirmed off. Start them only where they reach this node, or take them out of "nodes" in the configuration file.`
   );
 }

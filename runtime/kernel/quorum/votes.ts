@@ -103,7 +103,7 @@ function reasonFor(
 function refusedReason({ votes, expectedVotes }: VoteCount): string {
   return (
     `No quorum: ${votes} of ${expectedVotes} expected votes are here, which would do, but the transport's cluster engine reports no quorum, or does not run here. ` +
-    `Look at it (Corosync: "corosync-quorumtool -s"), and compare its nodes and votes with those of Systole.`
+    `Check it (Corosync: "corosync-quorumtool -s"), and compare its nodes and votes with those of Systole.`
   );
 }
 
@@ -307,10 +307,10 @@ export function refuseLossy(config: QuorumConfig): string | undefined {
   const remedy = `or set acceptLoss to true to accept that acknowledged changes may be lost (status will show it).`;
   const sum = config.nodes.reduce((votes, node) => votes + node.votes, 0);
   if (config.expectedVotes !== undefined && config.expectedVotes < sum) {
-    return `expected votes of ${config.expectedVotes} are fewer than the ${sum} votes that are configured, so both halves of a cut cluster could have quorum, each losing the other's changes. Expect at least ${sum}, ${remedy}`;
+    return `expected votes of ${config.expectedVotes} are fewer than the ${sum} votes that are configured, so a network partition could cause a split brain, each side losing the other's changes. Expect at least ${sum}, ${remedy}`;
   }
   if (config.twoNode && !config.fencing && config.arbiter === undefined) {
-    return `two_node without fencing lets both halves of a cut cluster run alone, each losing the other's changes. Configure a fence device, or an arbiter in the place of two_node, ${remedy}`;
+    return `two_node without fencing allows a split brain in a network partition, each side losing the other's changes. Configure a fence device, or an arbiter in the place of two_node, ${remedy}`;
   }
   if (config.twoNode && !config.waitForAll && config.arbiter === undefined) {
     return `two_node without wait_for_all lets a node that was fenced start alone with old data. Set wait_for_all, ${remedy}`;

@@ -270,7 +270,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   }
 
   #tellTooMany(count: number): void {
-    const text = `The CIB has ${count} recipients of alerts, and only the first ${MAX_RECIPIENTS} are told. Use one recipient that forwards to the others.`;
+    const text = `The CIB has ${count} recipients of alerts, and only the first ${MAX_RECIPIENTS} are notified. Use one recipient that forwards to the others.`;
     this.#effects.push({
       type: "event",
       event: { kind: "alert", code: "alert-recipients", text, severity: "warning" },

@@ -186,7 +186,7 @@ export class Recipient {
     this.#givenUpInARow += 1;
     if (!Number.isInteger(Math.log10(this.#givenUpInARow))) return;
     const count = this.#givenUpInARow === 1 ? "An alert was" : `${this.#givenUpInARow} alerts were`;
-    const told = this.#isProgram ? "" : " It is told how many when it is back.";
+    const told = this.#isProgram ? "" : " It is sent the count when it is back.";
     const text = `${count} given up, because ${this.#name} did not take it from ${this.#post.sender}: ${sentence(reason)}${told} The last one: ${alert.text}.`;
     this.#post.tell({ kind: "alert", code: "alert-dropped", text, severity: "warning", resource: this.#sink.id });
   }
@@ -194,8 +194,8 @@ export class Recipient {
   #tellFailure(item: Item, refused: boolean): void {
     const lasting = refused || this.#isProgram;
     const next = lasting
-      ? `Put it right in the alert ${this.#sink.id}, or on this node; what is to be told until then is lost.`
-      : `Each is tried up to ${MAX_ATTEMPTS} times, and up to ${MAX_WAITING_ALERTS} wait. Look at the recipient.`;
+      ? `Fix the alert ${this.#sink.id}, or this node; alerts are dropped until then.`
+      : `Each is tried up to ${MAX_ATTEMPTS} times, and up to ${MAX_WAITING_ALERTS} are queued. Check the recipient.`;
     const what =
       item === "check"
         ? `Alerts to ${this.#name} cannot be delivered`

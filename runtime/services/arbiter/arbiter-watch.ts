@@ -203,7 +203,7 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
     if (before?.yes === yes || (before === undefined && yes)) return;
     const text = yes
       ? "The arbiter can be asked from this node again."
-      : `The arbiter cannot be asked from this node: ${reason} As long as that lasts, this node cannot go on in a half of the cluster. Look at the arbiter and at the way to it.`;
+      : `The arbiter cannot be asked from this node: ${reason} As long as that lasts, this node cannot go on in a half of the cluster. Check the arbiter and the network path to it.`;
     this.#tell(yes ? "arbiter-reachable" : "arbiter-unreachable", text, yes ? "info" : "warning");
   }
 
@@ -290,7 +290,7 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
   #tellUnfit(nowMs: number): void {
     this.#nextMs = nowMs + LOOK_MS;
     const text =
-      'The arbiter\'s register replaces what is there whatever was expected to be there, so both halves of a cut cluster could think that they have its vote. It gets none. Use a server that obeys If-Match and If-None-Match for PUT, such as "systole arbiter".';
+      'The arbiter\'s register replaces what is there whatever was expected to be there, so both sides of a network partition could get its vote (split brain). It gets none. Use a server that obeys If-Match and If-None-Match for PUT, such as "systole arbiter".';
     if (this.#told === text) return;
     this.#told = text;
     this.#tell("arbiter-unfit", text, "error");

@@ -152,7 +152,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       case "fence-dropped":
         this.#fences.dropped(input.target);
         this.#conductor.fenceDropped(input.target);
-        this.#planning.atOnce(`${input.target} is here again`);
+        this.#planning.atOnce(`${input.target} has rejoined`);
         break;
       case "still-alive":
         this.#fences.stillAlive(input.node, input.incarnation);

@@ -58,7 +58,7 @@ export function resultWords(result: OperationResult, node: string, failed: boole
   if (operation.action === "monitor" && operation.intervalMs === 0) {
     return `probe of ${subject} on ${node}: ${foundWords(result)}${detail(result)}`;
   }
-  const what = result.status === "timeout" ? "was not done in time" : `failed: ${foundWords(result)}`;
+  const what = result.status === "timeout" ? "timed out" : `failed: ${foundWords(result)}`;
   return `${operation.action} of ${subject} on ${node} ${what}${detail(result)}`;
 }
 
@@ -89,7 +89,7 @@ export function placeWords(path: string, nodeNameOf: (id: string) => string): st
   if (section !== "status" || id === undefined) return "the CIB";
   const node = nodeNameOf(id);
   if (plain(detail) === "transient_attributes") return `an attribute of ${node}`;
-  if (plain(detail) === "lrm") return `what ${node} has done`;
+  if (plain(detail) === "lrm") return `the operation history of ${node}`;
   return `the state of ${node}`;
 }
 

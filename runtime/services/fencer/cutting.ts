@@ -47,5 +47,5 @@ export function isItsBusiness(name: string, device: FenceDevice, target: string,
 }
 
 export function cutOffWords(devices: string, target: string): string {
-  return `${devices} has cut ${target} off from its storage, but ${target} still runs. So it ends all its services now. Reboot ${target}: it runs no services before that`;
+  return `${devices} has cut ${target} off from its storage, but ${target} still runs. It is terminating all its services now. Reboot ${target}: it runs no services before that`;
 }

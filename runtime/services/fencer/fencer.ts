@@ -142,10 +142,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
         this.#watched(input.node, input.incarnation, input.heard);
         break;
       case "needless":
-        this.#drop(
-          input.target,
-          "its machine has booted anew, so nothing of before runs there: no need to switch it off",
-        );
+        this.#drop(input.target, "its machine has rebooted, so none of its resources run any more: no fence is needed");
         break;
       case "fence-confirmed":
         // The operator may be working inside the machine, or may want to start it.
@@ -196,7 +193,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
 
   /** Another partition may just have cut the node off, and relies on that. */
   #refuseUnfencing(fence: Fence): void {
-    const why = "this part of the cluster may not act, so it lets no node in to its storage";
+    const why = "this part of the cluster may not act, so it unfences no node";
     fence.switching?.abort(why);
     this.#fail(fence, why);
   }
@@ -273,7 +270,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     const isDuel = !isDecided && fence.isForAbsence && fence.action !== "on";
     const waitMs = isDuel ? duelWaitMs(duelWaits?.(cib), self, this.#callers.idOf(fence.target), cib, this.#moment) : 0;
     if (waitMs === 0) return deviceDelayMs(device, fence.target, random);
-    const why = "so that two nodes that do not see each other do not switch off both";
+    const why = "so that two partitioned nodes do not fence each other";
     this.#note(fence.target, `it begins in ${waitMs / 1000} s, ${why}`, "info");
     return waitMs;
   }
@@ -283,7 +280,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     this.#effects.push(...this.#offs.returned(lives));
     for (const { target, isForAbsence, hasBegun } of [...this.#fences.values()]) {
       if (!isForAbsence || hasBegun || this.#callers.memberNamed(target) === undefined) continue;
-      this.#drop(target, "it is here again, so it is not switched off");
+      this.#drop(target, "it has rejoined, so it is not fenced");
       this.#effects.push({ type: "fence-dropped", target });
     }
   }

@@ -253,7 +253,7 @@ test("a member that neither stores nor goes is left out: the change is done with
   assert.deepEqual(shunned, []);
   cluster.run(200);
   assert.deepEqual(shunned, [1, 3]);
-  assert.ok(cluster.node(1).notes.some((note) => /^commit-stalled.*node 3.*formed anew without/.test(note)));
+  assert.ok(cluster.node(1).notes.some((note) => /^commit-stalled.*node 3.*removed from the membership/.test(note)));
   assert.deepEqual(answersOf(cluster, 2, "a"), []);
   cluster.view([1, 2]);
   cluster.run(20);

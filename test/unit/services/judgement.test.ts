@@ -108,7 +108,7 @@ test("the arbiter's vote is one of the votes: it comes and goes alone, and the o
   assert.equal(said(withArbiter(four, "r1"), withArbiter(four)), "");
   assert.equal(said(withArbiter(four), withArbiter(four, "r1")), "");
   assert.equal(said(withArbiter(four, "r1"), withArbiter(four, "r1")), "");
-  const twice = /two halves of a cluster that counts in two ways could both have a majority/;
+  const twice = /could give both sides of a partition a majority/;
   assert.match(
     said(withArbiter(four, "r2"), withArbiter(four, "r1")),
     /from "r1" to "r2", to another register at once/,

@@ -45,7 +45,7 @@ test("a member that is still heard after off is not off: the next device does it
   assert.deepEqual(cluster.where("web"), ["n2"], "nothing is recovered before it is silent");
   cluster.run(2_000);
   const error = cluster.events.find((event) => event.severity === "error" && event.node === "n2");
-  assert.match(error?.text ?? "", /bar said that n2 is off, but n2 was still heard.*systole resource cleanup bar/);
+  assert.match(error?.text ?? "", /bar said that n2 is off, but n2 was still sending heartbeats.*systole resource cleanup bar/);
   assert.ok(cluster.whenDone({ action: "power-off", node: "n2" }), "the next device was asked");
   cluster.view([1, 3]);
   cluster.run(SETTLE_MS);
@@ -82,7 +82,7 @@ test("a node that hung, counted as off and goes on: an error names device and no
   cluster.run(2 * HEARD_MS + 100);
   const survived = cluster.events.find((event) => event.code === "fence-survived");
   assert.equal(survived?.severity, "error");
-  assert.match(survived?.text ?? "", /bar said that n2 is off, but n2 was still heard/);
+  assert.match(survived?.text ?? "", /bar said that n2 is off, but n2 was still sending heartbeats/);
   cluster.run(200);
   assert.equal(cluster.where("web").length, 1, "it runs once again");
   assert.equal(cluster.node(2).exit?.code, 1);

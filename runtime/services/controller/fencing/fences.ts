@@ -66,7 +66,7 @@ export class Fences {
       if (present === undefined || present <= incarnation) continue;
       this.#targets.delete(target);
       this.#emit({ type: "fence-needless", target });
-      const text = `${target} has started anew, and nothing of before runs there any more: it was not switched off.`;
+      const text = `${target} has restarted and none of its earlier resources run any more, so it was not fenced.`;
       this.#answerWaiting(target, { outcome: "done", text });
     }
   }
@@ -74,7 +74,7 @@ export class Fences {
   /** The target returned in time, and was not fenced. */
   dropped(target: string): void {
     this.#targets.delete(target);
-    const reason = `${target} is here again, so it was not switched off. Ask again if you want it off.`;
+    const reason = `${target} has rejoined, so it was not fenced. Repeat the request to fence it anyway.`;
     this.#answerWaiting(target, { outcome: "refused", code: "node-is-up", reason });
   }
 
@@ -148,7 +148,7 @@ export class Fences {
     const { node: target, action, who } = request;
     if (this.#refuseUnknown(from, requestId, target)) return;
     if (this.#waiting.length >= MAX_WAITING_REQUESTS) {
-      const reason = `${MAX_WAITING_REQUESTS} requests for fencing wait already. Ask again later.`;
+      const reason = `${MAX_WAITING_REQUESTS} fence requests are already pending. Try again later.`;
       this.#answer(from, requestId, { outcome: "refused", code: "busy", reason });
       return;
     }
@@ -170,12 +170,12 @@ export class Fences {
     if (this.#refuseUnknown(from, requestId, target)) return undefined;
     const node = nodeNamed(this.#config, target);
     if (node === undefined || context.incarnationOf(node.id) !== undefined) {
-      const reason = `${target} is a member of the cluster now, so it is not off. To switch it off, ask for a fence.`;
+      const reason = `${target} is a member of the cluster now, so it is not off. To power it off, fence it.`;
       this.#answer(from, requestId, { outcome: "refused", code: "node-is-up", reason });
       return undefined;
     }
     this.#targets.set(target, lastLifeOf(node.id));
-    this.#answer(from, requestId, { outcome: "done", text: `${target} counts as off, on the word of ${who}.` });
+    this.#answer(from, requestId, { outcome: "done", text: `${target} counts as off, as confirmed by ${who}.` });
     const epochMs = Math.round(context.epochMs);
     const device = `the word of ${who}`;
     const cause = { code: "confirmed", text: "confirmed by hand" };
@@ -219,8 +219,8 @@ function tellFence(record: FenceRecord, ok: boolean, context: ControllerContext)
     const by = record.device ?? "the device";
     const isLetIn = namesOnlyCutting(context.writer.working, record.device);
     const text = ok
-      ? `${record.target} is ${isLetIn ? "let in to its storage" : "on"}: ${by} says so after ${Math.round(tookMs)} ms`
-      : `${record.target} could not be ${isLetIn ? "let in to its storage" : "switched on"}: ${record.text ?? "no reason given"}. What needs that does not start there`;
+      ? `${record.target} is ${isLetIn ? "unfenced" : "on"}: ${by} says so after ${Math.round(tookMs)} ms`
+      : `${record.target} could not be ${isLetIn ? "unfenced" : "powered on"}: ${record.text ?? "no reason given"}. What needs that does not start there`;
     const code = ok ? "switched-on" : "fence-failed";
     context.tell({
       kind: "fence",

@@ -252,7 +252,7 @@ export class Planning {
     conductor.walk = undefined;
     if (walk.size === 0) return;
     if (this.#followUps >= MAX_FOLLOW_UP_PLANS) {
-      const text = `${MAX_FOLLOW_UP_PLANS} plans in a row have led to another one; waiting for a change. This is a fault of Systole: please report it with the CIB`;
+      const text = `${MAX_FOLLOW_UP_PLANS} plans in a row have led to another one; waiting for a change. This is a bug in Systole: please report it with the CIB`;
       context.tell({ kind: "transition", code: "restless", text, severity: "error" });
       return;
     }

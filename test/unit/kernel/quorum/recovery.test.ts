@@ -144,7 +144,7 @@ test("who goes on by the operator's word still does in the next view, also when 
   assert.equal(judgeAfter([1]).primary, true);
   assert.equal(judgeAfter([1, 2]).primary, true);
   assert.equal(judgeAfter([1, 2, 3]).primary, true);
-  assert.match(judgeAfter([1, 2]).reason, /^1 of 3 expected votes are here, and go on by the operator's word/);
+  assert.match(judgeAfter([1, 2]).reason, /^1 of 3 expected votes are here, and continue by operator override/);
 });
 
 test("but not when a member of that view is missing, nor beside a node that judges otherwise", () => {

@@ -186,7 +186,7 @@ test("an alert that is refused is not tried again", () => {
   bench.add(2);
   assert.deepEqual(bench.taken(), ["2"]);
   assert.equal(bench.events[0]?.severity, "error");
-  assert.match(bench.events[0]?.text ?? "", /Put it right in the alert ops/);
+  assert.match(bench.events[0]?.text ?? "", /Fix the alert ops/);
 });
 
 test("a recipient that wants to be left alone for a while is, and not for ever", () => {

@@ -8,7 +8,7 @@ test("places in the CIB are called what people call them", () => {
   assert.equal(words("/cib/configuration/resources/primitive[web]"), "the configuration (resources)");
   assert.equal(words("/cib/configuration"), "the configuration");
   assert.equal(words("/cib/status/node_state[2]/transient_attributes[2]/instance_attributes[x]"), "an attribute of n2");
-  assert.equal(words("/cib/status/node_state[3]/lrm[3]/lrm_resources"), "what n3 has done");
+  assert.equal(words("/cib/status/node_state[3]/lrm[3]/lrm_resources"), "the operation history of n3");
   assert.equal(words("/cib/status/node_state[1]"), "the state of n1");
   assert.equal(words("/cib/status"), "the CIB");
 });

@@ -377,7 +377,7 @@ test("of itself the coordinator believes no off: it would not be there to hear i
   bench.done();
   bench.power("off");
   assert.equal(bench.outcomes[0]?.ok, false);
-  assert.match(bench.outcomes[0]?.record.text ?? "", /power said that n1 is off, but n1 was still heard/);
+  assert.match(bench.outcomes[0]?.record.text ?? "", /power said that n1 is off, but n1 was still sending heartbeats/);
 });
 
 test("off also ends a life that joined while the device was slow, if that is silent; if not, it was started after it", () => {
