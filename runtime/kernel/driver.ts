@@ -8,7 +8,7 @@ import type { Machine, Tick } from "./machine.ts";
 const MAX_QUEUED_INPUTS = 1_000_000;
 
 /** Inputs processed before yielding to sockets and timers. */
-const INPUTS_A_TURN = 256;
+const INPUTS_PER_TURN = 256;
 
 /** Livelock guard: consecutive ticks without the deadline advancing. */
 const MAX_TICKS_IN_A_ROW = 1_000;
@@ -118,7 +118,7 @@ export class Driver<Input, Effect> {
   }
 
   #run(): void {
-    if (this.#running || this.#stopped || this.#held || this.#noticeGap() || this.#continuing) return;
+    if (this.#running || this.#stopped || this.#held || this.#detectGap() || this.#continuing) return;
     this.#running = true;
     try {
       this.#work();
@@ -135,7 +135,7 @@ export class Driver<Input, Effect> {
     return gapGuard?.realMs?.() ?? timers.nowMs();
   }
 
-  #noticeGap(): boolean {
+  #detectGap(): boolean {
     const { gapGuard } = this.#options;
     if (gapGuard === undefined || this.#turnedMs === undefined) return false;
     const gapMs = this.#realMs() - this.#turnedMs;
@@ -149,7 +149,7 @@ export class Driver<Input, Effect> {
     const { machine, timers } = this.#options;
     const beganMs = timers.nowMs();
     for (let taken = 0; !this.#stopped && !this.#held; taken += 1) {
-      if (taken >= INPUTS_A_TURN) {
+      if (taken >= INPUTS_PER_TURN) {
         this.#continueSoon();
         return;
       }
@@ -157,7 +157,7 @@ export class Driver<Input, Effect> {
       const nowMs = timers.nowMs();
       const due = deadlineMs !== undefined && deadlineMs <= nowMs;
       if (!due) this.#earlier = undefined;
-      else if (this.#earlier === undefined && this.#isExcused(deadlineMs, nowMs)) {
+      else if (this.#earlier === undefined && this.#firedLate(deadlineMs, nowMs)) {
         this.#continueSoon(() => {
           this.#earlier = this.#queue.length - this.#next;
         });
@@ -181,21 +181,21 @@ export class Driver<Input, Effect> {
         return;
       }
       this.#next += 1;
-      this.#forgetTaken();
+      this.#compactQueue();
       if (this.#earlier !== undefined) this.#earlier -= 1;
       this.#step(input, due ? deadlineMs - BEFORE_MS : nowMs);
     }
   }
 
   /** True if the timer for this deadline fired late, so earlier inputs may still be unread. */
-  #isExcused(deadlineMs: number, nowMs: number): boolean {
+  #firedLate(deadlineMs: number, nowMs: number): boolean {
     const lateMs = this.#timer === undefined ? 0 : nowMs - Math.max(deadlineMs, this.#timer.atMs);
     return lateMs > LATE_MS && lateMs <= (this.#options.longestExcuseMs ?? Number.POSITIVE_INFINITY);
   }
 
   /** Compacts the queue only occasionally, because that copies it. */
-  #forgetTaken(): void {
-    if (this.#next < INPUTS_A_TURN && this.#next < this.#queue.length) return;
+  #compactQueue(): void {
+    if (this.#next < INPUTS_PER_TURN && this.#next < this.#queue.length) return;
     this.#queue = this.#queue.slice(this.#next);
     this.#next = 0;
   }

@@ -18,14 +18,14 @@
 // - A damaged store: the node has no vote, and receives a snapshot when a primary view adopts.
 
 import { assert, unreachable } from "./assert.ts";
-import { type Carried, noteFenced } from "./cib/carried.ts";
-import { Clients, fitRequest } from "./cib/clients.ts";
+import { type CarriedState, recordFenced } from "./cib/carried.ts";
+import { PendingChanges, sanitizeRequest } from "./cib/clients.ts";
 import { createDigest } from "./cib/digest.ts";
 import { EarlyMessages } from "./cib/early.ts";
 import type { Element } from "./cib/element.ts";
-import { type Established, Formation, undecided } from "./cib/formation.ts";
+import { Formation, type FormationResult, undecided } from "./cib/formation.ts";
 import { DurableLog, snapshotOf } from "./cib/log.ts";
-import { type Outlet, Replication, type ReplicationParts } from "./cib/replication.ts";
+import { type Outlet, Replication, type ReplicationDeps } from "./cib/replication.ts";
 import { composeCib, durableDocument, statusOf, versionOf } from "./cib/version.ts";
 import { earliest, type Machine } from "./machine.ts";
 import { type ChainPosition, compareViewIds, coordinatorOf, type NodeId, type View } from "./membership/view.ts";
@@ -53,7 +53,7 @@ const REQUEST_TIMEOUT_MS = 10_000;
 /** A node that falls behind forms a new view. Falling behind again within this time is fatal. */
 const FALL_BEHIND_AGAIN_MS = 60_000;
 /** Loop guard for the messages that a node sends itself in one step. */
-const MAX_OWN_MESSAGES = 100_000;
+const MAX_LOOPBACK_MESSAGES = 100_000;
 
 export interface KernelConfig extends Plantable {
   readonly self: NodeId;
@@ -62,8 +62,8 @@ export interface KernelConfig extends Plantable {
   /** A collision-resistant hexadecimal hash (SHA-256 in production). */
   readonly hash: (text: string) => string;
   /** Returns all problems of a new CIB. `previous` shares its unchanged subtrees. */
-  readonly validateConfiguration: ReplicationParts["validate"];
-  readonly guard?: ReplicationParts["guard"];
+  readonly validateConfiguration: ReplicationDeps["validate"];
+  readonly guard?: ReplicationDeps["guard"];
   /** Merges a member's own node state into the recorded one, for members from the coordinator's previous view. Default: keep the recorded one. */
   readonly mergeNodeState?: (recorded: Element, own: Element) => Element;
   /** A slower disk counts as failed, and the node exits. Default 2,000. */
@@ -112,8 +112,8 @@ class NodeKernel implements Kernel {
   readonly #persistTimeoutMs: number;
   readonly #digestOf: (element: Element) => string;
   readonly #log: DurableLog;
-  readonly #clients: Clients;
-  readonly #carried: Carried;
+  readonly #pendingChanges: PendingChanges;
+  readonly #carried: CarriedState;
   readonly #recentStatus = new Map<string, CibVersion>();
   readonly #early = new EarlyMessages();
   readonly #outlet: Outlet;
@@ -122,7 +122,7 @@ class NodeKernel implements Kernel {
   #formation: Formation | undefined;
   #replication: Replication | undefined;
   #effects: KernelEffect[] = [];
-  #own: KernelMessage[] = [];
+  #loopback: KernelMessage[] = [];
   #nowMs = 0;
   #wallClock = { epochMs: 0, atMs: 0 };
   #stopped = false;
@@ -133,14 +133,14 @@ class NodeKernel implements Kernel {
     this.#persistTimeoutMs = config.persistTimeoutMs ?? PERSIST_TIMEOUT_MS;
     this.#digestOf = createDigest(config.hash);
     this.#log = new DurableLog(initial);
-    this.#clients = new Clients(config.requestTimeoutMs ?? REQUEST_TIMEOUT_MS);
+    this.#pendingChanges = new PendingChanges(config.requestTimeoutMs ?? REQUEST_TIMEOUT_MS);
     const shown = composeCib(this.#log.document, statusOf(initial.cib), 0, { quorate: false, coordinator: 0 });
     this.#carried = { shown, lastView: undefined, sequence: 0, fenced: [], startOverride: false, nodeState: undefined };
     this.chain = { primaryNumber: initial.position.adoptedPrimary, seniority: 0 };
     this.#outlet = {
       send: (to, message) => this.#send(to, message),
       emit: (effect) => this.#emit(effect),
-      askArbiter: (id, call, timeoutMs) => this.#emit({ type: "arbiter-call", id, call, timeoutMs }),
+      callArbiter: (id, call, timeoutMs) => this.#emit({ type: "arbiter-call", id, call, timeoutMs }),
       stepOut: (code, text) => this.#stepOut(code, text),
       refuse: (code, text) => this.#stepOut(code, text, { farewell: true }),
       fallBehind: (text) => this.#fallBehind(text),
@@ -159,10 +159,10 @@ class NodeKernel implements Kernel {
     if (this.#stopped) return [];
     this.#nowMs = nowMs;
     this.#effects = [];
-    this.#take(input);
-    this.#handleOwn();
+    this.#handle(input);
+    this.#drainLoopback();
     this.#replication?.flush(nowMs);
-    this.#handleOwn();
+    this.#drainLoopback();
     if (!this.#stopped) {
       const write = this.#log.flush(nowMs);
       if (write !== undefined) this.#emit(write);
@@ -174,10 +174,10 @@ class NodeKernel implements Kernel {
     if (this.#stopped) return undefined;
     const { busySinceMs } = this.#log;
     const disk = busySinceMs === undefined ? undefined : busySinceMs + this.#persistTimeoutMs;
-    return earliest(disk, this.#clients.deadlineMs, this.#replication?.deadlineMs, this.#formation?.deadlineMs);
+    return earliest(disk, this.#pendingChanges.deadlineMs, this.#replication?.deadlineMs, this.#formation?.deadlineMs);
   }
 
-  #take(input: KernelInput): void {
+  #handle(input: KernelInput): void {
     switch (input.type) {
       case "tick":
         this.#tick();
@@ -195,7 +195,7 @@ class NodeKernel implements Kernel {
         this.#stepOut(input.code, input.text);
         break;
       case "change":
-        this.#ask(input.request, input.thisViewOnly === true);
+        this.#submit(input.request, input.thisViewOnly === true);
         break;
       case "fenced":
         this.#fenced(input.node, input.incarnation);
@@ -222,7 +222,7 @@ class NodeKernel implements Kernel {
 
   #send(to: NodeId, message: KernelMessage): void {
     if (this.#stopped) return;
-    if (to === this.#config.self) this.#own.push(message);
+    if (to === this.#config.self) this.#loopback.push(message);
     else this.#effects.push({ type: "send", to, message });
   }
 
@@ -236,10 +236,10 @@ class NodeKernel implements Kernel {
 
   #stepOut(code: string, text: string, how: { readonly farewell?: true } = {}): void {
     if (this.#stopped) return;
-    for (const effect of this.#clients.giveUpAll(`This node leaves the cluster (${code}).`)) this.#emit(effect);
+    for (const effect of this.#pendingChanges.abortAll(`This node leaves the cluster (${code}).`)) this.#emit(effect);
     this.#emit({ type: "step-out", code, text, ...how });
     this.#stopped = true;
-    this.#own = [];
+    this.#loopback = [];
   }
 
   /** Forces a new view of the same members, whose formation catches this node up. */
@@ -255,11 +255,11 @@ class NodeKernel implements Kernel {
   }
 
   /** Delivers loopback messages like those from other nodes. */
-  #handleOwn(): void {
-    for (let handled = 0; this.#own.length > 0; handled += 1) {
-      assert(handled < MAX_OWN_MESSAGES, "loopback messages do not terminate");
-      const batch = this.#own;
-      this.#own = [];
+  #drainLoopback(): void {
+    for (let handled = 0; this.#loopback.length > 0; handled += 1) {
+      assert(handled < MAX_LOOPBACK_MESSAGES, "loopback messages do not terminate");
+      const batch = this.#loopback;
+      this.#loopback = [];
       for (const message of batch) {
         if (!this.#stopped) this.#dispatch(this.#config.self, message);
       }
@@ -295,7 +295,7 @@ class NodeKernel implements Kernel {
       established: (result) => this.#established(view, result),
     });
     this.#emit({ type: "standing", standing: undecided(view, this.#coordinator) });
-    for (const effect of this.#clients.viewChanged()) this.#emit(effect);
+    for (const effect of this.#pendingChanges.viewChanged()) this.#emit(effect);
     this.#formation.start();
     for (const { from, message } of this.#early.take(view.id)) this.#receive(from, message);
   }
@@ -323,7 +323,7 @@ class NodeKernel implements Kernel {
   }
 
   #dispatch(from: NodeId, message: KernelMessage): void {
-    const leads = this.#coordinator === this.#config.self;
+    const isCoordinator = this.#coordinator === this.#config.self;
     const fromCoordinator = from === this.#coordinator;
     const replication = this.#replication;
     if (message.type === "append") {
@@ -331,13 +331,13 @@ class NodeKernel implements Kernel {
     } else if (message.type === "commit") {
       if (fromCoordinator) replication?.commit(message.sequence);
     } else if (message.type === "stored") {
-      if (leads) replication?.stored(from, message.sequence);
+      if (isCoordinator) replication?.stored(from, message.sequence);
     } else if (message.type === "change") {
-      if (leads) replication?.change(from, message.request, this.#epochMs());
+      if (isCoordinator) replication?.change(from, message.request, this.#epochMs());
     } else if (message.type === "change-answer") {
-      if (fromCoordinator) this.#answered(message.requestId, message.outcome);
+      if (fromCoordinator) this.#onResponse(message.requestId, message.outcome);
     } else if (message.type === "fenced") {
-      noteFenced(this.#carried, { id: message.node, incarnation: message.incarnation });
+      recordFenced(this.#carried, { id: message.node, incarnation: message.incarnation });
       this.#reconsider();
     } else if (message.type === "start-override") {
       this.#carried.startOverride = true;
@@ -347,8 +347,8 @@ class NodeKernel implements Kernel {
     }
   }
 
-  #answered(requestId: string, outcome: ChangeOutcome): void {
-    const effect = this.#clients.answer(requestId, outcome, this.standing?.primary === true);
+  #onResponse(requestId: string, outcome: ChangeOutcome): void {
+    const effect = this.#pendingChanges.resolve(requestId, outcome, this.standing?.primary === true);
     if (effect !== undefined) this.#emit(effect);
   }
 
@@ -367,7 +367,7 @@ class NodeKernel implements Kernel {
     this.#emit({ type: "chain", chain: { primaryNumber, seniority } });
   }
 
-  #established(view: View, { primaryNumber, verdict, tree, index }: Established): void {
+  #established(view: View, { primaryNumber, verdict, tree, index }: FormationResult): void {
     const coordinator = this.#coordinator;
     const proposer = view.members.find((member) => member.id === view.id.proposer);
     assert(proposer !== undefined, "a view whose proposer is not a member");
@@ -384,9 +384,9 @@ class NodeKernel implements Kernel {
       this.#carried.fenced = [];
       this.#carried.startOverride = false;
     }
-    const { quorumVotes: _needed, arbiter: _voted, ...judged } = verdict;
-    this.#emit({ type: "standing", standing: { view, coordinator, ...judged, established: true, primaryNumber } });
-    for (const request of this.#clients.sendAll(primaryNumber > 0))
+    const { quorumVotes: _needed, arbiter: _voted, ...quorum } = verdict;
+    this.#emit({ type: "standing", standing: { view, coordinator, ...quorum, established: true, primaryNumber } });
+    for (const request of this.#pendingChanges.sendAll(primaryNumber > 0))
       this.#send(coordinator, { type: "change", view: view.id, request });
     this.#reconsider();
   }
@@ -404,7 +404,7 @@ class NodeKernel implements Kernel {
         outlet: this.#outlet,
         planted: this.#config.planted,
         recentStatus: this.#recentStatus,
-        patienceMs: this.#persistTimeoutMs + Math.max(this.#persistTimeoutMs, this.#config.mainSilenceMs ?? 0),
+        stallTimeoutMs: this.#persistTimeoutMs + Math.max(this.#persistTimeoutMs, this.#config.mainSilenceMs ?? 0),
       },
       { tree, index, shown: this.#carried.shown },
     );
@@ -431,7 +431,7 @@ class NodeKernel implements Kernel {
       this.#stepOut("persist-timeout", text);
       return;
     }
-    for (const effect of this.#clients.expire(this.#nowMs)) this.#emit(effect);
+    for (const effect of this.#pendingChanges.expire(this.#nowMs)) this.#emit(effect);
     this.#replication?.tick(this.#nowMs);
     if (this.#formation?.deadlineMs !== undefined && this.#formation.deadlineMs <= this.#nowMs) {
       this.#formation.tick();
@@ -448,38 +448,38 @@ class NodeKernel implements Kernel {
     this.#replication?.persisted();
   }
 
-  #ask(asked: ChangeRequest, thisViewOnly: boolean): void {
-    const request = fitRequest(asked);
+  #submit(submitted: ChangeRequest, thisViewOnly: boolean): void {
+    const request = sanitizeRequest(submitted);
     if ("type" in request) {
       this.#emit(request);
       return;
     }
-    const refusal = this.#clients.ask(request, this.#nowMs, thisViewOnly);
+    const refusal = this.#pendingChanges.add(request, this.#nowMs, thisViewOnly);
     if (refusal !== undefined) {
       this.#emit(refusal);
       return;
     }
     const { standing } = this;
     if (this.#replication === undefined || standing === undefined) return;
-    this.#clients.sent(request.id, standing.primary);
+    this.#pendingChanges.markSent(request.id, standing.primary);
     this.#send(this.#coordinator, { type: "change", view: standing.view.id, request });
   }
 
   #fenced(node: NodeId, incarnation: number): void {
     const view = this.#view?.id;
-    noteFenced(this.#carried, { id: node, incarnation });
-    if (view !== undefined) this.#tellOthers({ type: "fenced", view, node, incarnation });
+    recordFenced(this.#carried, { id: node, incarnation });
+    if (view !== undefined) this.#broadcast({ type: "fenced", view, node, incarnation });
     this.#reconsider();
   }
 
   #override(): void {
     const view = this.#view?.id;
     this.#carried.startOverride = true;
-    if (view !== undefined) this.#tellOthers({ type: "start-override", view });
+    if (view !== undefined) this.#broadcast({ type: "start-override", view });
     this.#reconsider();
   }
 
-  #tellOthers(message: KernelMessage): void {
+  #broadcast(message: KernelMessage): void {
     for (const member of this.#view?.members ?? []) {
       if (member.id !== this.#config.self) this.#send(member.id, message);
     }

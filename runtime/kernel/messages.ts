@@ -10,7 +10,7 @@
 import type { Element } from "./cib/element.ts";
 import type { Tick } from "./machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View, ViewId } from "./membership/view.ts";
-import type { ArbiterWord, MissingMember } from "./quorum/terms.ts";
+import type { ArbiterVote, MissingMember } from "./quorum/terms.ts";
 
 /** admin_epoch, epoch, num_updates, as in Pacemaker: compared from left to right. */
 export interface CibVersion {
@@ -73,7 +73,7 @@ export type ChangeOutcome =
   | { readonly outcome: "refused"; readonly code: string; readonly reason: string }
   | { readonly outcome: "unknown"; readonly reason: string };
 
-export interface NodeLife {
+export interface NodeIncarnation {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
 }
@@ -90,7 +90,7 @@ export interface LogPosition {
   /** The last durably promised primary view. The node joins none with the same or a lower number. */
   readonly promisedPrimary: number;
   /** The members of that view, for finding missing nodes. */
-  readonly promisedMembers: readonly NodeLife[];
+  readonly promisedMembers: readonly NodeIncarnation[];
   /** False if the store is lost, damaged or new. The node has no vote until it has caught up from a primary view. */
   readonly intact: boolean;
   /** No store exists. If this holds for all configured nodes, they bootstrap a new cluster. */
@@ -166,7 +166,7 @@ export type KernelMessage =
       readonly sequence: number;
       readonly statusDigest: string;
       /** Fences confirmed since the last primary view. */
-      readonly fenced: readonly NodeLife[];
+      readonly fenced: readonly NodeIncarnation[];
       /** The operator has allowed a start without a majority of intact stores. */
       readonly startOverride: boolean;
       /** The sender's own <node_state>; absent if nothing has run yet. */
@@ -185,10 +185,10 @@ export type KernelMessage =
       /** To be promised durably before responding; 0 if the view is not primary. */
       readonly primaryNumber: number;
       /** The remaining inputs of the quorum verdict, so that each member can verify it. */
-      readonly fenced: readonly NodeLife[];
+      readonly fenced: readonly NodeIncarnation[];
       readonly startOverride: boolean;
       /** Present if the arbiter's vote decides. */
-      readonly arbiter?: ArbiterWord;
+      readonly arbiter?: ArbiterVote;
       /** Absent if the receiver is up to date. */
       readonly log?: LogDifference;
       readonly status?: Element;
@@ -280,7 +280,7 @@ export type KernelInput =
 /** Records of one write share an fsync. `adopt` assigns the log so far to a primary view; `whole` is a snapshot that replaces it. */
 export type StoreRecord =
   | { readonly record: "entry"; readonly entry: LogEntry }
-  | { readonly record: "promise"; readonly primaryNumber: number; readonly members: readonly NodeLife[] }
+  | { readonly record: "promise"; readonly primaryNumber: number; readonly members: readonly NodeIncarnation[] }
   | { readonly record: "adopt"; readonly primaryNumber: number }
   | { readonly record: "whole"; readonly snapshot: LogSnapshot };
 

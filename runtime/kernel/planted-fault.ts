@@ -4,7 +4,7 @@
 // option does, and a test enforces that.
 
 /** `test/sim/injected-bugs.ts` describes each, and names the checker that finds it. */
-export type PlantedFault =
+export type InjectedBug =
   | "ack-before-persist"
   | "ack-by-coordinator-alone"
   | "action-without-quorum"
@@ -52,9 +52,9 @@ export type PlantedFault =
 
 export interface Plantable {
   /** Set only by the simulator. */
-  readonly planted?: PlantedFault | undefined;
+  readonly planted?: InjectedBug | undefined;
 }
 
-export function isBugInjected(config: Plantable, fault: PlantedFault): boolean {
-  return config.planted === fault;
+export function isBugInjected(config: Plantable, bug: InjectedBug): boolean {
+  return config.planted === bug;
 }

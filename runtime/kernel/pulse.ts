@@ -6,14 +6,14 @@
 import { assert } from "./assert.ts";
 import { Channel, type ChannelInput } from "./channel/channel.ts";
 import { earliest, type Machine, type Tick } from "./machine.ts";
-import type { Acknowledge, Datagram, Fragment, Vouch, VouchRequest } from "./membership/datagram.ts";
+import type { Acknowledge, Datagram, Fragment, LeaseGrant, LeaseRequest } from "./membership/datagram.ts";
 import { Membership } from "./membership/membership.ts";
 import type { BackendView } from "./membership/ring.ts";
 import type { MembershipConfig, MembershipInput } from "./membership/terms.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "./membership/view.ts";
-import type { Watched } from "./membership/watch.ts";
-import { Keeper, type KeeperEffect } from "./watchdog/keeper.ts";
-import type { SlotReading, WatchdogTerms, WatchdogWord } from "./watchdog/terms.ts";
+import type { Liveness } from "./membership/watch.ts";
+import { type LeaseEffect, WatchdogLease } from "./watchdog/keeper.ts";
+import type { LeaseStatus, SlotReading, WatchdogTerms } from "./watchdog/terms.ts";
 
 export interface PulseConfig extends MembershipConfig {
   /** Maximum payload of a fragment. */
@@ -52,12 +52,12 @@ export type PulseEffect =
   /** Exactly once and in FIFO order, while both nodes share a chain of views. */
   | { readonly type: "deliver"; readonly from: NodeId; readonly incarnation: Incarnation; readonly bytes: Uint8Array }
   | { readonly type: "note"; readonly code: string; readonly text: string; readonly node?: NodeId }
-  | ({ readonly type: "watched" } & Watched)
+  | ({ readonly type: "watched" } & Liveness)
   /** The main thread hangs, so heartbeats have stopped. */
   | { readonly type: "hung"; readonly silenceMs: number }
   | { readonly type: "confirmed"; readonly id: number }
   | { readonly type: "feed" }
-  | ({ readonly type: "watchdog" } & WatchdogWord)
+  | ({ readonly type: "watchdog" } & LeaseStatus)
   /** The leave was acknowledged or has timed out. */
   | { readonly type: "gone" };
 
@@ -69,17 +69,17 @@ export function createPulse(config: PulseConfig): Machine<PulseInput, PulseEffec
     config.heartbeatIntervalMs * 2 <= config.detectionTimeoutMs,
     "the detection timeout must hold at least two heartbeat intervals; the configuration is checked before it comes here",
   );
-  return new Pulse(config);
+  return new MembershipWorker(config);
 }
 
-class Pulse implements Machine<PulseInput, PulseEffect> {
+class MembershipWorker implements Machine<PulseInput, PulseEffect> {
   readonly #membership: Membership;
   readonly #channel: Channel;
-  readonly #keeper: Keeper;
+  readonly #lease: WatchdogLease;
   /** True while the main thread hangs, and after leaving. */
   #silent = false;
   #gone = false;
-  #question: number | undefined;
+  #pendingConfirm: number | undefined;
   /** Deadline for draining the channel before leaving. */
   #leaveByMs: number | undefined;
   readonly #longestPauseMs: number;
@@ -93,25 +93,25 @@ class Pulse implements Machine<PulseInput, PulseEffect> {
     this.#links = config.links;
     this.#membership = new Membership(config);
     this.#channel = new Channel(config);
-    this.#keeper = new Keeper({ id: config.self, incarnation: config.incarnation, planted: config.planted });
+    this.#lease = new WatchdogLease({ id: config.self, incarnation: config.incarnation, planted: config.planted });
   }
 
   step(input: PulseInput, nowMs: number): PulseEffect[] {
     const out: PulseEffect[] = [];
     // Membership sees the time first, so that a paused node knows that it is in doubt before it sends. After a hang, an input from the main thread may overtake
     // `alive`, so it counts as one: if it were dropped, the others would wait forever.
-    const turned = input.type === "submit" || input.type === "confirm" || input.type === "leave";
-    const foreign =
+    const fromMain = input.type === "submit" || input.type === "confirm" || input.type === "leave";
+    const isForLease =
       input.type === "watchdog" ||
       input.type === "slot" ||
-      (input.type === "datagram" && isKeeperDatagram(input.datagram));
-    const seen = foreign ? TICK : !turned ? input : this.#silent ? ALIVE : TICK;
+      (input.type === "datagram" && isLeaseDatagram(input.datagram));
+    const seen = isForLease ? TICK : !fromMain ? input : this.#silent ? ALIVE : TICK;
     if (seen.type === "alive") this.#silent = this.#gone;
     if (input.type === "leave") this.#leaveByMs ??= nowMs + this.#longestPauseMs;
-    if (input.type === "confirm") this.#question = input.id;
-    if (!this.#silent) this.#excusePause(nowMs);
+    if (input.type === "confirm") this.#pendingConfirm = input.id;
+    if (!this.#silent) this.#skipPause(nowMs);
     this.#stepMembership(seen, out, nowMs);
-    this.#stepKeeper(input, out, nowMs);
+    this.#stepLease(input, out, nowMs);
     if (!this.#silent) this.#deliver(input, out, nowMs);
     this.#leaveWhenDrained(out, nowMs);
     return out;
@@ -121,15 +121,15 @@ class Pulse implements Machine<PulseInput, PulseEffect> {
     if (input.type === "submit") this.#stepChannel(input, out, nowMs);
     else if (input.type === "datagram" && !this.#membership.inDoubt) {
       const { from, datagram } = input;
-      if (this.#membership.hearsLife(from, datagram.incarnation)) {
+      if (this.#membership.isCurrentIncarnation(from, datagram.incarnation)) {
         const isForChannel = isChannelDatagram(datagram);
         this.#stepChannel(isForChannel ? { type: "datagram", from, datagram } : { type: "heard", from }, out, nowMs);
       }
     }
     if (nowMs >= (this.#channelDeadlineMs() ?? Number.POSITIVE_INFINITY)) this.#stepChannel(TICK, out, nowMs);
-    if (this.#question !== undefined && !this.#membership.inDoubt) {
-      out.push({ type: "confirmed", id: this.#question });
-      this.#question = undefined;
+    if (this.#pendingConfirm !== undefined && !this.#membership.inDoubt) {
+      out.push({ type: "confirmed", id: this.#pendingConfirm });
+      this.#pendingConfirm = undefined;
     }
   }
 
@@ -146,34 +146,34 @@ class Pulse implements Machine<PulseInput, PulseEffect> {
     if (this.#gone) return membershipMs;
     return earliest(
       membershipMs,
-      this.#keeper.deadlineMs(),
+      this.#lease.deadlineMs(),
       this.#leaveByMs,
       this.#silent || membershipMs === undefined ? undefined : this.#channelDeadlineMs(),
     );
   }
 
   /** Also runs while the main thread hangs, so that the lease expires. */
-  #stepKeeper(input: PulseInput, out: PulseEffect[], nowMs: number): void {
+  #stepLease(input: PulseInput, out: PulseEffect[], nowMs: number): void {
     if (this.#gone) return;
-    const around = { view: this.#membership.view, mute: this.#silent || this.#membership.inDoubt };
-    const tell = (effects: readonly KeeperEffect[]): void => {
+    const context = { view: this.#membership.view, mute: this.#silent || this.#membership.inDoubt };
+    const emit = (effects: readonly LeaseEffect[]): void => {
       for (const effect of effects) {
         if (effect.type === "tell") this.#send(effect.to, effect.datagram, true, out);
         else out.push(effect);
       }
     };
-    if (input.type === "watchdog") this.#keeper.setTerms(input.terms, input.timeoutMs, nowMs);
-    if (input.type === "slot") this.#keeper.readSlot(input);
-    if (input.type === "datagram" && isKeeperDatagram(input.datagram)) {
+    if (input.type === "watchdog") this.#lease.setTerms(input.terms, input.timeoutMs, nowMs);
+    if (input.type === "slot") this.#lease.readSlot(input);
+    if (input.type === "datagram" && isLeaseDatagram(input.datagram)) {
       const { from, datagram } = input;
-      if (this.#membership.hearsLife(from, datagram.incarnation))
-        tell(this.#keeper.receive(from, datagram, around, nowMs));
+      if (this.#membership.isCurrentIncarnation(from, datagram.incarnation))
+        emit(this.#lease.receive(from, datagram, context, nowMs));
     }
-    tell(this.#keeper.step(around, nowMs));
+    emit(this.#lease.step(context, nowMs));
   }
 
   /** Steps come at least once per heartbeat interval, so a longer gap is a pause, which the channel's clock skips. */
-  #excusePause(nowMs: number): void {
+  #skipPause(nowMs: number): void {
     const pauseMs = nowMs - (this.#workedMs ?? nowMs);
     if (pauseMs > this.#longestPauseMs) this.#lostMs += pauseMs;
     this.#workedMs = nowMs;
@@ -224,7 +224,7 @@ const ROUNDING_MS = 1e-6;
 const TICK: Tick = { type: "tick" };
 const ALIVE = { type: "alive" } as const;
 
-function isKeeperDatagram(datagram: Datagram): datagram is VouchRequest | Vouch {
+function isLeaseDatagram(datagram: Datagram): datagram is LeaseRequest | LeaseGrant {
   return datagram.type === "vouch-request" || datagram.type === "vouch";
 }
 

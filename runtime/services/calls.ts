@@ -6,13 +6,13 @@ import type { Incarnation } from "../kernel/membership/view.ts";
 import type { ArbiterCall, ArbiterOutcome } from "../kernel/messages.ts";
 
 /** Call ids reserved per millisecond between two incarnations. */
-const NUMBERS_PER_MS = 1024;
+const IDS_PER_MS = 1024;
 /** Incarnations are epoch milliseconds. Until 2109 they stay below this, and the ids stay exact. */
 const INCARNATIONS = 2 ** 42;
 
 /** Call ids start above those of all earlier incarnations: a remote call may be answered after a restart, and feature level 1 does not check by whom. */
-export function callNumbersBegin(incarnation: Incarnation): number {
-  return (incarnation % INCARNATIONS) * NUMBERS_PER_MS;
+export function firstCallId(incarnation: Incarnation): number {
+  return (incarnation % INCARNATIONS) * IDS_PER_MS;
 }
 
 /** A resource and its agent (`class:provider:type`). A clone instance's id has its number: `db:0`. */
@@ -94,9 +94,9 @@ export interface Outdated {
   readonly state?: "running" | "promoted";
 }
 
-export type AgentOutcome = AgentAnswer & { readonly notes?: ParameterNotes; readonly outdated?: Outdated };
+export type AgentOutcome = AgentResponse & { readonly notes?: ParameterNotes; readonly outdated?: Outdated };
 
-type AgentAnswer =
+type AgentResponse =
   /** A script's exit code, recorded in the history as it is. */
   | { readonly outcome: "exit"; readonly code: number; readonly reason: string }
   /** A monitor's result. For a stop, the host itself answers "stopped" if the resource never started here. */

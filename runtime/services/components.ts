@@ -7,17 +7,17 @@ import { given } from "../kernel/objects.ts";
 import { isBugInjected } from "../kernel/planted-fault.ts";
 import { operationParameterNames } from "../model/cib/operation-parameters.ts";
 import { Alerts } from "./alerts/alerts.ts";
-import { ArbiterWatch } from "./arbiter/arbiter-watch.ts";
+import { ArbiterMonitor } from "./arbiter/arbiter-watch.ts";
 import { Attributes } from "./attributes/attributes.ts";
-import { callNumbersBegin } from "./calls.ts";
+import { firstCallId } from "./calls.ts";
 import { Controller } from "./controller/controller.ts";
 import { Executor } from "./executor/executor.ts";
-import { rememberingDigest } from "./executor/operation-digest.ts";
-import { ownNodeState, withOwnWord } from "./executor/own-word.ts";
+import { cachingDigest } from "./executor/operation-digest.ts";
+import { mergeNodeState, ownNodeState } from "./executor/own-word.ts";
 import { Fencer } from "./fencer/fencer.ts";
-import { duelWaits } from "./fencer/head-start.ts";
+import { raceDelays } from "./fencer/head-start.ts";
 import { guardChange } from "./guard.ts";
-import type { Asker } from "./handover.ts";
+import type { Requester } from "./handover.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { RosterService } from "./roster/roster.ts";
 import { RuleClock } from "./rule-clock.ts";
@@ -30,13 +30,13 @@ export class Components {
   readonly fencer: Fencer;
   readonly attributes: Attributes;
   readonly alerts: Alerts;
-  readonly arbiter: ArbiterWatch;
+  readonly arbiter: ArbiterMonitor;
   readonly watchdogs: Watchdogs;
   readonly roster: RosterService;
   protected readonly config: NodeMachineConfig;
   protected readonly rules: RuleClock;
   /** The component that awaits each change, by request id. Other changes were requested from outside. */
-  protected readonly requesters = new Map<string, Asker>();
+  protected readonly requesters = new Map<string, Requester>();
   readonly #name: string;
   #lastCallId: number;
 
@@ -44,14 +44,14 @@ export class Components {
     const { self, nodes, runId, incarnation, schedule, md5Hex, planted } = config;
     this.config = config;
     this.#name = nodes.find((node) => node.id === self)?.name ?? `node ${self}`;
-    this.#lastCallId = isBugInjected(config, "late-answer-believed") ? 0 : callNumbersBegin(incarnation);
+    this.#lastCallId = isBugInjected(config, "late-answer-believed") ? 0 : firstCallId(incarnation);
     const nextCallId = () => this.nextCallId();
-    const digest = rememberingDigest(md5Hex);
+    const digest = cachingDigest(md5Hex);
     this.kernel = createKernel(
       {
         ...config.kernel,
         self,
-        mergeNodeState: (recorded, own) => withOwnWord(recorded, own, config),
+        mergeNodeState: (recorded, own) => mergeNodeState(recorded, own, config),
         // Changes requested by a component of the coordinator itself bypass the guard.
         guard: (change) =>
           change.from === self && this.requesters.has(change.request.id) ? change.next : guardChange(config, change),
@@ -74,10 +74,10 @@ export class Components {
       random: config.random,
       nextCallId,
       planted,
-      duelWaits: (cib) => duelWaits(config.kernel.quorum(cib), config.detectionTimeoutMs, this.kernel.standing),
+      duelWaits: (cib) => raceDelays(config.kernel.quorum(cib), config.detectionTimeoutMs, this.kernel.standing),
     });
     this.attributes = new Attributes({ self, nodes, runId });
-    this.arbiter = new ArbiterWatch({ self, nodes, runId, wanted: config.voters }, this.kernel.cib);
+    this.arbiter = new ArbiterMonitor({ self, nodes, runId, wanted: config.voters }, this.kernel.cib);
     const { detectionTimeoutMs } = config;
     const { quorum } = config.kernel;
     const own = { self, name: this.#name, incarnation, nodes, runId, quorum, detectionTimeoutMs, planted };

@@ -47,8 +47,8 @@ function gapOf(cib: Element, moment: Moment, target: string, nodes: readonly str
     const unarmed = `${target} has no armed watchdog. "systole status" on ${target} says why.`;
     return watchdogUse(cib, moment)?.objection ?? (isArmed ? undefined : unarmed);
   };
-  const obstacles = waysFor(cib, target, covers, moment).map((way) =>
-    way.map(({ device }) => obstacle(device)).find((text) => text !== undefined),
+  const obstacles = waysFor(cib, target, covers, moment).map((level) =>
+    level.map(({ device }) => obstacle(device)).find((text) => text !== undefined),
   );
   if (obstacles.length > 0) return obstacles.includes(undefined) ? undefined : obstacles[0];
   const inLevels = readLevels(cib, target, moment).flatMap(({ devices }) => devices);

@@ -3,7 +3,7 @@
 import type { NodeId } from "../kernel/membership/view.ts";
 import type { KernelInput, Standing } from "../kernel/messages.ts";
 import type { AlertsInput } from "./alerts/alerts.ts";
-import type { ArbiterWatchInput } from "./arbiter/arbiter-watch.ts";
+import type { ArbiterMonitorInput } from "./arbiter/arbiter-watch.ts";
 import type { AttributesInput } from "./attributes/attributes.ts";
 import type { DeviceOutcome } from "./calls.ts";
 import type { ControllerInput } from "./controller/inputs.ts";
@@ -14,34 +14,34 @@ import type { UntimedEvent } from "./node-events.ts";
 import type { RosterInput } from "./roster/roster.ts";
 import type { WatchdogsInput } from "./watchdog/watchdogs.ts";
 
-export interface Surroundings {
+export interface RouterDeps {
   emit(effect: NodeEffect): void;
   /** A message to this node is delivered at once. */
   send(to: NodeId, message: ServiceMessage): void;
-  answer(to: NodeId, requestId: string, outcome: RequestOutcome): void;
-  tell(event: UntimedEvent): void;
-  standingChanged(standing: Standing): void;
-  deviceAnswered(id: number, outcome: DeviceOutcome): void;
+  respond(to: NodeId, requestId: string, outcome: RequestOutcome): void;
+  report(event: UntimedEvent): void;
+  quorumChanged(standing: Standing): void;
+  deviceOutcome(id: number, outcome: DeviceOutcome): void;
   /** Terminates the node. */
   stepOut(code: string, text: string, farewell: boolean): void;
 }
 
-export type Handover =
+export type ComponentInput =
   | { readonly part: "kernel"; readonly input: KernelInput }
   | { readonly part: "controller"; readonly input: ControllerInput }
   | { readonly part: "executor"; readonly input: ExecutorInput }
   | { readonly part: "fencer"; readonly input: FencerInput }
   | { readonly part: "attributes"; readonly input: AttributesInput }
   | { readonly part: "alerts"; readonly input: AlertsInput }
-  | { readonly part: "arbiter"; readonly input: ArbiterWatchInput }
+  | { readonly part: "arbiter"; readonly input: ArbiterMonitorInput }
   | { readonly part: "watchdogs"; readonly input: WatchdogsInput }
   | { readonly part: "roster"; readonly input: RosterInput };
 
 /** The components that request CIB changes. */
-export type Asker = "controller" | "attributes" | "arbiter" | "watchdogs" | "roster";
+export type Requester = "controller" | "attributes" | "arbiter" | "watchdogs" | "roster";
 
 /** In tick order. */
-export const PARTS = [
+export const COMPONENTS = [
   "kernel",
   "executor",
   "fencer",

@@ -4,7 +4,7 @@ import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { ConfigurationProblem, Standing } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import type { QuorumConfig, QuorumNode } from "../kernel/quorum/terms.ts";
-import { judgeQuorum, refuseImpossible, refuseLossy } from "../kernel/quorum/votes.ts";
+import { evaluateQuorum, refuseImpossible, refuseLossy } from "../kernel/quorum/votes.ts";
 import { overCapacity } from "../model/capacity.ts";
 import { literalValue } from "../model/cib/attribute-sets.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
@@ -59,7 +59,7 @@ export function recounted(standing: Standing, cib: Element, settings: VoteSettin
     fenced: [],
     startOverride: false,
   }));
-  const { primary, votes, expectedVotes, reason } = judgeQuorum(quorumUnder(cib, settings), standing.view, states);
+  const { primary, votes, expectedVotes, reason } = evaluateQuorum(quorumUnder(cib, settings), standing.view, states);
   return primary && expectedVotes !== standing.expectedVotes ? { ...standing, votes, expectedVotes, reason } : standing;
 }
 

@@ -8,10 +8,10 @@ import { propertiesOf } from "../model/cib/properties.ts";
 import { endsWithAll } from "../model/records/cluster-stop.ts";
 import { nodeState, transientAttribute } from "./attributes/edits.ts";
 import type { Scheduler } from "./controller/effects.ts";
-import { leavingWords } from "./controller/messages.ts";
+import { formatLeaving } from "./controller/messages.ts";
 import { activeResources } from "./controller/status/history.ts";
 import { busyNodes, INCARNATION, isLeaving } from "./controller/status/node-states.ts";
-import type { Parts } from "./parts.ts";
+import type { Router } from "./parts.ts";
 import type { ScheduleOptions } from "./scheduler/result.ts";
 
 /** How long a leaving node waits for its queued alerts. */
@@ -20,14 +20,14 @@ export const LAST_ALERTS_MS = 2_000;
 /** Shutdown requests within this time are planned together, so that services do not move to a node that stops a moment later. */
 export const STOPPED_TOGETHER_MS = 1000;
 
-export interface LeavingConfig extends Plantable {
+export interface ShutdownConfig extends Plantable {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   readonly schedule: Scheduler;
 }
 
 /** How a node exits. Without `farewell`, the others fence it before they recover anything. */
-export interface Departure {
+export interface NodeExit {
   readonly code: number;
   readonly text: string;
   readonly farewell: boolean;
@@ -35,49 +35,49 @@ export interface Departure {
   readonly withServices?: boolean;
 }
 
-export interface LeavingParts {
-  readonly kernel: Pick<Parts["kernel"], "cib" | "standing">;
-  readonly controller: Pick<Parts["controller"], "letsGo">;
-  readonly executor: Pick<Parts["executor"], "active" | "inFlight">;
-  readonly alerts: Pick<Parts["alerts"], "busy">;
-  readonly watchdogs: Pick<Parts["watchdogs"], "wouldStrand">;
+export interface ShutdownDeps {
+  readonly kernel: Pick<Router["kernel"], "cib" | "standing">;
+  readonly controller: Pick<Router["controller"], "letsGo">;
+  readonly executor: Pick<Router["executor"], "active" | "inFlight">;
+  readonly alerts: Pick<Router["alerts"], "busy">;
+  readonly watchdogs: Pick<Router["watchdogs"], "wouldStrand">;
 }
 
-export class Leaving {
-  readonly #config: LeavingConfig;
+export class Shutdown {
+  readonly #config: ShutdownConfig;
   readonly #name: string;
-  readonly #parts: LeavingParts;
-  #askedSinceMs: number | undefined;
+  readonly #deps: ShutdownDeps;
+  #requestedMs: number | undefined;
   /** Since when only alerts delay the exit. */
   #lastAlertsSinceMs: number | undefined;
   readonly #options: () => ScheduleOptions;
   /** Caches whether the plan for this CIB stops something here. */
   #planned: { readonly cib: Element; readonly isBusy: boolean } | undefined;
 
-  constructor(config: LeavingConfig, name: string, parts: LeavingParts, options: () => ScheduleOptions) {
+  constructor(config: ShutdownConfig, name: string, deps: ShutdownDeps, options: () => ScheduleOptions) {
     this.#config = config;
     this.#name = name;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#options = options;
   }
 
   /** Returns false if a shutdown was already requested. */
   begin(nowMs: number): boolean {
-    if (this.#askedSinceMs !== undefined) return false;
-    this.#askedSinceMs = nowMs;
+    if (this.#requestedMs !== undefined) return false;
+    this.#requestedMs = nowMs;
     return true;
   }
 
   /** True if `systole cluster stop` requires this node to shut down, and it has not begun. */
   get isDue(): boolean {
     const { self, incarnation } = this.#config;
-    return this.#askedSinceMs === undefined && endsWithAll(this.#parts.kernel.cib, self, incarnation);
+    return this.#requestedMs === undefined && endsWithAll(this.#deps.kernel.cib, self, incarnation);
   }
 
   /** The coordinator clears the shutdown request of a node that it has lost, so a node that returns must repeat it. */
   get isForgotten(): boolean {
-    if (this.#askedSinceMs === undefined) return false;
-    const { kernel } = this.#parts;
+    if (this.#requestedMs === undefined) return false;
+    const { kernel } = this.#deps;
     const id = `${this.#config.self}`;
     const state = nodeState(kernel.cib, id)?.attributes;
     const isOnline = state?.["in_ccm"] === "true" && state[INCARNATION] === `${this.#config.incarnation}`;
@@ -92,37 +92,40 @@ export class Leaving {
    * Only the coordinator can release a node, through its <node_state> and after probing it: the node cannot know what an earlier incarnation left running.
    * Without a release it exits uncleanly, and at once if no other node depends on it.
    */
-  decide(nowMs: number): Departure | undefined {
-    const { kernel, executor, watchdogs } = this.#parts;
-    const isAsked = this.#askedSinceMs !== undefined;
+  decide(nowMs: number): NodeExit | undefined {
+    const { kernel, executor, watchdogs } = this.#deps;
+    const isRequested = this.#requestedMs !== undefined;
     const state = nodeState(kernel.cib, `${this.#config.self}`);
-    const isTakenIn = state?.attributes[INCARNATION] === `${this.#config.incarnation}`;
-    const isLetGo = isTakenIn && isLeaving(state);
-    if (!isLetGo && !isAsked) return undefined;
+    const isAdmitted = state?.attributes[INCARNATION] === `${this.#config.incarnation}`;
+    const isReleased = isAdmitted && isLeaving(state);
+    if (!isReleased && !isRequested) return undefined;
     const standing = kernel.standing?.established === true ? kernel.standing : undefined;
     const { active } = executor;
     const isIdle = this.#runsOnlyWhatStays(active) && this.#lastAlertsAreOut(nowMs);
-    const isHeedless = isAsked && isBugInjected(this.#config, "leave-with-resources");
-    if (isHeedless || (standing !== undefined && isLetGo && isIdle && !watchdogs.wouldStrand)) {
-      return { code: 0, text: leavingWords(this.#name, active), farewell: true };
+    const skipsStops = isRequested && isBugInjected(this.#config, "leave-with-resources");
+    if (skipsStops || (standing !== undefined && isReleased && isIdle && !watchdogs.wouldStrand)) {
+      return { code: 0, text: formatLeaving(this.#name, active), farewell: true };
     }
-    if (!isAsked) return undefined;
+    if (!isRequested) return undefined;
     const others = standing?.view.members.filter(({ id }) => id !== this.#config.self);
     const isCountedOn =
-      isTakenIn && others?.every(({ id, incarnation }) => endsWithAll(kernel.cib, id, incarnation)) !== true;
+      isAdmitted && others?.every(({ id, incarnation }) => endsWithAll(kernel.cib, id, incarnation)) !== true;
     if (standing?.primary === false && !isCountedOn && isIdle) {
       const text = `${this.#name} has no quorum, and no other node depends on it, so it stops at once`;
       return { code: 0, text, farewell: false };
     }
-    return (this.#escalationMs() ?? Number.POSITIVE_INFINITY) > nowMs ? undefined : this.#givenUp(active);
+    return (this.#escalationMs() ?? Number.POSITIVE_INFINITY) > nowMs ? undefined : this.#escalate(active);
   }
 
   /** In maintenance, services may keep running, provided that the status lists them for the others. */
   #runsOnlyWhatStays(active: readonly string[]): boolean {
-    const { kernel, controller, executor } = this.#parts;
+    const { kernel, controller, executor } = this.#deps;
     if (active.length === 0) return true;
     const id = `${this.#config.self}`;
-    if (executor.inFlight.length > 0 || !(isLeaving(nodeState(kernel.cib, id)) || controller.letsGo(this.#config.self)))
+    if (
+      executor.inFlight.length > 0 ||
+      !(isLeaving(nodeState(kernel.cib, id)) || controller.mayLeave(this.#config.self))
+    )
       return false;
     const known = new Set(activeResources(kernel.cib, id));
     return active.every((resource) => known.has(resource)) && !this.#hasToStop(kernel.cib, id);
@@ -136,8 +139,8 @@ export class Leaving {
     return this.#planned.isBusy;
   }
 
-  #givenUp(active: readonly string[]): Departure {
-    const waited = this.#parts.watchdogs.wouldStrand
+  #escalate(active: readonly string[]): NodeExit {
+    const waited = this.#deps.watchdogs.wouldStrand
       ? "a node that loses quorum with it has not disarmed its watchdog"
       : "the coordinator has not released it";
     const still = active.length === 0 ? waited : `${active.join(", ")} may still run there`;
@@ -146,10 +149,10 @@ export class Leaving {
   }
 
   #escalationMs(): number | undefined {
-    if (this.#askedSinceMs === undefined) return undefined;
+    if (this.#requestedMs === undefined) return undefined;
     const { nowEpochSeconds, timeZoneOffsetMinutes: zoneMinutes = 0 } = this.#options();
     return (
-      this.#askedSinceMs + propertiesOf(this.#parts.kernel.cib, { nowEpochSeconds, zoneMinutes }).shutdownEscalationMs
+      this.#requestedMs + propertiesOf(this.#deps.kernel.cib, { nowEpochSeconds, zoneMinutes }).shutdownEscalationMs
     );
   }
 
@@ -160,7 +163,7 @@ export class Leaving {
   }
 
   #lastAlertsAreOut(nowMs: number): boolean {
-    if (!this.#parts.alerts.busy) return true;
+    if (!this.#deps.alerts.busy) return true;
     this.#lastAlertsSinceMs ??= nowMs;
     return this.#lastAlertsMs(nowMs) === undefined;
   }

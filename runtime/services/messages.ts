@@ -187,7 +187,7 @@ export interface PlanWish {
 }
 
 /** Its response; without a plan if it failed. */
-export interface Planned {
+export interface PlanResponse {
   readonly type: "planned";
   readonly id: number;
   readonly plan: Plan | undefined;
@@ -195,7 +195,7 @@ export interface Planned {
 
 export type NodeInput =
   | Tick
-  | Planned
+  | PlanResponse
   | { readonly type: "view"; readonly view: View; readonly detectedAfterMs: Readonly<Record<string, number>> }
   | { readonly type: "message"; readonly from: NodeId; readonly incarnation: Incarnation; readonly message: Message }
   | { readonly type: "persisted"; readonly id: number }

@@ -15,7 +15,7 @@ const LONGEST_TURN_MS = 500;
 const WALL_CLOCK_STEP_MS = 20;
 
 /** Inputs from the network thread. After a pause they go first, in their original order. */
-const SAID_BY_PULSE: ReadonlySet<NodeInput["type"]> = new Set<NodeInput["type"]>(["view", "message", "watched"]);
+const FROM_NETWORK_THREAD: ReadonlySet<NodeInput["type"]> = new Set<NodeInput["type"]>(["view", "message", "watched"]);
 
 export interface NodeDriverOptions {
   readonly machine: Machine<NodeInput, NodeEffect>;
@@ -39,7 +39,7 @@ export class NodeDriver {
   readonly turnIntervalMs: number;
   readonly #options: NodeDriverOptions;
   readonly #driver: Driver<NodeInput, NodeEffect>;
-  #question = 0;
+  #confirmId = 0;
   #heldSinceMs: number | undefined;
   #wallAheadMs = Number.NEGATIVE_INFINITY;
 
@@ -57,7 +57,7 @@ export class NodeDriver {
         longerThanMs: 2 * this.turnIntervalMs,
         onGap: (gapMs) => this.#hold(gapMs),
         realMs: timers.nowMs,
-        first: ({ type }) => SAID_BY_PULSE.has(type),
+        first: ({ type }) => FROM_NETWORK_THREAD.has(type),
       },
     });
   }
@@ -91,7 +91,7 @@ export class NodeDriver {
 
   /** Releases the node if this answers the latest request. */
   confirmed(id: number): void {
-    if (this.#heldSinceMs === undefined || id !== this.#question) return;
+    if (this.#heldSinceMs === undefined || id !== this.#confirmId) return;
     this.#heldSinceMs = undefined;
     this.expectTurn(this.turnIntervalMs);
     this.#driver.release();
@@ -103,9 +103,9 @@ export class NodeDriver {
   }
 
   #hold(gapMs: number): void {
-    this.#question += 1;
+    this.#confirmId += 1;
     this.#heldSinceMs = this.#options.timers.nowMs();
-    this.#options.confirm(this.#question);
+    this.#options.confirm(this.#confirmId);
     this.#options.onGap(gapMs);
   }
 }

@@ -38,7 +38,7 @@ export function viewEvents(
   return [...departed, { kind: "view", code: "view", text: `members are ${here}`, severity }];
 }
 
-export function standingEvent(
+export function quorumEvent(
   standing: Standing,
   self: number,
   nodes: readonly { readonly id: number }[],

@@ -14,20 +14,20 @@ import { momentAt } from "../model/cib/moment.ts";
 import { configuredRequest } from "./agent-requests.ts";
 import type { ArbiterStatus } from "./arbiter/arbiter-watch.ts";
 import type { PluginOutcome } from "./calls.ts";
-import { notRebootedWords } from "./controller/fencing/cut-off.ts";
+import { formatRebootNeeded } from "./controller/fencing/cut-off.ts";
 import type { TransitionStatus } from "./controller/transition/moves.ts";
 import { stepOutCause } from "./fencer/causes.ts";
 import { FENCING_LEVEL, type FenceRecord } from "./fencer/terms.ts";
-import { type Departure, Leaving, STOPPED_TOGETHER_MS } from "./leaving.ts";
+import { type NodeExit, Shutdown, STOPPED_TOGETHER_MS } from "./leaving.ts";
 import type { AgentRequest, Message, NodeEffect, NodeInput, ServiceMessage } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
-import { failingEvent, standingEvent, type UntimedEvent, viewEvents } from "./node-events.ts";
+import { failingEvent, quorumEvent, type UntimedEvent, viewEvents } from "./node-events.ts";
 import { NodeRequests } from "./node-requests.ts";
-import { Parts } from "./parts.ts";
+import { Router } from "./parts.ts";
 import { RemoteCalls } from "./remote-calls.ts";
 import { SharedRecords } from "./shared-records.ts";
-import { Survivor } from "./survivor.ts";
-import { askedOfWatchdogs } from "./watchdog/watchdogs.ts";
+import { FenceReaction } from "./survivor.ts";
+import { watchdogCallOf } from "./watchdog/watchdogs.ts";
 
 /** EX_CONFIG of sysexits.h. */
 const CONFIG_EXIT = 78;
@@ -74,7 +74,7 @@ export function createNode(config: NodeMachineConfig, initial: KernelInitial): N
 class ClusterNode implements NodeMachine {
   readonly #config: NodeMachineConfig;
   readonly #name: string;
-  readonly #parts: Parts;
+  readonly #router: Router;
   #effects: NodeEffect[] = [];
   #nowMs = 0;
   #epochOffsetMs: number | undefined;
@@ -82,45 +82,45 @@ class ClusterNode implements NodeMachine {
   readonly #remoteCalls: RemoteCalls;
   readonly #requests: NodeRequests;
   readonly #records: SharedRecords;
-  readonly #leaving: Leaving;
-  readonly #survivor: Survivor;
+  readonly #shutdown: Shutdown;
+  readonly #survivor: FenceReaction;
   #isStopped = false;
 
   constructor(config: NodeMachineConfig, initial: KernelInitial) {
     this.#config = config;
     this.#name = this.#nameOf(config.self);
-    this.#parts = new Parts(config, initial, {
+    this.#router = new Router(config, initial, {
       emit: (effect) => this.#emit(effect),
       send: (to, message) => this.#send(to, message),
-      answer: (to, requestId, outcome) => this.#requests.answer(to, requestId, outcome),
-      tell: (event) => this.#tell(event),
-      standingChanged: (standing) => this.#standingChanged(standing),
-      deviceAnswered: (id, outcome) =>
+      respond: (to, requestId, outcome) => this.#requests.respond(to, requestId, outcome),
+      report: (event) => this.#report(event),
+      quorumChanged: (standing) => this.#quorumChanged(standing),
+      deviceOutcome: (id, outcome) =>
         this.#deviceOutcome({ type: "plugin-outcome", kind: "fence-device", id, outcome }),
       stepOut: (code, text, farewell) => {
         if (farewell) {
           this.#stop({ code: CONFIG_EXIT, text, farewell: true });
           return;
         }
-        this.#tell({ kind: "disk", code, text, severity: "error" });
+        this.#report({ kind: "disk", code, text, severity: "error" });
         const lingerMs = this.#announceFailure(code) ? LINGER_MS : undefined;
         // No clean leave: the services still run, so the others must fence this node.
         this.#stop({ code: 1, text, farewell: false }, lingerMs);
       },
     });
-    this.#requests = new NodeRequests(config, this.#parts, {
+    this.#requests = new NodeRequests(config, this.#router, {
       emit: (effect) => this.#emit(effect),
       send: (to, message) => this.#send(to, message),
     });
     this.#records = new SharedRecords({
       nodeName: this.#name,
-      kernel: this.#parts.kernel,
-      change: (request) => this.#parts.hand({ part: "kernel", input: { type: "change", request } }),
-      answer: (requestId, outcome) => this.#emit({ type: "request-answer", requestId, outcome }),
+      kernel: this.#router.kernel,
+      change: (request) => this.#router.post({ part: "kernel", input: { type: "change", request } }),
+      respond: (requestId, outcome) => this.#emit({ type: "request-answer", requestId, outcome }),
     });
     this.#remoteCalls = new RemoteCalls({
       name: this.#name,
-      nextCallId: () => this.#parts.nextCallId(),
+      nextCallId: () => this.#router.nextCallId(),
       emit: (effect) => this.#emit(effect),
       planted: config.planted,
     });
@@ -129,74 +129,74 @@ class ClusterNode implements NodeMachine {
       md5Hex: config.md5Hex,
       ...given({ timeZoneOffsetMinutes: config.timeZoneOffsetMinutes }),
     });
-    this.#leaving = new Leaving(config, this.#name, this.#parts, options);
+    this.#shutdown = new Shutdown(config, this.#name, this.#router, options);
     const name = this.#name;
     const { runId, schedule } = config;
-    this.#survivor = new Survivor(
+    this.#survivor = new FenceReaction(
       { name, runId, schedule, options, emit: (effect) => this.#emit(effect) },
-      this.#parts,
+      this.#router,
     );
   }
 
   get cib(): Element {
-    return this.#parts.kernel.cib;
+    return this.#router.kernel.cib;
   }
 
   get standing(): Standing | undefined {
-    return this.#parts.kernel.standing;
+    return this.#router.kernel.standing;
   }
 
   get stored(): LogSnapshot {
-    return this.#parts.kernel.stored;
+    return this.#router.kernel.stored;
   }
 
   get chain(): ChainPosition {
-    return this.#parts.kernel.chain;
+    return this.#router.kernel.chain;
   }
 
   get transition(): TransitionStatus | undefined {
-    return this.#parts.controller.transition;
+    return this.#router.controller.transition;
   }
 
   get inFlight(): readonly OperationInFlight[] {
-    const { controller, executor, fencer } = this.#parts;
-    const elsewhere = controller.inFlight.filter((flight) => flight.node !== this.#config.self);
+    const { controller, executor, fencer } = this.#router;
+    const elsewhere = controller.inFlight.filter((operation) => operation.node !== this.#config.self);
     const fences = fencer.underWay(this.#nowMs);
     const all = [...executor.inFlight, ...elsewhere.map(({ what, sinceMs }) => ({ what, sinceMs })), ...fences];
     return all.sort((a, b) => a.sinceMs - b.sinceMs);
   }
 
   get isCrowded(): boolean {
-    return this.#parts.controller.isCrowded || this.#parts.executor.isCrowded;
+    return this.#router.controller.expectsManyResults || this.#router.executor.expectsManyResults;
   }
 
   get alertProblems(): readonly string[] {
-    return this.#parts.alerts.problems;
+    return this.#router.alerts.problems;
   }
 
   get fencingProblems(): readonly string[] {
     const { cib } = this;
-    const cutOff = this.#config.nodes.flatMap(({ id, name }) => notRebootedWords(cib, id, name) ?? []);
-    const { fencer, watchdogs } = this.#parts;
+    const cutOff = this.#config.nodes.flatMap(({ id, name }) => formatRebootNeeded(cib, id, name) ?? []);
+    const { fencer, watchdogs } = this.#router;
     return [...fencer.trust.problems, ...cutOff.map((text) => `${text}.`), ...watchdogs.problems];
   }
 
   pendingAttribute(name: string): string | null | undefined {
-    return this.#parts.attributes.pending(name);
+    return this.#router.attributes.pending(name);
   }
 
   get arbiter(): ArbiterStatus | undefined {
-    return this.#parts.arbiter.status;
+    return this.#router.arbiter.status;
   }
 
   get fencingHistory(): readonly FenceRecord[] {
-    return this.#parts.fencer.history;
+    return this.#router.fencer.history;
   }
 
   deadlineMs(): number | undefined {
     if (this.#isStopped) return undefined;
-    const endingMs = earliest(this.#leaving.deadlineMs(this.#nowMs), this.#survivor.deadlineMs());
-    return earliest(this.#parts.deadlineMs(), this.#records.deadlineMs(), endingMs);
+    const endingMs = earliest(this.#shutdown.deadlineMs(this.#nowMs), this.#survivor.deadlineMs());
+    return earliest(this.#router.deadlineMs(), this.#records.deadlineMs(), endingMs);
   }
 
   step(input: NodeInput, nowMs: number): NodeEffect[] {
@@ -205,26 +205,27 @@ class ClusterNode implements NodeMachine {
     this.#effects = [];
     if (this.#epochOffsetMs === undefined) {
       this.#setClock(this.#config.epochMs);
-      this.#parts.settle(nowMs);
+      this.#router.settle(nowMs);
     }
-    this.#take(input);
-    if (this.#leaving.isDue) this.#shutDown();
-    else if (this.#leaving.isForgotten && this.#parts.attributes.pending("shutdown") === undefined) this.#askToLeave();
-    this.#parts.settle(nowMs);
+    this.#handle(input);
+    if (this.#shutdown.isDue) this.#shutDown();
+    else if (this.#shutdown.isForgotten && this.#router.attributes.pending("shutdown") === undefined)
+      this.#requestShutdown();
+    this.#router.settle(nowMs);
     this.#considerLeaving();
     return this.#effects;
   }
 
   // --- inputs ---
 
-  #take(input: NodeInput): void {
+  #handle(input: NodeInput): void {
     switch (input.type) {
       case "tick":
-        this.#parts.tick(this.#nowMs);
+        this.#router.tick(this.#nowMs);
         this.#records.tick(this.#nowMs);
         break;
       case "view":
-        this.#takeView(input.view, input.detectedAfterMs);
+        this.#onView(input.view, input.detectedAfterMs);
         break;
       case "message":
         this.#message(input.from, input.incarnation, input.message);
@@ -233,38 +234,38 @@ class ClusterNode implements NodeMachine {
       case "persist-failed":
       case "change":
       case "start-override":
-        this.#parts.hand({ part: "kernel", input });
+        this.#router.post({ part: "kernel", input });
         break;
       case "request":
-        this.#requests.ask(input.request);
+        this.#requests.submit(input.request);
         break;
       case "agent-request":
-        this.#askAgent(input.request);
+        this.#requestAgent(input.request);
         break;
       case "record-replace":
         this.#records.replace(input, this.#nowMs);
         break;
       case "recheck":
-        this.#parts.hand({ part: "executor", input });
+        this.#router.post({ part: "executor", input });
         break;
       case "plugin-outcome":
         this.#pluginOutcome(input);
         break;
       case "planned":
-        this.#parts.hand({ part: "controller", input });
+        this.#router.post({ part: "controller", input });
         break;
       case "watched":
-        this.#parts.hand({ part: "fencer", input });
+        this.#router.post({ part: "fencer", input });
         break;
       case "watchdog-word":
       case "watchdog-device":
       case "slot-written":
-        this.#parts.hand({ part: "watchdogs", input });
+        this.#router.post({ part: "watchdogs", input });
         break;
       case "roster":
-        this.#parts.hand({ part: "roster", input });
+        this.#router.post({ part: "roster", input });
         // The node list may have changed.
-        this.#parts.hand({ part: "controller", input: { type: "tick" } });
+        this.#router.post({ part: "controller", input: { type: "tick" } });
         break;
       case "wall-clock":
         this.#setClock(input.epochMs);
@@ -281,29 +282,32 @@ class ClusterNode implements NodeMachine {
   #setClock(epochMs: number): void {
     this.#epochOffsetMs = epochMs - this.#nowMs;
     for (const part of ["kernel", "controller", "executor", "fencer", "alerts", "arbiter"] as const) {
-      this.#parts.hand({ part, input: { type: "wall-clock", epochMs } });
+      this.#router.post({ part, input: { type: "wall-clock", epochMs } });
     }
   }
 
-  #takeView(view: View, detectedAfterMs: Readonly<Record<string, number>>): void {
+  #onView(view: View, detectedAfterMs: Readonly<Record<string, number>>): void {
     const events = viewEvents(view, this.#previousView, detectedAfterMs, (id) => this.#nameOf(id));
-    for (const event of events) this.#tell(event);
+    for (const event of events) this.#report(event);
     this.#previousView = view;
-    this.#parts.tellKernelOfItself();
-    this.#parts.hand({ part: "kernel", input: { type: "view", view } });
-    this.#parts.hand({ part: "fencer", input: { type: "members", members: view.members, gone: view.departures } });
+    this.#router.updateOwnState();
+    this.#router.post({ part: "kernel", input: { type: "view", view } });
+    this.#router.post({ part: "fencer", input: { type: "members", members: view.members, gone: view.departures } });
     this.#remoteCalls.viewChanged(view);
   }
 
   #setOwnAttribute(name: string, value: string | null, dampeningMs: number): void {
     // Agent output is sanitized rather than refused.
-    const said = value === null ? null : readable(value);
-    this.#parts.hand({ part: "attributes", input: { type: "own", name: readable(name), value: said, dampeningMs } });
+    const sanitized = value === null ? null : readable(value);
+    this.#router.post({
+      part: "attributes",
+      input: { type: "own", name: readable(name), value: sanitized, dampeningMs },
+    });
   }
 
-  #askAgent(asked: AgentRequest): void {
+  #requestAgent(asked: AgentRequest): void {
     const moment = momentAt(this.#nowMs + (this.#epochOffsetMs ?? 0), this.#config.timeZoneOffsetMinutes);
-    this.#parts.hand({
+    this.#router.post({
       part: "executor",
       input: { type: "agent-request", request: configuredRequest(asked, this.cib, moment, this.#name) },
     });
@@ -312,29 +316,29 @@ class ClusterNode implements NodeMachine {
   #pluginOutcome(input: PluginOutcome): void {
     switch (input.kind) {
       case "resource-agent":
-        this.#parts.hand({ part: "executor", input });
+        this.#router.post({ part: "executor", input });
         break;
       case "fence-device":
         this.#deviceOutcome(input);
         break;
       case "alert":
-        this.#parts.hand({ part: "alerts", input });
+        this.#router.post({ part: "alerts", input });
         break;
       case "arbiter":
-        this.#parts.arbiterOutcome(input);
+        this.#router.arbiterOutcome(input);
         break;
     }
   }
 
   #deviceOutcome(input: PluginOutcome<"fence-device">): void {
     if (this.#remoteCalls.ended(input.id, input.outcome)) return;
-    if (this.#parts.executor.owns(input.id)) this.#parts.hand({ part: "executor", input });
-    else this.#parts.hand({ part: "fencer", input: { ...input, by: this.#config.self } });
+    if (this.#router.executor.owns(input.id)) this.#router.post({ part: "executor", input });
+    else this.#router.post({ part: "fencer", input: { ...input, by: this.#config.self } });
   }
 
   #message(from: NodeId, incarnation: Incarnation, message: Message): void {
     // Only kernel messages have a view.
-    if ("view" in message) this.#parts.hand({ part: "kernel", input: { type: "message", from, message } });
+    if ("view" in message) this.#router.post({ part: "kernel", input: { type: "message", from, message } });
     else this.#serviceMessage(from, incarnation, message);
   }
 
@@ -347,13 +351,13 @@ class ClusterNode implements NodeMachine {
       case "operation-noted":
       case "history-clear":
         // Orders from a former coordinator are stale.
-        if (fromCoordinator && !this.#survivor.isEnding) this.#parts.hand({ part: "executor", input: message });
+        if (fromCoordinator && !this.#survivor.isEnding) this.#router.post({ part: "executor", input: message });
         break;
       case "operation-result":
-        if (message.result.node === from) this.#parts.hand({ part: "controller", input: message });
+        if (message.result.node === from) this.#router.post({ part: "controller", input: message });
         break;
       case "operations-under-way":
-        this.#parts.hand({ part: "controller", input: { ...message, node: from } });
+        this.#router.post({ part: "controller", input: { ...message, node: from } });
         break;
       case "device-call":
         if (fromCoordinator) this.#remoteCalls.begin(from, incarnation, message.call);
@@ -362,18 +366,18 @@ class ClusterNode implements NodeMachine {
         this.#remoteCalls.abort(from, incarnation, message.id, message.why);
         break;
       case "node-failing":
-        this.#tell(failingEvent(this.#nameOf(from), message.cause));
-        this.#parts.hand({ part: "fencer", input: { ...message, node: from, incarnation } });
+        this.#report(failingEvent(this.#nameOf(from), message.cause));
+        this.#router.post({ part: "fencer", input: { ...message, node: from, incarnation } });
         break;
       case "fence-records":
         if (fromCoordinator || this.standing?.coordinator === this.#config.self)
-          this.#parts.hand({ part: "fencer", input: message });
+          this.#router.post({ part: "fencer", input: message });
         break;
       case "fences-under-way":
-        if (fromCoordinator) this.#parts.hand({ part: "fencer", input: { ...message, from } });
+        if (fromCoordinator) this.#router.post({ part: "fencer", input: { ...message, from } });
         break;
       case "device-outcome":
-        this.#parts.hand({
+        this.#router.post({
           part: "fencer",
           input: { type: "plugin-outcome", kind: "fence-device", id: message.id, outcome: message.outcome, by: from },
         });
@@ -383,19 +387,19 @@ class ClusterNode implements NodeMachine {
           this.#survivor.begin(message.device, this.#nowMs);
         break;
       case "node-files":
-        this.#parts.hand({ part: "roster", input: { ...message, from } });
+        this.#router.post({ part: "roster", input: { ...message, from } });
         break;
       case "reset":
-        this.#parts.hand({ part: "watchdogs", input: { type: "doom", incarnation: message.incarnation } });
+        this.#router.post({ part: "watchdogs", input: { type: "doom", incarnation: message.incarnation } });
         break;
       case "attribute":
-        this.#parts.hand({ part: "attributes", input: { ...message, type: "set" } });
+        this.#router.post({ part: "attributes", input: { ...message, type: "set" } });
         break;
       case "request":
         this.#requests.coordinate(from, message.request);
         break;
       case "request-answer":
-        this.#requests.answer(this.#config.self, message.requestId, message.outcome);
+        this.#requests.respond(this.#config.self, message.requestId, message.outcome);
         break;
     }
   }
@@ -405,29 +409,29 @@ class ClusterNode implements NodeMachine {
     else this.#emit({ type: "send", to, message });
   }
 
-  #standingChanged(standing: Standing): void {
+  #quorumChanged(standing: Standing): void {
     if (standing.established) {
       const { coordinator, primary } = standing;
-      this.#tell(standingEvent(standing, this.#config.self, this.#config.nodes, (id) => this.#nameOf(id)));
-      this.#parts.hand({ part: "fencer", input: { type: "established", coordinator, primary } });
+      this.#report(quorumEvent(standing, this.#config.self, this.#config.nodes, (id) => this.#nameOf(id)));
+      this.#router.post({ part: "fencer", input: { type: "established", coordinator, primary } });
     }
-    this.#requests.coordinatorIs(standing.coordinator);
+    this.#requests.setCoordinator(standing.coordinator);
   }
 
   // --- shutdown ---
 
   #shutDown(): void {
-    if (!this.#leaving.begin(this.#nowMs)) return;
-    this.#askToLeave();
+    if (!this.#shutdown.begin(this.#nowMs)) return;
+    this.#requestShutdown();
     const text = `${this.#name} shuts down: its resources are moved away or stopped, then it leaves`;
-    this.#tell({ kind: "view", code: "shutdown", text, severity: "info", node: this.#name });
+    this.#report({ kind: "view", code: "shutdown", text, severity: "info", node: this.#name });
   }
 
-  #askToLeave(): void {
+  #requestShutdown(): void {
     const value = `${Math.floor((this.#nowMs + (this.#epochOffsetMs ?? 0)) / 1000)}`;
     const isAlone = this.standing?.view.members.length === 1;
     const dampeningMs = isAlone ? 0 : STOPPED_TOGETHER_MS;
-    this.#parts.hand({ part: "attributes", input: { type: "own", name: "shutdown", value, dampeningMs } });
+    this.#router.post({ part: "attributes", input: { type: "own", name: "shutdown", value, dampeningMs } });
   }
 
   /** Sends the cause of this node's failure to the others. Returns false if no member would understand it. */
@@ -440,34 +444,34 @@ class ClusterNode implements NodeMachine {
 
   #considerLeaving(): void {
     if (this.#isStopped) return;
-    const departure = this.#survivor.isEnding ? this.#survivor.decide(this.#nowMs) : this.#leaving.decide(this.#nowMs);
+    const departure = this.#survivor.isEnding ? this.#survivor.decide(this.#nowMs) : this.#shutdown.decide(this.#nowMs);
     if (departure === undefined) return;
     // If services keep running, the watchdog promise must be withdrawn first.
-    if (departure.farewell && this.#parts.retreats()) this.#parts.settle(this.#nowMs);
+    if (departure.farewell && this.#router.withdrawPromise()) this.#router.settle(this.#nowMs);
     else this.#stop(departure);
   }
 
-  #stop({ code, text, farewell, withServices = false }: Departure, lingerMs?: number): void {
-    this.#tell({ kind: "view", code: "exit", text, severity: code === 0 ? "info" : "error", node: this.#name });
+  #stop({ code, text, farewell, withServices = false }: NodeExit, lingerMs?: number): void {
+    this.#report({ kind: "view", code: "exit", text, severity: code === 0 ? "info" : "error", node: this.#name });
     if (farewell) this.#emit({ type: "leave" });
     this.#emit({ type: "exit", code, text, ...(withServices ? { withServices } : {}), ...given({ lingerMs }) });
     this.#isStopped = true;
-    this.#parts.drop();
+    this.#router.drop();
   }
 
   /** No effect follows the exit. */
   #emit(effect: NodeEffect): void {
     if (this.#isStopped) return;
-    if (effect.type === "change-answer" && this.#records.answered(effect.requestId, effect.outcome)) return;
+    if (effect.type === "change-answer" && this.#records.onResponse(effect.requestId, effect.outcome)) return;
     if (effect.type === "cib" || effect.type === "standing") this.#records.clusterChanged();
-    const asked = askedOfWatchdogs(effect);
+    const asked = watchdogCallOf(effect);
     if (asked === undefined) this.#effects.push(effect);
-    else this.#parts.hand({ part: "watchdogs", input: asked });
+    else this.#router.post({ part: "watchdogs", input: asked });
     if (effect.type === "plugin-abort" && effect.kind === "fence-device")
-      this.#parts.hand({ part: "watchdogs", input: { type: "abort", id: effect.id } });
+      this.#router.post({ part: "watchdogs", input: { type: "abort", id: effect.id } });
   }
 
-  #tell(event: UntimedEvent): void {
+  #report(event: UntimedEvent): void {
     const epochMs = Math.max(0, Math.round(this.#nowMs + (this.#epochOffsetMs ?? 0)));
     this.#emit({ type: "event", event: { epochMs, ...event } });
   }

@@ -5,16 +5,16 @@ import { baseId } from "../model/cib/resources.ts";
 import { compareText } from "../model/values/text.ts";
 import type { AgentCall } from "./calls.ts";
 
-function words(text = ""): string[] {
+function splitList(text = ""): string[] {
   return text.split(" ").filter((word) => word !== "");
 }
 
 /** Resources and nodes are parallel lists. */
 function instancesIn({ meta, resource }: AgentCall, kind: string): CloneInstance[] {
-  const nodes = words(meta[`notify_${kind}_uname`]);
+  const nodes = splitList(meta[`notify_${kind}_uname`]);
   // Only unique clones have stable instance numbers.
   const isUnique = resource.id !== baseId(resource.id);
-  const found = words(meta[`notify_${kind}_resource`]).flatMap((instance, index) => {
+  const found = splitList(meta[`notify_${kind}_resource`]).flatMap((instance, index) => {
     const node = nodes[index];
     return node === undefined ? [] : [{ instance: isUnique ? instance : baseId(instance), node }];
   });

@@ -11,7 +11,7 @@ import type { NodeEffect } from "./messages.ts";
 
 export const MAX_REMOTE_DEVICE_CALLS = 256;
 
-interface Asker {
+interface Requester {
   readonly from: NodeId;
   readonly incarnation: Incarnation;
   readonly id: number;
@@ -27,7 +27,7 @@ export interface RemoteCallsConfig extends Plantable {
 
 export class RemoteCalls {
   readonly #config: RemoteCallsConfig;
-  readonly #askers = new Map<number, Asker>();
+  readonly #requesters = new Map<number, Requester>();
   #members: ReadonlyMap<NodeId, ViewMember> = new Map();
 
   constructor(config: RemoteCallsConfig) {
@@ -35,51 +35,51 @@ export class RemoteCalls {
   }
 
   begin(from: NodeId, incarnation: Incarnation, call: DeviceCall): void {
-    if (this.#askers.size >= MAX_REMOTE_DEVICE_CALLS) {
+    if (this.#requesters.size >= MAX_REMOTE_DEVICE_CALLS) {
       const reason = `${MAX_REMOTE_DEVICE_CALLS} device calls are under way on ${this.#config.name} already`;
-      this.#answer({ from, incarnation, id: call.id }, { outcome: "error", reason });
+      this.#respond({ from, incarnation, id: call.id }, { outcome: "error", reason });
       return;
     }
     const id = this.#config.nextCallId();
-    this.#askers.set(id, { from, incarnation, id: call.id, isOn: call.want === "on" });
+    this.#requesters.set(id, { from, incarnation, id: call.id, isOn: call.want === "on" });
     this.#config.emit({ type: "plugin-call", kind: "fence-device", call: { ...call, id } });
   }
 
-  abort(from: NodeId, incarnation: Incarnation, askedId: number, why: string): void {
-    for (const [id, asker] of this.#askers) {
-      if (asker.from === from && asker.incarnation === incarnation && asker.id === askedId)
+  abort(from: NodeId, incarnation: Incarnation, requestedId: number, why: string): void {
+    for (const [id, requester] of this.#requesters) {
+      if (requester.from === from && requester.incarnation === incarnation && requester.id === requestedId)
         this.#config.emit({ type: "plugin-abort", kind: "fence-device", id, why });
     }
   }
 
   /** Returns false if the call was not a remote one. */
   ended(id: number, outcome: DeviceOutcome): boolean {
-    const asker = this.#askers.get(id);
-    if (asker === undefined) return false;
-    this.#askers.delete(id);
-    this.#answer(asker, outcome);
+    const requester = this.#requesters.get(id);
+    if (requester === undefined) return false;
+    this.#requesters.delete(id);
+    this.#respond(requester, outcome);
     return true;
   }
 
   viewChanged(view: View): void {
     this.#members = new Map(view.members.map((member) => [member.id, member]));
-    if (this.#answersAnyLife) return;
-    for (const [id, { from, incarnation, isOn }] of this.#askers) {
-      const life = this.#members.get(from)?.incarnation;
-      if (life === incarnation || (life === undefined && isOn !== true)) continue;
-      this.#askers.delete(id);
-      const why = `the node that asked for it ${life === undefined ? "is gone" : "has started again"}`;
+    if (this.#ignoresIncarnation) return;
+    for (const [id, { from, incarnation, isOn }] of this.#requesters) {
+      const current = this.#members.get(from)?.incarnation;
+      if (current === incarnation || (current === undefined && isOn !== true)) continue;
+      this.#requesters.delete(id);
+      const why = `the node that asked for it ${current === undefined ? "is gone" : "has started again"}`;
       this.#config.emit({ type: "plugin-abort", kind: "fence-device", id, why });
     }
   }
 
-  get #answersAnyLife(): boolean {
+  get #ignoresIncarnation(): boolean {
     return isBugInjected(this.#config, "late-answer-believed");
   }
 
-  #answer({ from, incarnation, id }: Asker, outcome: DeviceOutcome): void {
+  #respond({ from, incarnation, id }: Requester, outcome: DeviceOutcome): void {
     const member = this.#members.get(from);
-    if (member?.incarnation !== incarnation && !this.#answersAnyLife) return;
+    if (member?.incarnation !== incarnation && !this.#ignoresIncarnation) return;
     const understood = (member?.featureLevel ?? 0) >= FENCING_LEVEL ? outcome : beforeLevel5(outcome);
     this.#config.emit({ type: "send", to: from, message: { type: "device-outcome", id, outcome: understood } });
   }

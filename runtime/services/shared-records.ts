@@ -16,12 +16,12 @@ export const REPLACE_TIMEOUT_MS = 4500;
 /** The refusal code for a mismatch. */
 export const RECORD_DIFFERS = "record-differs";
 
-export interface SharedRecordsParts {
+export interface SharedRecordsDeps {
   /** For the history. */
   readonly nodeName: string;
   readonly kernel: { readonly cib: Element; readonly standing: Standing | undefined };
   readonly change: (request: ChangeRequest) => void;
-  readonly answer: (requestId: string, outcome: RequestOutcome) => void;
+  readonly respond: (requestId: string, outcome: RequestOutcome) => void;
 }
 
 interface Attempt {
@@ -39,11 +39,11 @@ interface Pending {
 }
 
 export class SharedRecords {
-  readonly #parts: SharedRecordsParts;
+  readonly #deps: SharedRecordsDeps;
   readonly #pending = new Set<Pending>();
 
-  constructor(parts: SharedRecordsParts) {
-    this.#parts = parts;
+  constructor(deps: SharedRecordsDeps) {
+    this.#deps = deps;
   }
 
   deadlineMs(): number | undefined {
@@ -57,7 +57,7 @@ export class SharedRecords {
   }
 
   /** Returns false if the change is not a pending one of this class. */
-  answered(requestId: string, outcome: ChangeOutcome): boolean {
+  onResponse(requestId: string, outcome: ChangeOutcome): boolean {
     const pending = [...this.#pending].find(({ attempt }) => attempt?.request.id === requestId);
     if (pending?.attempt === undefined) return false;
     pending.attempt.outcome = outcome;
@@ -79,7 +79,7 @@ export class SharedRecords {
   }
 
   #proceed(pending: Pending): void {
-    const { cib, standing } = this.#parts.kernel;
+    const { cib, standing } = this.#deps.kernel;
     const { attempt } = pending;
     const outcome = attempt?.outcome;
     if (attempt !== undefined && outcome?.outcome === "done") {
@@ -87,12 +87,12 @@ export class SharedRecords {
     } else if (outcome?.outcome === "refused" && outcome.code !== "stale") {
       this.#fail(pending, outcome.code, outcome.reason);
     } else if (standing === undefined || (standing.established && !standing.primary)) {
-      this.#fail(pending, "no-quorum", `${this.#parts.nodeName} has no quorum.`);
+      this.#fail(pending, "no-quorum", `${this.#deps.nodeName} has no quorum.`);
     } else if (!standing.established) {
       return;
     } else if (attempt !== undefined && outcome?.outcome === "unknown") {
       attempt.outcome = undefined;
-      this.#parts.change(attempt.request);
+      this.#deps.change(attempt.request);
     } else if (attempt === undefined || (outcome !== undefined && isNewer(versionOf(cib), attempt.request.base))) {
       this.#attempt(pending, cib);
     }
@@ -107,11 +107,11 @@ export class SharedRecords {
       id: `${id}:${pending.attempts}`,
       edits: [sharedRecordEdit(cib, resource, matches ? value : present)],
       base: versionOf(cib),
-      who: `agent on ${this.#parts.nodeName}`,
+      who: `agent on ${this.#deps.nodeName}`,
       why: `${baseId(resource)} updates its shared record`,
     };
     pending.attempt = { request, matches, outcome: undefined };
-    this.#parts.change(request);
+    this.#deps.change(request);
   }
 
   #succeed(pending: Pending, { matches }: Attempt): void {
@@ -132,7 +132,7 @@ export class SharedRecords {
 
   #end(pending: Pending, outcome: RequestOutcome): void {
     this.#pending.delete(pending);
-    this.#parts.answer(pending.wanted.id, outcome);
+    this.#deps.respond(pending.wanted.id, outcome);
   }
 }
 

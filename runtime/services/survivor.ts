@@ -7,10 +7,10 @@ import { childNamed, type Element, element, withChildren } from "../kernel/cib/e
 import { propertiesOf } from "../model/cib/properties.ts";
 import type { Scheduler } from "./controller/effects.ts";
 import { operationOf } from "./controller/transition/operations.ts";
-import { namesOnlyCutting } from "./fencer/cutting.ts";
-import type { Departure } from "./leaving.ts";
+import { areStorageDevices } from "./fencer/cutting.ts";
+import type { NodeExit } from "./leaving.ts";
 import type { NodeEffect, Operation } from "./messages.ts";
-import type { Parts } from "./parts.ts";
+import type { Router } from "./parts.ts";
 import type { ScheduleOptions } from "./scheduler/result.ts";
 
 export const FORCED_STOP_MS = 10_000;
@@ -23,7 +23,7 @@ const STOP_EVERYTHING = {
   "maintenance-mode": "false",
 } as const;
 
-export interface SurvivorConfig {
+export interface FenceReactionConfig {
   readonly name: string;
   readonly runId: string;
   readonly schedule: Scheduler;
@@ -31,16 +31,16 @@ export interface SurvivorConfig {
   readonly emit: (effect: NodeEffect) => void;
 }
 
-export class Survivor {
-  readonly #config: SurvivorConfig;
-  readonly #parts: Pick<Parts, "kernel" | "executor" | "hand" | "ownState">;
+export class FenceReaction {
+  readonly #config: FenceReactionConfig;
+  readonly #router: Pick<Router, "kernel" | "executor" | "hand" | "ownState">;
   #untilMs: number | undefined;
   #why = "";
   #isCutOff = false;
 
-  constructor(config: SurvivorConfig, parts: Pick<Parts, "kernel" | "executor" | "hand" | "ownState">) {
+  constructor(config: FenceReactionConfig, router: Pick<Router, "kernel" | "executor" | "hand" | "ownState">) {
     this.#config = config;
-    this.#parts = parts;
+    this.#router = router;
   }
 
   /** From then on, the node obeys no coordinator. */
@@ -57,25 +57,25 @@ export class Survivor {
     if (this.isEnding) return;
     const { name } = this.#config;
     this.#untilMs = nowMs + FORCED_STOP_MS;
-    const { cib } = this.#parts.kernel;
+    const { cib } = this.#router.kernel;
     const { nowEpochSeconds, timeZoneOffsetMinutes: zoneMinutes = 0 } = this.#config.options();
     const moment = { nowEpochSeconds, zoneMinutes };
-    this.#isCutOff = namesOnlyCutting(cib, device);
+    this.#isCutOff = areStorageDevices(cib, device);
     this.#why = this.#isCutOff
       ? `${device} has cut ${name} off from its storage. Reboot ${name}: it runs no services before that`
       : `${device} said that ${name} is off, and the others count on it, but ${name} is still running. Check which machine ${device} switches for ${name}`;
     if (propertiesOf(cib, moment).fenceReaction === "panic") {
       this.#config.emit({ type: "panic", text: `${this.#why}. The machine reboots now (fence-reaction=panic)` });
     }
-    this.#parts.hand({ part: "executor", input: { type: "activation", allowed: false } });
+    this.#router.post({ part: "executor", input: { type: "activation", allowed: false } });
     for (const operation of this.#stops(cib))
-      this.#parts.hand({ part: "executor", input: { type: "operation", operation } });
+      this.#router.post({ part: "executor", input: { type: "operation", operation } });
   }
 
   /** Exits once nothing runs, or on timeout; in that case without a clean leave. */
-  decide(nowMs: number): Departure | undefined {
+  decide(nowMs: number): NodeExit | undefined {
     if (this.#untilMs === undefined) return undefined;
-    const { active } = this.#parts.executor;
+    const { active } = this.#router.executor;
     if (active.length === 0 && this.#isCutOff) {
       // Also kill what earlier incarnations left. No clean leave: the others must record a fence, which requires a reboot.
       const text = `${this.#why}. Everything that this node has started is ended now.`;
@@ -90,7 +90,7 @@ export class Survivor {
   /** The scheduler provides the stop operations; their order no longer matters. */
   #stops(cib: Element): readonly Operation[] {
     const { schedule, options, name, runId } = this.#config;
-    const { graph } = schedule(withOnly(cib, this.#parts.ownState), options());
+    const { graph } = schedule(withOnly(cib, this.#router.ownState), options());
     return graph.synapses
       .filter(({ action }) => action.kind === "resource" && action.operation === "stop" && action.node === name)
       .flatMap(({ action }) => operationOf(action, 0, runId) ?? []);

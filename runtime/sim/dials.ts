@@ -1,6 +1,6 @@
 // Timing and reliability parameters of a simulated cluster.
 
-export interface NetworkDials {
+export interface NetworkOptions {
   readonly links: number;
   readonly delayMs: number;
   readonly jitterMs: number;
@@ -22,7 +22,7 @@ export interface DiskDials {
   readonly forgetful: boolean;
 }
 
-export interface LifeDials {
+export interface ProcessOptions {
   readonly heartbeatIntervalMs: number;
   readonly detectionTimeoutMs: number;
   readonly mainSilenceMs: number;

@@ -19,31 +19,31 @@ export type PersistResult =
   | { readonly ok: false; readonly code: string; readonly text: string };
 
 /** Injected disk faults and sync latency. */
-export class DiskTrouble {
+export class DiskFaults {
   readonly #queue: EventQueue;
   readonly #random: Random;
-  readonly #dials: DiskDials;
+  readonly #options: DiskDials;
   /** The errno with which all writes fail: ENOSPC, EIO, EROFS. */
   failure: string | undefined;
   /** Multiplies the duration of every sync. */
   slowness = 1;
 
-  constructor(queue: EventQueue, random: Random, dials: DiskDials) {
+  constructor(queue: EventQueue, random: Random, options: DiskDials) {
     this.#queue = queue;
     this.#random = random;
-    this.#dials = dials;
+    this.#options = options;
   }
 
   sync(done: () => void): void {
-    const slow = this.#random.chance(this.#dials.slowRate) ? this.#random.exponential(this.#dials.slowMs) : 0;
-    this.#queue.after((this.#random.exponential(this.#dials.syncMs) + slow) * this.slowness, done);
+    const slow = this.#random.chance(this.#options.slowRate) ? this.#random.exponential(this.#options.slowMs) : 0;
+    this.#queue.after((this.#random.exponential(this.#options.syncMs) + slow) * this.slowness, done);
   }
 }
 
 export interface Disk {
-  readonly trouble: DiskTrouble;
+  readonly faults: DiskFaults;
   /** Recovers the store for a starting process, possibly after a delay. */
-  open(founding: Element, done: (initial: KernelInitial) => void): void;
+  open(initialCib: Element, done: (initial: KernelInitial) => void): void;
   /** `done` is called once, unless the process exits first. */
   persist(records: readonly StoreRecord[], done: (result: PersistResult) => void): void;
   /** A crash or power loss: pending writes survive in part. */
@@ -51,7 +51,7 @@ export interface Disk {
   /** Destroys the store. */
   lose(): void;
   /** Corrupts some bits, and returns where. */
-  rot(): string | undefined;
+  corrupt(): string | undefined;
 }
 
 interface Batch {
@@ -60,9 +60,9 @@ interface Batch {
 }
 
 export class RecordDisk implements Disk {
-  readonly trouble: DiskTrouble;
+  readonly faults: DiskFaults;
   readonly #random: Random;
-  readonly #dials: DiskDials;
+  readonly #options: DiskDials;
   #records: StoreRecord[] = [];
   /** Caches the replayed prefix, so that the next start reads only newer records. */
   #read: { readonly log: DurableLog; count: number } | undefined;
@@ -70,16 +70,16 @@ export class RecordDisk implements Disk {
   #busy = false;
   #damaged = false;
   /** Invalidates pending writes when the process exits. */
-  #life = 0;
+  #generation = 0;
 
-  readonly #tell: (text: string) => void;
+  readonly #report: (text: string) => void;
 
   /** `report` is called if the records do not form a log, which no disk fault can cause. */
-  constructor(queue: EventQueue, random: Random, dials: DiskDials, tell: (text: string) => void) {
+  constructor(queue: EventQueue, random: Random, options: DiskDials, report: (text: string) => void) {
     this.#random = random;
-    this.#dials = dials;
-    this.#tell = tell;
-    this.trouble = new DiskTrouble(queue, random, dials);
+    this.#options = options;
+    this.#report = report;
+    this.faults = new DiskFaults(queue, random, options);
   }
 
   persist(records: readonly StoreRecord[], done: (result: PersistResult) => void): void {
@@ -91,10 +91,10 @@ export class RecordDisk implements Disk {
     const batch = this.#waiting[0];
     this.#busy = batch !== undefined;
     if (batch === undefined) return;
-    const life = this.#life;
-    this.trouble.sync(() => {
-      if (life !== this.#life) return;
-      const { failure } = this.trouble;
+    const generation = this.#generation;
+    this.faults.sync(() => {
+      if (generation !== this.#generation) return;
+      const { failure } = this.faults;
       if (failure !== undefined) {
         this.#write(batch.records, this.#random.integer(0, batch.records.length));
         this.#finish({ ok: false, code: failure, text: "the disk has failed, as it was to" });
@@ -123,14 +123,14 @@ export class RecordDisk implements Disk {
   }
 
   interrupt(powerLost: boolean): void {
-    this.#life += 1;
+    this.#generation += 1;
     const batch = this.#waiting[0];
     this.#waiting = [];
     this.#busy = false;
-    if (batch !== undefined && this.trouble.failure === undefined) {
+    if (batch !== undefined && this.faults.failure === undefined) {
       this.#write(batch.records, this.#random.integer(0, batch.records.length));
     }
-    if (powerLost && this.#dials.forgetful) {
+    if (powerLost && this.#options.forgetful) {
       this.#records.length = Math.max(
         Math.min(1, this.#records.length),
         this.#records.length - this.#random.integer(0, FORGOTTEN_RECORDS),
@@ -146,25 +146,25 @@ export class RecordDisk implements Disk {
   }
 
   /** At this level, the store detects corruption and discards everything. */
-  rot(): string | undefined {
+  corrupt(): string | undefined {
     if (this.#records.length === 0) return undefined;
     this.lose();
     return "its records";
   }
 
   /** Replays the records through the kernel's own log. The store stays damaged until a snapshot is written. */
-  open(founding: Element, done: (initial: KernelInitial) => void): void {
+  open(initialCib: Element, done: (initial: KernelInitial) => void): void {
     if (this.#records.some((record) => record.record === "whole")) this.#damaged = false;
-    const log = this.#readRecords(founding);
+    const log = this.#readRecords(initialCib);
     const recentRequests = [...log.recent].map(([id, version]) => ({ id, version }));
     const entries = [...log.entries];
     done({ cib: log.document, position: log.position, recentRequests, entries, history: log.history });
   }
 
-  #readRecords(founding: Element): DurableLog {
+  #readRecords(initialCib: Element): DurableLog {
     const empty = this.#records.length === 0 && !this.#damaged;
     const position = { ...NOTHING, empty };
-    const begin = { cib: founding, position, recentRequests: [], entries: [], history: [] };
+    const begin = { cib: initialCib, position, recentRequests: [], entries: [], history: [] };
     const read = this.#read ?? { log: new DurableLog(begin), count: 0 };
     const { log } = read;
     for (; read.count < this.#records.length; read.count += 1) {
@@ -174,11 +174,11 @@ export class RecordDisk implements Disk {
       else {
         const patched = applyPatchset(log.document, record.entry.patchset);
         if (!patched.ok || record.entry.index !== log.position.index + 1) {
-          this.#tell(
+          this.#report(
             `entry ${record.entry.index} stands behind ${log.position.index}${patched.ok ? "" : `: ${patched.reason}`}`,
           );
           this.lose();
-          return this.#readRecords(founding);
+          return this.#readRecords(initialCib);
         }
         log.advance({ record, after: patched.cib });
       }

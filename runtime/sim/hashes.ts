@@ -2,16 +2,16 @@
 
 import { createHash } from "node:crypto";
 
-const REMEMBERED = 20_000;
+const CACHE_SIZE = 20_000;
 
-const known = new Map<string, string>();
+const cache = new Map<string, string>();
 
 export function md5Hex(text: string): string {
-  const before = known.get(text);
+  const before = cache.get(text);
   if (before !== undefined) return before;
   const digest = createHash("md5").update(text).digest("hex");
-  if (known.size >= REMEMBERED) known.clear();
-  known.set(text, digest);
+  if (cache.size >= CACHE_SIZE) cache.clear();
+  cache.set(text, digest);
   return digest;
 }
 

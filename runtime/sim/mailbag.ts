@@ -7,13 +7,13 @@ import type { Random } from "./random.ts";
 const HEADER_BYTES = 8;
 const MAX_PADDING_BYTES = 120;
 
-export interface Post {
+export interface MessageCodec {
   wrap(message: Message): Uint8Array;
   /** Throws if the bytes are not a message. */
   unwrap(bytes: Uint8Array): Message;
 }
 
-export class Mailbag implements Post {
+export class Mailbag implements MessageCodec {
   readonly #random: Random;
   readonly #messages = new Map<number, Message>();
   #next = 1;

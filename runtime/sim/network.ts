@@ -2,29 +2,29 @@
 
 import type { Datagram } from "../kernel/membership/datagram.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
-import type { NetworkDials } from "./dials.ts";
+import type { NetworkOptions } from "./dials.ts";
 import type { EventQueue } from "./queue.ts";
 import type { Random } from "./random.ts";
 
 export type Receive = (from: NodeId, link: number, datagram: Datagram) => void;
 
 /** Extra loss and delay on a link. */
-export interface Weather {
+export interface Impairment {
   readonly lossRate: number;
   readonly extraDelayMs: number;
 }
 
-const FAIR: Weather = { lossRate: 0, extraDelayMs: 0 };
+const UNIMPAIRED: Impairment = { lossRate: 0, extraDelayMs: 0 };
 
 export class Network {
   readonly #queue: EventQueue;
   readonly #random: Random;
-  readonly #dials: NetworkDials;
+  readonly #options: NetworkOptions;
   readonly #receivers = new Map<NodeId, Receive>();
   /** The number of faults that cut each direction of a link, indexed by `#wire`. */
   readonly #cuts: Uint8Array;
   readonly #size: number;
-  readonly #weather: Weather[];
+  readonly #impairments: Impairment[];
   /** The baseline loss rate. */
   #lossRate: number;
   /** Extra delay, indexed by `#wire`. */
@@ -33,15 +33,15 @@ export class Network {
   lost = 0;
   duplicated = 0;
 
-  constructor(queue: EventQueue, random: Random, dials: NetworkDials, nodes: readonly NodeId[]) {
+  constructor(queue: EventQueue, random: Random, options: NetworkOptions, nodes: readonly NodeId[]) {
     this.#queue = queue;
     this.#random = random;
-    this.#dials = dials;
-    this.#lossRate = dials.lossRate;
+    this.#options = options;
+    this.#lossRate = options.lossRate;
     this.#size = Math.max(...nodes) + 1;
-    this.#cuts = new Uint8Array(dials.links * this.#size * this.#size);
+    this.#cuts = new Uint8Array(options.links * this.#size * this.#size);
     this.#slowMs = new Float64Array(this.#cuts.length);
-    this.#weather = Array.from({ length: dials.links }, () => FAIR);
+    this.#impairments = Array.from({ length: options.links }, () => UNIMPAIRED);
   }
 
   /** `receive` is called even if the machine is off. */
@@ -51,26 +51,26 @@ export class Network {
 
   send(from: NodeId, to: NodeId, link: number, datagram: Datagram): void {
     const receive = this.#receivers.get(to);
-    const weather = this.#weather[link];
-    if (receive === undefined || weather === undefined) throw new Error(`there is no node ${to} on link ${link}`);
+    const impairment = this.#impairments[link];
+    if (receive === undefined || impairment === undefined) throw new Error(`there is no node ${to} on link ${link}`);
     this.sent += 1;
     const wire = this.#wire(from, to, link);
     if ((this.#cuts[wire] ?? 0) > 0) return;
-    const lossRate = this.#lossRate + weather.lossRate;
+    const lossRate = this.#lossRate + impairment.lossRate;
     if (lossRate > 0 && this.#random.chance(lossRate)) {
       this.lost += 1;
       return;
     }
-    const extraMs = weather.extraDelayMs + (this.#slowMs[wire] ?? 0);
+    const extraMs = impairment.extraDelayMs + (this.#slowMs[wire] ?? 0);
     this.#deliver(from, link, datagram, receive, extraMs);
-    if (this.#random.chance(this.#dials.duplicateRate)) {
+    if (this.#random.chance(this.#options.duplicateRate)) {
       this.duplicated += 1;
       this.#deliver(from, link, datagram, receive, extraMs);
     }
   }
 
   #deliver(from: NodeId, link: number, datagram: Datagram, receive: Receive, extraMs: number): void {
-    const { delayMs, jitterMs, lateRate, lateMs } = this.#dials;
+    const { delayMs, jitterMs, lateRate, lateMs } = this.#options;
     let delay = delayMs + extraMs + this.#random.fraction() * jitterMs;
     if (lateRate > 0 && this.#random.chance(lateRate)) delay += this.#random.exponential(lateMs);
     this.#queue.after(delay, () => receive(from, link, datagram));
@@ -82,7 +82,7 @@ export class Network {
 
   /** Cuts one direction, on one link or all. Returns a function that heals it. */
   cut(from: NodeId, to: NodeId, link: number | undefined): () => void {
-    const links = link === undefined ? this.#weather.map((_, index) => index) : [link];
+    const links = link === undefined ? this.#impairments.map((_, index) => index) : [link];
     const wires = links.map((each) => this.#wire(from, to, each));
     for (const wire of wires) this.#cuts[wire] = (this.#cuts[wire] ?? 0) + 1;
     return () => {
@@ -91,12 +91,12 @@ export class Network {
   }
 
   reaches(from: NodeId, to: NodeId): boolean {
-    return this.#weather.some((_, link) => (this.#cuts[this.#wire(from, to, link)] ?? 0) === 0);
+    return this.#impairments.some((_, link) => (this.#cuts[this.#wire(from, to, link)] ?? 0) === 0);
   }
 
   /** Delays one direction on all links. Returns a function that undoes it. */
   slow(from: NodeId, to: NodeId, extraMs: number): () => void {
-    const wires = this.#weather.map((_, link) => this.#wire(from, to, link));
+    const wires = this.#impairments.map((_, link) => this.#wire(from, to, link));
     for (const wire of wires) this.#slowMs[wire] = (this.#slowMs[wire] ?? 0) + extraMs;
     return () => {
       for (const wire of wires) this.#slowMs[wire] = Math.max(0, (this.#slowMs[wire] ?? 0) - extraMs);
@@ -105,15 +105,15 @@ export class Network {
 
   /** Returns a function that heals the partition. */
   partition(groups: readonly (readonly NodeId[])[]): () => void {
-    const mend: (() => void)[] = [];
+    const heal: (() => void)[] = [];
     for (const group of groups) {
       for (const other of groups) {
         if (group === other) continue;
-        for (const from of group) for (const to of other) mend.push(this.cut(from, to, undefined));
+        for (const from of group) for (const to of other) heal.push(this.cut(from, to, undefined));
       }
     }
     return () => {
-      for (const undo of mend) undo();
+      for (const undo of heal) undo();
     };
   }
 
@@ -123,18 +123,18 @@ export class Network {
   }
 
   /** Impairs a link. Returns a function that undoes it. */
-  disturb(link: number, weather: Weather): () => void {
-    const before = this.#weather[link] ?? FAIR;
+  disturb(link: number, impairment: Impairment): () => void {
+    const before = this.#impairments[link] ?? UNIMPAIRED;
     const sum = {
-      lossRate: Math.min(1, before.lossRate + weather.lossRate),
-      extraDelayMs: before.extraDelayMs + weather.extraDelayMs,
+      lossRate: Math.min(1, before.lossRate + impairment.lossRate),
+      extraDelayMs: before.extraDelayMs + impairment.extraDelayMs,
     };
-    this.#weather[link] = sum;
+    this.#impairments[link] = sum;
     return () => {
-      const now = this.#weather[link] ?? FAIR;
-      this.#weather[link] = {
-        lossRate: Math.max(0, now.lossRate - weather.lossRate),
-        extraDelayMs: Math.max(0, now.extraDelayMs - weather.extraDelayMs),
+      const now = this.#impairments[link] ?? UNIMPAIRED;
+      this.#impairments[link] = {
+        lossRate: Math.max(0, now.lossRate - impairment.lossRate),
+        extraDelayMs: Math.max(0, now.extraDelayMs - impairment.extraDelayMs),
       };
     };
   }

@@ -16,13 +16,13 @@ export interface NodeFacts {
   readonly name: string;
   readonly power: "on" | "off";
   /** The Systole process, if one runs. */
-  readonly life: LifeFacts | undefined;
+  readonly life: ProcessFacts | undefined;
   state(resource: string): ResourceState;
   /** Includes failed resources. */
   active(): readonly string[];
 }
 
-export interface LifeFacts {
+export interface ProcessFacts {
   readonly incarnation: Incarnation;
   /** Undefined while it is stopped or hung. */
   readonly runningSinceMs: number | undefined;
@@ -33,42 +33,42 @@ export interface LifeFacts {
   readonly cib: Element | undefined;
 }
 
-interface By {
+interface Actor {
   readonly node: NodeFacts;
   readonly incarnation: Incarnation;
 }
 
 export type Observation =
-  | (By & { readonly seen: "started" })
+  | (Actor & { readonly seen: "started" })
   /** `clean`: it left the cluster and exited by itself. */
-  | (By & { readonly seen: "ended"; readonly clean: boolean; readonly why: string })
+  | (Actor & { readonly seen: "ended"; readonly clean: boolean; readonly why: string })
   | { readonly seen: "power"; readonly node: NodeFacts; readonly power: "on" | "off"; readonly why: string }
-  | (By & { readonly seen: "view"; readonly view: View })
-  | (By & { readonly seen: "standing"; readonly standing: Standing })
-  | (By & { readonly seen: "cib"; readonly cib: Element })
+  | (Actor & { readonly seen: "view"; readonly view: View })
+  | (Actor & { readonly seen: "standing"; readonly standing: Standing })
+  | (Actor & { readonly seen: "cib"; readonly cib: Element })
   /** A CIB in an established primary view; elsewhere it may never become valid. */
-  | (By & { readonly seen: "committed"; readonly cib: Element })
-  | (By & { readonly seen: "send"; readonly to: NodeId; readonly message: Message })
+  | (Actor & { readonly seen: "committed"; readonly cib: Element })
+  | (Actor & { readonly seen: "send"; readonly to: NodeId; readonly message: Message })
   /** From now on, any prefix may be on disk. */
-  | (By & { readonly seen: "persisting"; readonly records: readonly StoreRecord[] })
+  | (Actor & { readonly seen: "persisting"; readonly records: readonly StoreRecord[] })
   /** The disk has confirmed the write. */
-  | (By & { readonly seen: "persisted"; readonly records: readonly StoreRecord[] })
+  | (Actor & { readonly seen: "persisted"; readonly records: readonly StoreRecord[] })
   /** `others`: the unfinished calls for the same resource on this node. */
-  | (By & {
+  | (Actor & {
       readonly seen: "agent-call";
       readonly resource: string;
       readonly call: AgentCall;
       readonly others: readonly AgentCall[];
     })
-  | (By & {
+  | (Actor & {
       readonly seen: "agent-answer";
       readonly resource: string;
       readonly call: AgentCall;
       readonly outcome: AgentOutcome;
     })
   /** `others`: the unfinished calls for the same recipient on this node. */
-  | (By & { readonly seen: "alert-call"; readonly call: AlertCall; readonly others: readonly AlertCall[] })
-  | (By & { readonly seen: "alert-answer"; readonly call: AlertCall; readonly outcome: AlertOutcome })
+  | (Actor & { readonly seen: "alert-call"; readonly call: AlertCall; readonly others: readonly AlertCall[] })
+  | (Actor & { readonly seen: "alert-answer"; readonly call: AlertCall; readonly outcome: AlertOutcome })
   /** The ground truth of a resource has changed. */
   | { readonly seen: "resource"; readonly node: NodeFacts; readonly resource: string; readonly state: ResourceState }
   | { readonly seen: "change-asked"; readonly request: ChangeRequest; readonly register: RegisterWrite | undefined }

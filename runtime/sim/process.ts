@@ -17,8 +17,8 @@ import type { Message, NodeEffect, NodeInput, PlanWish } from "../services/messa
 import { NodeDriver } from "../services/node-driver.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
 import { md5Hex } from "./hashes.ts";
-import type { LifeFacts } from "./observations.ts";
-import { type Brain, baseName, type Home, type Surroundings } from "./surroundings.ts";
+import type { ProcessFacts } from "./observations.ts";
+import { baseName, type Home, type SimNode, type Surroundings } from "./surroundings.ts";
 import { Thread } from "./thread.ts";
 import { timersOf } from "./timers.ts";
 
@@ -27,12 +27,12 @@ const STACK_LINES = 5;
 const FAILED_PLANS = 0.02;
 
 /** Unwinds a step when the process exits between two effects. */
-class Ended extends Error {}
+class ProcessExited extends Error {}
 
-export class Process implements LifeFacts {
+export class Process implements ProcessFacts {
   readonly incarnation: Incarnation;
-  readonly brain: Brain;
-  readonly pulseThread: Thread;
+  readonly brain: SimNode;
+  readonly networkThread: Thread;
   readonly mainThread: Thread;
   view: View | undefined;
   standing: Standing | undefined;
@@ -40,9 +40,9 @@ export class Process implements LifeFacts {
   isAskedToStop = false;
   /** Crashes the process after this many more effects. */
   effectsUntilCrash: number | undefined;
-  readonly #world: Surroundings;
+  readonly #environment: Surroundings;
   readonly #computer: Home;
-  readonly #pulse: Driver<PulseInput, PulseEffect>;
+  readonly #worker: Driver<PulseInput, PulseEffect>;
   readonly #main: NodeDriver;
   #stoppedAtMs: number | undefined;
   #runningSinceMs: number;
@@ -50,38 +50,40 @@ export class Process implements LifeFacts {
   #isIdle = true;
   #readsSlot = false;
 
-  constructor(world: Surroundings, computer: Home, incarnation: Incarnation, initial: KernelInitial) {
-    this.#world = world;
+  constructor(environment: Surroundings, computer: Home, incarnation: Incarnation, initial: KernelInitial) {
+    this.#environment = environment;
     this.#computer = computer;
     this.incarnation = incarnation;
-    this.#runningSinceMs = world.queue.nowMs;
-    const { dials, queue } = world;
-    this.pulseThread = new Thread(queue, dials.threadDelayMs);
+    this.#runningSinceMs = environment.queue.nowMs;
+    const { dials, queue } = environment;
+    this.networkThread = new Thread(queue, dials.threadDelayMs);
     this.mainThread = new Thread(queue, dials.threadDelayMs);
-    const brain = world.makeBrain(computer, incarnation, initial);
+    const brain = environment.makeBrain(computer, incarnation, initial);
     this.brain = brain;
     const random = computer.random.fork(`timers-${incarnation}`);
-    this.#pulse = new Driver({
+    this.#worker = new Driver({
       machine: createPulse({
         self: computer.id,
         incarnation,
         featureLevel: dials.featureLevels?.[computer.id - 1] ?? FEATURE_LEVEL,
-        peers: computer.settings?.peers ?? world.nodes.filter((node) => node.id !== computer.id).map((node) => node.id),
+        peers:
+          computer.settings?.peers ??
+          environment.nodes.filter((node) => node.id !== computer.id).map((node) => node.id),
         links: dials.network.links,
         heartbeatIntervalMs: dials.heartbeatIntervalMs,
         detectionTimeoutMs: dials.detectionTimeoutMs,
         mainSilenceMs: dials.mainSilenceMs,
-        fragmentBytes: world.wire?.fragmentBytes ?? dials.fragmentBytes,
+        fragmentBytes: environment.wire?.fragmentBytes ?? dials.fragmentBytes,
         chain: brain.chain,
-        planted: world.planted,
+        planted: environment.planted,
         backendViews: dials.rings !== undefined,
       }),
       perform: (effect, atMs) => {
         this.#countEffect();
-        this.#carryOutPulse(effect, atMs);
+        this.#performWorkerEffect(effect, atMs);
       },
       onBug: (error) => this.#failed(error),
-      timers: timersOf(queue, computer.clock, random, this.pulseThread),
+      timers: timersOf(queue, computer.clock, random, this.networkThread),
       longestExcuseMs: dials.heartbeatIntervalMs,
     });
     const timers = timersOf(queue, computer.clock, random, this.mainThread);
@@ -89,14 +91,14 @@ export class Process implements LifeFacts {
       machine: brain,
       perform: (effect) => {
         this.#countEffect();
-        this.#carryOut(effect);
+        this.#perform(effect);
       },
       onBug: (error) => this.#failed(error),
       timers,
       clock: new RunClock(timers.nowMs),
       mainSilenceMs: dials.mainSilenceMs,
-      confirm: (id) => this.pulseThread.post(() => this.#pulse.input({ type: "confirm", id })),
-      onGap: (gapMs) => world.note(computer.name, `held after a gap of ${Math.round(gapMs)} ms`),
+      confirm: (id) => this.networkThread.post(() => this.#worker.input({ type: "confirm", id })),
+      onGap: (gapMs) => environment.note(computer.name, `held after a gap of ${Math.round(gapMs)} ms`),
     });
   }
 
@@ -111,21 +113,21 @@ export class Process implements LifeFacts {
   start(): void {
     this.#main.start();
     this.#turn();
-    this.#pulse.wake();
+    this.#worker.wake();
   }
 
   receive(from: NodeId, link: number, datagram: Datagram): void {
     const input: PulseInput = { type: "datagram", from, link, datagram };
-    if (this.pulseThread.isFree) this.#pulse.input(input);
-    else this.pulseThread.receive(() => this.#pulse.input(input));
+    if (this.networkThread.isFree) this.#worker.input(input);
+    else this.networkThread.receive(() => this.#worker.input(input));
   }
 
   setPeers(peers: readonly NodeId[]): void {
-    this.pulseThread.post(() => this.#pulse.input({ type: "peers", peers }));
+    this.networkThread.post(() => this.#worker.input({ type: "peers", peers }));
   }
 
-  hearOfRing(view: BackendView): void {
-    this.pulseThread.run(() => this.#pulse.input({ type: "backend-view", view }));
+  setBackendView(view: BackendView): void {
+    this.networkThread.run(() => this.#worker.input({ type: "backend-view", view }));
   }
 
   /** Delivers an external input to the main thread. */
@@ -137,21 +139,21 @@ export class Process implements LifeFacts {
 
   /** Simulates SIGSTOP or a hung main thread. Returns a function that resumes. */
   stop(threads: "all" | "main"): () => void {
-    const stopped = threads === "all" ? [this.pulseThread, this.mainThread] : [this.mainThread];
+    const stopped = threads === "all" ? [this.networkThread, this.mainThread] : [this.mainThread];
     for (const thread of stopped) thread.stop();
-    this.#stoppedAtMs = this.#world.queue.nowMs;
+    this.#stoppedAtMs = this.#environment.queue.nowMs;
     return () => {
-      for (const thread of stopped) thread.go();
-      if (this.mainThread.stopped || this.pulseThread.stopped) return;
+      for (const thread of stopped) thread.resume();
+      if (this.mainThread.stopped || this.networkThread.stopped) return;
       this.#stoppedAtMs = undefined;
-      this.#runningSinceMs = this.#world.queue.nowMs;
+      this.#runningSinceMs = this.#environment.queue.nowMs;
     };
   }
 
   end(): void {
     this.#main.stop();
-    this.#pulse.stop();
-    this.pulseThread.end();
+    this.#worker.stop();
+    this.networkThread.end();
     this.mainThread.end();
   }
 
@@ -159,34 +161,34 @@ export class Process implements LifeFacts {
   #turn(): void {
     this.mainThread.run(() => {
       this.#main.expectTurn(this.#main.turnIntervalMs);
-      this.pulseThread.post(() => this.#pulse.input({ type: "alive" }));
-      this.#main.turn(this.#computer.clock.epochMs(this.#world.queue.nowMs));
-      this.#world.queue.after(this.#main.turnIntervalMs, () => this.#turn());
+      this.networkThread.post(() => this.#worker.input({ type: "alive" }));
+      this.#main.turn(this.#computer.clock.epochMs(this.#environment.queue.nowMs));
+      this.#environment.queue.after(this.#main.turnIntervalMs, () => this.#turn());
     });
   }
 
   /** An exception is a bug in Systole: it is reported, and the process dies. */
   #failed(error: unknown): void {
-    if (error instanceof Ended) return;
+    if (error instanceof ProcessExited) return;
     const text =
       error instanceof Error
         ? (error.stack ?? error.message).split("\n").slice(0, STACK_LINES).join(" ")
         : String(error);
-    this.#world.violation("assertion", `${this.#computer.name}: ${text}`);
+    this.#environment.violation("assertion", `${this.#computer.name}: ${text}`);
     this.#computer.processEnds(false, "a bug");
   }
 
   #countEffect(): void {
-    if (this.ended) throw new Ended();
+    if (this.ended) throw new ProcessExited();
     if (this.effectsUntilCrash === undefined) return;
     this.effectsUntilCrash -= 1;
     if (this.effectsUntilCrash >= 0) return;
     this.#computer.processEnds(false, "killed between two effects");
-    throw new Ended();
+    throw new ProcessExited();
   }
 
-  #carryOutPulse(effect: PulseEffect, atMs: number): void {
-    const { network, mailbag, wire } = this.#world;
+  #performWorkerEffect(effect: PulseEffect, atMs: number): void {
+    const { network, mailbag, wire } = this.#environment;
     switch (effect.type) {
       case "send":
         network.send(this.#computer.id, effect.to, effect.link, wire?.datagram(effect.datagram) ?? effect.datagram);
@@ -201,13 +203,16 @@ export class Process implements LifeFacts {
         return;
       }
       case "note":
-        this.#world.note(this.#computer.name, `pulse ${effect.code}: ${effect.text}`);
+        this.#environment.note(this.#computer.name, `pulse ${effect.code}: ${effect.text}`);
         return;
       case "watched":
         this.mainThread.post(() => this.#main.input(effect));
         return;
       case "hung":
-        this.#world.note(this.#computer.name, `pulse: the main thread has been silent for ${effect.silenceMs} ms`);
+        this.#environment.note(
+          this.#computer.name,
+          `pulse: the main thread has been silent for ${effect.silenceMs} ms`,
+        );
         return;
       case "confirmed":
         this.mainThread.post(() => this.#main.confirmed(effect.id));
@@ -228,13 +233,13 @@ export class Process implements LifeFacts {
   #newView(view: View, lastHeardMs: Readonly<Record<string, number>>, atMs: number): void {
     this.view = view;
     const detectedAfterMs: Record<string, number> = {};
-    for (const [id, heardMs] of Object.entries(lastHeardMs)) detectedAfterMs[id] = Math.max(0, atMs - heardMs);
-    this.#world.observe({ seen: "view", node: this.#computer, incarnation: this.incarnation, view });
+    for (const [id, seenMs] of Object.entries(lastHeardMs)) detectedAfterMs[id] = Math.max(0, atMs - seenMs);
+    this.#environment.observe({ seen: "view", node: this.#computer, incarnation: this.incarnation, view });
     this.mainThread.post(() => this.#main.input({ type: "view", view, detectedAfterMs }));
   }
 
-  #carryOut(effect: NodeEffect): void {
-    const world = this.#world;
+  #perform(effect: NodeEffect): void {
+    const environment = this.#environment;
     const by = { node: this.#computer, incarnation: this.incarnation };
     switch (effect.type) {
       case "send":
@@ -246,7 +251,7 @@ export class Process implements LifeFacts {
       case "chain":
       case "shun":
       case "watch":
-        this.pulseThread.post(() => this.#pulse.input(effect));
+        this.networkThread.post(() => this.#worker.input(effect));
         return;
       case "watchdog":
       case "slot-write":
@@ -262,24 +267,24 @@ export class Process implements LifeFacts {
         else if (effect.kind === "alert") this.#computer.sinks?.abort(effect.id, effect.why);
         return;
       case "change-answer":
-        world.operators.answered(effect.requestId, effect.outcome);
+        environment.operators.answered(effect.requestId, effect.outcome);
         return;
       case "request-answer":
-        world.note(this.#computer.name, `request ${effect.requestId}: ${JSON.stringify(effect.outcome)}`);
-        world.operators.requestAnswered?.(effect.requestId, effect.outcome);
+        environment.note(this.#computer.name, `request ${effect.requestId}: ${JSON.stringify(effect.outcome)}`);
+        environment.operators.requestAnswered?.(effect.requestId, effect.outcome);
         return;
       case "cib":
         this.cib = effect.cib;
-        world.observe({ seen: "cib", ...by, cib: effect.cib });
+        environment.observe({ seen: "cib", ...by, cib: effect.cib });
         this.#observeCommitted();
         return;
       case "standing":
         this.standing = effect.standing;
-        world.observe({ seen: "standing", ...by, standing: effect.standing });
+        environment.observe({ seen: "standing", ...by, standing: effect.standing });
         this.#observeCommitted();
         return;
       case "event":
-        world.note(this.#computer.name, `${effect.event.kind} ${effect.event.code}: ${effect.event.text}`);
+        environment.note(this.#computer.name, `${effect.event.kind} ${effect.event.code}: ${effect.event.text}`);
         return;
       case "plan":
         this.#plan(effect);
@@ -291,7 +296,7 @@ export class Process implements LifeFacts {
         return;
       case "leave":
         this.#leaving = true;
-        this.pulseThread.post(() => this.#pulse.input({ type: "leave" }));
+        this.networkThread.post(() => this.#worker.input({ type: "leave" }));
         return;
       case "exit":
         this.#exit(effect);
@@ -305,15 +310,15 @@ export class Process implements LifeFacts {
       case "watchdog":
         // The network thread gets this order before any later one to stop.
         this.#isIdle = effect.terms?.idle !== false;
-        this.pulseThread.post(() => this.#obeyWatchdogOrder(effect));
+        this.networkThread.post(() => this.#obeyWatchdogOrder(effect));
         return;
       case "slot-write":
-        this.#world.slots?.write(name, effect, (problem) =>
+        this.#environment.slots?.write(name, effect, (problem) =>
           this.input({ type: "slot-written", callId: effect.callId, ...given({ problem }) }),
         );
         return;
       case "panic":
-        this.#world.note(name, effect.text);
+        this.#environment.note(name, effect.text);
         this.#computer.switchPower("off", "by itself");
         this.#computer.switchPower("on", "again");
         return;
@@ -321,7 +326,7 @@ export class Process implements LifeFacts {
   }
 
   #exit({ code, text, withServices }: Extract<NodeEffect, { type: "exit" }>): void {
-    this.#world.note(this.#computer.name, `exit ${code}: ${text}`);
+    this.#environment.note(this.#computer.name, `exit ${code}: ${text}`);
     if (withServices === true) this.#computer.agents.killed();
     if (code === 0 && this.#isIdle) this.#computer.watchdog?.disarm();
     // During a leave, the network thread ends the process.
@@ -330,18 +335,18 @@ export class Process implements LifeFacts {
 
   #plan({ id, cib, nowEpochSeconds }: PlanWish): void {
     const { random } = this.#computer;
-    const tookMs = random.exponential(this.#world.dials.planAsideMs ?? 0);
+    const tookMs = random.exponential(this.#environment.dials.planAsideMs ?? 0);
     const plan = random.chance(FAILED_PLANS) ? undefined : { ...schedule(cib, { nowEpochSeconds, md5Hex }), tookMs };
-    this.#world.queue.after(tookMs, () => this.input({ type: "planned", id, plan }));
+    this.#environment.queue.after(tookMs, () => this.input({ type: "planned", id, plan }));
   }
 
   /** Once a second, as in production. */
   #readSlot(): void {
-    const beganMs = this.#computer.clock.monotonicMs(this.#world.queue.nowMs);
-    this.#world.slots?.read(this.#computer.name, (isDoomed) => {
-      this.pulseThread.run(() => this.#pulse.input({ type: "slot", beganMs, isDoomed }));
+    const beganMs = this.#computer.clock.monotonicMs(this.#environment.queue.nowMs);
+    this.#environment.slots?.read(this.#computer.name, (isDoomed) => {
+      this.networkThread.run(() => this.#worker.input({ type: "slot", beganMs, isDoomed }));
     });
-    this.#world.queue.after(1_000, () => {
+    this.#environment.queue.after(1_000, () => {
       if (!this.ended) this.#readSlot();
     });
   }
@@ -355,12 +360,12 @@ export class Process implements LifeFacts {
     }
     if (terms.disk !== undefined && !this.#readsSlot) {
       this.#readsSlot = true;
-      this.#world.slots?.clear(this.#computer.name, this.incarnation);
+      this.#environment.slots?.clear(this.#computer.name, this.incarnation);
       this.#readSlot();
     }
     if (!watchdog.isArmed) watchdog.arm(timeoutMs);
     this.mainThread.post(() => this.#main.input({ type: "watchdog-device", device: { timeoutMs } }));
-    this.#pulse.input({ type: "watchdog", terms, timeoutMs });
+    this.#worker.input({ type: "watchdog", terms, timeoutMs });
   }
 
   #callPlugin(effect: PluginCall): void {
@@ -369,7 +374,7 @@ export class Process implements LifeFacts {
         this.#callAgent(effect.call);
         return;
       case "fence-device":
-        this.#world.callDevice(this.#computer, effect.call, (outcome) =>
+        this.#environment.callDevice(this.#computer, effect.call, (outcome) =>
           this.input({ type: "plugin-outcome", kind: effect.kind, id: effect.call.id, outcome }),
         );
         return;
@@ -377,7 +382,7 @@ export class Process implements LifeFacts {
         this.#callSink(effect.call);
         return;
       case "arbiter":
-        this.#askArbiter(effect.call);
+        this.#callArbiter(effect.call);
         return;
     }
   }
@@ -386,7 +391,7 @@ export class Process implements LifeFacts {
     const resource = baseName(call.resource.id);
     this.#computer.agents.perform(call, (outcome) => {
       const by = { node: this.#computer, incarnation: this.incarnation };
-      this.#world.observe({ seen: "agent-answer", ...by, resource, call, outcome });
+      this.#environment.observe({ seen: "agent-answer", ...by, resource, call, outcome });
       this.input({ type: "plugin-outcome", kind: "resource-agent", id: call.id, outcome });
     });
   }
@@ -394,21 +399,21 @@ export class Process implements LifeFacts {
   #callSink(call: AlertCall): void {
     const { sinks } = this.#computer;
     const by = { node: this.#computer, incarnation: this.incarnation };
-    this.#world.observe({ seen: "alert-call", ...by, call, others: sinks?.underWay(call.sink.id) ?? [] });
+    this.#environment.observe({ seen: "alert-call", ...by, call, others: sinks?.underWay(call.sink.id) ?? [] });
     sinks?.perform(call, (outcome) => {
-      this.#world.observe({ seen: "alert-answer", ...by, call, outcome });
+      this.#environment.observe({ seen: "alert-answer", ...by, call, outcome });
       this.input({ type: "plugin-outcome", kind: "alert", id: call.id, outcome });
     });
   }
 
-  #askArbiter(call: PluginCalls["arbiter"]["call"]): void {
+  #callArbiter(call: PluginCalls["arbiter"]["call"]): void {
     const { id, timeoutMs } = call;
-    const { arbiter } = this.#world;
+    const { arbiter } = this.#environment;
     const { name } = this.#computer;
-    const wish = call.verb === "read" ? "" : ` ${call.text.trim()}`;
-    this.#world.note(name, `arbiter ${id}: ${call.verb}${wish}`);
+    const detail = call.verb === "read" ? "" : ` ${call.text.trim()}`;
+    this.#environment.note(name, `arbiter ${id}: ${call.verb}${detail}`);
     arbiter?.perform(this.#computer.id, call, timeoutMs, (outcome) => {
-      this.#world.note(name, `arbiter ${id}: ${JSON.stringify(outcome)}`);
+      this.#environment.note(name, `arbiter ${id}: ${JSON.stringify(outcome)}`);
       this.input({ type: "plugin-outcome", kind: "arbiter", id, outcome });
     });
   }
@@ -416,25 +421,25 @@ export class Process implements LifeFacts {
   #observeCommitted(): void {
     const { cib, standing, incarnation } = this;
     if (cib === undefined || !standing?.established || !standing.primary) return;
-    this.#world.observe({ seen: "committed", node: this.#computer, incarnation, cib });
+    this.#environment.observe({ seen: "committed", node: this.#computer, incarnation, cib });
   }
 
   #submit(to: NodeId, message: Message): void {
-    this.#world.observe({ seen: "send", node: this.#computer, incarnation: this.incarnation, to, message });
-    const bytes = this.#world.mailbag.wrap(message);
-    this.pulseThread.post(() => this.#pulse.input({ type: "submit", to, bytes }));
+    this.#environment.observe({ seen: "send", node: this.#computer, incarnation: this.incarnation, to, message });
+    const bytes = this.#environment.mailbag.wrap(message);
+    this.networkThread.post(() => this.#worker.input({ type: "submit", to, bytes }));
   }
 
   #persist(id: number, records: Parameters<Home["disk"]["persist"]>[0]): void {
     const by = { node: this.#computer, incarnation: this.incarnation };
-    this.#world.observe({ seen: "persisting", ...by, records });
+    this.#environment.observe({ seen: "persisting", ...by, records });
     this.#computer.disk.persist(records, (result) => {
       if (this.ended) return;
       if (!result.ok) {
         this.input({ type: "persist-failed", id, code: result.code, text: result.text });
         return;
       }
-      this.#world.observe({ seen: "persisted", ...by, records });
+      this.#environment.observe({ seen: "persisted", ...by, records });
       this.input({ type: "persisted", id });
     });
   }

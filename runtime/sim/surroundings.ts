@@ -5,7 +5,7 @@ import type { Machine } from "../kernel/machine.ts";
 import type { Datagram } from "../kernel/membership/datagram.ts";
 import type { ChainPosition, Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, LogSnapshot } from "../kernel/messages.ts";
-import type { PlantedFault } from "../kernel/planted-fault.ts";
+import type { InjectedBug } from "../kernel/planted-fault.ts";
 import type { SlotOrder } from "../kernel/watchdog/terms.ts";
 import type {
   AgentCall,
@@ -19,23 +19,23 @@ import type {
 import type { NodeEffect, NodeInput, RequestOutcome } from "../services/messages.ts";
 import type { RosterOrder } from "../services/roster/contract.ts";
 import type { Clock } from "./clock.ts";
-import type { LifeDials } from "./dials.ts";
+import type { ProcessOptions } from "./dials.ts";
 import type { Disk } from "./disk.ts";
-import type { Post } from "./mailbag.ts";
+import type { MessageCodec } from "./mailbag.ts";
 import type { Network } from "./network.ts";
 import type { NodeFacts, Observation } from "./observations.ts";
 import type { EventQueue } from "./queue.ts";
 import type { Random } from "./random.ts";
 
 /** The kernel and services of a node, or the kernel alone. */
-export interface Brain extends Machine<NodeInput, NodeEffect> {
+export interface SimNode extends Machine<NodeInput, NodeEffect> {
   readonly chain: ChainPosition;
   readonly stored: LogSnapshot;
 }
 
 export interface AgentHost {
   /** Exactly one outcome follows, unless the process exits first. */
-  perform(call: AgentCall, answer: (outcome: AgentOutcome) => void): void;
+  perform(call: AgentCall, respond: (outcome: AgentOutcome) => void): void;
   /** An aborted call still has an outcome. */
   abort(id: number): void;
   /** All services were killed. */
@@ -44,7 +44,7 @@ export interface AgentHost {
 
 export interface SinkHost {
   underWay(sink: string): readonly AlertCall[];
-  perform(call: AlertCall, answer: (outcome: AlertOutcome) => void): void;
+  perform(call: AlertCall, respond: (outcome: AlertOutcome) => void): void;
   abort(id: number, why: string): void;
 }
 
@@ -56,11 +56,11 @@ export interface WatchdogHost {
 }
 
 /** The shared SBD disk. */
-export interface SlotHost {
+export interface SbdHost {
   /** Clears a message that was meant for an earlier incarnation. */
   clear(node: string, incarnation: Incarnation): void;
-  read(node: string, answer: (isDoomed: boolean) => void): void;
-  write(by: string, order: SlotOrder, answer: (problem: string | undefined) => void): void;
+  read(node: string, respond: (isDoomed: boolean) => void): void;
+  write(by: string, order: SlotOrder, respond: (problem: string | undefined) => void): void;
 }
 
 /** A machine's node list and keys. */
@@ -85,14 +85,14 @@ export interface Home extends NodeFacts {
 
 export interface Surroundings {
   readonly queue: EventQueue;
-  readonly dials: LifeDials & { readonly network: { readonly links: number }; readonly rings?: object };
+  readonly dials: ProcessOptions & { readonly network: { readonly links: number }; readonly rings?: object };
   readonly nodes: readonly { readonly id: NodeId }[];
   readonly network: Network;
-  readonly mailbag: Post;
+  readonly mailbag: MessageCodec;
   /** Set to pass everything through the real codecs. */
   readonly wire: { readonly fragmentBytes: number; datagram(datagram: Datagram): Datagram } | undefined;
-  readonly planted?: PlantedFault | undefined;
-  readonly slots?: SlotHost | undefined;
+  readonly planted?: InjectedBug | undefined;
+  readonly slots?: SbdHost | undefined;
   readonly operators: {
     answered(requestId: string, outcome: ChangeOutcome): void;
     requestAnswered?(requestId: string, outcome: RequestOutcome): void;
@@ -103,12 +103,12 @@ export interface Surroundings {
           node: NodeId,
           call: PluginCalls["arbiter"]["call"],
           timeoutMs: number,
-          answer: (outcome: PluginCalls["arbiter"]["outcome"]) => void,
+          respond: (outcome: PluginCalls["arbiter"]["outcome"]) => void,
         ): void;
       }
     | undefined;
-  makeBrain(computer: Home, incarnation: Incarnation, initial: KernelInitial): Brain;
-  callDevice(by: Home, call: DeviceCall, answer: (outcome: DeviceOutcome) => void): void;
+  makeBrain(computer: Home, incarnation: Incarnation, initial: KernelInitial): SimNode;
+  callDevice(by: Home, call: DeviceCall, respond: (outcome: DeviceOutcome) => void): void;
   observe(observation: Observation): void;
   /** Adds a line to the trace. */
   note(who: string, text: string): void;

@@ -56,7 +56,7 @@ export class Thread {
     this.#stopped += 1;
   }
 
-  go(): void {
+  resume(): void {
     this.#stopped -= 1;
     if (this.#stopped > 0) return;
     const backlog = this.#backlog;

@@ -1,7 +1,7 @@
 // What makes one seed's world differ from another's: how large, how fast, how bad. Each dial is drawn from the seed, many
 // of them from nothing at all to far worse than life, because bugs hide where two bad things meet.
 
-import type { DiskDials, LifeDials, NetworkDials } from "../../runtime/sim/dials.ts";
+import type { DiskDials, NetworkOptions, ProcessOptions } from "../../runtime/sim/dials.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import { type ArbiterDials, drawArbiter } from "./arbiter.ts";
 import { drawRings, fewestWithDevice, type RingDials } from "./rings.ts";
@@ -110,12 +110,12 @@ export interface AlertDials {
 }
 
 /** Everything that is drawn for a seed. */
-export interface Dials extends LifeDials {
+export interface Dials extends ProcessOptions {
   readonly setup: Setup;
   /** Nothing fails, and operators do one thing at a time. Then no fence has a reason. */
   readonly calm: boolean;
   readonly nodes: number;
-  readonly network: NetworkDials;
+  readonly network: NetworkOptions;
   readonly disk: DiskDials;
   readonly agents: AgentDials;
   readonly devices: DeviceDials;

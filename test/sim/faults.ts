@@ -282,17 +282,17 @@ export class Faults {
     switch (kind) {
       case "disk-full":
       case "disk-fails":
-        disk.trouble.failure = kind === "disk-full" ? "ENOSPC" : this.#random.pick(["EIO", "EROFS"]);
+        disk.faults.failure = kind === "disk-full" ? "ENOSPC" : this.#random.pick(["EIO", "EROFS"]);
         this.#lasting(5_000, () => {
-          disk.trouble.failure = undefined;
+          disk.faults.failure = undefined;
         });
-        return `${node.name}: ${disk.trouble.failure}`;
+        return `${node.name}: ${disk.faults.failure}`;
       case "disk-slow":
-        disk.trouble.slowness = this.#random.between(5, 300);
+        disk.faults.slowness = this.#random.between(5, 300);
         this.#lasting(5_000, () => {
-          disk.trouble.slowness = 1;
+          disk.faults.slowness = 1;
         });
-        return `${node.name}: ${disk.trouble.slowness.toFixed(0)} times`;
+        return `${node.name}: ${disk.faults.slowness.toFixed(0)} times`;
       case "store-lost":
         if (!this.#maySpoil(node)) return undefined;
         node.switchPower("off", "with its disk");
@@ -333,7 +333,7 @@ export class Faults {
   #rot(node: Computer): string | undefined {
     if (node.power === "off" || node.life === undefined || !this.#maySpoil(node)) return undefined;
     node.processEnds(false, "killed, with a rotten disk");
-    const where = node.disk.rot();
+    const where = node.disk.corrupt();
     if (where === undefined) return undefined;
     this.#world.observe({ seen: "store-lost", node });
     if (this.#random.chance(0.5)) node.reboot("after its disk has rotten");

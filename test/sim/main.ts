@@ -4,7 +4,7 @@
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { given } from "../../runtime/kernel/objects.ts";
-import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
+import type { InjectedBug } from "../../runtime/kernel/planted-fault.ts";
 import { Coverage, describe } from "./coverage.ts";
 import { isPlanted, PLANTED } from "./planted.ts";
 import { type Answer, runTasks } from "./pool.ts";
@@ -81,7 +81,7 @@ function commonTask(): Omit<Task, "seed"> {
   };
 }
 
-function plantedFault(name: string | undefined): PlantedFault | undefined {
+function plantedFault(name: string | undefined): InjectedBug | undefined {
   if (name === undefined || isPlanted(name)) return name;
   return refuse(`--planted is ${name}; give one of ${Object.keys(PLANTED).join(", ")}.`);
 }

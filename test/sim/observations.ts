@@ -5,7 +5,12 @@ import type { NodeList } from "../../runtime/model/node-list.ts";
 import type { NodeFacts, Observation } from "../../runtime/sim/observations.ts";
 import type { Dials } from "./dials.ts";
 
-export type { LifeFacts, NodeFacts, Observation, RegisterWrite } from "../../runtime/sim/observations.ts";
+export type {
+  NodeFacts,
+  Observation,
+  ProcessFacts as LifeFacts,
+  RegisterWrite,
+} from "../../runtime/sim/observations.ts";
 
 /** A computer of the cluster, with its files. */
 export interface MemberFacts extends NodeFacts {

@@ -2,7 +2,7 @@
 // within how many seeds some checker must speak; no checker knows of any of them. Every change of the product shifts the random streams, so
 // the dials aim at the situation: a row that only a lucky seed finds will fail one day.
 
-import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
+import type { InjectedBug } from "../../runtime/kernel/planted-fault.ts";
 import { calmed, type Dials, NO_FAULTS, NO_OPERATIONS, reduced, withoutProbes, workingDevice } from "./dials.ts";
 import type { Setup } from "./setups.ts";
 
@@ -196,7 +196,7 @@ const frozenMinorities = (dials: Dials): Dials => ({
 });
 
 /** All mistakes. */
-export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
+export const PLANTED: Readonly<Record<InjectedBug, Mistake>> = {
   "ack-before-persist": { ...kernel, text: "a member says that it has stored a change when it has only received it" },
   "ack-by-coordinator-alone": { ...kernel, text: "a change counts as stored when the coordinator has it" },
   "adopt-not-persisted": { ...kernel, text: "a log is taken over under a primary number that never reaches the disk" },
@@ -350,6 +350,6 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
 };
 
 /** Whether there is a mistake of that name. */
-export function isPlanted(name: string): name is PlantedFault {
+export function isPlanted(name: string): name is InjectedBug {
   return name in PLANTED;
 }

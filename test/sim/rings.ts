@@ -207,7 +207,7 @@ export class Rings {
         quorate,
         ...given({ votes }),
       };
-      this.#world.queue.at(atMs, () => life.hearOfRing(view));
+      this.#world.queue.at(atMs, () => life.setBackendView(view));
     }
   }
 }

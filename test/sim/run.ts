@@ -1,6 +1,6 @@
 // One seed from beginning to end: the cluster is founded, lives through its faults, is repaired, and must become whole again.
 
-import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
+import type { InjectedBug } from "../../runtime/kernel/planted-fault.ts";
 import { Random } from "../../runtime/sim/random.ts";
 import { calmed, type Dials, drawDials, type FaultKind, type OperationKind, reduced, withoutProbes } from "./dials.ts";
 import { Faults } from "./faults.ts";
@@ -38,7 +38,7 @@ export interface RunOptions {
   /** Turns some dials by hand, after they were drawn. */
   readonly turn?: (dials: Dials) => Dials;
   /** A mistake in the product, which the checkers are to find. */
-  readonly planted?: PlantedFault | undefined;
+  readonly planted?: InjectedBug | undefined;
   /** Of the checkers, this one alone: in a world in which others have to speak. */
   readonly checker?: string;
   /** The real codecs between the nodes; see wire.ts. */

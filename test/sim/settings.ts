@@ -134,10 +134,10 @@ export class Settings {
         this.#later(() => undefined);
         return;
       case "write-nodes":
-        this.#later(() => this.#computer.disk.trouble.failure ?? this.#writeEntries(order.entries, order.nodes));
+        this.#later(() => this.#computer.disk.faults.failure ?? this.#writeEntries(order.entries, order.nodes));
         return;
       case "key":
-        this.#later(() => this.#computer.disk.trouble.failure ?? this.#changeKey(order.step, order.fingerprint));
+        this.#later(() => this.#computer.disk.faults.failure ?? this.#changeKey(order.step, order.fingerprint));
         return;
       case "announce":
         for (const id of order.to) this.#send(id, { report: "announcement", announcement: order.announcement });
@@ -151,7 +151,7 @@ export class Settings {
   /** The node that leads a key change hands the new key over. */
   learn(fingerprint: string): void {
     this.#later(() => {
-      const isFree = this.#other === undefined && this.#computer.disk.trouble.failure === undefined;
+      const isFree = this.#other === undefined && this.#computer.disk.faults.failure === undefined;
       if (isFree && this.key !== fingerprint) this.#other = { key: fingerprint, is: "next" };
       return undefined;
     });
@@ -160,7 +160,7 @@ export class Settings {
   /** Takes as long as a write, and is not done if the process ends before. `work` returns its problem. */
   #later(work: () => string | undefined): void {
     const { life, disk } = this.#computer;
-    disk.trouble.sync(() => life?.mainThread.run(() => this.reportFiles(work())));
+    disk.faults.sync(() => life?.mainThread.run(() => this.reportFiles(work())));
   }
 
   #use(list: readonly Pick<NodeEntry, "id" | "name" | "votes">[]): void {

@@ -4,11 +4,11 @@
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import type { KernelInitial } from "../../runtime/kernel/kernel.ts";
 import type { StoreRecord } from "../../runtime/kernel/messages.ts";
-import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
+import type { InjectedBug } from "../../runtime/kernel/planted-fault.ts";
 import { openStore, type Store } from "../../runtime/node/store/store.ts";
 import { SystoleError } from "../../runtime/os/errors.ts";
 import type { DiskDials } from "../../runtime/sim/dials.ts";
-import { type Disk, DiskTrouble, type PersistResult } from "../../runtime/sim/disk.ts";
+import { type Disk, DiskFaults, type PersistResult } from "../../runtime/sim/disk.ts";
 import type { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import { SimulatedFiles } from "./files.ts";
@@ -19,23 +19,23 @@ const ROTATE_BYTES = 30_000;
 
 /** A disk with bytes on it. */
 export class StoreDisk implements Disk {
-  readonly trouble: DiskTrouble;
+  readonly faults: DiskFaults;
   readonly #queue: EventQueue;
   readonly #files: SimulatedFiles;
-  readonly #planted: PlantedFault | undefined;
+  readonly #planted: InjectedBug | undefined;
   #store: Store | undefined;
   #life = 0;
   #openings = 0;
 
-  constructor(queue: EventQueue, random: Random, dials: DiskDials, planted: PlantedFault | undefined) {
+  constructor(queue: EventQueue, random: Random, dials: DiskDials, planted: InjectedBug | undefined) {
     this.#queue = queue;
     this.#planted = planted;
-    this.trouble = new DiskTrouble(queue, random, dials);
+    this.faults = new DiskFaults(queue, random, dials);
     this.#files = new SimulatedFiles(random, {
       nowMs: () => queue.nowMs,
-      failure: () => this.trouble.failure,
+      failure: () => this.faults.failure,
       sync: (done) =>
-        this.trouble.sync(() => {
+        this.faults.sync(() => {
           done();
           queue.yield();
         }),
@@ -105,7 +105,7 @@ export class StoreDisk implements Disk {
     this.#files.lose();
   }
 
-  rot(): string | undefined {
+  corrupt(): string | undefined {
     return this.#files.rot();
   }
 }

@@ -6,10 +6,10 @@ import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { createDatagramCodec } from "../../runtime/protocol/codec-datagram.ts";
 import { createMessageCodec, isHostMessage } from "../../runtime/protocol/codec-message.ts";
 import type { Message } from "../../runtime/services/messages.ts";
-import type { Post } from "../../runtime/sim/mailbag.ts";
+import type { MessageCodec } from "../../runtime/sim/mailbag.ts";
 
 /** Both codecs. Throws where production would drop and count: in a simulation nobody sends rubbish. */
-export class Wire implements Post {
+export class Wire implements MessageCodec {
   /** Bytes in one piece of a message, as over Ethernet. */
   readonly fragmentBytes = 1_200;
   readonly #datagrams = createDatagramCodec();

@@ -1,6 +1,6 @@
 // A process of the pool: runs the seeds that it is given, one after the other.
 
-import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
+import type { InjectedBug } from "../../runtime/kernel/planted-fault.ts";
 import type { Dials } from "./dials.ts";
 import { allLayers } from "./layers/all.ts";
 import { kernelLayer } from "./layers/kernel.ts";
@@ -18,7 +18,7 @@ export interface Task {
   readonly codec: boolean;
   readonly setup: Partial<Setup>;
   readonly small: boolean;
-  readonly planted: PlantedFault | undefined;
+  readonly planted: InjectedBug | undefined;
   /** The world of that bug, without the bug. */
   readonly isControl?: boolean;
   /** Put in the place of what the seed has drawn. */
@@ -26,7 +26,7 @@ export interface Task {
 }
 
 /** The task that looks for an injected bug, in the worlds that its row describes. */
-export function taskFor(planted: PlantedFault, seed: number): Task {
+export function taskFor(planted: InjectedBug, seed: number): Task {
   const { nodes, minutes, layer, setup } = PLANTED[planted];
   return { seed, nodes, minutes, layer, codec: false, setup: { ...PLAIN_SETUP, ...setup }, small: false, planted };
 }

@@ -4,16 +4,16 @@
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import type { KernelInitial } from "../../runtime/kernel/kernel.ts";
 import type { Incarnation } from "../../runtime/kernel/membership/view.ts";
-import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
+import type { InjectedBug } from "../../runtime/kernel/planted-fault.ts";
 import { entryOf, votesOf } from "../../runtime/model/node-list.ts";
 import { type Roster, rosterOf } from "../../runtime/model/records/roster.ts";
 import type { DeviceCall, DeviceOutcome } from "../../runtime/services/calls.ts";
 import { committedVoters } from "../../runtime/services/controller/voters.ts";
-import { Mailbag, type Post } from "../../runtime/sim/mailbag.ts";
+import { Mailbag, type MessageCodec } from "../../runtime/sim/mailbag.ts";
 import { Network } from "../../runtime/sim/network.ts";
 import { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
-import type { Brain } from "../../runtime/sim/surroundings.ts";
+import type { SimNode } from "../../runtime/sim/surroundings.ts";
 import { Arbiter, REGISTER } from "./arbiter.ts";
 import { Archive } from "./archive.ts";
 import { logCheckers } from "./checkers/all.ts";
@@ -54,11 +54,11 @@ export class World implements Facts {
   readonly dials: Dials;
   readonly trace: Trace;
   readonly network: Network;
-  readonly mailbag: Post;
+  readonly mailbag: MessageCodec;
   /** Set when everything is to go through the real codecs. */
   readonly wire: Wire | undefined;
   /** A mistake in the product, on every node. */
-  readonly planted: PlantedFault | undefined;
+  readonly planted: InjectedBug | undefined;
   /** By id, from 1. With services there is one more than the cluster has at first. */
   readonly nodes: readonly Computer[];
   /** Those in the newest committed roster. */
@@ -94,7 +94,7 @@ export class World implements Facts {
     trace: Trace,
     options: {
       readonly wire?: Wire | undefined;
-      readonly planted?: PlantedFault | undefined;
+      readonly planted?: InjectedBug | undefined;
       readonly checker?: string | undefined;
     },
   ) {
@@ -159,7 +159,7 @@ export class World implements Facts {
     return this.hasServices || this.dials.arbiter === undefined ? undefined : REGISTER;
   }
 
-  makeBrain(computer: Computer, incarnation: Incarnation, initial: KernelInitial): Brain {
+  makeBrain(computer: Computer, incarnation: Incarnation, initial: KernelInitial): SimNode {
     return this.#layer.makeBrain(this, computer, incarnation, initial);
   }
 

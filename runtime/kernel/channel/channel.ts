@@ -49,11 +49,11 @@ interface Link {
   sender: Sender | undefined;
   receiver: Receiver | undefined;
   /** Until then, everything is sent over all links. */
-  doubtUntilMs: number;
+  broadcastUntilMs: number;
 }
 
 /** A link can fail in one direction only, which would drop every retransmission too. So after a loss, all links are used for this long. */
-const DOUBT_MS = 10_000;
+const BROADCAST_AFTER_LOSS_MS = 10_000;
 
 export class Channel implements Machine<ChannelInput, ChannelEffect> {
   readonly #config: ChannelConfig;
@@ -70,16 +70,16 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     this.#out = [];
     switch (input.type) {
       case "tick":
-        for (const link of this.#links.values()) this.#work(link, nowMs);
+        for (const link of this.#links.values()) this.#flush(link, nowMs);
         break;
       case "view":
-        this.#takeView(input.view, nowMs);
+        this.#onView(input.view, nowMs);
         break;
       case "datagram":
-        this.#takeDatagram(input.from, input.datagram, nowMs);
+        this.#onDatagram(input.from, input.datagram, nowMs);
         break;
       case "heard":
-        this.#links.get(input.from)?.sender?.hear(nowMs);
+        this.#links.get(input.from)?.sender?.noteReachable(nowMs);
         break;
       case "submit":
         this.#submit(input.to, input.bytes, nowMs);
@@ -98,7 +98,7 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
   #earliestDeadlineMs(nowMs: number): number {
     let next = Number.POSITIVE_INFINITY;
     for (const { sender, receiver } of this.#links.values()) {
-      if (sender?.isEager()) return nowMs;
+      if (sender?.canSendMore()) return nowMs;
       if (sender !== undefined) next = Math.min(next, sender.deadlineMs());
       if (receiver !== undefined) next = Math.min(next, receiver.deadlineMs());
     }
@@ -114,14 +114,14 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
         absentNumber: this.#viewNumber,
         sender: undefined,
         receiver: undefined,
-        doubtUntilMs: Number.NEGATIVE_INFINITY,
+        broadcastUntilMs: Number.NEGATIVE_INFINITY,
       };
       this.#links.set(peer, link);
     }
     return link;
   }
 
-  #takeView(view: View, nowMs: number): void {
+  #onView(view: View, nowMs: number): void {
     const lives = new Map(view.members.map((member) => [member.id, member.incarnation]));
     for (const link of this.#links.values()) {
       if (link.member === undefined || lives.get(link.peer) === link.member) continue;
@@ -134,12 +134,12 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     }
     this.#viewNumber = view.id.number;
     for (const link of this.#links.values()) {
-      if (link.member === undefined) this.#takeAbsence(link, view.id.number);
-      this.#work(link, nowMs);
+      if (link.member === undefined) this.#onAbsent(link, view.id.number);
+      this.#flush(link, nowMs);
     }
   }
 
-  #takeAbsence(link: Link, viewNumber: number): void {
+  #onAbsent(link: Link, viewNumber: number): void {
     link.absentNumber = viewNumber;
     if (link.receiver !== undefined && link.receiver.stream <= viewNumber) link.receiver = undefined;
   }
@@ -152,27 +152,27 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     if (link.receiver?.from !== life) link.receiver = undefined;
   }
 
-  #takeDatagram(from: NodeId, datagram: Fragment | Acknowledge, nowMs: number): void {
+  #onDatagram(from: NodeId, datagram: Fragment | Acknowledge, nowMs: number): void {
     if (datagram.to !== this.#config.incarnation) return;
     const link = this.#linkOf(from);
-    link.sender?.hear(nowMs);
+    link.sender?.noteReachable(nowMs);
     if (datagram.type === "acknowledge") {
       const ends = link.sender?.ends;
       if (ends?.stream === datagram.stream && ends.to === datagram.incarnation)
         link.sender?.acknowledge(datagram, nowMs);
-      this.#work(link, nowMs);
-    } else this.#work(link, nowMs, !this.#takeFragment(link, datagram, nowMs));
+      this.#flush(link, nowMs);
+    } else this.#flush(link, nowMs, !this.#onFragment(link, datagram, nowMs));
   }
 
   /** Returns false for a duplicate. */
-  #takeFragment(link: Link, fragment: Fragment, nowMs: number): boolean {
+  #onFragment(link: Link, fragment: Fragment, nowMs: number): boolean {
     if (fragment.stream <= link.absentNumber) return true;
     if (link.member !== undefined && link.member !== fragment.incarnation) return true;
     const known = link.receiver;
     if (known === undefined || known.from !== fragment.incarnation || known.stream < fragment.stream) {
       link.receiver = new Receiver(fragment.incarnation, fragment.stream, this.#config);
     } else if (known.stream > fragment.stream) return true;
-    return link.receiver?.take(fragment, link.member === undefined, nowMs) ?? true;
+    return link.receiver?.receive(fragment, link.member === undefined, nowMs) ?? true;
   }
 
   #submit(to: NodeId, bytes: Uint8Array, nowMs: number): void {
@@ -183,7 +183,7 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     }
     const link = this.#links.get(to);
     if (link?.sender === undefined) return;
-    if (link.sender.submit(bytes, nowMs)) this.#work(link, nowMs);
+    if (link.sender.submit(bytes, nowMs)) this.#flush(link, nowMs);
     else
       this.#breakLink(
         link,
@@ -200,10 +200,10 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
    * Delivers, acknowledges, retransmits and sends whatever is due for one peer. After a duplicate fragment the acknowledgement goes over all links, as the
    * last one may have been lost. That must not extend `broadcastUntilMs`: broadcasting causes duplicates, so two peers would never stop.
    */
-  #work(link: Link, nowMs: number, again = false): void {
+  #flush(link: Link, nowMs: number, isDuplicate = false): void {
     const { peer, receiver, sender } = link;
-    if (sender?.expire(nowMs) === true) link.doubtUntilMs = nowMs + DOUBT_MS;
-    const everywhere = nowMs < link.doubtUntilMs;
+    if (sender?.expire(nowMs) === true) link.broadcastUntilMs = nowMs + BROADCAST_AFTER_LOSS_MS;
+    const everywhere = nowMs < link.broadcastUntilMs;
     if (receiver !== undefined) {
       if (link.member !== undefined) {
         for (const bytes of receiver.drain()) {
@@ -211,7 +211,8 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
         }
       }
       const datagram = receiver.acknowledgement(this.#config.incarnation, nowMs);
-      if (datagram !== undefined) this.#out.push({ type: "send", to: peer, datagram, everywhere: everywhere || again });
+      if (datagram !== undefined)
+        this.#out.push({ type: "send", to: peer, datagram, everywhere: everywhere || isDuplicate });
     }
     if (sender === undefined) return;
     for (const datagram of sender.pump(nowMs)) this.#out.push({ type: "send", to: peer, datagram, everywhere });

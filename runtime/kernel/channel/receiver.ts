@@ -5,10 +5,10 @@ import type { Incarnation } from "../membership/view.ts";
 import { isBugInjected, type Plantable } from "../planted-fault.ts";
 
 /** Out-of-order fragments buffered; at least what a sender has in flight. */
-const MAX_BEHIND_GAP = 128;
+const MAX_OUT_OF_ORDER = 128;
 
 /** Selective acknowledgements per datagram. */
-const MAX_ALSO = 64;
+const MAX_SELECTIVE_ACKS = 64;
 
 /** Larger messages are dropped: no sender could have queued them. */
 const MAX_MESSAGE_BYTES = 64 * 1024 * 1024;
@@ -29,9 +29,9 @@ export class Receiver {
   #readyBytes = 0;
   readonly #config: Plantable;
   #upTo = 0;
-  readonly #behindGap = new Map<number, Fragment>();
-  #pieces: Uint8Array[] = [];
-  #pieceBytes = 0;
+  readonly #outOfOrder = new Map<number, Fragment>();
+  #fragments: Uint8Array[] = [];
+  #fragmentBytes = 0;
   #unacknowledged = 0;
   #acknowledgeAtMs: number | undefined;
 
@@ -42,27 +42,27 @@ export class Receiver {
   }
 
   /** Returns false for a duplicate. `early`: the sender is not a member yet, so buffering is bounded. */
-  take(fragment: Fragment, early: boolean, nowMs: number): boolean {
+  receive(fragment: Fragment, early: boolean, nowMs: number): boolean {
     const { sequence } = fragment;
-    if (early && (this.ready.length >= MAX_EARLY_MESSAGES || this.#readyBytes + this.#pieceBytes > MAX_EARLY_BYTES))
+    if (early && (this.ready.length >= MAX_EARLY_MESSAGES || this.#readyBytes + this.#fragmentBytes > MAX_EARLY_BYTES))
       return true;
     if (sequence <= this.#upTo && isBugInjected(this.#config, "duplicate-piece-taken")) this.#append(fragment);
-    if (sequence <= this.#upTo || sequence > this.#upTo + MAX_BEHIND_GAP || this.#behindGap.has(sequence)) {
+    if (sequence <= this.#upTo || sequence > this.#upTo + MAX_OUT_OF_ORDER || this.#outOfOrder.has(sequence)) {
       this.#acknowledgeAtMs = nowMs;
-      return sequence > this.#upTo + MAX_BEHIND_GAP;
+      return sequence > this.#upTo + MAX_OUT_OF_ORDER;
     }
     if (sequence > this.#upTo + 1) {
-      this.#behindGap.set(sequence, fragment);
+      this.#outOfOrder.set(sequence, fragment);
       this.#acknowledgeAtMs = nowMs;
       return true;
     }
     this.#append(fragment);
-    let next = this.#behindGap.get(this.#upTo + 1);
+    let next = this.#outOfOrder.get(this.#upTo + 1);
     const filledGap = next !== undefined;
     while (next !== undefined) {
-      this.#behindGap.delete(next.sequence);
+      this.#outOfOrder.delete(next.sequence);
       this.#append(next);
-      next = this.#behindGap.get(this.#upTo + 1);
+      next = this.#outOfOrder.get(this.#upTo + 1);
     }
     this.#unacknowledged += 1;
     const atOnce = filledGap || this.#unacknowledged >= ACKNOWLEDGE_EVERY;
@@ -73,24 +73,24 @@ export class Receiver {
 
   #append(fragment: Fragment): void {
     this.#upTo = fragment.sequence;
-    this.#pieceBytes += fragment.bytes.length;
-    if (this.#pieceBytes <= MAX_MESSAGE_BYTES) this.#pieces.push(fragment.bytes);
+    this.#fragmentBytes += fragment.bytes.length;
+    if (this.#fragmentBytes <= MAX_MESSAGE_BYTES) this.#fragments.push(fragment.bytes);
     if (!fragment.last) return;
-    if (this.#pieceBytes <= MAX_MESSAGE_BYTES) {
+    if (this.#fragmentBytes <= MAX_MESSAGE_BYTES) {
       this.ready.push(this.#join());
-      this.#readyBytes += this.#pieceBytes;
+      this.#readyBytes += this.#fragmentBytes;
     }
-    this.#pieces = [];
-    this.#pieceBytes = 0;
+    this.#fragments = [];
+    this.#fragmentBytes = 0;
   }
 
   #join(): Uint8Array {
-    if (this.#pieces.length === 1) return this.#pieces[0]!;
-    const whole = new Uint8Array(this.#pieceBytes);
+    if (this.#fragments.length === 1) return this.#fragments[0]!;
+    const whole = new Uint8Array(this.#fragmentBytes);
     let offset = 0;
-    for (const piece of this.#pieces) {
-      whole.set(piece, offset);
-      offset += piece.length;
+    for (const fragment of this.#fragments) {
+      whole.set(fragment, offset);
+      offset += fragment.length;
     }
     return whole;
   }
@@ -112,7 +112,10 @@ export class Receiver {
     if (this.#acknowledgeAtMs === undefined || nowMs < this.#acknowledgeAtMs) return undefined;
     this.#acknowledgeAtMs = undefined;
     this.#unacknowledged = 0;
-    const also = this.#behindGap.size === 0 ? [] : [...this.#behindGap.keys()].sort((a, b) => a - b).slice(0, MAX_ALSO);
+    const also =
+      this.#outOfOrder.size === 0
+        ? []
+        : [...this.#outOfOrder.keys()].sort((a, b) => a - b).slice(0, MAX_SELECTIVE_ACKS);
     return { type: "acknowledge", incarnation: self, to: this.from, stream: this.stream, upTo: this.#upTo, also };
   }
 }

@@ -20,7 +20,7 @@ export const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
 /** The channel is broken if a reachable peer acknowledges nothing for this long. */
 export const STALL_LIMIT_MS = 5_000;
 /** A stall also needs this many retransmissions, because a pause of this node says nothing about the peer. */
-const STALL_REPEATS = 5;
+const STALL_RETRANSMITS = 5;
 /** A datagram after the stall limit may mark the end of an outage, such as a Corosync ring reforming. Acknowledgements then follow within this time. */
 const STALL_GRACE_MS = 1_000;
 
@@ -56,10 +56,10 @@ export class Sender {
   /** Bytes of the first queued message that are already fragmented. */
   #cutBytes = 0;
   #queuedBytes = 0;
-  #flight: Outgoing[] = [];
+  #unacked: Outgoing[] = [];
   #nextSequence = 1;
   /** Fragments sent and neither acknowledged nor lost. */
-  #underway = 0;
+  #inFlight = 0;
   #lostCount = 0;
   #window = MAX_WINDOW_FRAGMENTS / 2;
   #smoothedMs: number | undefined;
@@ -68,9 +68,9 @@ export class Sender {
   #timeoutAtMs: number | undefined;
   #progressMs = 0;
   /** Timeouts since the last progress. */
-  #repeats = 0;
+  #retransmits = 0;
   /** When the first datagram arrived after the stall limit. */
-  #heardMs: number | undefined;
+  #reachableSinceMs: number | undefined;
   /** The highest fragment acknowledged beyond a gap. */
   #highestArrived = 0;
   #gapAtMs: number | undefined;
@@ -84,7 +84,7 @@ export class Sender {
   /** Queues a message. Returns false if the queue is full. */
   submit(bytes: Uint8Array, nowMs: number): boolean {
     if (this.#queuedBytes + bytes.length > MAX_QUEUED_BYTES) return false;
-    if (this.#flight.length === 0) this.#noteProgress(nowMs);
+    if (this.#unacked.length === 0) this.#noteProgress(nowMs);
     this.#queue.push(bytes);
     this.#queuedBytes += bytes.length;
     return true;
@@ -95,18 +95,18 @@ export class Sender {
     const burst: Fragment[] = [];
     if (this.#lostCount > 0) this.#resend(burst, nowMs);
     while (burst.length < MAX_BURST_FRAGMENTS && this.#hasNew() && this.#roomInWindow()) {
-      const fragment = this.#cut();
-      this.#flight.push({ fragment, sentMs: nowMs, tries: 1, acked: false, lost: false });
-      this.#underway += 1;
+      const fragment = this.#nextFragment();
+      this.#unacked.push({ fragment, sentMs: nowMs, tries: 1, acked: false, lost: false });
+      this.#inFlight += 1;
       burst.push(fragment);
     }
-    if (this.#flight.length > 0) this.#timeoutAtMs ??= nowMs + this.#timeoutMs;
+    if (this.#unacked.length > 0) this.#timeoutAtMs ??= nowMs + this.#timeoutMs;
     return burst;
   }
 
   /** True if only the burst limit held fragments back. */
-  isEager(): boolean {
-    return (this.#lostCount > 0 && this.#underway < this.#window) || (this.#hasNew() && this.#roomInWindow());
+  canSendMore(): boolean {
+    return (this.#lostCount > 0 && this.#inFlight < this.#window) || (this.#hasNew() && this.#roomInWindow());
   }
 
   deadlineMs(): number {
@@ -114,18 +114,18 @@ export class Sender {
   }
 
   isStalled(nowMs: number): boolean {
-    const isHeard = this.#heardMs !== undefined && nowMs - this.#heardMs >= STALL_GRACE_MS;
-    return this.#flight.length > 0 && isHeard && this.#repeats >= STALL_REPEATS;
+    const isReachable = this.#reachableSinceMs !== undefined && nowMs - this.#reachableSinceMs >= STALL_GRACE_MS;
+    return this.#unacked.length > 0 && isReachable && this.#retransmits >= STALL_RETRANSMITS;
   }
 
-  hear(nowMs: number): void {
-    if (nowMs - this.#progressMs > STALL_LIMIT_MS) this.#heardMs ??= nowMs;
+  noteReachable(nowMs: number): void {
+    if (nowMs - this.#progressMs > STALL_LIMIT_MS) this.#reachableSinceMs ??= nowMs;
   }
 
   #noteProgress(nowMs: number): void {
     this.#progressMs = nowMs;
-    this.#repeats = 0;
-    this.#heardMs = undefined;
+    this.#retransmits = 0;
+    this.#reachableSinceMs = undefined;
   }
 
   #hasNew(): boolean {
@@ -134,23 +134,23 @@ export class Sender {
 
   /** The second bound limits what the receiver would have to buffer beyond a gap. */
   #roomInWindow(): boolean {
-    return this.#underway < this.#window && this.#flight.length < 2 * MAX_WINDOW_FRAGMENTS;
+    return this.#inFlight < this.#window && this.#unacked.length < 2 * MAX_WINDOW_FRAGMENTS;
   }
 
   #resend(burst: Fragment[], nowMs: number): void {
-    for (const outgoing of this.#flight) {
-      if (burst.length >= MAX_BURST_FRAGMENTS || this.#underway >= this.#window) return;
+    for (const outgoing of this.#unacked) {
+      if (burst.length >= MAX_BURST_FRAGMENTS || this.#inFlight >= this.#window) return;
       if (!outgoing.lost) continue;
       outgoing.lost = false;
       outgoing.sentMs = nowMs;
       outgoing.tries += 1;
       this.#lostCount -= 1;
-      this.#underway += 1;
+      this.#inFlight += 1;
       burst.push(outgoing.fragment);
     }
   }
 
-  #cut(): Fragment {
+  #nextFragment(): Fragment {
     const message = this.#queue[this.#queueHead]!;
     const { incarnation, to, stream, fragmentBytes } = this.ends;
     const end = Math.min(this.#cutBytes + fragmentBytes, message.length);
@@ -171,32 +171,32 @@ export class Sender {
 
   acknowledge(ack: Acknowledge, nowMs: number): void {
     if (ack.upTo >= this.#nextSequence) return;
-    const first = this.#flight[0]?.fragment.sequence ?? this.#nextSequence;
+    const first = this.#unacked[0]?.fragment.sequence ?? this.#nextSequence;
     const done = Math.max(0, ack.upTo - first + 1);
-    let news = 0;
-    for (let i = 0; i < done; i++) news += this.#mark(this.#flight[i]!, nowMs);
-    this.#flight.splice(0, done);
-    const base = this.#flight[0]?.fragment.sequence ?? this.#nextSequence;
+    let newlyAcked = 0;
+    for (let i = 0; i < done; i++) newlyAcked += this.#mark(this.#unacked[i]!, nowMs);
+    this.#unacked.splice(0, done);
+    const base = this.#unacked[0]?.fragment.sequence ?? this.#nextSequence;
     for (const sequence of ack.also) {
-      const outgoing = this.#flight[sequence - base];
+      const outgoing = this.#unacked[sequence - base];
       if (outgoing === undefined) continue;
-      news += this.#mark(outgoing, nowMs);
+      newlyAcked += this.#mark(outgoing, nowMs);
       this.#highestArrived = Math.max(this.#highestArrived, sequence);
     }
     if (this.#highestArrived > ack.upTo) this.#findGaps(nowMs);
     else this.#gapAtMs = undefined;
-    if (news === 0) return;
+    if (newlyAcked === 0) return;
     this.#noteProgress(nowMs);
-    if (this.#flight.length < this.#window) this.#window = Math.min(MAX_WINDOW_FRAGMENTS, this.#window + news);
-    this.#timeoutMs = this.#usualTimeoutMs();
-    this.#timeoutAtMs = this.#flight.length > 0 ? nowMs + this.#timeoutMs : undefined;
+    if (this.#unacked.length < this.#window) this.#window = Math.min(MAX_WINDOW_FRAGMENTS, this.#window + newlyAcked);
+    this.#timeoutMs = this.#estimateTimeoutMs();
+    this.#timeoutAtMs = this.#unacked.length > 0 ? nowMs + this.#timeoutMs : undefined;
   }
 
   #mark(outgoing: Outgoing, nowMs: number): number {
     if (outgoing.acked) return 0;
     outgoing.acked = true;
     if (outgoing.lost) this.#lostCount -= 1;
-    else this.#underway -= 1;
+    else this.#inFlight -= 1;
     outgoing.lost = false;
     if (outgoing.tries === 1) this.#measure(nowMs - outgoing.sentMs);
     return 1;
@@ -212,7 +212,7 @@ export class Sender {
     this.#smoothedMs += (roundTripMs - this.#smoothedMs) / 8;
   }
 
-  #usualTimeoutMs(): number {
+  #estimateTimeoutMs(): number {
     const wanted = (this.#smoothedMs ?? FIRST_TIMEOUT_MS) + 4 * this.#variationMs;
     return Math.min(MAX_TIMEOUT_MS, Math.max(MIN_TIMEOUT_MS, wanted));
   }
@@ -221,7 +221,7 @@ export class Sender {
   #findGaps(nowMs: number): void {
     const lateMs = LATE_ROUND_TRIPS * (this.#smoothedMs ?? FIRST_TIMEOUT_MS);
     this.#gapAtMs = undefined;
-    for (const outgoing of this.#flight) {
+    for (const outgoing of this.#unacked) {
       const { sequence } = outgoing.fragment;
       if (sequence > this.#highestArrived - REORDER_FRAGMENTS) return;
       if (outgoing.acked || outgoing.lost) continue;
@@ -237,7 +237,7 @@ export class Sender {
   #lose(outgoing: Outgoing): void {
     outgoing.lost = true;
     this.#lostCount += 1;
-    this.#underway -= 1;
+    this.#inFlight -= 1;
   }
 
   #shrinkWindow(): void {
@@ -249,11 +249,11 @@ export class Sender {
   expire(nowMs: number): boolean {
     if (this.#gapAtMs !== undefined && nowMs >= this.#gapAtMs) this.#findGaps(nowMs);
     if (this.#timeoutAtMs === undefined || nowMs < this.#timeoutAtMs) return false;
-    for (const outgoing of this.#flight) {
+    for (const outgoing of this.#unacked) {
       if (!outgoing.acked && !outgoing.lost) this.#lose(outgoing);
     }
     this.#shrinkWindow();
-    this.#repeats += 1;
+    this.#retransmits += 1;
     this.#timeoutMs = backoff(1, this.#timeoutMs, MAX_TIMEOUT_MS);
     this.#timeoutAtMs = nowMs + this.#timeoutMs;
     return true;

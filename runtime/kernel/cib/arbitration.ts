@@ -4,17 +4,17 @@ import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome } from "../messages.ts";
 import type { Plantable } from "../planted-fault.ts";
 import { ArbiterClaim } from "../quorum/claim.ts";
-import type { ArbiterWord } from "../quorum/terms.ts";
+import type { ArbiterVote } from "../quorum/terms.ts";
 import type { Outlet } from "./replication.ts";
 
-export interface ArbitrationParts extends Plantable {
+export interface ArbitrationDeps extends Plantable {
   readonly self: NodeId;
   readonly view: View;
   readonly outlet: Outlet;
   readonly nowMs: () => number;
 }
 
-export interface ArbitrationCase {
+export interface VoteRequest {
   readonly register: string;
   /** The proposed primary number. */
   readonly number: number;
@@ -25,47 +25,47 @@ export interface ArbitrationCase {
 }
 
 export class Arbitration {
-  readonly #parts: ArbitrationParts;
+  readonly #deps: ArbitrationDeps;
   #register = "";
   #claim: ArbiterClaim | undefined;
-  #told = "";
+  #lastReported = "";
 
-  constructor(parts: ArbitrationParts) {
-    this.#parts = parts;
+  constructor(parts: ArbitrationDeps) {
+    this.#deps = parts;
   }
 
   /** Requests the vote once. A later call only applies the operator's override. */
-  ask({ register, number, intact, adopted, startOverride }: ArbitrationCase): void {
-    const { self, view, outlet, planted, nowMs } = this.#parts;
+  request({ register, number, intact, adopted, startOverride }: VoteRequest): void {
+    const { self, view, outlet, planted, nowMs } = this.#deps;
     if (this.#claim !== undefined) {
       if (startOverride) this.#claim.force();
       return;
     }
     const members = view.members.map((member) => member.id);
-    const life = view.members.find((member) => member.id === self)?.incarnation;
+    const incarnation = view.members.find((member) => member.id === self)?.incarnation;
     this.#register = register;
     const parts = {
-      name: `${self}.${life}.${view.id.number}`,
+      name: `${self}.${incarnation}.${view.id.number}`,
       register,
       members,
       number,
       intact,
       adopted,
       planted,
-      call: outlet.askArbiter,
+      call: outlet.callArbiter,
     };
     this.#claim = new ArbiterClaim(parts, startOverride, nowMs());
   }
 
   /** For the offer; undefined if no vote was requested. */
-  get word(): ArbiterWord | undefined {
+  get vote(): ArbiterVote | undefined {
     const state = this.#claim?.state;
     if (state === undefined) return undefined;
     return { register: this.#register, number: state.state === "granted" ? state.number : 0, text: state.text };
   }
 
   get worthWaiting(): boolean {
-    return this.#claim?.worthWaiting(this.#parts.nowMs()) === true;
+    return this.#claim?.worthWaiting(this.#deps.nowMs()) === true;
   }
 
   get deadlineMs(): number | undefined {
@@ -73,20 +73,20 @@ export class Arbitration {
   }
 
   tick(): void {
-    this.#claim?.tick(this.#parts.nowMs());
-    this.#tell();
+    this.#claim?.tick(this.#deps.nowMs());
+    this.#report();
   }
 
   outcome(id: string, outcome: ArbiterOutcome): void {
-    this.#claim?.outcome(id, outcome, this.#parts.nowMs());
-    this.#tell();
+    this.#claim?.outcome(id, outcome, this.#deps.nowMs());
+    this.#report();
   }
 
-  #tell(): void {
+  #report(): void {
     const state = this.#claim?.state;
-    if (state === undefined || state.state === "asking" || this.#told === state.text) return;
-    this.#told = state.text;
+    if (state === undefined || state.state === "asking" || this.#lastReported === state.text) return;
+    this.#lastReported = state.text;
     const text = `Exactly half of the votes are here, so the arbiter decides: ${state.text}`;
-    this.#parts.outlet.emit({ type: "note", code: `arbiter-${state.state}`, text });
+    this.#deps.outlet.emit({ type: "note", code: `arbiter-${state.state}`, text });
   }
 }

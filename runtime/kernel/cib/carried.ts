@@ -1,22 +1,22 @@
 // Node state that survives view changes, apart from the log.
 
-import type { NodeLife, PastView } from "../messages.ts";
+import type { NodeIncarnation, PastView } from "../messages.ts";
 import type { Element } from "./element.ts";
 
-export interface Carried {
+export interface CarriedState {
   /** The published CIB. */
   shown: Element;
   lastView: PastView | undefined;
   sequence: number;
-  fenced: NodeLife[];
+  fenced: NodeIncarnation[];
   startOverride: boolean;
   nodeState: Element | undefined;
 }
 
 /** Records the latest incarnation of each node whose power-off was confirmed. */
-export function noteFenced(carried: Carried, life: NodeLife): void {
-  const known = carried.fenced.find((other) => other.id === life.id);
-  if (known !== undefined && known.incarnation >= life.incarnation) return;
-  const others = carried.fenced.filter((other) => other.id !== life.id);
-  carried.fenced = [...others, life].sort((a, b) => a.id - b.id);
+export function recordFenced(carried: CarriedState, node: NodeIncarnation): void {
+  const known = carried.fenced.find((other) => other.id === node.id);
+  if (known !== undefined && known.incarnation >= node.incarnation) return;
+  const others = carried.fenced.filter((other) => other.id !== node.id);
+  carried.fenced = [...others, node].sort((a, b) => a.id - b.id);
 }

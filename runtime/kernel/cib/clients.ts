@@ -4,8 +4,8 @@
 // is ignored.
 
 import type { ChangeOutcome, ChangeRequest, KernelEffect } from "../messages.ts";
-import { objectionToValue, readableWords } from "./content.ts";
-import { fitEdits } from "./edits.ts";
+import { sanitizeMessage, validateValue } from "./content.ts";
+import { sanitizeEdits } from "./edits.ts";
 
 const MAX_OPEN_REQUESTS = 4096;
 /** Every node stores request ids. */
@@ -15,22 +15,22 @@ interface OpenRequest {
   readonly request: ChangeRequest;
   readonly deadlineMs: number;
   readonly thisViewOnly: boolean;
-  sent: boolean;
+  markSent: boolean;
   sentInPrimary: boolean;
 }
 
 /** Sanitizes or refuses a request. The coordinator validates too, but an older release may not, or may fail to decode it. */
-export function fitRequest(request: ChangeRequest): ChangeRequest | KernelEffect {
+export function sanitizeRequest(request: ChangeRequest): ChangeRequest | KernelEffect {
   const { id, who, why } = request;
-  if (id.length === 0 || id.length > MAX_ID_CHARACTERS || objectionToValue("The id", id) !== undefined) {
+  if (id.length === 0 || id.length > MAX_ID_CHARACTERS || validateValue("The id", id) !== undefined) {
     return refuse(id, "bad-id", `A change needs an id of 1 to ${MAX_ID_CHARACTERS} plain characters.`);
   }
-  const fit = fitEdits(request.edits);
+  const fit = sanitizeEdits(request.edits);
   if (!fit.ok) return refuse(id, fit.code, fit.reason);
-  return { ...request, edits: fit.edits, who: readableWords(who), why: readableWords(why) };
+  return { ...request, edits: fit.edits, who: sanitizeMessage(who), why: sanitizeMessage(why) };
 }
 
-export class Clients {
+export class PendingChanges {
   readonly #open = new Map<string, OpenRequest>();
   readonly #timeoutMs: number;
 
@@ -39,7 +39,7 @@ export class Clients {
   }
 
   /** Registers a request, or returns a refusal. */
-  ask(request: ChangeRequest, nowMs: number, thisViewOnly = false): KernelEffect | undefined {
+  add(request: ChangeRequest, nowMs: number, thisViewOnly = false): KernelEffect | undefined {
     if (this.#open.has(request.id)) return undefined;
     if (this.#open.size >= MAX_OPEN_REQUESTS) {
       return refuse(
@@ -49,7 +49,7 @@ export class Clients {
       );
     }
     const deadlineMs = nowMs + this.#timeoutMs;
-    this.#open.set(request.id, { request, deadlineMs, thisViewOnly, sent: false, sentInPrimary: false });
+    this.#open.set(request.id, { request, deadlineMs, thisViewOnly, markSent: false, sentInPrimary: false });
     return undefined;
   }
 
@@ -57,7 +57,7 @@ export class Clients {
   sendAll(primary: boolean): ChangeRequest[] {
     const requests: ChangeRequest[] = [];
     for (const open of this.#open.values()) {
-      open.sent = true;
+      open.markSent = true;
       open.sentInPrimary ||= primary;
       requests.push(open.request);
     }
@@ -70,20 +70,20 @@ export class Clients {
     for (const [id, open] of this.#open) {
       if (!open.thisViewOnly) continue;
       this.#open.delete(id);
-      effects.push(this.#giveUp(id, open, "The view has changed."));
+      effects.push(this.#abort(id, open, "The view has changed."));
     }
     return effects;
   }
 
-  sent(id: string, primary: boolean): void {
+  markSent(id: string, primary: boolean): void {
     const open = this.#open.get(id);
     if (open === undefined) return;
-    open.sent = true;
+    open.markSent = true;
     open.sentInPrimary ||= primary;
   }
 
   /** Handles a coordinator's response and returns the effect for the client, if any. */
-  answer(id: string, outcome: ChangeOutcome, primary: boolean): KernelEffect | undefined {
+  resolve(id: string, outcome: ChangeOutcome, primary: boolean): KernelEffect | undefined {
     const open = this.#open.get(id);
     if (open === undefined) return undefined;
     if (outcome.outcome === "refused" && open.sentInPrimary && !primary) return undefined;
@@ -97,13 +97,13 @@ export class Clients {
     for (const [id, open] of this.#open) {
       if (open.deadlineMs > nowMs) break;
       this.#open.delete(id);
-      effects.push(this.#giveUp(id, open, "No coordinator has answered in time."));
+      effects.push(this.#abort(id, open, "No coordinator has answered in time."));
     }
     return effects;
   }
 
-  giveUpAll(cause: string): KernelEffect[] {
-    const effects = [...this.#open].map(([id, open]) => this.#giveUp(id, open, cause));
+  abortAll(cause: string): KernelEffect[] {
+    const effects = [...this.#open].map(([id, open]) => this.#abort(id, open, cause));
     this.#open.clear();
     return effects;
   }
@@ -113,8 +113,8 @@ export class Clients {
     return undefined;
   }
 
-  #giveUp(id: string, open: OpenRequest, cause: string): KernelEffect {
-    if (!open.sent) {
+  #abort(id: string, open: OpenRequest, cause: string): KernelEffect {
+    if (!open.markSent) {
       return refuse(id, "unavailable", `${cause} Nothing was changed. Try again when the cluster has formed.`);
     }
     const reason = `${cause} The change may or may not have been made. Ask again with the same id: it is not made twice.`;

@@ -20,8 +20,8 @@ export function commentElement(text: string, siblings: readonly Element[]): Elem
 }
 
 /** Cache for the top levels of the tree, which are stripped for every plan and rarely change. */
-const known = new WeakMap<Element, Element>();
-const REMEMBERED_LEVELS = 3;
+const cache = new WeakMap<Element, Element>();
+const CACHED_LEVELS = 3;
 
 /** Returns the same object if there are no comments. */
 export function withoutComments(configuration: Element): Element {
@@ -30,14 +30,14 @@ export function withoutComments(configuration: Element): Element {
 
 function stripped(element: Element, level: number): Element {
   if (element.children.length === 0) return element;
-  const isRemembered = level < REMEMBERED_LEVELS;
-  const before = isRemembered ? known.get(element) : undefined;
+  const isCached = level < CACHED_LEVELS;
+  const before = isCached ? cache.get(element) : undefined;
   if (before !== undefined) return before;
   const kept = element.children.filter((child) => commentText(child) === undefined);
   const bare = withChildren(
     element,
     kept.map((child) => stripped(child, level + 1)),
   );
-  if (isRemembered) known.set(element, bare);
+  if (isCached) cache.set(element, bare);
   return bare;
 }

@@ -22,19 +22,19 @@ export function isName(text: string): boolean {
 
 /** Not representable in XML 1.0: most control characters, lone surrogates and two noncharacters. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are the ones to find
-const UNFIT = /[\u{0}-\u{8}\u{b}\u{c}\u{e}-\u{1f}\u{fffe}\u{ffff}\p{Cs}]/u;
-const ALL_UNFIT = new RegExp(UNFIT.source, "gu");
+const INVALID_CHARACTER = /[\u{0}-\u{8}\u{b}\u{c}\u{e}-\u{1f}\u{fffe}\u{ffff}\p{Cs}]/u;
+const INVALID_CHARACTERS = new RegExp(INVALID_CHARACTER.source, "gu");
 /** ANSI colour sequences. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: this is the one to find
 const COLOUR = /\u001b\[[0-9;:]*m/g;
 
 /** Returns an error message if the text is invalid. `what` is its subject: "The value of colour". */
-export function objectionToValue(what: string, text: string): string | undefined {
+export function validateValue(what: string, text: string): string | undefined {
   if (text.length > MAX_VALUE_CHARACTERS) {
     return `${what} is ${text.length} characters long; at most ${MAX_VALUE_CHARACTERS} are possible. Keep long texts in a file.`;
   }
   if (text === PROTOTYPE) return `${what} is "${PROTOTYPE}", which is reserved. Use another one.`;
-  const found = UNFIT.exec(text)?.[0];
+  const found = INVALID_CHARACTER.exec(text)?.[0];
   if (found === undefined) return undefined;
   const code = (found.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0");
   return `${what} has a character that a CIB cannot hold (U+${code}, at place ${text.indexOf(found) + 1}). Remove it.`;
@@ -43,57 +43,57 @@ export function objectionToValue(what: string, text: string): string | undefined
 /** Strips colours and replaces other invalid characters with U+FFFD. */
 export function readable(text: string): string {
   const short = text.length <= MAX_VALUE_CHARACTERS ? text : `${text.slice(0, MAX_VALUE_CHARACTERS - 1)}…`;
-  const fit = UNFIT.test(short) ? short.replace(COLOUR, "").replace(ALL_UNFIT, "\ufffd") : short;
-  return fit === PROTOTYPE ? `(${PROTOTYPE})` : fit;
+  const clean = INVALID_CHARACTER.test(short) ? short.replace(COLOUR, "").replace(INVALID_CHARACTERS, "\ufffd") : short;
+  return clean === PROTOTYPE ? `(${PROTOTYPE})` : clean;
 }
 
-const MAX_WORDS_CHARACTERS = 16_384;
+const MAX_MESSAGE_CHARACTERS = 16_384;
 
 /** Sanitizes and truncates the who, why or reason of a change. */
-export function readableWords(text: string): string {
-  const fit = readable(text.slice(0, MAX_WORDS_CHARACTERS));
-  return fit.length < MAX_WORDS_CHARACTERS ? fit : `${readable(text.slice(0, MAX_WORDS_CHARACTERS - 1))}…`;
+export function sanitizeMessage(text: string): string {
+  const clean = readable(text.slice(0, MAX_MESSAGE_CHARACTERS));
+  return clean.length < MAX_MESSAGE_CHARACTERS ? clean : `${readable(text.slice(0, MAX_MESSAGE_CHARACTERS - 1))}…`;
 }
 
 /** Returns the same object if it is valid already. */
-export function readableElement(element: Element): Element {
-  const attributes = readableAttributes(element.attributes);
-  const children = element.children.map(readableElement);
+export function sanitizeElement(element: Element): Element {
+  const attributes = sanitizeAttributes(element.attributes);
+  const children = element.children.map(sanitizeElement);
   const same = attributes === element.attributes && children.every((child, at) => child === element.children[at]);
   return same ? element : { name: element.name, attributes, children };
 }
 
-export function readableAttributes<Value extends string | null>(
+export function sanitizeAttributes<Value extends string | null>(
   attributes: Readonly<Record<string, Value>>,
 ): Readonly<Record<string, Value | string>> {
-  let fit: Record<string, Value | string> | undefined;
+  let clean: Record<string, Value | string> | undefined;
   for (const name in attributes) {
     const value = attributes[name];
     if (typeof value !== "string" || readable(value) === value) continue;
-    fit ??= { ...attributes };
-    fit[name] = readable(value);
+    clean ??= { ...attributes };
+    clean[name] = readable(value);
   }
-  return fit ?? attributes;
+  return clean ?? attributes;
 }
 
 /** `level` is the element's depth; the root is 1. */
-export function objectionToElement(element: Element, level: number): string | undefined {
+export function validateElement(element: Element, level: number): string | undefined {
   const { name, attributes } = element;
-  const problem = objectionToLevel(name, level) ?? objectionToName(name) ?? objectionToAttributes(name, attributes);
+  const problem = validateDepth(name, level) ?? validateName(name) ?? validateAttributes(name, attributes);
   if (problem !== undefined) return problem;
   for (const child of element.children) {
-    const below = objectionToElement(child, level + 1);
+    const below = validateElement(child, level + 1);
     if (below !== undefined) return below;
   }
   return undefined;
 }
 
-export function objectionToLevel(name: string, level: number): string | undefined {
+export function validateDepth(name: string, level: number): string | undefined {
   return level > MAX_DEPTH ? `<${name}> would stand more than ${MAX_DEPTH} levels deep. Put it further up.` : undefined;
 }
 
 /** A null value removes the attribute. */
-export function objectionToAttributes(
+export function validateAttributes(
   element: string,
   attributes: Readonly<Record<string, string | null>>,
 ): string | undefined {
@@ -101,14 +101,13 @@ export function objectionToAttributes(
   for (const name in attributes) {
     count += 1;
     const value = attributes[name];
-    const problem =
-      objectionToName(name) ?? (value == null ? undefined : objectionToValue(`${name} of <${element}>`, value));
+    const problem = validateName(name) ?? (value == null ? undefined : validateValue(`${name} of <${element}>`, value));
     if (problem !== undefined) return problem;
   }
   return count > MAX_ATTRIBUTES ? `<${element}> cannot have more than ${MAX_ATTRIBUTES} attributes.` : undefined;
 }
 
-export function objectionToName(name: string): string | undefined {
+export function validateName(name: string): string | undefined {
   if (isName(name)) return undefined;
   const shown = JSON.stringify(name.slice(0, 80));
   return `${shown} cannot be the name of an element or attribute. Use letters, digits, ".", "-" and "_", with a letter first.`;

@@ -30,7 +30,7 @@ function diffInto(changes: CibChange[], path: CibPath, before: Element, after: E
   if (before === after) return true;
   pushModify(changes, path, before, after);
   if (before.children === after.children) return true;
-  const places = changedPlaces(before.children, after.children);
+  const places = changedInPlace(before.children, after.children);
   if (places !== undefined) {
     for (const [position, fresh] of places) diffOne(changes, path, before.children[position], fresh, position);
     return true;
@@ -44,13 +44,13 @@ function diffInto(changes: CibChange[], path: CibPath, before: Element, after: E
 }
 
 /** Fast path: the changed children, if none moved and new ones were only appended. Otherwise undefined. */
-function changedPlaces(before: readonly Element[], after: readonly Element[]): [number, Element][] | undefined {
+function changedInPlace(before: readonly Element[], after: readonly Element[]): [number, Element][] | undefined {
   if (after.length < before.length) return undefined;
   const places: [number, Element][] = [];
   for (let at = 0; at < after.length; at += 1) {
     const fresh = after[at];
     if (fresh === undefined || (at < before.length && fresh === before[at])) continue;
-    if ((at < before.length && !sameKey(fresh, before[at])) || !isOnly(fresh, after)) return undefined;
+    if ((at < before.length && !sameKey(fresh, before[at])) || !isUnique(fresh, after)) return undefined;
     places.push([at, fresh]);
   }
   return places;
@@ -98,7 +98,7 @@ function diffChildren(
     const gone = range.old[from];
     if (gone) changes.push({ operation: "delete", path: [...path, stepOf(gone)], position: range.start + from });
   }
-  const inOrder = longestRise(kept.map((pair) => pair.from));
+  const inOrder = longestIncreasingSubsequence(kept.map((pair) => pair.from));
   kept.forEach((pair, i) => {
     const old = range.old[pair.from];
     if (old === undefined) return;
@@ -134,10 +134,10 @@ function changedRange(before: readonly Element[], after: readonly Element[]) {
 }
 
 function distinct(changed: readonly Element[], all: readonly Element[]): boolean {
-  return changed.every((child) => isOnly(child, all));
+  return changed.every((child) => isUnique(child, all));
 }
 
-function isOnly({ name, attributes: { id } }: Element, all: readonly Element[]): boolean {
+function isUnique({ name, attributes: { id } }: Element, all: readonly Element[]): boolean {
   return placeOf(all, name, id, placeOf(all, name, id) + 1) < 0;
 }
 
@@ -166,7 +166,7 @@ function pushModify(changes: CibChange[], path: CibPath, before: Element, after:
 }
 
 /** Indices of a longest increasing subsequence: these children stay where they are, only the others move. */
-function longestRise(values: readonly number[]): ReadonlySet<number> {
+function longestIncreasingSubsequence(values: readonly number[]): ReadonlySet<number> {
   const tails: number[] = [];
   const previous: number[] = [];
   values.forEach((value, i) => {

@@ -18,8 +18,8 @@ function tableOf(hash: (text: string) => string): WeakMap<Element, string> {
 export function createDigest(hash: (text: string) => string): (element: Element) => string {
   const known = tableOf(hash);
   const digestOf = (element: Element): string => {
-    const remembered = known.get(element);
-    if (remembered !== undefined) return remembered;
+    const cached = known.get(element);
+    if (cached !== undefined) return cached;
     const parts: string[] = [element.name];
     for (const key of Object.keys(element.attributes).sort()) parts.push(key, element.attributes[key] ?? "");
     // JSON delimits the parts unambiguously; hexadecimal digests need no delimiter.

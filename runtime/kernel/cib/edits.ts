@@ -3,21 +3,21 @@
 import type { CibEdit, CibPath } from "../messages.ts";
 import {
   MAX_ATTRIBUTES,
-  objectionToAttributes,
-  objectionToElement,
-  objectionToLevel,
-  objectionToName,
-  objectionToValue,
   readable,
-  readableAttributes,
-  readableElement,
+  sanitizeAttributes,
+  sanitizeElement,
+  validateAttributes,
+  validateDepth,
+  validateElement,
+  validateName,
+  validateValue,
 } from "./content.ts";
 import { childWith, type Element, element, withAttributes } from "./element.ts";
-import { placeOf, withPlaces } from "./places.ts";
+import { placeOf, spliceChildren } from "./places.ts";
 import { elementAt, formatPath, isDurablePath } from "./version.ts";
 
 /** `cib` is the same object if nothing changed. */
-export type Edited = { readonly ok: true; readonly cib: Element } | RefusedEdit;
+export type EditResult = { readonly ok: true; readonly cib: Element } | RefusedEdit;
 
 interface RefusedEdit {
   readonly ok: false;
@@ -33,15 +33,15 @@ const SECTIONS = ["configuration", "status"];
 export const MAX_EDITS = 10_000;
 
 /** Edits that are already validated; several layers check each one. */
-const fitting = new WeakSet<CibEdit>();
+const validated = new WeakSet<CibEdit>();
 
 /** Applies the edits in order, atomically. */
-export function applyEdits(cib: Element, edits: readonly CibEdit[]): Edited {
-  const fit = fitEdits(edits);
-  if (!fit.ok) return fit;
+export function applyEdits(cib: Element, edits: readonly CibEdit[]): EditResult {
+  const valid = sanitizeEdits(edits);
+  if (!valid.ok) return valid;
   let next = cib;
-  for (const edit of fit.edits) {
-    const problem = objection(next, edit);
+  for (const edit of valid.edits) {
+    const problem = validateEdit(next, edit);
     if (problem !== undefined) return refused(problem);
     next = applyEdit(next, edit);
   }
@@ -49,25 +49,25 @@ export function applyEdits(cib: Element, edits: readonly CibEdit[]): Edited {
 }
 
 /** Sanitizes status edits and refuses invalid configuration edits (see content.ts). Valid edits keep their identity. */
-export function fitEdits(
+export function sanitizeEdits(
   edits: readonly CibEdit[],
 ): { readonly ok: true; readonly edits: readonly CibEdit[] } | RefusedEdit {
   if (edits.length > MAX_EDITS) {
     return refused(`A change of ${edits.length} edits is too long; at most ${MAX_EDITS} go in one. Split it.`);
   }
-  const fit: CibEdit[] = [];
+  const valid: CibEdit[] = [];
   for (const edit of edits) {
-    if (fitting.has(edit)) {
-      fit.push(edit);
+    if (validated.has(edit)) {
+      valid.push(edit);
       continue;
     }
-    const said = isStatusEdit(edit) ? readableEdit(edit) : edit;
-    const problem = objectionToContent(said);
+    const sanitized = isStatusEdit(edit) ? sanitizeEdit(edit) : edit;
+    const problem = validateContent(sanitized);
     if (problem !== undefined) return refused(problem);
-    fitting.add(said);
-    fit.push(said);
+    validated.add(sanitized);
+    valid.push(sanitized);
   }
-  return { ok: true, edits: fit };
+  return { ok: true, edits: valid };
 }
 
 export function isStatusEdit(edit: CibEdit): boolean {
@@ -76,30 +76,29 @@ export function isStatusEdit(edit: CibEdit): boolean {
   return edit.parent.length === 0 ? edit.element.name === "status" : !isDurablePath(edit.parent);
 }
 
-function readableEdit(edit: CibEdit): CibEdit {
+function sanitizeEdit(edit: CibEdit): CibEdit {
   if (edit.edit === "put")
-    return { ...edit, parent: readablePath(edit.parent), element: readableElement(edit.element) };
+    return { ...edit, parent: sanitizePath(edit.parent), element: sanitizeElement(edit.element) };
   if (edit.edit !== "set") return edit;
-  return { ...edit, path: readablePath(edit.path), attributes: readableAttributes(edit.attributes) };
+  return { ...edit, path: sanitizePath(edit.path), attributes: sanitizeAttributes(edit.attributes) };
 }
 
-function readablePath(path: CibPath): CibPath {
+function sanitizePath(path: CibPath): CibPath {
   return path.map((step) => (step.id === undefined ? step : { ...step, id: readable(step.id) }));
 }
 
 /** Deletions are not validated: they must name their target as it is. */
-function objectionToContent(edit: CibEdit): string | undefined {
+function validateContent(edit: CibEdit): string | undefined {
   if (edit.edit === "delete") return undefined;
-  if (edit.edit === "replace-configuration") return objectionToElement(edit.element, 2);
+  if (edit.edit === "replace-configuration") return validateElement(edit.element, 2);
   const path = edit.edit === "put" ? edit.parent : edit.path;
   for (const { name, id } of path) {
-    const problem =
-      objectionToName(name) ?? (id === undefined ? undefined : objectionToValue(`The id of <${name}>`, id));
+    const problem = validateName(name) ?? (id === undefined ? undefined : validateValue(`The id of <${name}>`, id));
     if (problem !== undefined) return problem;
   }
-  if (edit.edit === "put") return objectionToElement(edit.element, path.length + 2);
+  if (edit.edit === "put") return validateElement(edit.element, path.length + 2);
   const last = path[path.length - 1]?.name ?? "cib";
-  return objectionToLevel(last, path.length + 1) ?? objectionToAttributes(last, edit.attributes);
+  return validateDepth(last, path.length + 1) ?? validateAttributes(last, edit.attributes);
 }
 
 function refused(reason: string): RefusedEdit {
@@ -116,13 +115,13 @@ function applyEdit(cib: Element, edit: CibEdit): Element {
   return changeAt(cib, edit.path, false, () => undefined) ?? cib;
 }
 
-function objection(cib: Element, edit: CibEdit): string | undefined {
+function validateEdit(cib: Element, edit: CibEdit): string | undefined {
   if (edit.edit === "replace-configuration") {
     return edit.element.name === "configuration"
       ? undefined
       : `<${edit.element.name}> is not a configuration. Give a <configuration> element.`;
   }
-  if (edit.edit === "set") return objectionToSet(cib, edit.path, edit.attributes);
+  if (edit.edit === "set") return validateSet(cib, edit.path, edit.attributes);
   if (edit.edit === "delete") {
     if (edit.path.length === 0) return "The whole CIB cannot be deleted. Name what is to go.";
     const section = edit.path.length === 1 && SECTIONS.includes(edit.path[0]?.name ?? "");
@@ -133,15 +132,15 @@ function objection(cib: Element, edit: CibEdit): string | undefined {
       ? undefined
       : `<${edit.element.name}> has no place directly below <cib>. Put it in the configuration or the status section.`;
   }
-  return objectionToPath(edit.parent) ?? missingParent(cib, edit.parent);
+  return validatePath(edit.parent) ?? missingParent(cib, edit.parent);
 }
 
-function objectionToSet(
+function validateSet(
   cib: Element,
   path: CibPath,
   attributes: Readonly<Record<string, string | null>>,
 ): string | undefined {
-  if (path.length > 0) return objectionToPath(path) ?? objectionToCount(cib, path, attributes);
+  if (path.length > 0) return validatePath(path) ?? validateAttributeCount(cib, path, attributes);
   const reserved = RESERVED.find((name) => attributes[name] !== undefined);
   if (reserved !== undefined) return `${reserved} of <cib> follows from the history of the cluster and cannot be set.`;
   const adminEpoch = attributes["admin_epoch"];
@@ -154,7 +153,7 @@ function objectionToSet(
 }
 
 /** The limit also applies to attributes added by separate edits. */
-function objectionToCount(
+function validateAttributeCount(
   cib: Element,
   path: CibPath,
   attributes: Readonly<Record<string, string | null>>,
@@ -167,7 +166,7 @@ function objectionToCount(
     : undefined;
 }
 
-function objectionToPath(path: CibPath): string | undefined {
+function validatePath(path: CibPath): string | undefined {
   const first = path[0]?.name ?? "";
   return SECTIONS.includes(first) && path[0]?.id === undefined
     ? undefined
@@ -213,7 +212,7 @@ function withChildAt({ name, attributes, children }: Element, at: number, child:
   return {
     name,
     attributes,
-    children: at < 0 ? withPlaces(children, [], [child]) : withPlaces(children, [[at, child]]),
+    children: at < 0 ? spliceChildren(children, [], [child]) : spliceChildren(children, [[at, child]]),
   };
 }
 

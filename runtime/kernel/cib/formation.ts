@@ -10,30 +10,30 @@ import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome, KernelMessage, Standing } from "../messages.ts";
 import { given } from "../objects.ts";
 import { isBugInjected } from "../planted-fault.ts";
-import { findMisfits, misfitElsewhereText, misfitText } from "../quorum/names.ts";
+import { findConflicts, formatOwnConflict, formatPeerConflict } from "../quorum/names.ts";
 import type { QuorumNode, QuorumVerdict } from "../quorum/terms.ts";
-import { noteFenced } from "./carried.ts";
-import { judgeStates, NOTHING, type State, sharingShown } from "./choice.ts";
-import { readableElement } from "./content.ts";
+import { recordFenced } from "./carried.ts";
+import { evaluateStates, type MemberState, NOTHING, shareConfiguration } from "./choice.ts";
+import { sanitizeElement } from "./content.ts";
 import { childNamed, type Element, withChildren } from "./element.ts";
-import { differenceFor, extendLog, type LogState, type LogWork, livesOf } from "./log.ts";
+import { catchUpFor, extendLog, incarnationsOf, type LogState, type LogWrite } from "./log.ts";
 import { withNodeList, withoutNodeList } from "./node-list.ts";
-import { mismatch, type Offer, Offering, type OfferingParts } from "./offering.ts";
+import { formatMismatch, type Offer, Offering, type OfferingDeps } from "./offering.ts";
 import { composeCib, statusOf, versionOf } from "./version.ts";
 
 type MessageOf<Type extends KernelMessage["type"]> = Extract<KernelMessage, { type: Type }>;
 
 const LEVEL_OF_BRIEF_STATES = 4;
 
-export interface FormationParts extends OfferingParts {
+export interface FormationDeps extends OfferingDeps {
   readonly coordinator: NodeId;
   /** Called once the log is durably adopted under this number. */
   readonly adopted: (primaryNumber: number) => void;
   /** Called once all members agree. The result has no tree the second time in a view. */
-  readonly established: (result: Established) => void;
+  readonly established: (result: FormationResult) => void;
 }
 
-export interface Established {
+export interface FormationResult {
   readonly primaryNumber: number;
   readonly verdict: QuorumVerdict;
   readonly tree: Element | undefined;
@@ -41,44 +41,44 @@ export interface Established {
   readonly index: number;
 }
 
-interface Accepted {
+interface AcceptedOffer {
   offer: Offer;
   verdict: QuorumVerdict;
   readonly log: LogState;
-  readonly work: readonly LogWork[];
+  readonly work: readonly LogWrite[];
   readonly status: Element;
 }
 
 export class Formation {
-  readonly #parts: FormationParts;
-  readonly #states = new Map<NodeId, State>();
+  readonly #deps: FormationDeps;
+  readonly #states = new Map<NodeId, MemberState>();
   /** The node list of each member's configuration file. */
   readonly #lists = new Map<NodeId, readonly Pick<QuorumNode, "id" | "name">[]>();
   #listsCompared = false;
   /** This node's full state, once sent. */
-  #own: State | undefined;
+  #own: MemberState | undefined;
   /** Only on the coordinator. */
   readonly #offering: Offering | undefined;
-  #accepted: Accepted | undefined;
+  #accepted: AcceptedOffer | undefined;
   /** An offer that waits for a missing state or a snapshot. */
   #heldOffer: Offer | undefined;
   #refetching = false;
-  #syncedTold = -1;
-  #adoptAsked = 0;
-  #adoptedTold = 0;
+  #syncedSent = -1;
+  #adoptRequested = 0;
+  #adoptedSent = 0;
   #establishedNumber: number | undefined;
 
-  constructor(parts: FormationParts) {
-    this.#parts = parts;
-    if (parts.self === parts.coordinator) this.#offering = new Offering(parts, this.#states);
+  constructor(deps: FormationDeps) {
+    this.#deps = deps;
+    if (deps.self === deps.coordinator) this.#offering = new Offering(deps, this.#states);
   }
 
   /** Broadcasts this node's state as soon as no write is pending, so that its log position is certain. */
   start(): void {
-    const { log, carried, view, digestOf, quorum, coordinator } = this.#parts;
+    const { log, carried, view, digestOf, quorum, coordinator } = this.#deps;
     if (this.#own !== undefined || log.busy) return;
     const own = carried.nodeState;
-    const state: State = {
+    const state: MemberState = {
       type: "state",
       view: view.id,
       position: log.position,
@@ -93,53 +93,53 @@ export class Formation {
     this.#own = state;
     // Operation histories dominate the size. Only the coordinator reads them, and it usually has them already.
     const short = { ...state, ...given({ nodeState: state.nodeState && withChildren(state.nodeState, []) }) };
-    const forCoordinator: State = this.#mayBeBrief() ? { ...short, brief: true } : state;
-    for (const { id } of view.members) this.#tellState(id, id === coordinator ? forCoordinator : short);
+    const forCoordinator: MemberState = this.#mayBeBrief() ? { ...short, brief: true } : state;
+    for (const { id } of view.members) this.#sendState(id, id === coordinator ? forCoordinator : short);
   }
 
   #mayBeBrief(): boolean {
-    const { carried, view, self, mergeNodeState } = this.#parts;
+    const { carried, view, self, mergeNodeState } = this.#deps;
     const recorded = childNamed(statusOf(carried.shown), "node_state", `${self}`);
     if (recorded === undefined || carried.nodeState === undefined) return false;
     if (view.members.some(({ featureLevel }) => featureLevel < LEVEL_OF_BRIEF_STATES)) return false;
     return mergeNodeState(recorded, carried.nodeState) === recorded;
   }
 
-  #tellState(to: NodeId, state: State): void {
-    this.#parts.outlet.send(to, {
+  #sendState(to: NodeId, state: MemberState): void {
+    this.#deps.outlet.send(to, {
       ...state,
-      ...given({ nodeState: state.nodeState && readableElement(state.nodeState) }),
+      ...given({ nodeState: state.nodeState && sanitizeElement(state.nodeState) }),
     });
   }
 
   message(from: NodeId, message: KernelMessage): void {
-    if (message.type === "state") this.#state(from, message);
-    else if (message.type === "fetch") this.#fetch(from, message);
-    else if (message.type === "fetched") this.#fetched(from, message);
+    if (message.type === "state") this.#onState(from, message);
+    else if (message.type === "fetch") this.#onFetch(from, message);
+    else if (message.type === "fetched") this.#onFetched(from, message);
     else if (message.type === "synced") this.#offering?.synced(from, message.primaryNumber);
     else if (message.type === "adopted") this.#offering?.adopted(from, message.primaryNumber);
-    else if (from !== this.#parts.coordinator) return;
-    else if (message.type === "state-wanted" && this.#own !== undefined) this.#tellState(from, this.#own);
+    else if (from !== this.#deps.coordinator) return;
+    else if (message.type === "state-wanted" && this.#own !== undefined) this.#sendState(from, this.#own);
     else if (message.type === "catch-up") this.#catchUp(message);
     else if (message.type === "adopt") this.#adopt(message.primaryNumber);
-    else if (message.type === "established") this.#established(message.primaryNumber);
+    else if (message.type === "established") this.#onEstablished(message.primaryNumber);
   }
 
-  #state(from: NodeId, message: State): void {
-    const { view, carried } = this.#parts;
+  #onState(from: NodeId, message: MemberState): void {
+    const { view, carried } = this.#deps;
     const { nodeState, nodes } = withoutNodeList(message.nodeState);
     this.#states.set(from, nodeState === undefined ? message : { ...message, nodeState });
     this.#lists.set(from, nodes);
-    for (const life of message.fenced) noteFenced(carried, life);
+    for (const life of message.fenced) recordFenced(carried, life);
     carried.startOverride ||= message.startOverride;
-    if (this.#states.size < view.members.length || this.#isMisfit()) return;
+    if (this.#states.size < view.members.length || this.#hasNodeListConflict()) return;
     if (this.#heldOffer !== undefined && !this.#refetching) this.#catchUp(this.#heldOffer);
     this.#offering?.begin();
   }
 
   /** If this node's node list contradicts the others', it leaves before taking part. */
-  #isMisfit(): boolean {
-    const { view, self, outlet, quorum, log } = this.#parts;
+  #hasNodeListConflict(): boolean {
+    const { view, self, outlet, quorum, log } = this.#deps;
     if (this.#listsCompared) return false;
     this.#listsCompared = true;
     const { nodes } = quorum(log.document);
@@ -147,23 +147,28 @@ export class Formation {
       const list = id === self ? nodes.filter(({ place }) => place !== undefined) : (this.#lists.get(id) ?? []);
       return { member: id, runs: seniority > 0 && primaryNumber > 0, nodes: list };
     });
-    const misfits = findMisfits(lists);
-    const own = misfits.find(({ member }) => member === self);
+    const conflicts = findConflicts(lists);
+    const own = conflicts.find(({ member }) => member === self);
     if (own !== undefined) {
       const nameOf = (id: NodeId) => this.#lists.get(id)?.find((node) => node.id === id)?.name ?? `id ${id}`;
-      outlet.refuse("config-contradicts", misfitText(own, nameOf));
+      outlet.refuse("config-contradicts", formatOwnConflict(own, nameOf));
       return true;
     }
-    for (const misfit of misfits) {
-      outlet.emit({ type: "note", code: "config-contradicts", node: misfit.member, text: misfitElsewhereText(misfit) });
+    for (const conflict of conflicts) {
+      outlet.emit({
+        type: "note",
+        code: "config-contradicts",
+        node: conflict.member,
+        text: formatPeerConflict(conflict),
+      });
     }
     return false;
   }
 
-  #fetch(from: NodeId, message: MessageOf<"fetch">): void {
-    const { log, carried, view, outlet } = this.#parts;
+  #onFetch(from: NodeId, message: MessageOf<"fetch">): void {
+    const { log, carried, view, outlet } = this.#deps;
     const held = this.#offering?.log ?? log;
-    const difference = message.after === undefined ? undefined : differenceFor(held, message.after);
+    const difference = message.after === undefined ? undefined : catchUpFor(held, message.after);
     outlet.send(from, {
       type: "fetched",
       view: view.id,
@@ -172,8 +177,8 @@ export class Formation {
     });
   }
 
-  #fetched(from: NodeId, message: MessageOf<"fetched">): void {
-    if (this.#refetching && from === this.#parts.coordinator) this.#refetched(message);
+  #onFetched(from: NodeId, message: MessageOf<"fetched">): void {
+    if (this.#refetching && from === this.#deps.coordinator) this.#refetched(message);
     else this.#offering?.fetched(from, message);
   }
 
@@ -198,13 +203,13 @@ export class Formation {
   get obstacle(): string | undefined {
     const accepted = this.#accepted;
     if (accepted === undefined || this.#establishedNumber !== 0) return undefined;
-    const { fenced, startOverride } = this.#parts.carried;
-    const verdict = this.#judge(accepted.log.document, { ...accepted.offer, fenced, startOverride });
+    const { fenced, startOverride } = this.#deps.carried;
+    const verdict = this.#evaluateQuorum(accepted.log.document, { ...accepted.offer, fenced, startOverride });
     return verdict.primary ? undefined : verdict.reason;
   }
 
   #catchUp(offer: Offer): void {
-    const { log, carried, outlet, view } = this.#parts;
+    const { log, carried, outlet, view } = this.#deps;
     if (this.#states.size < view.members.length) {
       // This member cannot verify the offer until it has all states.
       this.#heldOffer = offer;
@@ -218,24 +223,24 @@ export class Formation {
     }
     const extended = extendLog(log, offer.log);
     const status = offer.status ?? statusOf(carried.shown);
-    const unchecked = isBugInjected(this.#parts, "old-data-unchecked");
-    const fits = (log: LogState) => unchecked || this.#parts.digestOf(log.document) === offer.digest;
+    const unchecked = isBugInjected(this.#deps, "old-data-unchecked");
+    const fits = (log: LogState) => unchecked || this.#deps.digestOf(log.document) === offer.digest;
     if (typeof extended !== "string" && fits(extended.log)) {
-      const verdict = this.#judge(extended.log.document, offer);
-      const shared = sharingShown(extended.log, carried.shown, this.#parts.digestOf);
+      const verdict = this.#evaluateQuorum(extended.log.document, offer);
+      const shared = shareConfiguration(extended.log, carried.shown, this.#deps.digestOf);
       this.#accept({ offer, verdict, log: shared, work: extended.work, status });
       return;
     }
     if (offer.log?.difference === "whole") {
-      const text = `The document from node ${this.#parts.coordinator} does not have the digest that goes with it. Start this node again; if it comes back, the nodes run different releases.`;
+      const text = `The document from node ${this.#deps.coordinator} does not have the digest that goes with it. Start this node again; if it comes back, the nodes run different releases.`;
       outlet.stepOut("diverged", text);
       return;
     }
     const cause = typeof extended === "string" ? extended : "The digests differ.";
-    outlet.emit({ type: "note", code: "log-mismatch", text: mismatch(this.#parts.self, cause) });
+    outlet.emit({ type: "note", code: "log-mismatch", text: formatMismatch(this.#deps.self, cause) });
     this.#refetching = true;
     this.#heldOffer = offer;
-    outlet.send(this.#parts.coordinator, { type: "fetch", view: view.id, after: NOTHING, status: false });
+    outlet.send(this.#deps.coordinator, { type: "fetch", view: view.id, after: NOTHING, status: false });
   }
 
   #refetched(message: MessageOf<"fetched">): void {
@@ -244,29 +249,29 @@ export class Formation {
     if (offer !== undefined && message.log !== undefined) this.#catchUp({ ...offer, log: message.log });
   }
 
-  #judge(document: Element, offer: Offer): QuorumVerdict {
-    const { view, quorum } = this.#parts;
-    return judgeStates(quorum(document), view, this.#states, offer);
+  #evaluateQuorum(document: Element, offer: Offer): QuorumVerdict {
+    const { view, quorum } = this.#deps;
+    return evaluateStates(quorum(document), view, this.#states, offer);
   }
 
-  #accept(accepted: Accepted): void {
-    const { log, outlet, view } = this.#parts;
+  #accept(accepted: AcceptedOffer): void {
+    const { log, outlet, view } = this.#deps;
     const { offer } = accepted;
-    const verdict = this.#judge(accepted.log.document, offer);
+    const verdict = this.#evaluateQuorum(accepted.log.document, offer);
     const promised = log.position.promisedPrimary;
     const isVoted = verdict.arbiter !== "granted" || offer.arbiter?.number === offer.primaryNumber;
     const isNew = offer.primaryNumber === 0 || offer.primaryNumber > promised;
     if (verdict.primary !== offer.primaryNumber > 0 || !isVoted || !isNew) {
       const text =
-        `Node ${this.#parts.coordinator} says that this view is ${offer.primaryNumber > 0 ? `primary ${offer.primaryNumber}` : "not primary"}, but here it is not so: ` +
+        `Node ${this.#deps.coordinator} says that this view is ${offer.primaryNumber > 0 ? `primary ${offer.primaryNumber}` : "not primary"}, but here it is not so: ` +
         `${verdict.reason} The view stays as it is; check that all nodes have the same quorum settings and release.`;
       outlet.emit({ type: "note", code: "verdict-differs", text });
       return;
     }
     this.#accepted = { ...accepted, verdict };
     if (offer.primaryNumber > 0) {
-      const members = livesOf(view.members);
-      if (isBugInjected(this.#parts, "promise-not-persisted")) this.#tellSynced(offer.primaryNumber);
+      const members = incarnationsOf(view.members);
+      if (isBugInjected(this.#deps, "promise-not-persisted")) this.#sendSynced(offer.primaryNumber);
       else log.enqueue({ record: { record: "promise", primaryNumber: offer.primaryNumber, members } });
     } else {
       this.persisted();
@@ -274,14 +279,14 @@ export class Formation {
   }
 
   #adopt(primaryNumber: number): void {
-    const { log, view } = this.#parts;
+    const { log, view } = this.#deps;
     const accepted = this.#accepted;
-    if (accepted?.offer.primaryNumber !== primaryNumber || this.#adoptAsked >= primaryNumber) return;
-    this.#adoptAsked = primaryNumber;
+    if (accepted?.offer.primaryNumber !== primaryNumber || this.#adoptRequested >= primaryNumber) return;
+    this.#adoptRequested = primaryNumber;
     for (const work of accepted.work) {
       if (work.record.record !== "whole") log.enqueue(work);
       else {
-        const promise = { promisedPrimary: primaryNumber, promisedMembers: livesOf(view.members) };
+        const promise = { promisedPrimary: primaryNumber, promisedMembers: incarnationsOf(view.members) };
         const { position: taken } = work.record.snapshot;
         const wholePrimary = Math.max(taken.wholePrimary ?? 0, log.position.wholePrimary ?? 0);
         const position = { ...taken, ...promise, wholePrimary, intact: true, empty: false };
@@ -289,37 +294,37 @@ export class Formation {
         log.enqueue({ record, after: accepted.log.document });
       }
     }
-    if (isBugInjected(this.#parts, "adopt-not-persisted")) this.#tellAdopted(primaryNumber);
+    if (isBugInjected(this.#deps, "adopt-not-persisted")) this.#sendAdopted(primaryNumber);
     else log.enqueue({ record: { record: "adopt", primaryNumber } });
   }
 
   /** Continues after a confirmed write. */
   persisted(): void {
-    const { log } = this.#parts;
+    const { log } = this.#deps;
     this.start();
     const primaryNumber = this.#accepted?.offer.primaryNumber;
     if (primaryNumber === undefined) return;
     const promised = primaryNumber === 0 || log.position.promisedPrimary === primaryNumber;
-    if (promised && this.#syncedTold < primaryNumber) this.#tellSynced(primaryNumber);
-    if (primaryNumber > 0 && log.position.adoptedPrimary === primaryNumber && this.#adoptedTold < primaryNumber)
-      this.#tellAdopted(primaryNumber);
+    if (promised && this.#syncedSent < primaryNumber) this.#sendSynced(primaryNumber);
+    if (primaryNumber > 0 && log.position.adoptedPrimary === primaryNumber && this.#adoptedSent < primaryNumber)
+      this.#sendAdopted(primaryNumber);
   }
 
-  #tellAdopted(primaryNumber: number): void {
-    const { outlet, view, coordinator } = this.#parts;
-    this.#adoptedTold = primaryNumber;
-    this.#parts.adopted(primaryNumber);
+  #sendAdopted(primaryNumber: number): void {
+    const { outlet, view, coordinator } = this.#deps;
+    this.#adoptedSent = primaryNumber;
+    this.#deps.adopted(primaryNumber);
     outlet.send(coordinator, { type: "adopted", view: view.id, primaryNumber });
   }
 
-  #tellSynced(primaryNumber: number): void {
-    const { outlet, view, coordinator } = this.#parts;
-    this.#syncedTold = primaryNumber;
+  #sendSynced(primaryNumber: number): void {
+    const { outlet, view, coordinator } = this.#deps;
+    this.#syncedSent = primaryNumber;
     outlet.send(coordinator, { type: "synced", view: view.id, primaryNumber });
   }
 
-  #established(primaryNumber: number): void {
-    const { view, coordinator } = this.#parts;
+  #onEstablished(primaryNumber: number): void {
+    const { view, coordinator } = this.#deps;
     const accepted = this.#accepted;
     if (accepted?.offer.primaryNumber !== primaryNumber || this.#establishedNumber === primaryNumber) return;
     const first = this.#establishedNumber === undefined;
@@ -328,7 +333,7 @@ export class Formation {
     const shown = { quorate: verdict.quorate, coordinator };
     const tree = first ? composeCib(log.document, status, offer.version.numUpdates, shown) : undefined;
     assert(view.members.length === this.#states.size, "established without all states");
-    this.#parts.established({ primaryNumber, verdict, tree, index: log.position.index });
+    this.#deps.established({ primaryNumber, verdict, tree, index: log.position.index });
   }
 }
 

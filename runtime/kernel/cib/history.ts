@@ -10,10 +10,10 @@ export const HISTORY_CHARACTERS = 6_000_000;
 /** Larger changes keep only who, when and why, and can be neither shown nor undone. */
 export const HISTORY_CHANGE_CHARACTERS = 2_000_000;
 /** Evict in batches, to do it rarely. */
-const FORGOTTEN_AT_ONCE = 50;
+const EVICTION_BATCH = 50;
 
 /** Shared between the kernel's history and the store's. */
-const lines = new WeakMap<LogEntry, PastChange>();
+const cache = new WeakMap<LogEntry, PastChange>();
 
 export class History {
   readonly #changes: PastChange[];
@@ -31,18 +31,18 @@ export class History {
 
   /** `before` and `after` are the durable documents around the entry. */
   add(entry: LogEntry, before: Element, after: Element): void {
-    const change = lines.get(entry) ?? pastChange(entry, before, after);
-    lines.set(entry, change);
+    const change = cache.get(entry) ?? pastChange(entry, before, after);
+    cache.set(entry, change);
     const all = this.#changes;
     all.push(change);
     this.#characters += change.characters;
     if (all.length <= HISTORY_CHANGES && this.#characters <= HISTORY_CHARACTERS) return;
-    let forgotten = 0;
-    for (; forgotten < all.length - 1; forgotten += 1) {
-      if (forgotten >= FORGOTTEN_AT_ONCE && this.#characters <= HISTORY_CHARACTERS) break;
-      this.#characters -= all[forgotten]?.characters ?? 0;
+    let evicted = 0;
+    for (; evicted < all.length - 1; evicted += 1) {
+      if (evicted >= EVICTION_BATCH && this.#characters <= HISTORY_CHARACTERS) break;
+      this.#characters -= all[evicted]?.characters ?? 0;
     }
-    all.splice(0, forgotten);
+    all.splice(0, evicted);
   }
 }
 
@@ -54,10 +54,10 @@ function pastChange(entry: LogEntry, before: Element, after: Element): PastChang
     1,
     patchset.changes.filter(({ path, operation }) => path.length > 0 || operation !== "modify").length,
   );
-  const told = { number: index, version: patchset.target, who, why, epochMs, changes };
+  const summary = { number: index, version: patchset.target, who, why, epochMs, changes };
   const characters = lengthOf(patchset.changes) + lengthOf(back.changes) + who.length + why.length;
-  if (characters > HISTORY_CHANGE_CHARACTERS) return { ...told, characters: who.length + why.length };
-  return { ...told, characters, patch: { forth: patchset, back } };
+  if (characters > HISTORY_CHANGE_CHARACTERS) return { ...summary, characters: who.length + why.length };
+  return { ...summary, characters, patch: { forth: patchset, back } };
 }
 
 /** Approximate serialized size. */

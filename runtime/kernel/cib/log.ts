@@ -11,14 +11,14 @@ import type {
   LogEntry,
   LogPosition,
   LogSnapshot,
-  NodeLife,
+  NodeIncarnation,
   PastChange,
   StoreRecord,
 } from "../messages.ts";
 import type { Element } from "./element.ts";
 import { History } from "./history.ts";
 import { applyPatchset } from "./patchset.ts";
-import { remember } from "./recent.ts";
+import { recordCompleted } from "./recent.ts";
 import { durableDocument } from "./version.ts";
 
 /** Size of the request deduplication table, which is part of the replicated state. */
@@ -41,7 +41,7 @@ export interface LogState {
 }
 
 /** A record to persist, and the resulting document if it changes. */
-export interface LogWork {
+export interface LogWrite {
   readonly record: StoreRecord;
   readonly after?: Element;
 }
@@ -58,7 +58,7 @@ export function snapshotOf(log: LogState): LogSnapshot {
 }
 
 /** The entries or snapshot that catch up a log ending at `position`; undefined if it is up to date. */
-export function differenceFor(log: LogState, position: LogPosition): LogDifference | undefined {
+export function catchUpFor(log: LogState, position: LogPosition): LogDifference | undefined {
   const whole: LogDifference = { difference: "whole", snapshot: snapshotOf(log) };
   if (!position.intact || !log.position.intact) return whole;
   if (sameEnd(log.position, position)) return undefined;
@@ -77,7 +77,7 @@ function sameEnd(a: { primaryNumber: number; index: number }, b: { primaryNumber
 export function extendLog(
   log: LogState,
   difference: LogDifference | undefined,
-): { readonly log: LogState; readonly work: readonly LogWork[] } | string {
+): { readonly log: LogState; readonly work: readonly LogWrite[] } | string {
   if (difference === undefined) return { log, work: [] };
   if (difference.difference === "whole") {
     const { cib, position, recentRequests, history } = difference.snapshot;
@@ -90,7 +90,7 @@ export function extendLog(
   let index = log.position.index;
   const recent = new Map(log.recent);
   const history = new History(log.history);
-  const work: LogWork[] = [];
+  const work: LogWrite[] = [];
   for (const entry of difference.entries) {
     if (entry.index !== index + 1) return `Entry ${entry.index} came after ${index}.`;
     const patched = applyPatchset(document, entry.patchset);
@@ -98,7 +98,7 @@ export function extendLog(
     history.add(entry, document, patched.cib);
     document = patched.cib;
     index = entry.index;
-    remember(recent, entry.requestId, entry.patchset.target, RECENT_REQUESTS);
+    recordCompleted(recent, entry.requestId, entry.patchset.target, RECENT_REQUESTS);
     work.push({ record: { record: "entry", entry }, after: document });
   }
   const last = difference.entries[difference.entries.length - 1];
@@ -116,8 +116,8 @@ export class DurableLog implements LogState {
   entries: LogEntry[];
   recent: Map<string, CibVersion>;
   #history: History;
-  #waiting: LogWork[] = [];
-  #flight: { readonly id: number; readonly work: readonly LogWork[]; readonly sinceMs: number } | undefined;
+  #queued: LogWrite[] = [];
+  #pendingWrite: { readonly id: number; readonly work: readonly LogWrite[]; readonly sinceMs: number } | undefined;
   #lastId = 0;
   #weight = 0;
 
@@ -134,7 +134,7 @@ export class DurableLog implements LogState {
     this.recent = new Map(initial.recentRequests.map((request) => [request.id, request.version]));
     this.#history = new History(initial.history);
     for (const entry of this.entries) this.#weight += weightOf(entry);
-    this.#forget();
+    this.#trim();
   }
 
   get history(): readonly PastChange[] {
@@ -143,42 +143,42 @@ export class DurableLog implements LogState {
 
   /** While a write is pending, the end of the log is uncertain. */
   get busy(): boolean {
-    return this.#flight !== undefined;
+    return this.#pendingWrite !== undefined;
   }
 
   get busySinceMs(): number | undefined {
-    return this.#flight?.sinceMs;
+    return this.#pendingWrite?.sinceMs;
   }
 
-  enqueue(work: LogWork): void {
-    this.#waiting.push(work);
+  enqueue(work: LogWrite): void {
+    this.#queued.push(work);
   }
 
   dropWaiting(): void {
-    this.#waiting = [];
+    this.#queued = [];
   }
 
   /** Starts the next write, unless one is pending or nothing is queued. */
   flush(nowMs: number): KernelEffect | undefined {
-    if (this.#flight !== undefined || this.#waiting.length === 0) return undefined;
-    const work = this.#waiting.slice(0, MAX_BATCH_RECORDS);
-    this.#waiting = this.#waiting.slice(MAX_BATCH_RECORDS);
+    if (this.#pendingWrite !== undefined || this.#queued.length === 0) return undefined;
+    const work = this.#queued.slice(0, MAX_BATCH_RECORDS);
+    this.#queued = this.#queued.slice(MAX_BATCH_RECORDS);
     this.#lastId += 1;
-    this.#flight = { id: this.#lastId, work, sinceMs: nowMs };
+    this.#pendingWrite = { id: this.#lastId, work, sinceMs: nowMs };
     return { type: "persist", id: this.#lastId, records: work.map((item) => item.record) };
   }
 
   /** Returns false if `id` is not the pending write. */
   persisted(id: number): boolean {
-    if (this.#flight?.id !== id) return false;
-    const { work } = this.#flight;
-    this.#flight = undefined;
+    if (this.#pendingWrite?.id !== id) return false;
+    const { work } = this.#pendingWrite;
+    this.#pendingWrite = undefined;
     for (const item of work) this.advance(item);
     return true;
   }
 
   /** Applies a persisted record. The store also calls this, to track what it has written. */
-  advance({ record, after }: LogWork): void {
+  advance({ record, after }: LogWrite): void {
     if (record.record === "promise") {
       this.position = { ...this.position, promisedPrimary: record.primaryNumber, promisedMembers: record.members };
     } else if (record.record === "adopt") {
@@ -205,11 +205,11 @@ export class DurableLog implements LogState {
     this.position = { ...this.position, primaryNumber: entry.primaryNumber, index: entry.index, adoptedPrimary };
     this.entries.push(entry);
     this.#weight += weightOf(entry);
-    remember(this.recent, entry.requestId, entry.patchset.target, RECENT_REQUESTS);
-    this.#forget();
+    recordCompleted(this.recent, entry.requestId, entry.patchset.target, RECENT_REQUESTS);
+    this.#trim();
   }
 
-  #forget(): void {
+  #trim(): void {
     // Trim half at a time, so that dropping from the front of an array stays cheap.
     if (this.entries.length <= 2 * RETAINED_ENTRIES && this.#weight <= RETAINED_ELEMENTS) return;
     let keepFrom = Math.max(0, this.entries.length - RETAINED_ENTRIES);
@@ -238,6 +238,6 @@ function sizeOf(element: Element): number {
   return size;
 }
 
-export function livesOf(members: readonly NodeLife[]): NodeLife[] {
+export function incarnationsOf(members: readonly NodeIncarnation[]): NodeIncarnation[] {
   return members.map(({ id, incarnation }) => ({ id, incarnation }));
 }

@@ -12,13 +12,13 @@ export function withNodeList(own: Element, nodes: readonly QuorumNode[]): Elemen
 }
 
 /** The inverse. Without a list, only the sender's own id and name are known. */
-export function withoutNodeList(said: Element | undefined): {
+export function withoutNodeList(received: Element | undefined): {
   readonly nodeState: Element | undefined;
   readonly nodes: readonly Pick<QuorumNode, "id" | "name">[];
 } {
-  if (said === undefined) return { nodeState: undefined, nodes: [] };
-  const { id, uname, [NODES]: list } = said.attributes;
+  if (received === undefined) return { nodeState: undefined, nodes: [] };
+  const { id, uname, [NODES]: list } = received.attributes;
   if (list !== undefined)
-    return { nodeState: withAttributes(said, { [NODES]: undefined }), nodes: parseNodeList(list) };
-  return { nodeState: said, nodes: uname === undefined ? [] : [{ id: Number(id), name: uname }] };
+    return { nodeState: withAttributes(received, { [NODES]: undefined }), nodes: parseNodeList(list) };
+  return { nodeState: received, nodes: uname === undefined ? [] : [{ id: Number(id), name: uname }] };
 }

@@ -8,33 +8,33 @@ import { given } from "../objects.ts";
 import { isBugInjected, type Plantable } from "../planted-fault.ts";
 import type { QuorumConfig, QuorumVerdict } from "../quorum/terms.ts";
 import { Arbitration } from "./arbitration.ts";
-import type { Carried } from "./carried.ts";
+import type { CarriedState } from "./carried.ts";
 import {
+  evaluateStates,
   holderOfBestLog,
   holderOfNewestStatus,
-  judgeStates,
+  intactMembers,
+  type MemberStates,
+  membersNeedingFullState,
   mergedStatus,
   NOTHING,
   nextNumUpdates,
-  type States,
-  sharingShown,
+  shareConfiguration,
   statusForAll,
-  tooBrief,
-  whatIsKnown,
 } from "./choice.ts";
 import type { Element } from "./element.ts";
-import { type DurableLog, differenceFor, extendLog, type LogState } from "./log.ts";
+import { catchUpFor, type DurableLog, extendLog, type LogState } from "./log.ts";
 import type { Outlet } from "./replication.ts";
 import { statusOf, versionOf } from "./version.ts";
 
 type MessageOf<Type extends KernelMessage["type"]> = Extract<KernelMessage, { type: Type }>;
 export type Offer = MessageOf<"catch-up">;
 
-export interface OfferingParts extends Plantable {
+export interface OfferingDeps extends Plantable {
   readonly self: NodeId;
   readonly view: View;
   readonly log: DurableLog;
-  readonly carried: Carried;
+  readonly carried: CarriedState;
   readonly quorum: (cib: Element) => QuorumConfig;
   readonly mergeNodeState: (recorded: Element, own: Element) => Element;
   readonly digestOf: (element: Element) => string;
@@ -48,21 +48,21 @@ interface Candidate {
 }
 
 export class Offering {
-  readonly #parts: OfferingParts;
-  readonly #states: States;
+  readonly #deps: OfferingDeps;
+  readonly #states: MemberStates;
   readonly #arbitration: Arbitration;
   #candidate: Candidate | undefined;
   #fetching: { log: boolean; status: boolean } | undefined;
   #offered: { readonly primaryNumber: number; readonly synced: Set<NodeId>; readonly adopted: Set<NodeId> } | undefined;
   /** The offer is complete, but briefly held for the arbiter's response. */
   #waiting = false;
-  #statesAsked = false;
+  #statesRequested = false;
 
   /** `states` fills as the members' states arrive. */
-  constructor(parts: OfferingParts, states: States) {
-    this.#parts = parts;
+  constructor(deps: OfferingDeps, states: MemberStates) {
+    this.#deps = deps;
     this.#states = states;
-    this.#arbitration = new Arbitration(parts);
+    this.#arbitration = new Arbitration(deps);
   }
 
   /** The selected log; undefined until all states have arrived. */
@@ -72,13 +72,13 @@ export class Offering {
 
   /** Makes the selection, once, after all states have arrived. */
   begin(): void {
-    const { view, self, log, carried, outlet } = this.#parts;
+    const { view, self, log, carried, outlet } = this.#deps;
     if (this.#fetching !== undefined) return;
-    const lacking = tooBrief(self, this.#states);
-    if (!this.#statesAsked) for (const id of lacking) outlet.send(id, { type: "state-wanted", view: view.id });
-    this.#statesAsked = true;
+    const lacking = membersNeedingFullState(self, this.#states);
+    if (!this.#statesRequested) for (const id of lacking) outlet.send(id, { type: "state-wanted", view: view.id });
+    this.#statesRequested = true;
     if (lacking.length > 0) return;
-    const own = isBugInjected(this.#parts, "coordinators-log-wins");
+    const own = isBugInjected(this.#deps, "coordinators-log-wins");
     const best = own ? self : holderOfBestLog(self, this.#states);
     const newest = holderOfNewestStatus(self, this.#states);
     this.#candidate = { log, status: statusOf(carried.shown) };
@@ -95,15 +95,20 @@ export class Offering {
     const fetching = this.#fetching;
     if (candidate === undefined || fetching === undefined || this.#offered !== undefined) return;
     if (message.log !== undefined && fetching.log) {
-      const extended = extendLog(this.#parts.log, message.log);
+      const extended = extendLog(this.#deps.log, message.log);
       if (typeof extended === "string") {
-        this.#parts.outlet.emit({ type: "note", code: "log-mismatch", node: from, text: mismatch(from, extended) });
-        this.#parts.outlet.send(from, { type: "fetch", view: this.#parts.view.id, after: NOTHING, status: false });
+        this.#deps.outlet.emit({
+          type: "note",
+          code: "log-mismatch",
+          node: from,
+          text: formatMismatch(from, extended),
+        });
+        this.#deps.outlet.send(from, { type: "fetch", view: this.#deps.view.id, after: NOTHING, status: false });
         return;
       }
       candidate.log = extended.log;
       fetching.log = false;
-    } else if (fetching.log && from === holderOfBestLog(this.#parts.self, this.#states)) {
+    } else if (fetching.log && from === holderOfBestLog(this.#deps.self, this.#states)) {
       fetching.log = false;
     }
     if (message.status !== undefined) {
@@ -116,29 +121,29 @@ export class Offering {
   #offerWhenComplete(): void {
     const candidate = this.#candidate;
     if (candidate === undefined || this.#waiting || this.#fetching?.log !== false || this.#fetching.status) return;
-    candidate.log = sharingShown(candidate.log, this.#parts.carried.shown, this.#parts.digestOf);
-    if (!isBugInjected(this.#parts, "status-not-rebuilt"))
-      candidate.status = mergedStatus(candidate.status, this.#parts.self, this.#states, this.#parts);
-    candidate.status = statusForAll(candidate.status, this.#parts.view);
-    if (this.#judgeCandidate(candidate).arbiter === "wanted") this.#askArbiter(candidate);
+    candidate.log = shareConfiguration(candidate.log, this.#deps.carried.shown, this.#deps.digestOf);
+    if (!isBugInjected(this.#deps, "status-not-rebuilt"))
+      candidate.status = mergedStatus(candidate.status, this.#deps.self, this.#states, this.#deps);
+    candidate.status = statusForAll(candidate.status, this.#deps.view);
+    if (this.#evaluateQuorum(candidate).arbiter === "wanted") this.#requestVote(candidate);
     this.#waiting = this.#arbitration.worthWaiting;
     if (!this.#waiting) this.#offerToAll(candidate);
   }
 
   #offerToAll(candidate: Candidate): void {
     const document = candidate.log.document;
-    const offered = this.#number(this.#judgeCandidate(candidate));
+    const offered = this.#assignNumber(this.#evaluateQuorum(candidate));
     const version = { ...versionOf(document), numUpdates: nextNumUpdates(document, this.#states) };
-    for (const member of this.#parts.view.members) {
+    for (const member of this.#deps.view.members) {
       const state = this.#states.get(member.id);
       assert(state !== undefined, "a member without a state was to be caught up");
       const unchecked =
-        isBugInjected(this.#parts, "old-data-unchecked") &&
+        isBugInjected(this.#deps, "old-data-unchecked") &&
         state.position.intact &&
         state.position.index === candidate.log.position.index;
-      const difference = unchecked ? undefined : differenceFor(candidate.log, state.position);
-      const hasStatus = state.statusDigest === this.#parts.digestOf(candidate.status);
-      this.#parts.outlet.send(member.id, {
+      const difference = unchecked ? undefined : catchUpFor(candidate.log, state.position);
+      const hasStatus = state.statusDigest === this.#deps.digestOf(candidate.status);
+      this.#deps.outlet.send(member.id, {
         ...this.#offer(offered, version),
         ...given({ log: difference }),
         ...(hasStatus ? {} : { status: candidate.status }),
@@ -154,15 +159,15 @@ export class Offering {
     return highest + 1;
   }
 
-  #number(verdict: QuorumVerdict): number {
-    const voted = verdict.arbiter === "granted" ? this.#arbitration.word?.number : undefined;
+  #assignNumber(verdict: QuorumVerdict): number {
+    const voted = verdict.arbiter === "granted" ? this.#arbitration.vote?.number : undefined;
     const primaryNumber = verdict.primary ? (voted ?? this.#nextNumber()) : 0;
     this.#offered = { primaryNumber, synced: new Set(), adopted: new Set() };
     return primaryNumber;
   }
 
   #offer(primaryNumber: number, version: Offer["version"]): Offer {
-    const { carried, view, digestOf } = this.#parts;
+    const { carried, view, digestOf } = this.#deps;
     const document = this.#candidate?.log.document;
     assert(document !== undefined, "an offer without a candidate");
     return {
@@ -171,25 +176,25 @@ export class Offering {
       primaryNumber,
       fenced: carried.fenced,
       startOverride: carried.startOverride,
-      ...given({ arbiter: this.#arbitration.word }),
+      ...given({ arbiter: this.#arbitration.vote }),
       version,
       digest: digestOf(document),
     };
   }
 
-  #judgeCandidate({ log }: Candidate): QuorumVerdict {
-    const { carried, quorum, view } = this.#parts;
+  #evaluateQuorum({ log }: Candidate): QuorumVerdict {
+    const { carried, quorum, view } = this.#deps;
     const { fenced, startOverride } = carried;
-    const learned = { fenced, startOverride, arbiter: this.#arbitration.word };
-    return judgeStates(quorum(log.document), view, this.#states, learned);
+    const learned = { fenced, startOverride, arbiter: this.#arbitration.vote };
+    return evaluateStates(quorum(log.document), view, this.#states, learned);
   }
 
-  #askArbiter({ log }: Candidate): void {
-    const { quorum, carried } = this.#parts;
+  #requestVote({ log }: Candidate): void {
+    const { quorum, carried } = this.#deps;
     const { arbiter: register } = quorum(log.document);
     if (register === undefined) return;
     const { startOverride } = carried;
-    this.#arbitration.ask({ register, number: this.#nextNumber(), ...whatIsKnown(this.#states), startOverride });
+    this.#arbitration.request({ register, number: this.#nextNumber(), ...intactMembers(this.#states), startOverride });
   }
 
   get deadlineMs(): number | undefined {
@@ -198,15 +203,15 @@ export class Offering {
 
   tick(): void {
     this.#arbitration.tick();
-    this.#waitNoLonger();
+    this.#offerIfReady();
   }
 
   arbiterOutcome(id: string, outcome: ArbiterOutcome): void {
     this.#arbitration.outcome(id, outcome);
-    this.#waitNoLonger();
+    this.#offerIfReady();
   }
 
-  #waitNoLonger(): void {
+  #offerIfReady(): void {
     if (!this.#waiting || this.#arbitration.worthWaiting) return;
     this.#waiting = false;
     if (this.#candidate !== undefined) this.#offerToAll(this.#candidate);
@@ -216,23 +221,23 @@ export class Offering {
   reconsider(head: Element): void {
     const candidate = this.#candidate;
     if (candidate === undefined || this.#offered?.primaryNumber !== 0) return;
-    const verdict = this.#judgeCandidate(candidate);
-    if (verdict.arbiter === "wanted") this.#askArbiter(candidate);
+    const verdict = this.#evaluateQuorum(candidate);
+    if (verdict.arbiter === "wanted") this.#requestVote(candidate);
     if (!verdict.primary) return;
-    toAll(this.#parts, this.#offer(this.#number(verdict), versionOf(head)));
+    broadcast(this.#deps, this.#offer(this.#assignNumber(verdict), versionOf(head)));
   }
 
   /** A member has durably promised this number (0: nothing to promise). */
   synced(from: NodeId, primaryNumber: number): void {
     if (!this.#haveAll("synced", from, primaryNumber)) return;
     const type = primaryNumber > 0 ? "adopt" : "established";
-    toAll(this.#parts, { type, view: this.#parts.view.id, primaryNumber });
+    broadcast(this.#deps, { type, view: this.#deps.view.id, primaryNumber });
   }
 
   /** A member has durably adopted the log under this number. */
   adopted(from: NodeId, primaryNumber: number): void {
     if (!this.#haveAll("adopted", from, primaryNumber)) return;
-    toAll(this.#parts, { type: "established", view: this.#parts.view.id, primaryNumber });
+    broadcast(this.#deps, { type: "established", view: this.#deps.view.id, primaryNumber });
   }
 
   /** Records an acknowledgement of the latest offer. Returns true once all members have sent it. */
@@ -240,15 +245,15 @@ export class Offering {
     const offered = this.#offered;
     if (offered?.primaryNumber !== primaryNumber) return false;
     offered[step].add(from);
-    return offered[step].size >= this.#parts.view.members.length;
+    return offered[step].size >= this.#deps.view.members.length;
   }
 }
 
 /** Includes this node. */
-function toAll({ view, outlet }: Pick<OfferingParts, "view" | "outlet">, message: KernelMessage): void {
+function broadcast({ view, outlet }: Pick<OfferingDeps, "view" | "outlet">, message: KernelMessage): void {
   for (const member of view.members) outlet.send(member.id, message);
 }
 
-export function mismatch(node: NodeId, cause: string): string {
+export function formatMismatch(node: NodeId, cause: string): string {
   return `The log of node ${node} does not continue as it should: ${cause} It is fetched as a whole.`;
 }

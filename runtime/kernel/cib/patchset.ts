@@ -7,7 +7,7 @@ import type { CibChange, Patchset, PathStep } from "../messages.ts";
 import { diffAttributes, diffElements } from "./diff.ts";
 import type { Element } from "./element.ts";
 import { withAttributes } from "./element.ts";
-import { placeOf, withPlaces } from "./places.ts";
+import { placeOf, spliceChildren } from "./places.ts";
 import { compareVersions, formatPath, formatVersion, isDurablePath, versionOf } from "./version.ts";
 
 export function makePatchset(before: Element, after: Element): Patchset {
@@ -25,12 +25,12 @@ export function stampPatchset(before: Element, after: Element, changes: readonly
   };
 }
 
-export type Patched =
+export type PatchResult =
   | { readonly ok: true; readonly cib: Element }
   | { readonly ok: false; readonly code: "version" | "path"; readonly reason: string };
 
 /** Fails if the source version differs from that of `cib`, or a path does not exist. */
-export function applyPatchset(cib: Element, patchset: Patchset): Patched {
+export function applyPatchset(cib: Element, patchset: Patchset): PatchResult {
   const version = versionOf(cib);
   if (compareVersions(version, patchset.source) !== 0) {
     const [have, want] = [formatVersion(version), formatVersion(patchset.source)];
@@ -136,31 +136,31 @@ function keyOf(step: PathStep): string {
 }
 
 /** A path as a linked list from its last step, formatted only on error. */
-interface Way {
+interface LinkedPath {
   readonly step: PathStep;
-  readonly above: Way | undefined;
+  readonly above: LinkedPath | undefined;
 }
 
-function textOf(way: Way | undefined): string {
+function formatLinkedPath(way: LinkedPath | undefined): string {
   const path: PathStep[] = [];
   for (let at = way; at !== undefined; at = at.above) path.unshift(at.step);
   return formatPath(path);
 }
 
 /** Returns an error message if a change does not apply. */
-function applyNode(target: Element, node: PatchNode, way: Way | undefined): Element | string {
+function applyNode(target: Element, node: PatchNode, path: LinkedPath | undefined): Element | string {
   let attributes = target.attributes;
   if (node.modify) {
     const changes: Record<string, string | undefined> = { ...node.modify.set };
     for (const name of node.modify.unset) {
-      if (attributes[name] === undefined) return `${textOf(way)} has no attribute "${name}" to remove.`;
+      if (attributes[name] === undefined) return `${formatLinkedPath(path)} has no attribute "${name}" to remove.`;
       changes[name] = undefined;
     }
     attributes = withAttributes(target, changes).attributes;
   }
   const { name } = target;
   if (node.below.length === 0 && node.creates.length === 0) return { name, attributes, children: target.children };
-  const children = applyBelow(target, node, way);
+  const children = applyBelow(target, node, path);
   return typeof children === "string" ? children : { name, attributes, children };
 }
 
@@ -169,20 +169,20 @@ interface Placed {
   readonly child: Element;
 }
 
-function applyBelow({ children }: Element, node: PatchNode, way: Way | undefined): readonly Element[] | string {
+function applyBelow({ children }: Element, node: PatchNode, path: LinkedPath | undefined): readonly Element[] | string {
   const replaced: [number, Element][] = [];
   const gone = new Set<number>();
   const placed: Placed[] = [];
   for (const { step, node: below } of node.below) {
     const at = placeOf(children, step.name, step.id);
     const child = children[at];
-    const childWay = { step, above: way };
-    if (child === undefined) return `${textOf(childWay)} is not there.`;
+    const childPath = { step, above: path };
+    if (child === undefined) return `${formatLinkedPath(childPath)} is not there.`;
     if (below.deleted) {
       for (let one = at; one >= 0; one = placeOf(children, step.name, step.id, one + 1)) gone.add(one);
       continue;
     }
-    const next = applyNode(child, below, childWay);
+    const next = applyNode(child, below, childPath);
     if (typeof next === "string") return next;
     if (below.moveTo === undefined) replaced.push([at, next]);
     else {
@@ -191,24 +191,28 @@ function applyBelow({ children }: Element, node: PatchNode, way: Way | undefined
     }
   }
   for (const { position, element } of node.creates) placed.push({ position, child: element });
-  const changed = replaced.length === 0 ? children : withPlaces(children, replaced);
-  return place(gone.size === 0 ? changed : changed.filter((_, at) => !gone.has(at)), placed, way);
+  const changed = replaced.length === 0 ? children : spliceChildren(children, replaced);
+  return place(gone.size === 0 ? changed : changed.filter((_, at) => !gone.has(at)), placed, path);
 }
 
-function place(staying: readonly Element[], placed: Placed[], way: Way | undefined): readonly Element[] | string {
+function place(
+  staying: readonly Element[],
+  placed: Placed[],
+  path: LinkedPath | undefined,
+): readonly Element[] | string {
   if (placed.length === 0) return staying;
   placed.sort((a, b) => a.position - b.position);
   let last = -1;
   for (const [count, { position, child }] of placed.entries()) {
     const { id } = child.attributes;
     if (position <= last || position > staying.length + count)
-      return `${textOf(way)} cannot have ${child.name} ${id ?? ""} at place ${position}.`;
+      return `${formatLinkedPath(path)} cannot have ${child.name} ${id ?? ""} at place ${position}.`;
     if (id !== undefined && placeOf(staying, child.name, id) >= 0)
-      return `${textOf(way)} already has ${child.name} ${id}.`;
+      return `${formatLinkedPath(path)} already has ${child.name} ${id}.`;
     last = position;
   }
   if (placed[0]?.position === staying.length)
-    return withPlaces(
+    return spliceChildren(
       staying,
       [],
       placed.map(({ child }) => child),

@@ -40,7 +40,7 @@ export function placeOf(children: readonly Child[], name: string, id: Id, from =
 }
 
 /** Copies the list with children replaced and appended, and keeps its index if possible. */
-export function withPlaces<One extends Child>(
+export function spliceChildren<One extends Child>(
   children: readonly One[],
   replaced: Iterable<readonly [at: number, child: One]>,
   added: readonly One[] = [],

@@ -6,10 +6,10 @@ import type { CibVersion } from "../messages.ts";
 const oldest = new WeakMap<Map<string, CibVersion>, Iterator<string>>();
 
 /** Evicts the oldest entry beyond `limit`. */
-export function remember(recent: Map<string, CibVersion>, id: string, version: CibVersion, most: number): void {
+export function recordCompleted(recent: Map<string, CibVersion>, id: string, version: CibVersion, limit: number): void {
   recent.delete(id);
   recent.set(id, version);
-  if (recent.size <= most) return;
+  if (recent.size <= limit) return;
   const keys = oldest.get(recent) ?? recent.keys();
   oldest.set(recent, keys);
   const first = keys.next();

@@ -21,14 +21,14 @@ import type {
 import { given } from "../objects.ts";
 import { isBugInjected, type Plantable } from "../planted-fault.ts";
 import { withoutRecoveryAtStart } from "../quorum/recovery.ts";
-import { readableWords } from "./content.ts";
+import { sanitizeMessage } from "./content.ts";
 import { diffElements } from "./diff.ts";
 import { applyEdits, isStatusEdit } from "./edits.ts";
 import { childNamed, type Element, withAttributes } from "./element.ts";
-import type { DurableLog, LogWork } from "./log.ts";
+import type { DurableLog, LogWrite } from "./log.ts";
 import { applyPatchset, durablePart, isDurableChange, stampPatchset } from "./patchset.ts";
-import { remember } from "./recent.ts";
-import { type Append, Rounds } from "./rounds.ts";
+import { recordCompleted } from "./recent.ts";
+import { type Append, AppendBatcher } from "./rounds.ts";
 import { bytesOf, bytesOfChanges, MAX_CIB_BYTES, MEASURED_EVERY_BYTES } from "./size.ts";
 import { durableDocument, formatLastWritten, formatVersion, statusOf, versionOf, withVersion } from "./version.ts";
 
@@ -38,14 +38,14 @@ const MAX_PENDING_ENTRIES = 4096;
 const DIGEST_EVERY_ENTRIES = 64;
 /** Size of the in-memory deduplication table for status-only requests. */
 const RECENT_STATUS_REQUESTS = 2048;
-const MAX_PROBLEMS_TOLD = 5;
+const MAX_PROBLEMS_REPORTED = 5;
 
 /** Sink for messages and effects. A message to this node is delivered within the same step. */
 export interface Outlet {
   send(to: NodeId, message: KernelMessage): void;
   emit(effect: KernelEffect): void;
   /** The outcome returns as an input with the same id. */
-  askArbiter(id: string, call: ArbiterCall, timeoutMs: number): void;
+  callArbiter(id: string, call: ArbiterCall, timeoutMs: number): void;
   /** Terminates the node because its disk or state is faulty. */
   stepOut(code: string, text: string): void;
   /** Leaves cleanly. The node has run nothing in this incarnation, so it need not be fenced. */
@@ -62,7 +62,7 @@ export interface ProposedChange {
   readonly next: Element;
 }
 
-export interface ReplicationParts extends Plantable {
+export interface ReplicationDeps extends Plantable {
   readonly self: NodeId;
   readonly view: View;
   readonly coordinator: NodeId;
@@ -75,7 +75,7 @@ export interface ReplicationParts extends Plantable {
   /** Outlives the view. */
   readonly recentStatus: Map<string, CibVersion>;
   /** Time for a member to persist a change. By then a node with a slow disk has exited, and a hung one has stopped its heartbeats. */
-  readonly patienceMs: number;
+  readonly stallTimeoutMs: number;
 }
 
 interface PendingEntry {
@@ -84,7 +84,7 @@ interface PendingEntry {
   readonly tree: Element;
 }
 
-interface WaitingAnswer {
+interface PendingResponse {
   readonly sequence: number;
   readonly to: NodeId;
   readonly requestId: string;
@@ -94,38 +94,38 @@ interface WaitingAnswer {
 export class Replication {
   committed: Element;
   committedSequence = 0;
-  #parts: ReplicationParts;
+  #deps: ReplicationDeps;
   #primaryNumber = 0;
   #notPrimaryReason = "";
   #head: Element;
   #index: number;
   #sequence = 0;
   #pending: PendingEntry[] = [];
-  #storedTold = 0;
+  #storedSent = 0;
   /** An entry is missing, so later ones are ignored until the next view catches this node up. */
   #behind = false;
   /** Writes of an incomplete batch. */
-  readonly #unwritten: LogWork[] = [];
+  readonly #unwritten: LogWrite[] = [];
   // Coordinator state, from here on.
-  readonly #rounds: Rounds;
+  readonly #batcher: AppendBatcher;
   readonly #storedBy = new Map<NodeId, number>();
   readonly #openIds = new Map<string, PendingEntry>();
-  #waiting: WaitingAnswer[] = [];
-  #commitTold = 0;
+  #waiting: PendingResponse[] = [];
+  #commitSent = 0;
   #unmeasuredBytes = 0;
-  #stallTold = 0;
+  #stallReported = 0;
 
   /** `shown` is the previously published CIB, used to report what changed. */
   constructor(
-    parts: ReplicationParts,
+    deps: ReplicationDeps,
     start: { readonly tree: Element; readonly index: number; readonly shown: Element },
   ) {
-    this.#parts = parts;
-    this.#rounds = new Rounds(parts.view.members);
+    this.#deps = deps;
+    this.#batcher = new AppendBatcher(deps.view.members);
     this.#head = start.tree;
     this.#index = start.index;
     this.committed = start.shown;
-    this.#show(start.tree);
+    this.#publish(start.tree);
   }
 
   /** Called when the view is established or becomes primary. `tree` has the matching root attributes. */
@@ -133,7 +133,7 @@ export class Replication {
     this.#primaryNumber = primaryNumber;
     this.#notPrimaryReason = reason;
     this.#head = tree;
-    this.#show(tree);
+    this.#publish(tree);
   }
 
   stillNotPrimary(reason: string): void {
@@ -144,12 +144,12 @@ export class Replication {
     return this.#head;
   }
 
-  #show(tree: Element): void {
+  #publish(tree: Element): void {
     const before = this.committed;
     if (tree === before) return;
     this.committed = tree;
     const configuration = childNamed(tree, "configuration") !== childNamed(before, "configuration");
-    this.#parts.outlet.emit({
+    this.#deps.outlet.emit({
       type: "cib",
       cib: tree,
       changed: { configuration, status: statusOf(tree) !== statusOf(before) },
@@ -159,16 +159,16 @@ export class Replication {
   // --- coordinator: ordering ---
 
   change(from: NodeId, request: ChangeRequest, epochMs: number): void {
-    if (this.#knownRequest(from, request)) return;
+    if (this.#deduplicate(from, request)) return;
     const previous = this.#head;
-    const judged = this.#judge(previous, request, from);
-    if ("code" in judged) {
-      this.#answer(from, request.id, { outcome: "refused", code: judged.code, reason: judged.text });
+    const result = this.#evaluate(previous, request, from);
+    if ("code" in result) {
+      this.#respond(from, request.id, { outcome: "refused", code: result.code, reason: result.text });
       return;
     }
-    const { edited, changes, durable } = judged;
+    const { edited, changes, durable } = result;
     if (edited === previous) {
-      this.#answerAt(this.#sequence, from, request.id, versionOf(previous));
+      this.#respondAt(this.#sequence, from, request.id, versionOf(previous));
       return;
     }
     const version = versionOf(edited);
@@ -179,8 +179,8 @@ export class Replication {
       primaryNumber: this.#primaryNumber,
       index: durable ? this.#index + 1 : this.#index,
       requestId: request.id,
-      who: readableWords(request.who),
-      why: readableWords(request.why),
+      who: sanitizeMessage(request.who),
+      why: sanitizeMessage(request.why),
       epochMs,
       patchset: stampPatchset(previous, next, changes),
       durable,
@@ -195,29 +195,29 @@ export class Replication {
     const stamps = {
       "cib-last-written": formatLastWritten(epochMs),
       "update-origin": node?.attributes["uname"] ?? String(from),
-      "update-client": readableWords(request.who),
+      "update-client": sanitizeMessage(request.who),
     };
     return withAttributes(withVersion(next, { ...version, epoch: version.epoch + 1, numUpdates: 0 }), stamps);
   }
 
   /** Deduplicates: a pending request waits for the same commit, and a completed one is answered. */
-  #knownRequest(from: NodeId, request: ChangeRequest): boolean {
+  #deduplicate(from: NodeId, request: ChangeRequest): boolean {
     const open = this.#openIds.get(request.id);
-    if (open !== undefined && !isBugInjected(this.#parts, "open-requests-forgotten")) {
-      this.#answerAt(open.sequence, from, request.id, open.entry.patchset.target);
+    if (open !== undefined && !isBugInjected(this.#deps, "open-requests-forgotten")) {
+      this.#respondAt(open.sequence, from, request.id, open.entry.patchset.target);
       return true;
     }
-    const { log, recentStatus } = this.#parts;
-    const done = isBugInjected(this.#parts, "client-table-lost") ? undefined : log.recent.get(request.id);
+    const { log, recentStatus } = this.#deps;
+    const done = isBugInjected(this.#deps, "client-table-lost") ? undefined : log.recent.get(request.id);
     if (done !== undefined && this.#primaryNumber === 0) {
       const reason = `The change is in the log here, but only a primary view can say whether it counts. ${this.#notPrimaryReason}`;
-      this.#answer(from, request.id, { outcome: "unknown", reason });
+      this.#respond(from, request.id, { outcome: "unknown", reason });
       return true;
     }
     const version = done ?? recentStatus.get(request.id);
     if (version === undefined) return false;
     // An entry that is in the log and not pending is committed.
-    this.#answerAt(this.committedSequence, from, request.id, version);
+    this.#respondAt(this.committedSequence, from, request.id, version);
     return true;
   }
 
@@ -233,7 +233,7 @@ export class Replication {
   }
 
   /** Applies and validates a request. `edited` is `previous` itself for a no-op. */
-  #judge(
+  #evaluate(
     previous: Element,
     request: ChangeRequest,
     from: NodeId,
@@ -242,7 +242,7 @@ export class Replication {
     | ConfigurationProblem {
     if (this.#primaryNumber === 0 && request.edits.some((edit) => !isStatusEdit(edit))) {
       // Refused even as a no-op, because the local configuration may be uncommitted.
-      const reason = withoutRecoveryAtStart(this.#notPrimaryReason, this.#parts.view);
+      const reason = withoutRecoveryAtStart(this.#notPrimaryReason, this.#deps.view);
       return { code: "no-quorum", text: `The configuration cannot be changed here. ${reason}` };
     }
     if (this.#pending.length >= MAX_PENDING_ENTRIES) {
@@ -252,22 +252,22 @@ export class Replication {
     if (!edited.ok) return { code: edited.code, text: edited.reason };
     const stale = this.#staleBase(request);
     if (stale !== undefined) return { code: "stale", text: stale };
-    const next = this.#parts.guard?.({ request, from, previous, next: edited.cib }) ?? edited.cib;
+    const next = this.#deps.guard?.({ request, from, previous, next: edited.cib }) ?? edited.cib;
     if ("code" in next) return next;
     const changes = diffElements(previous, next);
     if (changes.length === 0) return { edited: previous, changes, durable: false };
-    if (this.#outgrows(previous, next, changes)) return { code: "too-large", text: TOO_LARGE };
+    if (this.#exceedsSizeLimit(previous, next, changes)) return { code: "too-large", text: TOO_LARGE };
     const durable = changes.some(isDurableChange);
-    const problems = durable ? this.#parts.validate(next, previous) : [];
+    const problems = durable ? this.#deps.validate(next, previous) : [];
     const [first] = problems;
     if (first === undefined) return { edited: next, changes, durable };
-    const told = problems.slice(0, MAX_PROBLEMS_TOLD).map((problem) => problem.text);
-    const more = problems.length > told.length ? ` And ${problems.length - told.length} more.` : "";
-    return { code: first.code, text: `${told.join(" ")}${more}` };
+    const reported = problems.slice(0, MAX_PROBLEMS_REPORTED).map((problem) => problem.text);
+    const more = problems.length > reported.length ? ` And ${problems.length - reported.length} more.` : "";
+    return { code: first.code, text: `${reported.join(" ")}${more}` };
   }
 
   /** True if the CIB would become too large to send to a joining member. */
-  #outgrows(previous: Element, next: Element, changes: readonly CibChange[]): boolean {
+  #exceedsSizeLimit(previous: Element, next: Element, changes: readonly CibChange[]): boolean {
     this.#unmeasuredBytes += bytesOfChanges(changes);
     if (this.#unmeasuredBytes < MEASURED_EVERY_BYTES) return false;
     const bytes = bytesOf(next);
@@ -277,29 +277,29 @@ export class Replication {
   }
 
   #order(from: NodeId, entry: LogEntry): void {
-    const { view, digestOf } = this.#parts;
+    const { view, digestOf } = this.#deps;
     const pending = this.#accept(this.#sequence + 1, entry);
     if (pending === undefined) return;
     this.#openIds.set(entry.requestId, pending);
-    this.#answerAt(pending.sequence, from, entry.requestId, entry.patchset.target);
+    this.#respondAt(pending.sequence, from, entry.requestId, entry.patchset.target);
     this.#commitWhatIsStored();
     const digest = pending.sequence % DIGEST_EVERY_ENTRIES === 0 ? digestOf(durableDocument(pending.tree)) : undefined;
-    this.#rounds.add({ type: "append", view: view.id, sequence: pending.sequence, entry, ...given({ digest }) });
+    this.#batcher.add({ type: "append", view: view.id, sequence: pending.sequence, entry, ...given({ digest }) });
   }
 
-  #answer(to: NodeId, requestId: string, told: ChangeOutcome): void {
-    const outcome = told.outcome === "done" ? told : { ...told, reason: readableWords(told.reason) };
-    this.#parts.outlet.send(to, { type: "change-answer", view: this.#parts.view.id, requestId, outcome });
+  #respond(to: NodeId, requestId: string, reported: ChangeOutcome): void {
+    const outcome = reported.outcome === "done" ? reported : { ...reported, reason: sanitizeMessage(reported.reason) };
+    this.#deps.outlet.send(to, { type: "change-answer", view: this.#deps.view.id, requestId, outcome });
   }
 
-  #answerAt(sequence: number, to: NodeId, requestId: string, version: CibVersion): void {
+  #respondAt(sequence: number, to: NodeId, requestId: string, version: CibVersion): void {
     this.#waiting.push({ sequence, to, requestId, outcome: { outcome: "done", version } });
   }
 
   // --- every member: append, persist, commit ---
 
   append(message: Append): void {
-    const { digestOf } = this.#parts;
+    const { digestOf } = this.#deps;
     if (this.#behind) return;
     if (message.sequence !== this.#sequence + 1) {
       this.#fallBehind(
@@ -318,12 +318,12 @@ export class Replication {
   }
 
   #write(): void {
-    for (const work of this.#unwritten.splice(0)) this.#parts.log.enqueue(work);
+    for (const work of this.#unwritten.splice(0)) this.#deps.log.enqueue(work);
   }
 
   #fallBehind(text: string): void {
     this.#behind = true;
-    this.#parts.outlet.fallBehind(text);
+    this.#deps.outlet.fallBehind(text);
   }
 
   #accept(sequence: number, entry: LogEntry): PendingEntry | undefined {
@@ -340,25 +340,25 @@ export class Replication {
       this.#index = entry.index;
       const stripped = { ...entry, patchset: durablePart(entry.patchset) };
       this.#unwritten.push({ record: { record: "entry", entry: stripped }, after: durableDocument(patched.cib) });
-      if (isBugInjected(this.#parts, "ack-before-persist")) this.#tellStored(sequence);
+      if (isBugInjected(this.#deps, "ack-before-persist")) this.#sendStored(sequence);
     }
     return pending;
   }
 
   /** Acknowledges persisted entries to the coordinator. */
   persisted(): void {
-    const { log } = this.#parts;
-    let stored = this.#storedTold;
+    const { log } = this.#deps;
+    let stored = this.#storedSent;
     for (const { sequence, entry } of this.#pending) {
       if (entry.durable && entry.index > log.position.index) break;
       if (entry.durable) stored = sequence;
     }
-    if (stored > this.#storedTold) this.#tellStored(stored);
+    if (stored > this.#storedSent) this.#sendStored(stored);
   }
 
-  #tellStored(sequence: number): void {
-    const { outlet, coordinator, view } = this.#parts;
-    this.#storedTold = sequence;
+  #sendStored(sequence: number): void {
+    const { outlet, coordinator, view } = this.#deps;
+    this.#storedSent = sequence;
     outlet.send(coordinator, { type: "stored", view: view.id, sequence });
   }
 
@@ -370,9 +370,9 @@ export class Replication {
 
   #commitWhatIsStored(): void {
     let storedByAll = Number.MAX_SAFE_INTEGER;
-    const alone = isBugInjected(this.#parts, "ack-by-coordinator-alone");
-    for (const member of this.#parts.view.members) {
-      if (alone && member.id !== this.#parts.self) continue;
+    const alone = isBugInjected(this.#deps, "ack-by-coordinator-alone");
+    for (const member of this.#deps.view.members) {
+      if (alone && member.id !== this.#deps.self) continue;
       storedByAll = Math.min(storedByAll, this.#storedBy.get(member.id) ?? 0);
     }
     let upTo = this.committedSequence;
@@ -397,42 +397,42 @@ export class Replication {
     if (last === undefined) return;
     this.#pending = this.#pending.slice(done);
     this.committedSequence = last.sequence;
-    this.#show(last.tree);
+    this.#publish(last.tree);
   }
 
   #rememberStatus({ requestId, patchset }: LogEntry): void {
-    remember(this.#parts.recentStatus, requestId, patchset.target, RECENT_STATUS_REQUESTS);
+    recordCompleted(this.#deps.recentStatus, requestId, patchset.target, RECENT_STATUS_REQUESTS);
   }
 
   // --- end of a step ---
 
   /** Sends entries and commits before responses, so that a client that receives "done" can read its write. */
   flush(nowMs: number): void {
-    const { view, self, outlet, coordinator } = this.#parts;
+    const { view, self, outlet, coordinator } = this.#deps;
     if (self !== coordinator) return;
     const sequence = this.committedSequence;
-    const news: KernelMessage[] = [...this.#rounds.next(sequence, nowMs)];
-    if (news.length > 0) this.#write();
-    else if (this.#commitTold < sequence) news.push({ type: "commit", view: view.id, sequence });
-    this.#commitTold = sequence;
-    for (const message of news) for (const { id } of view.members) if (id !== self) outlet.send(id, message);
+    const messages: KernelMessage[] = [...this.#batcher.next(sequence, nowMs)];
+    if (messages.length > 0) this.#write();
+    else if (this.#commitSent < sequence) messages.push({ type: "commit", view: view.id, sequence });
+    this.#commitSent = sequence;
+    for (const message of messages) for (const { id } of view.members) if (id !== self) outlet.send(id, message);
     if (this.#waiting.length === 0) return;
     const ready = this.#waiting.filter((waiting) => waiting.sequence <= this.committedSequence);
     if (ready.length === 0) return;
     this.#waiting = this.#waiting.filter((waiting) => waiting.sequence > this.committedSequence);
-    for (const { to, requestId, outcome } of ready) this.#answer(to, requestId, outcome);
+    for (const { to, requestId, outcome } of ready) this.#respond(to, requestId, outcome);
   }
 
   get deadlineMs(): number | undefined {
-    return earliest(this.#rounds.deadlineMs, this.#stallMs);
+    return earliest(this.#batcher.deadlineMs, this.#stallMs);
   }
 
   /** When a member that has not acknowledged counts as stalled. */
   get #stallMs(): number | undefined {
     const [first] = this.#pending;
-    const sinceMs = this.#rounds.oldestSinceMs;
-    if (first === undefined || sinceMs === undefined || first.sequence <= this.#stallTold) return undefined;
-    return sinceMs + this.#parts.patienceMs;
+    const sinceMs = this.#batcher.oldestSinceMs;
+    if (first === undefined || sinceMs === undefined || first.sequence <= this.#stallReported) return undefined;
+    return sinceMs + this.#deps.stallTimeoutMs;
   }
 
   /** Evicts stalled members, which should have exited by themselves by now. The change continues in the next view. */
@@ -440,13 +440,13 @@ export class Replication {
     const [first] = this.#pending;
     const deadlineMs = this.#stallMs;
     if (first === undefined || deadlineMs === undefined || deadlineMs > nowMs) return;
-    this.#stallTold = first.sequence;
-    const late = this.#parts.view.members.filter((member) => (this.#storedBy.get(member.id) ?? 0) < first.sequence);
+    this.#stallReported = first.sequence;
+    const late = this.#deps.view.members.filter((member) => (this.#storedBy.get(member.id) ?? 0) < first.sequence);
     const text =
-      `A change has waited ${Math.round(nowMs - deadlineMs + this.#parts.patienceMs)} ms until node ${late.map((member) => member.id).join(", ")} has stored it. ` +
+      `A change has waited ${Math.round(nowMs - deadlineMs + this.#deps.stallTimeoutMs)} ms until node ${late.map((member) => member.id).join(", ")} has stored it. ` +
       `Changes are acknowledged when all members have stored them, so it is removed from the membership. Check its log and its disk.`;
-    this.#parts.outlet.emit({ type: "note", code: "commit-stalled", text, ...(late[0] ? { node: late[0].id } : {}) });
-    for (const { id } of late) if (id !== this.#parts.self) this.#parts.outlet.emit({ type: "shun", node: id });
+    this.#deps.outlet.emit({ type: "note", code: "commit-stalled", text, ...(late[0] ? { node: late[0].id } : {}) });
+    for (const { id } of late) if (id !== this.#deps.self) this.#deps.outlet.emit({ type: "shun", node: id });
   }
 }
 

@@ -6,19 +6,19 @@ import type { KernelMessage } from "../messages.ts";
 export type Append = Extract<KernelMessage, { type: "append" }>;
 
 /** Earlier levels do not know `more`, and persist the first entry of a batch by itself. */
-const LEVEL_OF_ROUNDS = 4;
+const LEVEL_OF_BATCHES = 4;
 
 /** Longest wait for the previous batch. A member that missed an entry only notices when the next one arrives. */
-export const ROUND_WAIT_MS = 100;
+export const BATCH_WAIT_MS = 100;
 
-export class Rounds {
-  readonly #saysMore: boolean;
-  readonly #gathered: Omit<Append, "committed">[] = [];
+export class AppendBatcher {
+  readonly #supportsMore: boolean;
+  readonly #queued: Omit<Append, "committed">[] = [];
   /** Uncommitted batches, each with the sequence of its last entry. */
   #open: { readonly last: number; readonly beganMs: number }[] = [];
 
   constructor(members: View["members"]) {
-    this.#saysMore = members.every(({ featureLevel }) => featureLevel >= LEVEL_OF_ROUNDS);
+    this.#supportsMore = members.every(({ featureLevel }) => featureLevel >= LEVEL_OF_BATCHES);
   }
 
   /** When the oldest uncommitted batch was sent. */
@@ -27,22 +27,22 @@ export class Rounds {
   }
 
   get deadlineMs(): number | undefined {
-    const newest = this.#gathered.length === 0 ? undefined : this.#open.at(-1);
-    return newest && newest.beganMs + ROUND_WAIT_MS;
+    const newest = this.#queued.length === 0 ? undefined : this.#open.at(-1);
+    return newest && newest.beganMs + BATCH_WAIT_MS;
   }
 
   add(message: Omit<Append, "committed">): void {
-    this.#gathered.push(message);
+    this.#queued.push(message);
   }
 
   /** The next batch, if one is due. */
   next(committed: number, nowMs: number): readonly Append[] {
     this.#open = this.#open.filter(({ last }) => last > committed);
-    const last = this.#gathered.at(-1);
+    const last = this.#queued.at(-1);
     if (last === undefined || nowMs < (this.deadlineMs ?? nowMs)) return [];
     if (last.sequence > committed) this.#open.push({ last: last.sequence, beganMs: nowMs });
-    return this.#gathered
+    return this.#queued
       .splice(0)
-      .map((one) => (one !== last && this.#saysMore ? { ...one, committed, more: true } : { ...one, committed }));
+      .map((one) => (one !== last && this.#supportsMore ? { ...one, committed, more: true } : { ...one, committed }));
   }
 }

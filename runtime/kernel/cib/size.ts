@@ -13,18 +13,18 @@ export const MEASURED_EVERY_BYTES = 1024 * 1024;
 const ELEMENT_BYTES = 40;
 const ATTRIBUTE_BYTES = 6;
 
-const known = new WeakMap<Element, number>();
+const cache = new WeakMap<Element, number>();
 
 /** An upper estimate, including descendants. */
 export function bytesOf(element: Element): number {
-  const remembered = known.get(element);
-  if (remembered !== undefined) return remembered;
+  const cached = cache.get(element);
+  if (cached !== undefined) return cached;
   let bytes = ELEMENT_BYTES + element.name.length;
   for (const name in element.attributes) {
     bytes += ATTRIBUTE_BYTES + name.length + textBytes(element.attributes[name] ?? "");
   }
   for (const child of element.children) bytes += bytesOf(child);
-  if (element.children.length > 0) known.set(element, bytes);
+  if (element.children.length > 0) cache.set(element, bytes);
   return bytes;
 }
 

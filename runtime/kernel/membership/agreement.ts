@@ -3,7 +3,7 @@
 // A node accepts each view number at most once, in increasing order. So view ids are unique, installed numbers only grow, and a higher view that this node
 // never accepted is one that excludes it.
 
-import type { Accept, Heard } from "./datagram.ts";
+import type { Accept, MemberRef } from "./datagram.ts";
 import type { NodeId, View, ViewId } from "./view.ts";
 
 /** Forgetting an accepted id only makes the node leave a view and rejoin. */
@@ -13,40 +13,40 @@ const MAX_ACCEPTED = 64;
 export const MAX_HELD_PROPOSALS = 128;
 
 /** Retransmissions at the short interval, before falling back to the heartbeat interval. */
-export const MAX_QUICK_REPEATS = 10;
+export const MAX_FAST_RETRIES = 10;
 
 export interface OwnProposal {
   readonly id: ViewId;
-  readonly members: readonly Heard[];
+  readonly members: readonly MemberRef[];
   readonly accepts: Map<NodeId, Accept>;
   /** How often it was renumbered because a member had promised a higher number. */
   readonly raises: number;
   /** A member promised this number to another proposal; the next retry takes a higher one. */
-  outdone: boolean;
-  repeats: number;
-  repeatAtMs: number;
+  superseded: boolean;
+  retries: number;
+  retryAtMs: number;
 }
 
 /** A proposal left unanswered because it omits a node that is still reachable here, or names one that is not yet. */
 export interface HeldProposal {
   readonly id: ViewId;
-  readonly members: readonly Heard[];
+  readonly members: readonly MemberRef[];
   readonly sinceMs: number;
 }
 
 /** An accepted view that is not installed yet. */
-export interface Awaited {
+export interface AcceptedProposal {
   readonly id: ViewId;
-  readonly members: readonly Heard[];
-  repeats: number;
-  repeatAtMs: number;
+  readonly members: readonly MemberRef[];
+  retries: number;
+  retryAtMs: number;
 }
 
 export class Agreement {
   /** The highest view number this node has proposed, accepted or installed. */
   promised: number;
   own: OwnProposal | undefined;
-  awaited: Awaited | undefined;
+  awaited: AcceptedProposal | undefined;
   /** Newest last, one per proposer. */
   held: HeldProposal[] = [];
   #accepted: ViewId[] = [];
@@ -71,7 +71,7 @@ export class Agreement {
   }
 
   /** A repeated proposal of the same members keeps its original time. */
-  hold(id: ViewId, members: readonly Heard[], nowMs: number): void {
+  hold(id: ViewId, members: readonly MemberRef[], nowMs: number): void {
     const before = this.held.find((held) => held.id.proposer === id.proposer);
     const sinceMs = before !== undefined && sameMembers(before.members, members) ? before.sinceMs : nowMs;
     this.held = this.held.filter((held) => held !== before);
@@ -108,7 +108,7 @@ export class Agreement {
 }
 
 /** Compares ids and incarnations of two lists sorted by id. */
-export function sameMembers(a: readonly Heard[], b: readonly Heard[]): boolean {
+export function sameMembers(a: readonly MemberRef[], b: readonly MemberRef[]): boolean {
   return (
     a.length === b.length && a.every((member, i) => member.id === b[i]!.id && member.incarnation === b[i]!.incarnation)
   );

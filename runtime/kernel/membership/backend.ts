@@ -19,7 +19,7 @@ export class BackendDetector implements FailureDetector {
   readonly #timeoutMs: number;
   readonly #isSettled: () => boolean;
   /** When the current view change began. */
-  #askingSinceMs: number | undefined;
+  #unsettledSinceMs: number | undefined;
 
   constructor(timeoutMs: number, isSettled: () => boolean) {
     this.#timeoutMs = timeoutMs;
@@ -37,14 +37,14 @@ export class BackendDetector implements FailureDetector {
   found(): void {}
 
   findLost(peers: readonly Peer[], nowMs: number): readonly LostPeer[] {
-    if (this.#isSettled()) this.#askingSinceMs = undefined;
-    else this.#askingSinceMs ??= nowMs;
+    if (this.#isSettled()) this.#unsettledSinceMs = undefined;
+    else this.#unsettledSinceMs ??= nowMs;
     const lost: LostPeer[] = [];
     for (const peer of peers) {
-      if (!peer.heard) continue;
+      if (!peer.isAlive) continue;
       if (!this.#members.has(peer.id)) {
         lost.push({ peer, text: `Node ${peer.id} is no longer in the ring of the transport's cluster engine.` });
-      } else if (nowMs >= Math.max(this.#askingSinceMs ?? nowMs, peer.silentFromMs) + this.#timeoutMs) {
+      } else if (nowMs >= Math.max(this.#unsettledSinceMs ?? nowMs, peer.silentFromMs) + this.#timeoutMs) {
         lost.push({ peer, text: `Node ${peer.id} is in the ring, but Systole does not answer there.` });
       }
     }

@@ -44,10 +44,10 @@ function largestClique(nodes: readonly number[], adjacent: Uint8Array, size: num
       if (chosen.length + candidates.length - i <= best.length) return;
       steps += 1;
       if (steps > MAX_SEARCH_STEPS && best.length > 0) return;
-      const row = candidates[i]! * size;
+      const reachable = candidates[i]! * size;
       const next: number[] = [];
       for (let j = i + 1; j < candidates.length; j++) {
-        if (adjacent[row + candidates[j]!] === 1) next.push(candidates[j]!);
+        if (adjacent[reachable + candidates[j]!] === 1) next.push(candidates[j]!);
       }
       extend([...chosen, candidates[i]!], next);
     }

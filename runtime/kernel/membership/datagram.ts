@@ -1,10 +1,10 @@
 // Datagrams of the membership protocol and the channel. They may be lost, duplicated and reordered.
 // They are encoded, validated and encrypted outside the kernel, which sees only authenticated datagrams from configured peers.
 
-import type { RingWord } from "./ring.ts";
+import type { RingReport } from "./ring.ts";
 import type { ChainPosition, Departure, Incarnation, NodeId, View, ViewId } from "./view.ts";
 
-export interface Heard {
+export interface MemberRef {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
 }
@@ -15,17 +15,17 @@ export interface Heartbeat {
   readonly incarnation: Incarnation;
   /** Receivers ignore lower sequences, so late duplicates from a slow link change nothing. */
   readonly sequence: number;
-  readonly heard: readonly Heard[];
+  readonly heard: readonly MemberRef[];
   /** The sender's installed view. */
   readonly view: ViewId;
   readonly promised: number;
   readonly featureLevel: number;
   /** Absent if the transport has no membership of its own. */
-  readonly word?: RingWord;
+  readonly word?: RingReport;
 }
 
 /** Probe: asks the receiver to resend its last heartbeat. Feature level 3 and later. */
-export interface Hail {
+export interface Probe {
   readonly type: "hail";
   readonly incarnation: Incarnation;
 }
@@ -35,7 +35,7 @@ export interface Propose {
   readonly type: "propose";
   readonly incarnation: Incarnation;
   readonly id: ViewId;
-  readonly members: readonly Heard[];
+  readonly members: readonly MemberRef[];
 }
 
 export interface Accept {
@@ -45,7 +45,7 @@ export interface Accept {
   readonly chain: ChainPosition;
   readonly featureLevel: number;
   readonly departures: readonly Departure[];
-  readonly word?: RingWord;
+  readonly word?: RingReport;
 }
 
 /** The member has promised a higher number, or cannot reach all proposed members. */
@@ -94,7 +94,7 @@ export interface Acknowledge {
 }
 
 /** Lease request: asks whether the sender is still in this view. Used only with watchdog self-fencing (kernel/watchdog). */
-export interface VouchRequest {
+export interface LeaseRequest {
   readonly type: "vouch-request";
   readonly incarnation: Incarnation;
   readonly view: ViewId;
@@ -103,7 +103,7 @@ export interface VouchRequest {
 }
 
 /** Lease grant: the requester was in the view when its request was read. */
-export interface Vouch {
+export interface LeaseGrant {
   readonly type: "vouch";
   readonly incarnation: Incarnation;
   readonly to: Incarnation;
@@ -113,7 +113,7 @@ export interface Vouch {
 
 export type Datagram =
   | Heartbeat
-  | Hail
+  | Probe
   | Propose
   | Accept
   | Refuse
@@ -121,5 +121,5 @@ export type Datagram =
   | Leave
   | Fragment
   | Acknowledge
-  | VouchRequest
-  | Vouch;
+  | LeaseRequest
+  | LeaseGrant;

@@ -12,21 +12,21 @@ import { earliest, type Machine } from "../machine.ts";
 import { given } from "../objects.ts";
 import { Agreement } from "./agreement.ts";
 import { BackendDetector } from "./backend.ts";
-import type { Datagram, Heard, Heartbeat, Leave } from "./datagram.ts";
+import type { Datagram, Heartbeat, Leave, MemberRef } from "./datagram.ts";
 import { learnDeparture } from "./departures.ts";
 import type { FailureDetector } from "./failure-detector.ts";
 import { Negotiation } from "./negotiation.ts";
-import { bestLink, forget, hear, type Peer, takeHeartbeat } from "./peers.ts";
+import { applyHeartbeat, bestLink, markFailed, type Peer, recordDatagram } from "./peers.ts";
 import { type BackendView, NO_RING } from "./ring.ts";
-import { SilenceDetector } from "./silence.ts";
-import { Surroundings } from "./surroundings.ts";
+import { HeartbeatDetector } from "./silence.ts";
+import { PeerTable } from "./surroundings.ts";
 import type { MembershipConfig, MembershipEffect, MembershipInput } from "./terms.ts";
 import type { Incarnation, NodeId, View } from "./view.ts";
-import { Waking } from "./waking.ts";
-import { Watch } from "./watch.ts";
+import { ResumeCheck } from "./waking.ts";
+import { LivenessWatch } from "./watch.ts";
 
 /** Debounces growth of the reachable set, so that nodes starting together cost one heartbeat. */
-const ROW_GROWTH_DELAY_MS = 5;
+const REACHABLE_GROWTH_DELAY_MS = 5;
 
 /** Joins are batched until no node has appeared for this long. Failures never wait for them. */
 const JOIN_QUIET_MS = 25;
@@ -41,66 +41,66 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   dropped = 0;
   readonly #config: MembershipConfig;
   readonly #agreement: Agreement;
-  readonly #surroundings: Surroundings;
+  readonly #table: PeerTable;
   readonly #negotiation: Negotiation;
-  readonly #watch: Watch;
+  readonly #watch: LivenessWatch;
   readonly #detector: FailureDetector;
   /** The detector again, if the transport has its own membership. */
   readonly #backend: BackendDetector | undefined;
   #out: MembershipEffect[] = [];
   #state: "new" | "running" | "hung" | "leaving" | "gone" = "new";
   #sequence = 0;
-  #lastBeat: Heartbeat | undefined;
+  #lastHeartbeat: Heartbeat | undefined;
   #lastStepMs = 0;
   /** When this node last sent heartbeats. */
-  #spokeMs = 0;
+  #lastSentMs = 0;
   #aliveMs = 0;
   #nextHeartbeatMs = 0;
-  #newcomers: { readonly sinceMs: number; atMs: number } | undefined;
+  #joinBatch: { readonly sinceMs: number; atMs: number } | undefined;
   /** Set while this node does not know whether its view is still valid. */
-  #waking: Waking | undefined;
+  #resume: ResumeCheck | undefined;
   #leaveUntilMs = 0;
   #leaveRepeatMs = 0;
-  #rowStale = false;
+  #reachableStale = false;
 
   constructor(config: MembershipConfig) {
     this.#config = config;
     this.#agreement = new Agreement(config.chain?.primaryNumber ?? 0);
     const { self, incarnation, peers, links } = config;
-    this.#surroundings = new Surroundings(self, incarnation, peers, links, this.#agreement);
-    this.#watch = new Watch(config.heartbeatIntervalMs, config.detectionTimeoutMs);
-    this.#negotiation = new Negotiation(config, this.#surroundings, this.#agreement, {
+    this.#table = new PeerTable(self, incarnation, peers, links, this.#agreement);
+    this.#watch = new LivenessWatch(config.heartbeatIntervalMs, config.detectionTimeoutMs);
+    this.#negotiation = new Negotiation(config, this.#table, this.#agreement, {
       send: (to, datagram) => this.#sendOnAllLinks(to, datagram),
       install: (view, nowMs) => this.#install(view, nowMs),
       note: (code, text, node) => this.#note(code, text, node),
     });
-    const isSettled = () => this.#surroundings.isSettled() && this.#negotiation.isSettled;
+    const isSettled = () => this.#table.isSettled() && this.#negotiation.isSettled;
     this.#backend =
       config.backendViews === true ? new BackendDetector(config.detectionTimeoutMs, isSettled) : undefined;
-    const hail = ({ id }: Peer) => this.#sendOnAllLinks(id, { type: "hail", incarnation });
-    this.#detector = this.#backend ?? new SilenceDetector(config.detectionTimeoutMs, hail);
-    if (this.#backend !== undefined) this.#surroundings.word = NO_RING;
+    const probe = ({ id }: Peer) => this.#sendOnAllLinks(id, { type: "hail", incarnation });
+    this.#detector = this.#backend ?? new HeartbeatDetector(config.detectionTimeoutMs, probe);
+    if (this.#backend !== undefined) this.#table.ringReport = NO_RING;
   }
 
   /** The installed view; empty before the first step. */
   get view(): View {
-    return this.#surroundings.view;
+    return this.#table.view;
   }
 
   /** After a pause, this node may have been evicted and must not act on its view. */
   get inDoubt(): boolean {
-    return this.#waking !== undefined;
+    return this.#resume !== undefined;
   }
 
   /** True if this is the peer's current incarnation and it has not left. */
-  hearsLife(id: NodeId, incarnation: Incarnation): boolean {
-    const peer = this.#surroundings.peers.get(id);
+  isCurrentIncarnation(id: NodeId, incarnation: Incarnation): boolean {
+    const peer = this.#table.peers.get(id);
     return peer !== undefined && peer.incarnation === incarnation && peer.leftIncarnation !== incarnation;
   }
 
   /** The preferred link, for a datagram sent only once. */
   linkTo(id: NodeId): number {
-    const peer = this.#surroundings.peers.get(id);
+    const peer = this.#table.peers.get(id);
     return peer === undefined ? 0 : bestLink(peer, 2 * this.#config.heartbeatIntervalMs);
   }
 
@@ -109,15 +109,15 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#out = [];
     if (this.#state === "new") this.#start(nowMs);
     // A leave request also proves that the main thread is alive; its `alive` input may arrive later.
-    if (input.type === "alive" || input.type === "leave") this.#mainTurned(nowMs);
-    this.#noticeSleep(nowMs);
+    if (input.type === "alive" || input.type === "leave") this.#onMainAlive(nowMs);
+    this.#detectPause(nowMs);
     this.#lastStepMs = nowMs;
     // Delivered only once, so it is handled in every state.
-    if (input.type === "backend-view") this.#takeBackendView(input.view, nowMs);
-    if (this.#state === "hung") this.#standAside(nowMs);
+    if (input.type === "backend-view") this.#onBackendView(input.view, nowMs);
+    if (this.#state === "hung") this.#announceHang(nowMs);
     else {
-      this.#take(input, nowMs);
-      if (this.#waking !== undefined) this.#wakeUp(this.#waking, nowMs);
+      this.#handle(input, nowMs);
+      if (this.#resume !== undefined) this.#resolveDoubt(this.#resume, nowMs);
       this.#runTimers(nowMs);
       if (this.#state === "running") this.#settle(nowMs);
     }
@@ -135,22 +135,22 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     return Math.min(
       this.#nextHeartbeatMs,
       this.#detector.deadlineMs(),
-      (this.#waking === undefined ? this.#newcomers?.atMs : this.#waking.untilMs) ?? Number.POSITIVE_INFINITY,
+      (this.#resume === undefined ? this.#joinBatch?.atMs : this.#resume.untilMs) ?? Number.POSITIVE_INFINITY,
       this.#aliveMs + this.#config.mainSilenceMs,
       this.#negotiation.deadlineMs(),
-      this.#watch.deadlineMs(this.#surroundings.peers),
+      this.#watch.deadlineMs(this.#table.peers),
     );
   }
 
   #start(nowMs: number): void {
     this.#state = "running";
     this.#lastStepMs = nowMs;
-    this.#spokeMs = nowMs;
+    this.#lastSentMs = nowMs;
     this.#aliveMs = nowMs;
     this.#negotiation.installAlone(nowMs);
   }
 
-  #mainTurned(nowMs: number): void {
+  #onMainAlive(nowMs: number): void {
     this.#aliveMs = nowMs;
     if (this.#state !== "hung") return;
     this.#state = "running";
@@ -158,37 +158,37 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#nextHeartbeatMs = nowMs;
   }
 
-  #noticeSleep(nowMs: number): void {
+  #detectPause(nowMs: number): void {
     if (this.#state === "hung") return;
     if (nowMs - this.#lastStepMs > 2 * this.#config.heartbeatIntervalMs) {
       this.#excuseSilence(nowMs);
-      this.#watch.beginAnew(nowMs);
+      this.#watch.restart(nowMs);
       this.#aliveMs = nowMs;
     }
-    if (this.#state !== "running" || nowMs - this.#spokeMs < this.#config.detectionTimeoutMs) return;
-    const silentMs = Math.round(nowMs - this.#spokeMs);
+    if (this.#state !== "running" || nowMs - this.#lastSentMs < this.#config.detectionTimeoutMs) return;
+    const silentMs = Math.round(nowMs - this.#lastSentMs);
     this.#agreement.forgetAll();
-    this.#spokeMs = nowMs;
+    this.#lastSentMs = nowMs;
     this.#nextHeartbeatMs = nowMs;
-    for (const peer of this.#surroundings.peerList) peer.silentFromMs = nowMs;
-    this.#waking = new Waking(this.#surroundings, this.#config, silentMs, nowMs);
+    for (const peer of this.#table.peerList) peer.silentFromMs = nowMs;
+    this.#resume = new ResumeCheck(this.#table, this.#config, silentMs, nowMs);
   }
 
   /** Resolves the doubt after a pause: keeps the view, or starts over alone. */
-  #wakeUp(waking: Waking, nowMs: number): void {
-    const outcome = waking.outcome(nowMs);
+  #resolveDoubt(resume: ResumeCheck, nowMs: number): void {
+    const outcome = resume.outcome(nowMs);
     if (outcome === "in-doubt") return;
-    this.#waking = undefined;
-    this.#rowStale = true;
+    this.#resume = undefined;
+    this.#reachableStale = true;
     this.#negotiation.reconsider();
     if (outcome === "goes-on") {
-      const text = `This node was paused for ${waking.silentMs} ms. The others still count it as a member, so it goes on.`;
+      const text = `This node was paused for ${resume.silentMs} ms. The others still count it as a member, so it goes on.`;
       this.#note("woke", text);
       return;
     }
-    const text = `This node was silent for ${waking.silentMs} ms, so the others no longer count it as a member. It joins again.`;
+    const text = `This node was silent for ${resume.silentMs} ms, so the others no longer count it as a member. It joins again.`;
     this.#note("slept", text);
-    for (const peer of this.#surroundings.peerList) forget(peer);
+    for (const peer of this.#table.peerList) markFailed(peer);
     // Others may have installed a view that this node accepted before the pause. Only a later view shows them that it has left.
     const hasPromised = this.#agreement.promised > this.view.id.number;
     if (this.view.members.length > 1 || hasPromised) this.#negotiation.installAlone(nowMs);
@@ -198,19 +198,19 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   /** Peers were not silent just because this node was not listening: allow one interval to read their datagrams. */
   #excuseSilence(nowMs: number): void {
     const fromMs = nowMs - this.#config.detectionTimeoutMs + this.#config.heartbeatIntervalMs;
-    for (const peer of this.#surroundings.peerList) {
-      if (peer.heard) peer.silentFromMs = Math.max(peer.silentFromMs, fromMs);
+    for (const peer of this.#table.peerList) {
+      if (peer.isAlive) peer.silentFromMs = Math.max(peer.silentFromMs, fromMs);
     }
   }
 
-  #take(input: MembershipInput, nowMs: number): void {
+  #handle(input: MembershipInput, nowMs: number): void {
     switch (input.type) {
       case "datagram":
         this.#receive(input.from, input.link, input.datagram, nowMs);
         break;
       case "peers":
-        this.#surroundings.setPeers(input.peers);
-        this.#rowStale = true;
+        this.#table.setPeers(input.peers);
+        this.#reachableStale = true;
         this.#nextHeartbeatMs = nowMs;
         break;
       case "chain":
@@ -221,7 +221,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
         this.#shun(input.node, nowMs);
         break;
       case "watch":
-        this.#watch.ask(input.node, input.incarnation, nowMs);
+        this.#watch.start(input.node, input.incarnation, nowMs);
         break;
       case "leave":
         this.#startLeaving(nowMs);
@@ -234,15 +234,15 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   }
 
   #receive(from: NodeId, link: number, datagram: Datagram, nowMs: number): void {
-    const peer = this.#surroundings.peers.get(from);
+    const peer = this.#table.peers.get(from);
     if (peer === undefined) {
       this.dropped += 1;
       return;
     }
     // A probe carries no reachable set, so it does not count as a sign of life.
     if (datagram.type === "hail") {
-      const answers = this.#state === "running" && this.#waking === undefined;
-      if (answers && this.#lastBeat !== undefined) this.#sendOnAllLinks(from, this.#lastBeat);
+      const answers = this.#state === "running" && this.#resume === undefined;
+      if (answers && this.#lastHeartbeat !== undefined) this.#sendOnAllLinks(from, this.#lastHeartbeat);
       return;
     }
     // A delayed heartbeat does not prove that the peer is still alive.
@@ -254,93 +254,93 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       this.dropped += 1;
       return;
     }
-    const hearing = hear(peer, datagram.incarnation, link, nowMs);
-    if (hearing === "stale") {
+    const freshness = recordDatagram(peer, datagram.incarnation, link, nowMs);
+    if (freshness === "stale") {
       this.dropped += 1;
       return;
     }
-    if (hearing === "new-life") this.#greet(peer);
+    if (freshness === "new-life") this.#onNewIncarnation(peer);
     if (this.#state === "leaving") {
-      if (datagram.type === "heartbeat") takeHeartbeat(peer, datagram, nowMs);
+      if (datagram.type === "heartbeat") applyHeartbeat(peer, datagram, nowMs);
       return;
     }
-    this.#negotiation.heardFrom(from);
+    this.#negotiation.receivedFrom(from);
     if (datagram.type === "heartbeat") {
-      this.#takeBeat(peer, datagram, nowMs);
-      this.#waking?.heartbeat(peer, nowMs);
-    } else if (datagram.type === "leave") this.#takeLeave(peer, datagram);
-    else if (this.#waking === undefined) this.#negotiation.receive(peer, datagram, nowMs);
+      this.#onHeartbeat(peer, datagram, nowMs);
+      this.#resume?.heartbeat(peer, nowMs);
+    } else if (datagram.type === "leave") this.#onLeave(peer, datagram);
+    else if (this.#resume === undefined) this.#negotiation.receive(peer, datagram, nowMs);
   }
 
-  #greet(peer: Peer): void {
-    this.#rowStale = true;
+  #onNewIncarnation(peer: Peer): void {
+    this.#reachableStale = true;
     this.#agreement.forgetProposer(peer.id);
-    if (!this.#surroundings.memberOf.has(peer.id)) return;
+    if (!this.#table.memberOf.has(peer.id)) return;
     this.#note("peer-restarted", `Node ${peer.id} has restarted.`, peer.id);
   }
 
-  #takeBeat(peer: Peer, beat: Heartbeat, nowMs: number): void {
-    const first = !peer.heard;
-    const counted = this.#countsOnThis(peer);
-    const news = takeHeartbeat(peer, beat, nowMs);
-    if (news === undefined) return;
-    const lives = this.#watch.heard(peer, nowMs);
-    if (lives !== undefined) this.#out.push({ type: "watched", ...lives });
+  #onHeartbeat(peer: Peer, beat: Heartbeat, nowMs: number): void {
+    const first = !peer.isAlive;
+    const counted = this.#reachesSelf(peer);
+    const change = applyHeartbeat(peer, beat, nowMs);
+    if (change === undefined) return;
+    const incarnations = this.#watch.heard(peer, nowMs);
+    if (incarnations !== undefined) this.#out.push({ type: "watched", ...incarnations });
     if (!this.#detector.admits(peer.id)) {
-      forget(peer);
+      markFailed(peer);
       return;
     }
     // The peer changed its view or reaches this node again, so it may decide differently now.
-    if (news.viewChanged || (!counted && this.#countsOnThis(peer))) {
-      this.#negotiation.patience.forgive(peer);
-      this.#rowStale = true;
+    if (change.viewChanged || (!counted && this.#reachesSelf(peer))) {
+      this.#negotiation.exclusions.readmit(peer);
+      this.#reachableStale = true;
     }
     if (first) {
       this.#detector.found(nowMs);
       this.#note("peer-heard", `Node ${peer.id} is reachable.`, peer.id);
     }
-    if (news.rowChanged || news.viewChanged) {
-      if (first) this.#rowStale = true;
+    if (change.reachableChanged || change.viewChanged) {
+      if (first) this.#reachableStale = true;
       this.#negotiation.peerChanged(peer);
-      this.#expectNewcomers(nowMs);
+      this.#batchJoins(nowMs);
     }
-    this.#negotiation.repeatInstallTo(peer, nowMs);
+    this.#negotiation.resendInstall(peer, nowMs);
   }
 
-  #takeBackendView(view: BackendView, nowMs: number): void {
+  #onBackendView(view: BackendView, nowMs: number): void {
     this.#backend?.take(view);
     const { ring, quorate, votes } = view;
-    this.#surroundings.word = { ring, quorate, ...(votes === undefined ? {} : { votes }) };
+    this.#table.ringReport = { ring, quorate, ...(votes === undefined ? {} : { votes }) };
     this.#nextHeartbeatMs = nowMs;
   }
 
   /** The lowest member renews the view when the backend's quorum has changed. */
   #followBackendQuorum(nowMs: number): void {
     const [first] = this.view.members;
-    if (first?.id !== this.#config.self || !this.#surroundings.isQuorumOutdated()) return;
+    if (first?.id !== this.#config.self || !this.#table.isQuorumOutdated()) return;
     if (this.view.members.length === 1) this.#negotiation.installAlone(nowMs);
     else this.#negotiation.renew();
   }
 
   #shun(node: NodeId, nowMs: number): void {
     if (node === this.#config.self) this.#negotiation.renew();
-    const peer = this.#surroundings.peers.get(node);
+    const peer = this.#table.peers.get(node);
     if (peer === undefined) return;
-    this.#negotiation.patience.shun(peer, nowMs);
+    this.#negotiation.exclusions.exclude(peer, nowMs);
     // A new view of the peer would lift the exclusion, but the lost messages would block the next common view forever.
-    peer.mustPart = this.#surroundings.isMember(peer);
-    this.#rowStale = true;
+    peer.mustEvict = this.#table.isMember(peer);
+    this.#reachableStale = true;
   }
 
-  #countsOnThis(peer: Peer): boolean {
-    return peer.hears.get(this.#config.self) === this.#config.incarnation;
+  #reachesSelf(peer: Peer): boolean {
+    return peer.reaches.get(this.#config.self) === this.#config.incarnation;
   }
 
-  #takeLeave(peer: Peer, leave: Leave): void {
+  #onLeave(peer: Peer, leave: Leave): void {
     peer.leftIncarnation = leave.incarnation;
-    forget(peer);
-    this.#rowStale = true;
-    learnDeparture(this.#surroundings.departures, { id: peer.id, incarnation: leave.incarnation, cause: "left" });
+    markFailed(peer);
+    this.#reachableStale = true;
+    learnDeparture(this.#table.departures, { id: peer.id, incarnation: leave.incarnation, cause: "left" });
     this.#note("peer-left", `Node ${peer.id} has stopped cleanly and left.`, peer.id);
   }
 
@@ -351,20 +351,19 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       this.#out.push({ type: "hung", silenceMs: nowMs - this.#aliveMs });
       return;
     }
-    for (const { peer, text } of this.#detector.findLost(this.#surroundings.peerList, nowMs)) {
-      forget(peer);
-      this.#rowStale = true;
+    for (const { peer, text } of this.#detector.findLost(this.#table.peerList, nowMs)) {
+      markFailed(peer);
+      this.#reachableStale = true;
       this.#note("peer-silent", text, peer.id);
     }
-    for (const watched of this.#watch.silent(this.#surroundings.peers, nowMs))
-      this.#out.push({ type: "watched", ...watched });
+    for (const watched of this.#watch.silent(this.#table.peers, nowMs)) this.#out.push({ type: "watched", ...watched });
     if (this.#state === "leaving") this.#continueLeaving(nowMs);
     else this.#negotiation.runTimers(nowMs);
   }
 
-  #expectNewcomers(nowMs: number): void {
-    this.#newcomers ??= { sinceMs: nowMs, atMs: nowMs };
-    this.#newcomers.atMs = Math.min(nowMs + JOIN_QUIET_MS, this.#newcomers.sinceMs + JOIN_LIMIT_MS);
+  #batchJoins(nowMs: number): void {
+    this.#joinBatch ??= { sinceMs: nowMs, atMs: nowMs };
+    this.#joinBatch.atMs = Math.min(nowMs + JOIN_QUIET_MS, this.#joinBatch.sinceMs + JOIN_LIMIT_MS);
   }
 
   /** Runs view agreement to a fixed point, then sends heartbeats if due. */
@@ -372,46 +371,46 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     const beating = nowMs >= this.#nextHeartbeatMs;
     if (beating) {
       // Level-triggered, so that a missed event is caught here.
-      this.#rowStale = true;
-      const settled = this.#surroundings.isSettled();
-      if (!settled && this.#newcomers === undefined) this.#expectNewcomers(nowMs);
+      this.#reachableStale = true;
+      const settled = this.#table.isSettled();
+      if (!settled && this.#joinBatch === undefined) this.#batchJoins(nowMs);
       if (!settled || this.#agreement.held.length > 0) this.#negotiation.reconsider();
     }
-    if (this.#backend !== undefined && this.#waking === undefined) this.#followBackendQuorum(nowMs);
-    for (let round = 0; round < MAX_SETTLE_ROUNDS && this.#waking === undefined; round++) {
-      if (this.#rowStale) this.#refreshRow(nowMs);
-      if (this.#newcomers !== undefined && nowMs >= this.#newcomers.atMs) {
-        this.#newcomers = undefined;
-        this.#negotiation.welcome();
+    if (this.#backend !== undefined && this.#resume === undefined) this.#followBackendQuorum(nowMs);
+    for (let round = 0; round < MAX_SETTLE_ROUNDS && this.#resume === undefined; round++) {
+      if (this.#reachableStale) this.#refreshReachable(nowMs);
+      if (this.#joinBatch !== undefined && nowMs >= this.#joinBatch.atMs) {
+        this.#joinBatch = undefined;
+        this.#negotiation.admitJoiners();
       }
-      if (!this.#negotiation.decide(nowMs) && !this.#rowStale) break;
+      if (!this.#negotiation.decide(nowMs) && !this.#reachableStale) break;
     }
-    if (nowMs >= this.#nextHeartbeatMs) this.#sendHeartbeats(nowMs, this.#surroundings.row);
+    if (nowMs >= this.#nextHeartbeatMs) this.#sendHeartbeats(nowMs, this.#table.reachable);
   }
 
-  #refreshRow(nowMs: number): void {
-    this.#rowStale = false;
-    const change = this.#surroundings.refreshRow(nowMs);
+  #refreshReachable(nowMs: number): void {
+    this.#reachableStale = false;
+    const change = this.#table.refreshReachable(nowMs);
     if (change === "same") return;
-    this.#negotiation.rowChanged(change);
-    this.#expectNewcomers(nowMs);
-    const soonMs = change === "lost" ? nowMs : nowMs + ROW_GROWTH_DELAY_MS;
+    this.#negotiation.reachableChanged(change);
+    this.#batchJoins(nowMs);
+    const soonMs = change === "lost" ? nowMs : nowMs + REACHABLE_GROWTH_DELAY_MS;
     this.#nextHeartbeatMs = Math.min(this.#nextHeartbeatMs, soonMs);
   }
 
   /** The main thread hangs. If the detector would not notice silence, announce an empty reachable set so that the others evict this node. */
-  #standAside(nowMs: number): void {
+  #announceHang(nowMs: number): void {
     if (this.#detector.noticesSilence || nowMs < this.#nextHeartbeatMs) return;
     this.#sendHeartbeats(nowMs, []);
     // However short the hang was, the others may have moved on.
-    this.#spokeMs = nowMs - this.#config.detectionTimeoutMs;
+    this.#lastSentMs = nowMs - this.#config.detectionTimeoutMs;
   }
 
-  #sendHeartbeats(nowMs: number, heard: readonly Heard[]): void {
+  #sendHeartbeats(nowMs: number, heard: readonly MemberRef[]): void {
     this.#nextHeartbeatMs = nowMs + this.#config.heartbeatIntervalMs;
-    this.#spokeMs = nowMs;
+    this.#lastSentMs = nowMs;
     this.#sequence += 1;
-    const { word } = this.#surroundings;
+    const { ringReport: report } = this.#table;
     const beat: Heartbeat = {
       type: "heartbeat",
       incarnation: this.#config.incarnation,
@@ -420,10 +419,10 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       view: this.view.id,
       promised: this.#agreement.promised,
       featureLevel: this.#config.featureLevel,
-      ...given({ word }),
+      ...given({ word: report }),
     };
-    this.#lastBeat = beat;
-    for (const peer of this.#surroundings.peerList) this.#sendOnAllLinks(peer.id, beat);
+    this.#lastHeartbeat = beat;
+    for (const peer of this.#table.peerList) this.#sendOnAllLinks(peer.id, beat);
   }
 
   #sendOnAllLinks(to: NodeId, datagram: Datagram): void {
@@ -431,12 +430,12 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   }
 
   #install(view: View, nowMs: number): void {
-    const lastHeardMs = this.#surroundings.lastHeardOfLost(view);
-    this.#surroundings.install(view);
+    const lastHeardMs = this.#table.lastHeardOfLost(view);
+    this.#table.install(view);
     this.#agreement.installed(view);
-    for (const peer of this.#surroundings.peerList) peer.installSentMs = nowMs;
-    this.#rowStale = true;
-    this.#expectNewcomers(nowMs);
+    for (const peer of this.#table.peerList) peer.installSentMs = nowMs;
+    this.#reachableStale = true;
+    this.#batchJoins(nowMs);
     this.#nextHeartbeatMs = nowMs;
     this.#out.push({ type: "view", view, lastHeardMs });
   }
@@ -448,7 +447,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   #startLeaving(nowMs: number): void {
     if (this.#state !== "running") return;
     this.#state = "leaving";
-    this.#waking = undefined;
+    this.#resume = undefined;
     this.#agreement.own = undefined;
     this.#agreement.awaited = undefined;
     this.#leaveUntilMs = nowMs + this.#config.detectionTimeoutMs + this.#config.heartbeatIntervalMs;
@@ -457,14 +456,14 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
 
   /** Repeats the leave until every live member shows a view without this node, or a timeout passes. */
   #continueLeaving(nowMs: number): void {
-    const waitsFor = this.#surroundings.peerList.filter(
-      (peer) => this.#surroundings.isMember(peer) && peer.heard && !this.#surroundings.isDisplaced(peer),
+    const waitsFor = this.#table.peerList.filter(
+      (peer) => this.#table.isMember(peer) && peer.isAlive && !this.#table.isDisplaced(peer),
     );
     const first = this.#leaveRepeatMs <= nowMs;
     if (first) {
-      this.#leaveRepeatMs = nowMs + this.#negotiation.repeatMs;
+      this.#leaveRepeatMs = nowMs + this.#negotiation.retryMs;
       const leave: Leave = { type: "leave", incarnation: this.#config.incarnation };
-      for (const peer of this.#surroundings.peerList) this.#sendOnAllLinks(peer.id, leave);
+      for (const peer of this.#table.peerList) this.#sendOnAllLinks(peer.id, leave);
     }
     if (waitsFor.length > 0 && nowMs < this.#leaveUntilMs) return;
     this.#state = "gone";

@@ -1,28 +1,28 @@
 // View agreement protocol: the lowest prospective member proposes; the others accept, refuse or hold the proposal. Lost datagrams are resent.
 
 import { isBugInjected, type Plantable } from "../planted-fault.ts";
-import { votesTogether } from "../quorum/backend-votes.ts";
+import { combineVotes } from "../quorum/backend-votes.ts";
 import {
+  type AcceptedProposal,
   type Agreement,
-  type Awaited,
   type HeldProposal,
-  MAX_QUICK_REPEATS,
+  MAX_FAST_RETRIES,
   type OwnProposal,
   sameMembers,
 } from "./agreement.ts";
 import { compareCliques } from "./clique.ts";
-import type { Accept, Datagram, Heard, Install, Propose, Refuse } from "./datagram.ts";
+import type { Accept, Datagram, Install, MemberRef, Propose, Refuse } from "./datagram.ts";
 import { type DepartureMap, learnDeparture, listDepartures } from "./departures.ts";
-import { Patience } from "./patience.ts";
+import { Exclusions } from "./patience.ts";
 import type { Peer } from "./peers.ts";
-import { isOneQuorum, type RingWord } from "./ring.ts";
-import type { RowChange, Surroundings } from "./surroundings.ts";
-import { type ShrinkWish, seniorityRank, wishToGrow, wishToShrink } from "./targets.ts";
+import { isOneQuorum, type RingReport } from "./ring.ts";
+import type { PeerTable, ReachableChange } from "./surroundings.ts";
+import { planGrowth, planShrink, type ShrinkPlan, seniorityRank } from "./targets.ts";
 import type { ChainPosition, Incarnation, NodeId, View, ViewMember } from "./view.ts";
 
 /** Bounds of the retransmission interval, which is a quarter of the heartbeat interval. */
-const MIN_REPEAT_MS = 10;
-const MAX_REPEAT_MS = 100;
+const MIN_RETRY_MS = 10;
+const MAX_RETRY_MS = 100;
 
 export interface NegotiationPort {
   readonly send: (to: NodeId, datagram: Datagram) => void;
@@ -41,14 +41,14 @@ export interface NegotiationConfig extends Plantable {
 
 export class Negotiation {
   chain: ChainPosition;
-  readonly repeatMs: number;
+  readonly retryMs: number;
   readonly #config: NegotiationConfig;
-  readonly #surroundings: Surroundings;
+  readonly #table: PeerTable;
   readonly #agreement: Agreement;
   readonly #port: NegotiationPort;
-  readonly patience: Patience;
-  #shrink: ShrinkWish = { wish: "none" };
-  #grow: readonly Heard[] | undefined;
+  readonly exclusions: Exclusions;
+  #shrink: ShrinkPlan = { kind: "none" };
+  #grow: readonly MemberRef[] | undefined;
   /** A new view of the same members is wanted. */
   #renewing = false;
   #shrinkStale = false;
@@ -56,32 +56,32 @@ export class Negotiation {
   #heldStale = false;
   #proposalStale = false;
 
-  constructor(config: NegotiationConfig, surroundings: Surroundings, agreement: Agreement, port: NegotiationPort) {
+  constructor(config: NegotiationConfig, table: PeerTable, agreement: Agreement, port: NegotiationPort) {
     this.#config = config;
-    this.#surroundings = surroundings;
+    this.#table = table;
     this.#agreement = agreement;
     this.#port = port;
     this.chain = config.chain ?? { primaryNumber: 0, seniority: 0 };
-    this.repeatMs = Math.min(MAX_REPEAT_MS, Math.max(MIN_REPEAT_MS, config.heartbeatIntervalMs / 4));
-    this.patience = new Patience(config, surroundings);
+    this.retryMs = Math.min(MAX_RETRY_MS, Math.max(MIN_RETRY_MS, config.heartbeatIntervalMs / 4));
+    this.exclusions = new Exclusions(config, table);
   }
 
   /** A datagram from a suspected peer may resolve the suspicion. */
-  heardFrom(id: NodeId): void {
-    if (this.#shrink.wish === "wait" && this.#shrink.unsettled.includes(id)) this.#shrinkStale = true;
+  receivedFrom(id: NodeId): void {
+    if (this.#shrink.kind === "wait" && this.#shrink.unsettled.includes(id)) this.#shrinkStale = true;
   }
 
   /** The peer's reachable set or view has changed. */
   peerChanged(peer: Peer): void {
     this.#heldStale = this.#agreement.held.length > 0;
-    if (!this.#surroundings.isMember(peer)) return;
-    const { row, memberOf } = this.#surroundings;
-    const lacksOne = row.some(({ id }) => id !== peer.id && memberOf.has(id) && !peer.hears.has(id));
-    const lacksSelf = peer.hears.get(this.#config.self) !== this.#config.incarnation;
-    if (lacksOne || lacksSelf || this.#shrink.wish !== "none") this.#shrinkStale = true;
+    if (!this.#table.isMember(peer)) return;
+    const { reachable, memberOf } = this.#table;
+    const lacksOne = reachable.some(({ id }) => id !== peer.id && memberOf.has(id) && !peer.reaches.has(id));
+    const lacksSelf = peer.reaches.get(this.#config.self) !== this.#config.incarnation;
+    if (lacksOne || lacksSelf || this.#shrink.kind !== "none") this.#shrinkStale = true;
   }
 
-  rowChanged(change: RowChange): void {
+  reachableChanged(change: ReachableChange): void {
     if (change === "lost") {
       this.#shrinkStale = true;
       this.#grow = undefined;
@@ -98,43 +98,43 @@ export class Negotiation {
   /** True if no view change is wanted, proposed or accepted. */
   get isSettled(): boolean {
     const { own, awaited } = this.#agreement;
-    return this.#shrink.wish === "none" && own === undefined && awaited === undefined;
+    return this.#shrink.kind === "none" && own === undefined && awaited === undefined;
   }
 
   /** Requests a new view of the same members. Any other new view satisfies it too. */
   renew(): void {
-    this.#renewing = this.#surroundings.view.members.length > 1;
+    this.#renewing = this.#table.view.members.length > 1;
     this.#proposalStale = true;
   }
 
   /** The join batching delay has passed. */
-  welcome(): void {
+  admitJoiners(): void {
     this.#growStale = true;
   }
 
   deadlineMs(): number {
     const { own, awaited } = this.#agreement;
-    return Math.min(own?.repeatAtMs ?? Number.POSITIVE_INFINITY, awaited?.repeatAtMs ?? Number.POSITIVE_INFINITY);
+    return Math.min(own?.retryAtMs ?? Number.POSITIVE_INFINITY, awaited?.retryAtMs ?? Number.POSITIVE_INFINITY);
   }
 
   /** Runs one round of decisions. Returns true if a view was installed. */
   decide(nowMs: number): boolean {
     if (this.#shrinkStale) {
       this.#shrinkStale = false;
-      this.#shrink = wishToShrink(this.#surroundings);
-      if (this.#shrink.wish !== "none") this.#grow = undefined;
+      this.#shrink = planShrink(this.#table);
+      if (this.#shrink.kind !== "none") this.#grow = undefined;
       this.#heldStale = true;
       this.#proposalStale = true;
     }
     if (this.#growStale) {
       this.#growStale = false;
-      if (this.#shrink.wish === "none" && this.#agreement.awaited === undefined) {
-        this.#grow = wishToGrow(this.#surroundings);
+      if (this.#shrink.kind === "none" && this.#agreement.awaited === undefined) {
+        this.#grow = planGrowth(this.#table);
         this.#heldStale = true;
         this.#proposalStale = true;
       }
     }
-    const installedBefore = this.#surroundings.view.id;
+    const installedBefore = this.#table.view.id;
     if (this.#heldStale) {
       this.#heldStale = false;
       if (this.#agreement.held.length > 0) this.#answerHeld(nowMs);
@@ -143,23 +143,23 @@ export class Negotiation {
       this.#proposalStale = false;
       this.#pursue(nowMs);
     }
-    return this.#surroundings.view.id !== installedBefore;
+    return this.#table.view.id !== installedBefore;
   }
 
   /** Proposes the wanted view, or waits for the node that should. */
   #pursue(nowMs: number): void {
-    const wanted = this.#shrink.wish === "target" ? this.#shrink.members : this.#grow;
+    const wanted = this.#shrink.kind === "target" ? this.#shrink.members : this.#grow;
     const agreement = this.#agreement;
-    if (wanted === undefined && this.#renewing && this.#shrink.wish === "none") {
+    if (wanted === undefined && this.#renewing && this.#shrink.kind === "none") {
       this.#proposeSame(nowMs);
       return;
     }
-    if (wanted === undefined || this.#shrink.wish === "wait") {
+    if (wanted === undefined || this.#shrink.kind === "wait") {
       agreement.own = undefined;
       return;
     }
     if (agreement.awaited !== undefined && !sameMembers(agreement.awaited.members, wanted)) {
-      if (this.#shrink.wish !== "target") return;
+      if (this.#shrink.kind !== "target") return;
       agreement.awaited = undefined;
     }
     if (wanted.length === 1) this.installAlone(nowMs);
@@ -171,32 +171,32 @@ export class Negotiation {
   /** Only this node knows that a new view is needed, so it proposes regardless of its id. */
   #proposeSame(nowMs: number): void {
     const { own, awaited } = this.#agreement;
-    const members = this.#surroundings.view.members.map(({ id, incarnation }) => ({ id, incarnation }));
+    const members = this.#table.view.members.map(({ id, incarnation }) => ({ id, incarnation }));
     if (awaited === undefined && (own === undefined || !sameMembers(own.members, members)))
       this.#propose(members, 0, nowMs);
   }
 
   /** If the expected proposer never proposes, it wants another view, and this node gives up on it. */
-  #waitFor(wanted: readonly Heard[], nowMs: number): void {
+  #waitFor(wanted: readonly MemberRef[], nowMs: number): void {
     this.#agreement.own = undefined;
-    const unwilling = this.patience.waitFor(wanted, nowMs);
+    const unwilling = this.exclusions.waitFor(wanted, nowMs);
     if (unwilling !== undefined) this.#giveUpOn(unwilling, wanted, nowMs);
   }
 
-  #giveUpOn(peer: Peer, wanted: readonly Heard[], nowMs: number): void {
-    this.patience.giveUpOn(peer, wanted, this.#shrink.wish === "target", nowMs);
+  #giveUpOn(peer: Peer, wanted: readonly MemberRef[], nowMs: number): void {
+    this.exclusions.giveUpOn(peer, wanted, this.#shrink.kind === "target", nowMs);
     const text = `Node ${peer.id} and this node cannot form a cluster at the moment, so this node goes on without it. Compare "nodes" in both configuration files, and check the network between them.`;
     this.#port.note("peer-disagrees", text, peer.id);
   }
 
-  #propose(members: readonly Heard[], raises: number, nowMs: number): void {
+  #propose(members: readonly MemberRef[], raises: number, nowMs: number): void {
     let promised = 0;
-    for (const { id } of members) promised = Math.max(promised, this.#surroundings.peers.get(id)?.promised ?? 0);
+    for (const { id } of members) promised = Math.max(promised, this.#table.peers.get(id)?.promised ?? 0);
     const id = { number: this.#agreement.nextNumber(promised), proposer: this.#config.self };
     this.#agreement.promise(id);
     this.#agreement.awaited = undefined;
-    const repeatAtMs = nowMs + this.repeatMs;
-    const own: OwnProposal = { id, members, accepts: new Map(), raises, outdone: false, repeats: 0, repeatAtMs };
+    const retryAtMs = nowMs + this.retryMs;
+    const own: OwnProposal = { id, members, accepts: new Map(), raises, superseded: false, retries: 0, retryAtMs };
     this.#agreement.own = own;
     this.#sendProposal(own);
   }
@@ -215,24 +215,27 @@ export class Negotiation {
     const id = { number: this.#agreement.nextNumber(0), proposer: self };
     this.#agreement.promise(id);
     const alone: ViewMember = { id: self, incarnation, featureLevel, ...this.chain };
-    this.#surroundings.learnLosses([alone]);
-    const departures = listDepartures(this.#surroundings.departures, [alone]);
+    this.#table.recordDepartures([alone]);
+    const departures = listDepartures(this.#table.departures, [alone]);
     this.#finish({ id, members: [alone], departures, ...this.#backendQuorum([]) }, nowMs);
   }
 
   /** Combines the backend quorum reports of all members. */
-  #backendQuorum(others: readonly (RingWord | undefined)[]): Pick<View, "backendQuorate" | "backendVotes"> {
-    const { word } = this.#surroundings;
-    if (word === undefined) return {};
-    const votes = votesTogether([word, ...others].map((one) => one?.votes));
-    return { backendQuorate: isOneQuorum([word, ...others]), ...(votes === undefined ? {} : { backendVotes: votes }) };
+  #backendQuorum(others: readonly (RingReport | undefined)[]): Pick<View, "backendQuorate" | "backendVotes"> {
+    const { ringReport: report } = this.#table;
+    if (report === undefined) return {};
+    const votes = combineVotes([report, ...others].map((one) => one?.votes));
+    return {
+      backendQuorate: isOneQuorum([report, ...others]),
+      ...(votes === undefined ? {} : { backendVotes: votes }),
+    };
   }
 
   #finish(view: View, nowMs: number): void {
-    this.#shrink = { wish: "none" };
+    this.#shrink = { kind: "none" };
     this.#grow = undefined;
     this.#renewing = false;
-    this.patience.reset();
+    this.exclusions.reset();
     this.#shrinkStale = true;
     this.#heldStale = true;
     this.#port.install(view, nowMs);
@@ -242,16 +245,16 @@ export class Negotiation {
   receive(peer: Peer, datagram: Datagram, nowMs: number): void {
     switch (datagram.type) {
       case "propose":
-        this.#takeProposal(peer, datagram, nowMs);
+        this.#onPropose(peer, datagram, nowMs);
         break;
       case "accept":
-        this.#takeAccept(peer, datagram, nowMs);
+        this.#onAccept(peer, datagram, nowMs);
         break;
       case "refuse":
-        this.#takeRefusal(peer, datagram, nowMs);
+        this.#onRefuse(peer, datagram, nowMs);
         break;
       case "install":
-        this.#takeInstall(datagram, nowMs);
+        this.#onInstall(datagram, nowMs);
         break;
       default:
         // Channel datagrams only count as a sign of life here.
@@ -259,10 +262,10 @@ export class Negotiation {
     }
   }
 
-  #takeProposal(peer: Peer, proposal: Propose, nowMs: number): void {
+  #onPropose(peer: Peer, proposal: Propose, nowMs: number): void {
     const { id, members } = proposal;
     const { self, incarnation } = this.#config;
-    const installed = this.#surroundings.view.id;
+    const installed = this.#table.view.id;
     if (id.proposer !== peer.id || sameId(id, installed)) return;
     // Refuse an equal number too: only a refusal makes the proposer choose a higher one.
     if (id.number <= installed.number) {
@@ -288,20 +291,20 @@ export class Negotiation {
       (a, b) => b.members.length - a.members.length || b.id.number - a.id.number,
     );
     for (const held of best) {
-      const outdone = held.id.number <= this.#agreement.promised;
-      if (!outdone && this.#isAcceptable(held)) this.#accept(held, nowMs);
-      else if (outdone || nowMs - held.sinceMs >= this.patience.holdLimitMs) this.#refuse(held.id);
+      const superseded = held.id.number <= this.#agreement.promised;
+      if (!superseded && this.#isAcceptable(held)) this.#accept(held, nowMs);
+      else if (superseded || nowMs - held.sinceMs >= this.exclusions.holdLimitMs) this.#refuse(held.id);
       else continue;
       this.#agreement.drop(held);
     }
   }
 
   #isAcceptable(held: HeldProposal): boolean {
-    const surroundings = this.#surroundings;
+    const table = this.#table;
     const { self, incarnation } = this.#config;
     for (const member of held.members) {
       const fits =
-        member.id === self ? member.incarnation === incarnation : surroundings.rowHas(member.id, member.incarnation);
+        member.id === self ? member.incarnation === incarnation : table.isReachable(member.id, member.incarnation);
       if (!fits) return false;
     }
     const ids = held.members.map(({ id }) => id);
@@ -315,18 +318,18 @@ export class Negotiation {
     )
       return false;
     const proposed = new Set(ids);
-    if (surroundings.view.members.every(({ id }) => proposed.has(id))) return true;
+    if (table.view.members.every(({ id }) => proposed.has(id))) return true;
     // The proposal drops members, either to join a larger view or because they failed.
-    if (!ids.every((id) => surroundings.memberOf.has(id))) {
-      return this.#shrink.wish === "none" && ids.length > surroundings.view.members.length;
+    if (!ids.every((id) => table.memberOf.has(id))) {
+      return this.#shrink.kind === "none" && ids.length > table.view.members.length;
     }
-    if (this.#shrink.wish !== "target") return false;
+    if (this.#shrink.kind !== "target") return false;
     const wanted = this.#shrink.members;
     return (
       compareCliques(
         ids,
         wanted.map(({ id }) => id),
-        seniorityRank(surroundings.view),
+        seniorityRank(table.view),
       ) >= 0
     );
   }
@@ -334,21 +337,26 @@ export class Negotiation {
   #accept(held: HeldProposal, nowMs: number): void {
     this.#agreement.promise(held.id);
     this.#agreement.own = undefined;
-    const awaited: Awaited = { id: held.id, members: held.members, repeats: 0, repeatAtMs: nowMs + this.repeatMs };
+    const awaited: AcceptedProposal = {
+      id: held.id,
+      members: held.members,
+      retries: 0,
+      retryAtMs: nowMs + this.retryMs,
+    };
     this.#agreement.awaited = awaited;
     this.#sendAccept(held.id, held.members);
   }
 
-  #sendAccept(id: View["id"], members: readonly Heard[]): void {
+  #sendAccept(id: View["id"], members: readonly MemberRef[]): void {
     const { incarnation, featureLevel } = this.#config;
-    const { word } = this.#surroundings;
-    this.#surroundings.learnLosses(members);
-    const departures = listDepartures(this.#surroundings.departures, members);
+    const { ringReport: report } = this.#table;
+    this.#table.recordDepartures(members);
+    const departures = listDepartures(this.#table.departures, members);
     const accept: Accept = { type: "accept", incarnation, id, chain: this.chain, featureLevel, departures };
-    this.#port.send(id.proposer, word === undefined ? accept : { ...accept, word });
+    this.#port.send(id.proposer, report === undefined ? accept : { ...accept, word: report });
   }
 
-  #takeAccept(peer: Peer, accept: Accept, nowMs: number): void {
+  #onAccept(peer: Peer, accept: Accept, nowMs: number): void {
     const { own } = this.#agreement;
     if (own !== undefined && sameId(own.id, accept.id)) {
       const named = own.members.some(({ id, incarnation }) => id === peer.id && incarnation === peer.incarnation);
@@ -361,15 +369,15 @@ export class Negotiation {
       }
       own.accepts.set(peer.id, accept);
       if (own.accepts.size === own.members.length - 1) this.#installOwn(own, nowMs);
-    } else if (sameId(this.#surroundings.view.id, accept.id) && this.#surroundings.isMember(peer)) {
-      this.#sendInstall(peer.id, this.#surroundings.view);
+    } else if (sameId(this.#table.view.id, accept.id) && this.#table.isMember(peer)) {
+      this.#sendInstall(peer.id, this.#table.view);
     }
   }
 
   #installOwn(own: OwnProposal, nowMs: number): void {
     const { self, incarnation, featureLevel } = this.#config;
-    this.#surroundings.learnLosses(own.members);
-    const departures: DepartureMap = new Map(this.#surroundings.departures);
+    this.#table.recordDepartures(own.members);
+    const departures: DepartureMap = new Map(this.#table.departures);
     const members: ViewMember[] = [];
     for (const member of own.members) {
       const accept = own.accepts.get(member.id);
@@ -380,12 +388,12 @@ export class Negotiation {
         for (const departure of accept.departures) learnDeparture(departures, departure);
       }
     }
-    const words = [...own.accepts.values()].map(({ word }) => word);
+    const reports = [...own.accepts.values()].map(({ word: report }) => report);
     const view: View = {
       id: own.id,
       members,
       departures: listDepartures(departures, members),
-      ...this.#backendQuorum(words),
+      ...this.#backendQuorum(reports),
     };
     for (const { id } of members) if (id !== self) this.#sendInstall(id, view);
     this.#finish(view, nowMs);
@@ -396,7 +404,7 @@ export class Negotiation {
     this.#port.send(to, install);
   }
 
-  #takeRefusal(peer: Peer, refusal: Refuse, nowMs: number): void {
+  #onRefuse(peer: Peer, refusal: Refuse, nowMs: number): void {
     const { own } = this.#agreement;
     if (own === undefined || !sameId(own.id, refusal.id)) return;
     peer.promised = Math.max(peer.promised, refusal.promised);
@@ -407,7 +415,7 @@ export class Negotiation {
         return;
       }
       // Duelling proposers fall back to the slower retransmission timer.
-      if (own.raises < MAX_QUICK_REPEATS) this.#propose(own.members, own.raises + 1, nowMs);
+      if (own.raises < MAX_FAST_RETRIES) this.#propose(own.members, own.raises + 1, nowMs);
       return;
     }
     this.#giveUpOn(peer, own.members, nowMs);
@@ -416,27 +424,27 @@ export class Negotiation {
 
   /** Several members may renew the view at once. Retries are staggered by position, so that the first one wins. */
   #letOthersRenew(own: OwnProposal, nowMs: number): void {
-    if (own.outdone) return;
-    own.outdone = true;
+    if (own.superseded) return;
+    own.superseded = true;
     const place = own.members.findIndex(({ id }) => id === this.#config.self);
-    own.repeatAtMs = nowMs + this.repeatMs * (1 + place);
+    own.retryAtMs = nowMs + this.retryMs * (1 + place);
   }
 
-  #takeInstall(install: Install, nowMs: number): void {
+  #onInstall(install: Install, nowMs: number): void {
     const { view } = install;
     const { self, incarnation } = this.#config;
-    const isNew = view.id.number > this.#surroundings.view.id.number && this.#agreement.hasAccepted(view.id);
+    const isNew = view.id.number > this.#table.view.id.number && this.#agreement.hasAccepted(view.id);
     if (!isNew && !isBugInjected(this.#config, "stale-view-accepted")) return;
     if (!view.members.some((member) => member.id === self && member.incarnation === incarnation)) return;
     this.#finish(view, nowMs);
   }
 
   /** Resends a lost install. The proposer does this, or any member once the proposer is gone. */
-  repeatInstallTo(peer: Peer, nowMs: number): void {
-    const { view, rowIds } = this.#surroundings;
-    if (peer.shown === undefined || peer.shown.number >= view.id.number || !this.#surroundings.isMember(peer)) return;
-    if (view.id.proposer !== this.#config.self && rowIds.has(view.id.proposer)) return;
-    if (nowMs - peer.installSentMs < this.repeatMs) return;
+  resendInstall(peer: Peer, nowMs: number): void {
+    const { view, reachableIds } = this.#table;
+    if (peer.shown === undefined || peer.shown.number >= view.id.number || !this.#table.isMember(peer)) return;
+    if (view.id.proposer !== this.#config.self && reachableIds.has(view.id.proposer)) return;
+    if (nowMs - peer.installSentMs < this.retryMs) return;
     peer.installSentMs = nowMs;
     this.#sendInstall(peer.id, view);
   }
@@ -444,22 +452,22 @@ export class Negotiation {
   runTimers(nowMs: number): void {
     const { own, awaited } = this.#agreement;
     if (this.#renewing && own === undefined && awaited === undefined) this.#proposalStale = true;
-    if (own !== undefined && nowMs >= own.repeatAtMs) {
-      own.repeats += 1;
-      own.repeatAtMs = nowMs + this.#pause(own.repeats);
-      if (own.outdone || this.#agreement.promised > own.id.number) this.#propose(own.members, 0, nowMs);
+    if (own !== undefined && nowMs >= own.retryAtMs) {
+      own.retries += 1;
+      own.retryAtMs = nowMs + this.#retryDelayMs(own.retries);
+      if (own.superseded || this.#agreement.promised > own.id.number) this.#propose(own.members, 0, nowMs);
       else this.#sendProposal(own);
     }
-    if (awaited !== undefined && nowMs >= awaited.repeatAtMs) {
-      awaited.repeats += 1;
-      awaited.repeatAtMs = nowMs + this.#pause(awaited.repeats);
-      if (awaited.repeats > MAX_QUICK_REPEATS) this.#agreement.awaited = undefined;
+    if (awaited !== undefined && nowMs >= awaited.retryAtMs) {
+      awaited.retries += 1;
+      awaited.retryAtMs = nowMs + this.#retryDelayMs(awaited.retries);
+      if (awaited.retries > MAX_FAST_RETRIES) this.#agreement.awaited = undefined;
       else this.#sendAccept(awaited.id, awaited.members);
     }
   }
 
-  #pause(repeats: number): number {
-    return repeats > MAX_QUICK_REPEATS ? this.#config.heartbeatIntervalMs : this.repeatMs;
+  #retryDelayMs(retries: number): number {
+    return retries > MAX_FAST_RETRIES ? this.#config.heartbeatIntervalMs : this.retryMs;
   }
 }
 

@@ -4,31 +4,31 @@
 // without that pair.
 
 import { sameMembers } from "./agreement.ts";
-import type { Heard } from "./datagram.ts";
+import type { MemberRef } from "./datagram.ts";
 import type { Peer } from "./peers.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { PeerTable } from "./surroundings.ts";
 import type { NodeId } from "./view.ts";
 
 /** Length of an exclusion, in detection timeouts. */
-const SHUN_TIMEOUTS = 4;
+const EXCLUSION_TIMEOUTS = 4;
 
-export interface PatienceConfig {
+export interface ExclusionsConfig {
   readonly self: NodeId;
   readonly heartbeatIntervalMs: number;
   readonly detectionTimeoutMs: number;
 }
 
-export class Patience {
+export class Exclusions {
   /** A held proposal is refused after this time, by which every node has detected what the proposer has. */
   readonly holdLimitMs: number;
-  readonly #config: PatienceConfig;
-  readonly #surroundings: Surroundings;
+  readonly #config: ExclusionsConfig;
+  readonly #table: PeerTable;
   /** The view that another node is expected to propose. */
-  #expected: { readonly members: readonly Heard[]; readonly sinceMs: number } | undefined;
+  #expected: { readonly members: readonly MemberRef[]; readonly sinceMs: number } | undefined;
 
-  constructor(config: PatienceConfig, surroundings: Surroundings) {
+  constructor(config: ExclusionsConfig, table: PeerTable) {
     this.#config = config;
-    this.#surroundings = surroundings;
+    this.#table = table;
     this.holdLimitMs = config.detectionTimeoutMs + config.heartbeatIntervalMs;
   }
 
@@ -37,7 +37,7 @@ export class Patience {
   }
 
   /** Waits for the first of `wanted` to propose. Returns that peer on timeout. */
-  waitFor(wanted: readonly Heard[], nowMs: number): Peer | undefined {
+  waitFor(wanted: readonly MemberRef[], nowMs: number): Peer | undefined {
     const expected = this.#expected;
     if (expected === undefined || !sameMembers(expected.members, wanted)) {
       this.#expected = { members: wanted, sinceMs: nowMs };
@@ -46,43 +46,43 @@ export class Patience {
     if (nowMs < expected.sinceMs + this.#waitLimitMs()) return undefined;
     this.#expected = undefined;
     const [proposer] = wanted;
-    return proposer === undefined ? undefined : this.#surroundings.peers.get(proposer.id);
+    return proposer === undefined ? undefined : this.#table.peers.get(proposer.id);
   }
 
   /** Lower ids time out first, so that nodes waiting for them see them move on. */
   #waitLimitMs(): number {
-    const before = this.#surroundings.peerList.filter((peer) => peer.id < this.#config.self).length;
+    const before = this.#table.peerList.filter((peer) => peer.id < this.#config.self).length;
     return this.holdLimitMs + before * this.#config.heartbeatIntervalMs;
   }
 
   /** Excludes a peer that refuses `wanted`. A failed attempt to grow must not cost a member, so then the joining nodes are excluded instead. */
-  giveUpOn(peer: Peer, wanted: readonly Heard[], shrinking: boolean, nowMs: number): void {
-    const { memberOf, peers } = this.#surroundings;
+  giveUpOn(peer: Peer, wanted: readonly MemberRef[], shrinking: boolean, nowMs: number): void {
+    const { memberOf, peers } = this.#table;
     if (!memberOf.has(peer.id)) {
       // It refuses on behalf of its whole view.
-      for (const fellow of this.#groupOf(peer)) this.shun(fellow, nowMs);
-    } else if (shrinking) this.shun(peer, nowMs);
+      for (const other of this.#groupOf(peer)) this.exclude(other, nowMs);
+    } else if (shrinking) this.exclude(peer, nowMs);
     else {
       for (const { id } of wanted) {
         const newcomer = memberOf.has(id) ? undefined : peers.get(id);
-        if (newcomer !== undefined) this.shun(newcomer, nowMs);
+        if (newcomer !== undefined) this.exclude(newcomer, nowMs);
       }
     }
   }
 
-  shun(peer: Peer, nowMs: number): void {
-    peer.shunnedUntilMs = nowMs + SHUN_TIMEOUTS * this.#config.detectionTimeoutMs;
+  exclude(peer: Peer, nowMs: number): void {
+    peer.excludedUntilMs = nowMs + EXCLUSION_TIMEOUTS * this.#config.detectionTimeoutMs;
   }
 
   /** Lifts the exclusion for the peer's whole view, because a proposal with only part of it would always be refused. */
-  forgive(peer: Peer): void {
-    for (const fellow of this.#groupOf(peer)) fellow.shunnedUntilMs = Number.NEGATIVE_INFINITY;
+  readmit(peer: Peer): void {
+    for (const other of this.#groupOf(peer)) other.excludedUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   /** The peers that show the same view as `peer`, including it. */
   #groupOf(peer: Peer): Peer[] {
     const { shown } = peer;
-    return this.#surroundings.peerList.filter(
+    return this.#table.peerList.filter(
       (other) =>
         other === peer ||
         (shown !== undefined && other.shown?.number === shown.number && other.shown.proposer === shown.proposer),

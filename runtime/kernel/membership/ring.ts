@@ -2,22 +2,22 @@
 
 import type { BackendVotes, NodeId } from "./view.ts";
 
-export interface RingWord {
+export interface RingReport {
   /** The ring id: equal on all its nodes, and never reused. */
   readonly ring: string;
   readonly quorate: boolean;
   readonly votes?: BackendVotes;
 }
 
-export interface BackendView extends RingWord {
+export interface BackendView extends RingReport {
   readonly members: readonly NodeId[];
 }
 
 /** Initial state, before the backend's first report. */
-export const NO_RING: RingWord = { ring: "", quorate: false };
+export const NO_RING: RingReport = { ring: "", quorate: false };
 
 /** True if all report the same quorate ring. */
-export function isOneQuorum(words: readonly (RingWord | undefined)[]): boolean {
-  const [first] = words;
-  return first !== undefined && words.every((word) => word?.quorate === true && word.ring === first.ring);
+export function isOneQuorum(reports: readonly (RingReport | undefined)[]): boolean {
+  const [first] = reports;
+  return first !== undefined && reports.every((report) => report?.quorate === true && report.ring === first.ring);
 }

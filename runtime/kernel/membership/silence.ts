@@ -9,19 +9,19 @@ import type { Peer } from "./peers.ts";
 const NOBODY: readonly LostPeer[] = [];
 
 /** Probes sent before a peer is declared failed. */
-const HAILS = 12;
-const LEVEL_OF_HAILS = 3;
+const PROBES = 12;
+const LEVEL_OF_PROBES = 3;
 
-export class SilenceDetector implements FailureDetector {
+export class HeartbeatDetector implements FailureDetector {
   readonly noticesSilence = true;
   readonly #timeoutMs: number;
-  readonly #hail: (peer: Peer) => void;
-  #nextHailMs = Number.NEGATIVE_INFINITY;
+  readonly #probe: (peer: Peer) => void;
+  #nextProbeMs = Number.NEGATIVE_INFINITY;
   /** No peer times out or needs a probe before this. */
   #checkMs = Number.POSITIVE_INFINITY;
 
-  constructor(timeoutMs: number, hail: (peer: Peer) => void) {
-    this.#hail = hail;
+  constructor(timeoutMs: number, probe: (peer: Peer) => void) {
+    this.#probe = probe;
     this.#timeoutMs = timeoutMs;
   }
 
@@ -36,31 +36,31 @@ export class SilenceDetector implements FailureDetector {
   findLost(peers: readonly Peer[], nowMs: number): readonly LostPeer[] {
     if (nowMs < this.#checkMs) return NOBODY;
     this.#checkMs = Number.POSITIVE_INFINITY;
-    this.#hailOverdue(peers, nowMs);
+    this.#probeOverdue(peers, nowMs);
     const lost: LostPeer[] = [];
     for (const peer of peers) {
-      if (!peer.heard) continue;
+      if (!peer.isAlive) continue;
       // The same sum as in the deadline: a difference could round the other way, and the tick would repeat forever.
       if (nowMs < peer.silentFromMs + this.#timeoutMs) {
         this.#checkMs = Math.min(this.#checkMs, peer.silentFromMs + this.#timeoutMs);
         continue;
       }
-      const silentMs = Math.round(nowMs - peer.lastHeardMs);
+      const silentMs = Math.round(nowMs - peer.lastSeenMs);
       lost.push({ peer, text: `Node ${peer.id} has not responded on any link for ${silentMs} ms.` });
     }
     return lost;
   }
 
-  #hailOverdue(peers: readonly Peer[], nowMs: number): void {
-    const isTime = nowMs >= this.#nextHailMs;
+  #probeOverdue(peers: readonly Peer[], nowMs: number): void {
+    const isTime = nowMs >= this.#nextProbeMs;
     for (const peer of peers) {
-      if (!peer.heard || peer.featureLevel < LEVEL_OF_HAILS) continue;
+      if (!peer.isAlive || peer.featureLevel < LEVEL_OF_PROBES) continue;
       const overdueMs = peer.silentFromMs + this.#timeoutMs / 2;
       if (isTime && nowMs >= overdueMs) {
-        this.#hail(peer);
-        this.#nextHailMs = nowMs + this.#timeoutMs / 2 / HAILS;
+        this.#probe(peer);
+        this.#nextProbeMs = nowMs + this.#timeoutMs / 2 / PROBES;
       }
-      this.#checkMs = Math.min(this.#checkMs, Math.max(overdueMs, this.#nextHailMs));
+      this.#checkMs = Math.min(this.#checkMs, Math.max(overdueMs, this.#nextProbeMs));
     }
   }
 

@@ -3,21 +3,21 @@
 // The reachable set also omits live peers with which no view may be formed right now: a restarted member (the view drops its earlier incarnation first), a
 // member that moved to a view without this node, and a node that still shows a view which this node has left.
 
-import { sameVotes, votesTogether } from "../quorum/backend-votes.ts";
+import { combineVotes, sameVotes } from "../quorum/backend-votes.ts";
 import type { Agreement } from "./agreement.ts";
-import type { Heard } from "./datagram.ts";
+import type { MemberRef } from "./datagram.ts";
 import { type DepartureMap, learnDeparture } from "./departures.ts";
-import { newPeer, type Peer, sameRow } from "./peers.ts";
-import { isOneQuorum, type RingWord } from "./ring.ts";
-import type { Knowledge } from "./targets.ts";
+import { newPeer, type Peer, sameReachable } from "./peers.ts";
+import { isOneQuorum, type RingReport } from "./ring.ts";
+import type { Connectivity } from "./targets.ts";
 import type { DepartureCause, Incarnation, NodeId, View, ViewMember } from "./view.ts";
 
 /** A peer that shows an even older view is recognised by its reachable set. */
 const MAX_PAST_VIEWS = 32;
 
-export type RowChange = "same" | "grown" | "lost";
+export type ReachableChange = "same" | "grown" | "lost";
 
-export class Surroundings implements Knowledge {
+export class PeerTable implements Connectivity {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   peers: ReadonlyMap<NodeId, Peer> = new Map();
@@ -26,10 +26,10 @@ export class Surroundings implements Knowledge {
   readonly departures: DepartureMap = new Map();
   view: View;
   memberOf: ReadonlyMap<NodeId, ViewMember> = new Map();
-  row: readonly Heard[] = [];
-  rowIds: ReadonlySet<NodeId> = new Set();
+  reachable: readonly MemberRef[] = [];
+  reachableIds: ReadonlySet<NodeId> = new Set();
   /** The local backend's report, if the transport has its own membership. */
-  word: RingWord | undefined;
+  ringReport: RingReport | undefined;
   readonly #links: number;
   readonly #agreement: Agreement;
   readonly #pastViews: { readonly id: View["id"]; readonly memberOf: ReadonlyMap<NodeId, ViewMember> }[] = [];
@@ -69,7 +69,7 @@ export class Surroundings implements Knowledge {
 
   #isUsable(peer: Peer, nowMs: number): boolean {
     const shown = peer.shown;
-    if (!peer.heard || shown === undefined || peer.mustPart || nowMs < peer.shunnedUntilMs) return false;
+    if (!peer.isAlive || shown === undefined || peer.mustEvict || nowMs < peer.excludedUntilMs) return false;
     const member = this.memberOf.get(peer.id);
     if (member !== undefined) return member.incarnation === peer.incarnation && !this.isDisplaced(peer);
     return !this.#showsPastView(peer, shown);
@@ -86,44 +86,46 @@ export class Surroundings implements Knowledge {
   }
 
   /** Recomputes the reachable set. The array keeps its identity if nothing changed. */
-  refreshRow(nowMs: number): RowChange {
-    const row: Heard[] = [];
+  refreshReachable(nowMs: number): ReachableChange {
+    const reachable: MemberRef[] = [];
     for (const peer of this.peerList) {
-      if (this.#isUsable(peer, nowMs)) row.push({ id: peer.id, incarnation: peer.incarnation });
+      if (this.#isUsable(peer, nowMs)) reachable.push({ id: peer.id, incarnation: peer.incarnation });
     }
-    if (sameRow(row, this.row)) return "same";
-    const before = this.row;
-    this.row = row;
-    this.rowIds = new Set(row.map(({ id }) => id));
-    const lost = before.some(({ id, incarnation }) => !this.rowHas(id, incarnation));
+    if (sameReachable(reachable, this.reachable)) return "same";
+    const before = this.reachable;
+    this.reachable = reachable;
+    this.reachableIds = new Set(reachable.map(({ id }) => id));
+    const lost = before.some(({ id, incarnation }) => !this.isReachable(id, incarnation));
     return lost ? "lost" : "grown";
   }
 
-  rowHas(id: NodeId, incarnation: Incarnation): boolean {
-    return this.rowIds.has(id) && this.peers.get(id)?.incarnation === incarnation;
+  isReachable(id: NodeId, incarnation: Incarnation): boolean {
+    return this.reachableIds.has(id) && this.peers.get(id)?.incarnation === incarnation;
   }
 
   /** True if the reachable set equals the view. */
   isSettled(): boolean {
-    return this.row.length === this.view.members.length - 1 && this.row.every(({ id }) => this.memberOf.has(id));
+    return (
+      this.reachable.length === this.view.members.length - 1 && this.reachable.every(({ id }) => this.memberOf.has(id))
+    );
   }
 
   /** True if the backends' reports contradict the view. Only members that show this view count. Losing quorum takes one report; gaining it takes all. */
   isQuorumOutdated(): boolean {
     const { id, members, backendQuorate, backendVotes } = this.view;
     if (backendQuorate === undefined) return false;
-    const words = members.map((member) => {
-      if (member.id === this.self) return this.word;
+    const reports = members.map((member) => {
+      if (member.id === this.self) return this.ringReport;
       const peer = this.peers.get(member.id);
-      return peer?.shown?.number === id.number && peer.shown.proposer === id.proposer ? peer.word : undefined;
+      return peer?.shown?.number === id.number && peer.shown.proposer === id.proposer ? peer.ringReport : undefined;
     });
-    const areKnown = words.every((word) => word !== undefined);
-    if (areKnown && !sameVotes(votesTogether(words.map((word) => word?.votes)), backendVotes)) return true;
-    return backendQuorate ? words.some((word) => word?.quorate === false) : isOneQuorum(words);
+    const areKnown = reports.every((report) => report !== undefined);
+    if (areKnown && !sameVotes(combineVotes(reports.map((report) => report?.votes)), backendVotes)) return true;
+    return backendQuorate ? reports.some((report) => report?.quorate === false) : isOneQuorum(reports);
   }
 
   /** Records the departure of current members that are not in `members`. */
-  learnLosses(members: readonly Heard[]): void {
+  recordDepartures(members: readonly MemberRef[]): void {
     for (const old of this.view.members) {
       if (
         old.id === this.self ||
@@ -140,7 +142,7 @@ export class Surroundings implements Knowledge {
     if (peer === undefined) return "unreachable";
     if (peer.leftIncarnation === old.incarnation) return "left";
     if (peer.incarnation > old.incarnation) return "restarted";
-    return peer.heard ? "unreachable" : "silent";
+    return peer.isAlive ? "unreachable" : "silent";
   }
 
   /** The last contact with each current member that `next` drops. */
@@ -155,14 +157,14 @@ export class Surroundings implements Knowledge {
       }
       const peer = this.peers.get(old.id);
       if (peer === undefined) continue;
-      const heardMs = peer.incarnation === old.incarnation ? peer.lastHeardMs : peer.earlierLifeHeardMs;
-      if (Number.isFinite(heardMs)) lastHeardMs[String(old.id)] = heardMs;
+      const seenMs = peer.incarnation === old.incarnation ? peer.lastSeenMs : peer.previousIncarnationSeenMs;
+      if (Number.isFinite(seenMs)) lastHeardMs[String(old.id)] = seenMs;
     }
     return lastHeardMs;
   }
 
   install(view: View): void {
-    this.learnLosses(view.members);
+    this.recordDepartures(view.members);
     for (const departure of view.departures) learnDeparture(this.departures, departure);
     for (const member of view.members) this.departures.delete(member.id);
     if (this.view.members.length > 1) {
@@ -171,6 +173,6 @@ export class Surroundings implements Knowledge {
     }
     this.view = view;
     this.memberOf = new Map(view.members.map((member) => [member.id, member]));
-    for (const peer of this.peerList) peer.mustPart &&= this.isMember(peer);
+    for (const peer of this.peerList) peer.mustEvict &&= this.isMember(peer);
   }
 }

@@ -5,7 +5,7 @@ import type { Plantable } from "../planted-fault.ts";
 import type { Datagram } from "./datagram.ts";
 import type { BackendView } from "./ring.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "./view.ts";
-import type { Watched } from "./watch.ts";
+import type { Liveness } from "./watch.ts";
 
 export interface MembershipConfig extends Plantable {
   readonly self: NodeId;
@@ -45,6 +45,6 @@ export type MembershipEffect =
   | { readonly type: "send"; readonly to: NodeId; readonly link: number; readonly datagram: Datagram }
   | { readonly type: "view"; readonly view: View; readonly lastHeardMs: Readonly<Record<string, number>> }
   | { readonly type: "note"; readonly code: string; readonly text: string; readonly node?: NodeId }
-  | ({ readonly type: "watched" } & Watched)
+  | ({ readonly type: "watched" } & Liveness)
   | { readonly type: "hung"; readonly silenceMs: number }
   | { readonly type: "gone" };

@@ -8,16 +8,16 @@ import type { Peer } from "./peers.ts";
 import type { Incarnation, NodeId } from "./view.ts";
 
 /** Heartbeat intervals for which a silent incarnation must be reachable again to count as alive: one straggler proves nothing. */
-const HEARD_INTERVALS = 2;
+const ALIVE_INTERVALS = 2;
 
 /** The result of a query. `heard` means alive, and is final. */
-export interface Watched {
+export interface Liveness {
   readonly node: NodeId;
   readonly incarnation: Incarnation;
   readonly heard: boolean;
 }
 
-interface Question {
+interface Query {
   readonly incarnation: Incarnation;
   /** Start of the observation: the query, a pause, or the first heartbeat after silence. */
   sinceMs: number | undefined;
@@ -26,58 +26,58 @@ interface Question {
 }
 
 /** At most one query per node. */
-export class Watch {
+export class LivenessWatch {
   readonly #intervalMs: number;
   readonly #timeoutMs: number;
-  readonly #questions = new Map<NodeId, Question>();
+  readonly #queries = new Map<NodeId, Query>();
 
   constructor(intervalMs: number, timeoutMs: number) {
     this.#intervalMs = intervalMs;
     this.#timeoutMs = timeoutMs;
   }
 
-  ask(node: NodeId, incarnation: Incarnation, nowMs: number): void {
-    this.#questions.set(node, { incarnation, sinceMs: nowMs, lastMs: nowMs, silent: false });
+  start(node: NodeId, incarnation: Incarnation, nowMs: number): void {
+    this.#queries.set(node, { incarnation, sinceMs: nowMs, lastMs: nowMs, silent: false });
   }
 
   /** Called after a pause of this node. */
-  beginAnew(nowMs: number): void {
-    for (const question of this.#questions.values()) question.sinceMs = question.silent ? undefined : nowMs;
+  restart(nowMs: number): void {
+    for (const query of this.#queries.values()) query.sinceMs = query.silent ? undefined : nowMs;
   }
 
-  heard(peer: Peer, nowMs: number): Watched | undefined {
-    const question = this.#questions.get(peer.id);
-    if (question === undefined || peer.incarnation !== question.incarnation) return undefined;
-    if (question.sinceMs === undefined || nowMs - question.lastMs > this.#timeoutMs) question.sinceMs = nowMs;
-    question.lastMs = nowMs;
-    const enoughMs = question.silent ? HEARD_INTERVALS * this.#intervalMs : 2 * this.#timeoutMs;
-    if (nowMs < question.sinceMs + enoughMs) return undefined;
-    this.#questions.delete(peer.id);
-    return { node: peer.id, incarnation: question.incarnation, heard: true };
+  heard(peer: Peer, nowMs: number): Liveness | undefined {
+    const query = this.#queries.get(peer.id);
+    if (query === undefined || peer.incarnation !== query.incarnation) return undefined;
+    if (query.sinceMs === undefined || nowMs - query.lastMs > this.#timeoutMs) query.sinceMs = nowMs;
+    query.lastMs = nowMs;
+    const enoughMs = query.silent ? ALIVE_INTERVALS * this.#intervalMs : 2 * this.#timeoutMs;
+    if (nowMs < query.sinceMs + enoughMs) return undefined;
+    this.#queries.delete(peer.id);
+    return { node: peer.id, incarnation: query.incarnation, heard: true };
   }
 
   /** The incarnations that have become silent since the last call. */
-  silent(peers: ReadonlyMap<NodeId, Peer>, nowMs: number): readonly Watched[] {
-    const found: Watched[] = [];
-    for (const [node, question] of this.#questions) {
-      if (question.silent || nowMs < this.#silentAtMs(question, peers.get(node))) continue;
-      question.silent = true;
-      question.sinceMs = undefined;
-      found.push({ node, incarnation: question.incarnation, heard: false });
+  silent(peers: ReadonlyMap<NodeId, Peer>, nowMs: number): readonly Liveness[] {
+    const found: Liveness[] = [];
+    for (const [node, query] of this.#queries) {
+      if (query.silent || nowMs < this.#silentAtMs(query, peers.get(node))) continue;
+      query.silent = true;
+      query.sinceMs = undefined;
+      found.push({ node, incarnation: query.incarnation, heard: false });
     }
     return found;
   }
 
   deadlineMs(peers: ReadonlyMap<NodeId, Peer>): number {
     let first = Number.POSITIVE_INFINITY;
-    for (const [node, question] of this.#questions) {
-      if (!question.silent) first = Math.min(first, this.#silentAtMs(question, peers.get(node)));
+    for (const [node, query] of this.#queries) {
+      if (!query.silent) first = Math.min(first, this.#silentAtMs(query, peers.get(node)));
     }
     return first;
   }
 
-  #silentAtMs(question: Question, peer: Peer | undefined): number {
-    if (peer === undefined || peer.incarnation !== question.incarnation) return Number.NEGATIVE_INFINITY;
+  #silentAtMs(query: Query, peer: Peer | undefined): number {
+    if (peer === undefined || peer.incarnation !== query.incarnation) return Number.NEGATIVE_INFINITY;
     return peer.silentFromMs + this.#timeoutMs;
   }
 }

@@ -3,15 +3,15 @@
 import type { BackendVotes } from "../membership/view.ts";
 
 /** Undefined if any member reports nothing. Where reports differ, the stricter value wins. */
-export function votesTogether(words: readonly (BackendVotes | undefined)[]): BackendVotes | undefined {
-  const [first, ...others] = words;
+export function combineVotes(reports: readonly (BackendVotes | undefined)[]): BackendVotes | undefined {
+  const [first, ...others] = reports;
   if (first === undefined) return undefined;
   let { expected, twoNode, device } = first;
-  for (const word of others) {
-    if (word === undefined) return undefined;
-    expected = Math.max(expected, word.expected);
-    twoNode &&= word.twoNode;
-    if (word.device !== undefined) device = Math.min(device ?? 0, word.device);
+  for (const report of others) {
+    if (report === undefined) return undefined;
+    expected = Math.max(expected, report.expected);
+    twoNode &&= report.twoNode;
+    if (report.device !== undefined) device = Math.min(device ?? 0, report.device);
     else if (device !== undefined) device = 0;
   }
   return { expected, twoNode, ...(device === undefined ? {} : { device }) };

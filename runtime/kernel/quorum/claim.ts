@@ -6,19 +6,19 @@
 import type { NodeId } from "../membership/view.ts";
 import type { ArbiterCall, ArbiterOutcome } from "../messages.ts";
 import { isBugInjected } from "../planted-fault.ts";
-import { formatLineage, type Half, judgeLineage, type Lineage, parseLineage } from "./lineage.ts";
+import { evaluateLineage, formatLineage, type Half, type Lineage, parseLineage } from "./lineage.ts";
 
 /** A slower call counts as unanswered. */
 const CALL_TIMEOUT_MS = 1_500;
-const PAUSE_MS = 1_000;
+const RETRY_MS = 1_000;
 /** Longer, because a refusal rarely changes soon. */
-const REFUSED_PAUSE_MS = 5_000;
+const REFUSED_RETRY_MS = 5_000;
 /** Lost races before pausing. */
 const MAX_CONFLICTS_IN_A_ROW = 3;
 /** How long a new view waits for the arbiter before it reports no quorum. */
-const PATIENCE_MS = 2_000;
+const VOTE_WAIT_MS = 2_000;
 
-export interface ClaimParts extends Omit<Half, "override"> {
+export interface ClaimDeps extends Omit<Half, "override"> {
   /** Globally unique. */
   readonly name: string;
   readonly members: readonly NodeId[];
@@ -35,20 +35,20 @@ export type ClaimState =
 
 export class ArbiterClaim {
   state: ClaimState = { state: "asking", text: "The arbiter has been asked and has not answered yet." };
-  readonly #parts: ClaimParts;
+  readonly #deps: ClaimDeps;
   readonly #untilMs: number;
   #override: boolean;
   #calls = 0;
   #conflicts = 0;
-  #open: { readonly id: string; readonly written: Lineage | undefined } | undefined;
+  #pending: { readonly id: string; readonly written: Lineage | undefined } | undefined;
   #pauseUntilMs: number | undefined;
   /** Claims that were written without a response. */
-  readonly #perhaps = new Set<string>();
+  readonly #unconfirmed = new Set<string>();
 
-  constructor(parts: ClaimParts, override: boolean, nowMs: number) {
-    this.#parts = parts;
+  constructor(deps: ClaimDeps, override: boolean, nowMs: number) {
+    this.#deps = deps;
     this.#override = override;
-    this.#untilMs = nowMs + PATIENCE_MS;
+    this.#untilMs = nowMs + VOTE_WAIT_MS;
     this.#read();
   }
 
@@ -71,7 +71,7 @@ export class ArbiterClaim {
 
   tick(nowMs: number): void {
     if (this.state.state === "asking" && nowMs >= this.#untilMs) {
-      const text = `The arbiter has not answered within ${PATIENCE_MS} ms; retrying.`;
+      const text = `The arbiter has not answered within ${VOTE_WAIT_MS} ms; retrying.`;
       this.state = { state: "unreachable", text };
     }
     if (this.#pauseUntilMs !== undefined && nowMs >= this.#pauseUntilMs) this.#read();
@@ -79,24 +79,25 @@ export class ArbiterClaim {
 
   /** Outcomes of abandoned calls are ignored. */
   outcome(id: string, outcome: ArbiterOutcome, nowMs: number): void {
-    const open = this.#open;
-    if (open?.id !== id) return;
-    this.#open = undefined;
-    const replaced = outcome.outcome === "replaced" || this.#mistaken(outcome);
-    if (open.written !== undefined && replaced) this.#grant(open.written);
+    const pending = this.#pending;
+    if (pending?.id !== id) return;
+    this.#pending = undefined;
+    const replaced = outcome.outcome === "replaced" || this.#isMisreadByBug(outcome);
+    if (pending.written !== undefined && replaced) this.#grant(pending.written);
     else if (outcome.outcome === "conflict") this.#conflict(nowMs);
-    else if (open.written === undefined && outcome.outcome === "read") this.#judge(outcome.text, outcome.tag, nowMs);
-    else if (open.written === undefined && outcome.outcome === "absent") this.#lost(nowMs);
+    else if (pending.written === undefined && outcome.outcome === "read")
+      this.#evaluate(outcome.text, outcome.tag, nowMs);
+    else if (pending.written === undefined && outcome.outcome === "absent") this.#onEmptyRegister(nowMs);
     else {
-      if (open.written !== undefined) this.#perhaps.add(open.written.claim);
+      if (pending.written !== undefined) this.#unconfirmed.add(pending.written.claim);
       const cause = "reason" in outcome ? outcome.reason : `It answered "${outcome.outcome}" to what it was not asked.`;
       const text = `The arbiter cannot be asked: ${cause} Retrying. Check the arbiter and the network path to it.`;
-      this.#pause("unreachable", text, PAUSE_MS, nowMs);
+      this.#pause("unreachable", text, RETRY_MS, nowMs);
     }
   }
 
-  #mistaken({ outcome }: ArbiterOutcome): boolean {
-    const { planted } = this.#parts;
+  #isMisreadByBug({ outcome }: ArbiterOutcome): boolean {
+    const { planted } = this.#deps;
     return (
       (outcome === "timeout" && isBugInjected({ planted }, "arbiter-timeout-taken-as-granted")) ||
       (outcome === "conflict" && isBugInjected({ planted }, "arbiter-conflict-ignored"))
@@ -105,34 +106,34 @@ export class ArbiterClaim {
 
   #call(call: ArbiterCall, written: Lineage | undefined): void {
     this.#calls += 1;
-    const id = `${this.#parts.name}.${this.#calls}`;
+    const id = `${this.#deps.name}.${this.#calls}`;
     this.#pauseUntilMs = undefined;
-    this.#open = { id, written };
-    this.#parts.call(id, call, CALL_TIMEOUT_MS);
+    this.#pending = { id, written };
+    this.#deps.call(id, call, CALL_TIMEOUT_MS);
   }
 
   #read(): void {
     this.#call({ verb: "read" }, undefined);
   }
 
-  #judge(text: string, tag: string, nowMs: number): void {
+  #evaluate(text: string, tag: string, nowMs: number): void {
     const held = parseLineage(text);
     if (held === undefined) {
       const refusal = `What stands in the arbiter's register is not a lineage of a cluster: something else is kept there. Give the cluster a register of its own.`;
-      this.#pause("refused", refusal, REFUSED_PAUSE_MS, nowMs);
+      this.#pause("refused", refusal, REFUSED_RETRY_MS, nowMs);
       return;
     }
-    if (this.#perhaps.has(held.claim)) {
+    if (this.#unconfirmed.has(held.claim)) {
       this.#grant(held);
       return;
     }
-    const verdict = judgeLineage(held, { ...this.#parts, override: this.#override });
+    const verdict = evaluateLineage(held, { ...this.#deps, override: this.#override });
     if (!verdict.granted) {
-      this.#pause("refused", verdict.reason, REFUSED_PAUSE_MS, nowMs);
+      this.#pause("refused", verdict.reason, REFUSED_RETRY_MS, nowMs);
       return;
     }
-    const { members, name } = this.#parts;
-    const number = Math.max(this.#parts.number, verdict.above + 1);
+    const { members, name } = this.#deps;
+    const number = Math.max(this.#deps.number, verdict.above + 1);
     const claim = `${name}.${this.#calls}`;
     const written: Lineage = { ...held, number, members, base: verdict.base, claim };
     this.#call({ verb: "replace", expectedTag: tag, text: formatLineage(written) }, written);
@@ -147,14 +148,14 @@ export class ArbiterClaim {
   #conflict(nowMs: number): void {
     this.#conflicts += 1;
     if (this.#conflicts % MAX_CONFLICTS_IN_A_ROW !== 0) this.#read();
-    else this.#pause("unreachable", "Others are writing into the arbiter's register just now.", PAUSE_MS, nowMs);
+    else this.#pause("unreachable", "Others are writing into the arbiter's register just now.", RETRY_MS, nowMs);
   }
 
-  #lost(nowMs: number): void {
+  #onEmptyRegister(nowMs: number): void {
     const text =
       `The arbiter's register is empty: it has lost what it knew, so nobody can say whether another half has gone on. A majority of the ` +
       `nodes reinitialises it automatically; until then it gives no vote.`;
-    this.#pause("refused", text, REFUSED_PAUSE_MS, nowMs);
+    this.#pause("refused", text, REFUSED_RETRY_MS, nowMs);
   }
 
   #pause(state: "refused" | "unreachable", text: string, forMs: number, nowMs: number): void {

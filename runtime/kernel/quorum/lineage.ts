@@ -49,7 +49,7 @@ export type LineageVerdict =
   | { readonly granted: false; readonly code: "unknown-register" | "others-went-on"; readonly reason: string };
 
 /** Decides whether `half` may overwrite the register. */
-export function judgeLineage(held: Lineage, half: Half): LineageVerdict {
+export function evaluateLineage(held: Lineage, half: Half): LineageVerdict {
   if (held.register !== half.register) {
     const reason =
       `The arbiter's register is not the one that the cluster has agreed on (it belongs to ${held.cluster}, ${held.register}): it was lost, or it is ` +
@@ -57,9 +57,9 @@ export function judgeLineage(held: Lineage, half: Half): LineageVerdict {
     return { granted: false, code: "unknown-register", reason };
   }
   if (half.adopted >= held.number) return { granted: true, base: held.number, above: 0 };
-  const isOfIt = held.members.some((id) => half.intact.includes(id));
+  const overlaps = held.members.some((id) => half.intact.includes(id));
   const isOld = half.adopted < held.base && !isBugInjected(half, "register-base-ignored");
-  if (isOfIt && !isOld) return { granted: true, base: held.base, above: 0 };
+  if (overlaps && !isOld) return { granted: true, base: held.base, above: 0 };
   if (isBugInjected(half, "register-lineage-ignored")) return { granted: true, base: held.base, above: held.number };
   if (half.override) return { granted: true, base: half.adopted, above: held.number };
   const reason =
@@ -82,14 +82,14 @@ export function parseLineage(text: string): Lineage | undefined {
     return undefined;
   }
   if (typeof value !== "object" || value === null || !("format" in value) || value.format !== FORMAT) return undefined;
-  const { cluster, register, number, members, base, claim } = { ...NOTHING, ...value };
+  const { cluster, register, number, members, base, claim } = { ...MISSING_FIELDS, ...value };
   if (!isName(cluster) || !isName(register) || !isName(claim) || !isCount(number) || !isCount(base)) return undefined;
   if (!Array.isArray(members) || members.length > MAX_REGISTERED_MEMBERS || !members.every(isCount)) return undefined;
   return { cluster, register, number, members, base, claim };
 }
 
 /** Defaults that fail validation. */
-const NOTHING: Readonly<Record<keyof Lineage, unknown>> = {
+const MISSING_FIELDS: Readonly<Record<keyof Lineage, unknown>> = {
   cluster: undefined,
   register: undefined,
   number: undefined,

@@ -17,9 +17,9 @@ export interface NodeList {
 type Named = Pick<QuorumNode, "id" | "name" | "place">;
 
 /** A member with a conflicting list, and one entry that shows the conflict. */
-export interface Misfit {
+export interface NodeListConflict {
   readonly member: NodeId;
-  readonly says: Named;
+  readonly entry: Named;
   /** The prevailing members, and their entry. */
   readonly others: readonly NodeId[];
   readonly theirs: Named;
@@ -35,28 +35,28 @@ export function parseNodeList(text: string): Named[] {
 }
 
 /** The members that must leave. Running members prevail, then the largest consistent group, then the lowest ids. */
-export function findMisfits(lists: readonly NodeList[]): Misfit[] {
+export function findConflicts(lists: readonly NodeList[]): NodeListConflict[] {
   const agreeing = (one: NodeList) => lists.filter((other) => contradiction(one, other) === undefined).length;
   const ranked = lists.map((list) => ({ list, agreeing: agreeing(list) }));
   ranked.sort(
     (a, b) => Number(b.list.runs) - Number(a.list.runs) || b.agreeing - a.agreeing || a.list.member - b.list.member,
   );
-  const fitting: NodeList[] = [];
-  const misfits: Misfit[] = [];
+  const consistent: NodeList[] = [];
+  const conflicts: NodeListConflict[] = [];
   for (const { list } of ranked) {
-    const found = list.runs ? undefined : firstContradiction(list, fitting);
-    if (found === undefined) fitting.push(list);
-    else misfits.push({ member: list.member, ...found });
+    const found = list.runs ? undefined : firstContradiction(list, consistent);
+    if (found === undefined) consistent.push(list);
+    else conflicts.push({ member: list.member, ...found });
   }
-  return misfits.map((misfit) => ({
-    ...misfit,
-    others: fitting
-      .filter(({ nodes }) => nodes.some((node) => isSame(node, misfit.theirs)))
+  return conflicts.map((conflict) => ({
+    ...conflict,
+    others: consistent
+      .filter(({ nodes }) => nodes.some((node) => isSame(node, conflict.theirs)))
       .map(({ member }) => member),
   }));
 }
 
-function firstContradiction(list: NodeList, others: readonly NodeList[]): Omit<Misfit, "member"> | undefined {
+function firstContradiction(list: NodeList, others: readonly NodeList[]): Omit<NodeListConflict, "member"> | undefined {
   for (const other of others) {
     const found = contradiction(list, other);
     if (found !== undefined) return { ...found, others: [other.member] };
@@ -64,10 +64,12 @@ function firstContradiction(list: NodeList, others: readonly NodeList[]): Omit<M
   return undefined;
 }
 
-function contradiction(one: NodeList, other: NodeList): Pick<Misfit, "says" | "theirs"> | undefined {
-  for (const says of one.nodes) {
-    const theirs = other.nodes.find((node) => !isSame(node, says) && (node.id === says.id || node.name === says.name));
-    if (theirs !== undefined) return { says, theirs };
+function contradiction(one: NodeList, other: NodeList): Pick<NodeListConflict, "says" | "theirs"> | undefined {
+  for (const entry of one.nodes) {
+    const theirs = other.nodes.find(
+      (node) => !isSame(node, entry) && (node.id === entry.id || node.name === entry.name),
+    );
+    if (theirs !== undefined) return { entry, theirs };
   }
   return undefined;
 }
@@ -77,20 +79,20 @@ function isSame(a: Named, b: Named): boolean {
 }
 
 /** The message for the conflicting node. */
-export function misfitText({ says, theirs, others }: Misfit, nameOf: (id: NodeId) => string): string {
-  const place = says.place === undefined ? "" : ` (${says.place})`;
+export function formatOwnConflict({ entry, theirs, others }: NodeListConflict, nameOf: (id: NodeId) => string): string {
+  const place = entry.place === undefined ? "" : ` (${entry.place})`;
   const files = `${others.length === 1 ? "the file" : "the files"} of ${others.map(nameOf).join(", ")}`;
   return (
-    `This node's configuration file says that id ${says.id} is ${says.name}${place}, but ${files} that id ${theirs.id} is ${theirs.name}. ` +
+    `This node's configuration file says that id ${entry.id} is ${entry.name}${place}, but ${files} that id ${theirs.id} is ${theirs.name}. ` +
     `With that a healthy node could be fenced, so this node takes no part and stops; the others go on. ` +
     `Make "nodes" the same in the configuration file of every node, then start it again.`
   );
 }
 
 /** The message for the other members. */
-export function misfitElsewhereText({ member, says, theirs }: Misfit): string {
+export function formatPeerConflict({ member, entry, theirs }: NodeListConflict): string {
   return (
-    `The configuration file of the node with id ${member} says that id ${says.id} is ${says.name}, but here id ${theirs.id} is ${theirs.name}. ` +
+    `The configuration file of the node with id ${member} says that id ${entry.id} is ${entry.name}, but here id ${theirs.id} is ${theirs.name}. ` +
     `It must not take part like this. Make "nodes" the same in the configuration file of every node, then start that node again.`
   );
 }

@@ -4,7 +4,7 @@
 
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
 import { type EffectiveQuorum, hasRunningMember } from "./effective.ts";
-import type { MemberState, QuorumNode } from "./terms.ts";
+import type { QuorumNode, VoterState } from "./terms.ts";
 
 /** The command that lets a cluster go on without a majority of intact stores. */
 export const START_OVERRIDE_COMMAND = "systole cib recover --accept-loss";
@@ -21,7 +21,7 @@ export interface Recovery {
 }
 
 /** Undefined if a majority is present, or a member's feature level is too low. */
-export function recoveryOf(config: EffectiveQuorum, view: View, states: readonly MemberState[]): Recovery | undefined {
+export function recoveryOf(config: EffectiveQuorum, view: View, states: readonly VoterState[]): Recovery | undefined {
   const isHere = (id: NodeId) => view.members.some((member) => member.id === id);
   const absent = config.nodes.filter(({ id, votes }) => votes > 0 && !isHere(id));
   const votesOf = (nodes: readonly QuorumNode[]) => nodes.reduce((sum, { votes }) => sum + votes, 0);
@@ -29,7 +29,7 @@ export function recoveryOf(config: EffectiveQuorum, view: View, states: readonly
     return undefined;
   const isOff = ({ id }: QuorumNode) => {
     const seen = lastSeen(id, view, states);
-    return states.some(({ fenced }) => fenced.some((life) => life.id === id && life.incarnation >= seen));
+    return states.some(({ fenced }) => fenced.some((node) => node.id === id && node.incarnation >= seen));
   };
   return {
     unconfirmed: absent.filter((node) => !isOff(node)),
@@ -39,9 +39,9 @@ export function recoveryOf(config: EffectiveQuorum, view: View, states: readonly
 }
 
 /** The latest known incarnation of a node. A fence of an earlier one says nothing about it. */
-function lastSeen(id: NodeId, view: View, states: readonly MemberState[]): Incarnation {
-  const lives = [...view.departures, ...states.flatMap(({ promisedMembers }) => promisedMembers)];
-  return lives.reduce((last, life) => (life.id === id ? Math.max(last, life.incarnation) : last), 0);
+function lastSeen(id: NodeId, view: View, states: readonly VoterState[]): Incarnation {
+  const known = [...view.departures, ...states.flatMap(({ promisedMembers }) => promisedMembers)];
+  return known.reduce((last, node) => (node.id === id ? Math.max(last, node.incarnation) : last), 0);
 }
 
 export function isRecovered(recovery: Recovery | undefined): boolean {
@@ -49,22 +49,22 @@ export function isRecovered(recovery: Recovery | undefined): boolean {
 }
 
 /** True if this view contains every member of a recovered view, in the same incarnation and with an intact store. New members do not end the recovery. */
-export function goesOnWhole(config: EffectiveQuorum, view: View, states: readonly MemberState[]): boolean {
+export function continuesRecoveredView(config: EffectiveQuorum, view: View, states: readonly VoterState[]): boolean {
   // With an arbiter, its vote decides for a half.
   if (config.arbiter !== undefined || view.members.some(({ featureLevel }) => featureLevel < LEVEL)) return false;
   const newest = Math.max(0, ...states.map(({ promisedPrimary }) => promisedPrimary));
   const before = states.filter(({ promisedPrimary }) => promisedPrimary === newest);
-  const isHere = (life: { readonly id: NodeId; readonly incarnation: Incarnation }) =>
-    before.some(({ id, incarnation, intact }) => intact && id === life.id && incarnation === life.incarnation) &&
+  const isHere = (node: { readonly id: NodeId; readonly incarnation: Incarnation }) =>
+    before.some(({ id, incarnation, intact }) => intact && id === node.id && incarnation === node.incarnation) &&
     view.members.some(
-      ({ id, incarnation, seniority }) => id === life.id && incarnation === life.incarnation && seniority > 0,
+      ({ id, incarnation, seniority }) => id === node.id && incarnation === node.incarnation && seniority > 0,
     );
   return (
     newest > 0 && before.every(({ promisedMembers }) => promisedMembers.length > 0 && promisedMembers.every(isHere))
   );
 }
 
-export function wholeReason(votes: number, expectedVotes: number): string {
+export function formatContinuedReason(votes: number, expectedVotes: number): string {
   return (
     `${votes} of ${expectedVotes} expected votes are here, and continue by operator override ("${START_OVERRIDE_COMMAND}"), ` +
     `because no member of the view before is missing.`
@@ -72,7 +72,7 @@ export function wholeReason(votes: number, expectedVotes: number): string {
 }
 
 /** The remaining recovery steps, to append to a view's reason. */
-export function wayOut(recovery: Recovery | undefined): string {
+export function formatRecoverySteps(recovery: Recovery | undefined): string {
   if (recovery === undefined || isRecovered(recovery)) return "";
   const { unconfirmed, confirmed, lossAccepted } = recovery;
   const accept = `run "${START_OVERRIDE_COMMAND}" here: changes that only the lost nodes have are lost then`;
@@ -97,7 +97,7 @@ export function withoutRecoveryAtStart(reason: string, view: View): string {
   return 'The cluster has not started yet. "systole status" says what it is waiting for.';
 }
 
-export function recoveredReason({ confirmed }: Recovery, votes: number, expectedVotes: number): string {
+export function formatRecoveredReason({ confirmed }: Recovery, votes: number, expectedVotes: number): string {
   return (
     `${votes} of ${expectedVotes} expected votes are here, and continue by operator override ("${START_OVERRIDE_COMMAND}"): ${names(confirmed)} ` +
     `${confirmed.length === 1 ? "is" : "are"} confirmed off. Start them only where they reach this node, or take them out of "nodes" in the configuration file.`

@@ -2,19 +2,23 @@
 
 import type { NodeId } from "../membership/view.ts";
 import type { Standing } from "../messages.ts";
-import type { Rivals } from "../watchdog/terms.ts";
+import type { OtherPartition } from "../watchdog/terms.ts";
 import type { EffectiveQuorum } from "./effective.ts";
 
 /** Must count as `evaluateQuorum` does. */
-export function rivalsOf(quorum: EffectiveQuorum, self: NodeId, standing: Standing | undefined): Rivals {
+export function otherPartitionOf(
+  quorum: EffectiveQuorum,
+  self: NodeId,
+  quorumState: Standing | undefined,
+): OtherPartition {
   const { nodeVotes: all, tieBreaker } = quorum;
-  const acts = standing?.established === true && standing.primary;
-  const hasTie = tieBreaker === self || standing?.view.members.some(({ id }) => id === tieBreaker) === true;
+  const acts = quorumState?.established === true && quorumState.primary;
+  const hasTie = tieBreaker === self || quorumState?.view.members.some(({ id }) => id === tieBreaker) === true;
   const isEitherHalf = quorum.arbiter !== undefined || quorum.twoNode;
-  const isHalf = acts && standing.votes * 2 === all;
-  if (acts && (standing.votes * 2 < all || (isHalf && !isEitherHalf && !hasTie))) {
+  const isHalf = acts && quorumState.votes * 2 === all;
+  if (acts && (quorumState.votes * 2 < all || (isHalf && !isEitherHalf && !hasTie))) {
     // A recovered minority (recovery.ts) stops as soon as any member is missing.
-    const others = standing.view.members.filter(({ id }) => id !== self);
+    const others = quorumState.view.members.filter(({ id }) => id !== self);
     return { votes: others.map(({ id }) => ({ id, votes: 1 })), all: 1, half: "any" };
   }
   const others = quorum.nodes.filter((node) => node.id !== self && node.votes > 0);
@@ -26,6 +30,6 @@ export function rivalsOf(quorum: EffectiveQuorum, self: NodeId, standing: Standi
   // The other half cannot get the arbiter's vote without a member of this one; with two_node, the other node is already off.
   if (isEitherHalf) return { votes, all, half: isHalf ? "none" : "any" };
   // Each engine reads its own file, so the other node may have two_node although this view does not.
-  const mayBeTwoNode = all === 2 && standing?.view.backendQuorate !== undefined;
+  const mayBeTwoNode = all === 2 && quorumState?.view.backendQuorate !== undefined;
   return { votes, all, half: tieBreaker ?? (mayBeTwoNode ? "any" : "none") };
 }

@@ -32,7 +32,7 @@ export interface QuorumConfig extends Plantable {
 }
 
 /** The arbiter's response, which the coordinator forwards to all members. */
-export interface ArbiterWord {
+export interface ArbiterVote {
   readonly register: string;
   /** The primary number that has the vote; 0 if it was not granted. */
   readonly number: number;
@@ -40,7 +40,7 @@ export interface ArbiterWord {
 }
 
 /** The quorum-relevant part of a member's `state` message. */
-export interface MemberState {
+export interface VoterState {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
   /** Its last promised primary view (0: none), and that view's members. */
@@ -57,12 +57,12 @@ export interface MemberState {
 }
 
 /** Why an absent member of the previous primary view cannot act. Only `unaccounted` blocks the view. */
-export type MissingAccount = "left" | "fenced" | "outvoted" | "loss-accepted" | "unaccounted";
+export type AbsenceCause = "left" | "fenced" | "outvoted" | "loss-accepted" | "unaccounted";
 
 export interface MissingMember {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
-  readonly account: MissingAccount;
+  readonly account: AbsenceCause;
 }
 
 export interface QuorumVerdict {

@@ -11,23 +11,23 @@ import type { Incarnation, NodeId, View } from "../membership/view.ts";
 import { isBugInjected } from "../planted-fault.ts";
 import { type EffectiveQuorum, effectiveQuorum, hasRunningMember } from "./effective.ts";
 import {
-  goesOnWhole,
+  continuesRecoveredView,
+  formatContinuedReason,
+  formatRecoveredReason,
+  formatRecoverySteps,
   isRecovered,
   type Recovery,
-  recoveredReason,
   recoveryOf,
   START_OVERRIDE_COMMAND,
-  wayOut,
-  wholeReason,
 } from "./recovery.ts";
-import type { ArbiterWord, MemberState, MissingAccount, MissingMember, QuorumConfig, QuorumVerdict } from "./terms.ts";
+import type { AbsenceCause, ArbiterVote, MissingMember, QuorumConfig, QuorumVerdict, VoterState } from "./terms.ts";
 
 /** Call once all states have arrived: a member without a state has no vote. `vote` is the arbiter's response, if it was asked. */
-export function judgeQuorum(
+export function evaluateQuorum(
   given: QuorumConfig,
   view: View,
-  states: readonly MemberState[],
-  word?: ArbiterWord,
+  states: readonly VoterState[],
+  vote?: ArbiterVote,
 ): QuorumVerdict {
   const config = effectiveQuorum(given, view);
   const count = countVotes(config, view, states);
@@ -35,22 +35,23 @@ export function judgeQuorum(
   const unstarted = startObstacle(config, view, states, count, recovery);
   const recovered = unstarted === undefined && count.votes > 0 && isRecovered(recovery);
   const refused = view.backendQuorate === false;
-  const asked = unstarted === undefined && !refused ? arbiterDecides(config, count, word) : "none";
+  const asked = unstarted === undefined && !refused ? arbiterDecides(config, count, vote) : "none";
   // A reachable arbiter honours the same override; one that is lost as well must not block recovery.
-  const arbiter = recovered && asked === "wanted" && word !== undefined ? "none" : asked;
+  const arbiter = recovered && asked === "wanted" && vote !== undefined ? "none" : asked;
   const outvoted = arbiter === "granted" || count.votes * 2 > config.nodeVotes;
-  const missing = accountForMissing(config, view, states, outvoted);
+  const missing = findMissing(config, view, states, outvoted);
   const lacking =
-    arbiter === "none" ? voteObstacle(config, view, count) : arbiterObstacle(config, arbiter, count, word);
-  const byWord = recovered && arbiter === "none" && lacking !== undefined;
-  const isWhole = lacking !== undefined && !byWord && count.votes > 0 && goesOnWhole(config, view, states);
-  const obstacle = unstarted ?? (byWord || isWhole ? undefined : lacking);
+    arbiter === "none" ? voteObstacle(config, view, count) : arbiterObstacle(config, arbiter, count, vote);
+  const byOverride = recovered && arbiter === "none" && lacking !== undefined;
+  const isWhole =
+    lacking !== undefined && !byOverride && count.votes > 0 && continuesRecoveredView(config, view, states);
+  const obstacle = unstarted ?? (byOverride || isWhole ? undefined : lacking);
   const blocking = missing.filter((member) => member.account === "unaccounted");
   const quorate = obstacle === undefined && !refused;
   const primary = quorate && blocking.length === 0;
   const reason =
     (unstarted === undefined ? undefined : firstStartReason(config, view, states)) ??
-    reasonFor({ obstacle, recovery, byWord, isWhole }, primary, config, count, missing, arbiter);
+    reasonFor({ obstacle, recovery, byOverride, isWhole }, primary, config, count, missing, arbiter);
   return {
     quorate,
     primary,
@@ -64,7 +65,7 @@ export function judgeQuorum(
 }
 
 /** New nodes waiting for the others need no disaster recovery, so it is mentioned only once the operator has begun it. */
-function firstStartReason(config: EffectiveQuorum, view: View, states: readonly MemberState[]): string | undefined {
+function firstStartReason(config: EffectiveQuorum, view: View, states: readonly VoterState[]): string | undefined {
   const absent = config.nodes.filter(({ id, votes }) => votes > 0 && !view.members.some((member) => member.id === id));
   if (absent.length === 0 || !states.every(({ empty, fenced }) => empty === true && fenced.length === 0))
     return undefined;
@@ -76,7 +77,7 @@ function reasonFor(
   found: {
     readonly obstacle: string | undefined;
     readonly recovery: Recovery | undefined;
-    readonly byWord: boolean;
+    readonly byOverride: boolean;
     readonly isWhole: boolean;
   },
   primary: boolean,
@@ -85,18 +86,18 @@ function reasonFor(
   missing: readonly MissingMember[],
   arbiter: QuorumVerdict["arbiter"],
 ): string {
-  const { obstacle, recovery, byWord, isWhole } = found;
+  const { obstacle, recovery, byOverride, isWhole } = found;
   // The arbiter's message may already name the recovery command.
   if (obstacle !== undefined)
-    return obstacle.includes(START_OVERRIDE_COMMAND) ? obstacle : `${obstacle}${wayOut(recovery)}`;
+    return obstacle.includes(START_OVERRIDE_COMMAND) ? obstacle : `${obstacle}${formatRecoverySteps(recovery)}`;
   if (!primary) {
     return blockedReason(
       config,
       missing.filter((member) => member.account === "unaccounted"),
     );
   }
-  if (byWord && recovery !== undefined) return recoveredReason(recovery, count.votes, count.expectedVotes);
-  if (isWhole) return wholeReason(count.votes, count.expectedVotes);
+  if (byOverride && recovery !== undefined) return formatRecoveredReason(recovery, count.votes, count.expectedVotes);
+  if (isWhole) return formatContinuedReason(count.votes, count.expectedVotes);
   return primaryReason(config, count, missing, arbiter);
 }
 
@@ -117,12 +118,12 @@ interface VoteCount {
   readonly damaged: readonly NodeId[];
 }
 
-function countVotes(config: EffectiveQuorum, view: View, states: readonly MemberState[]): VoteCount {
+function countVotes(config: EffectiveQuorum, view: View, states: readonly VoterState[]): VoteCount {
   let votes = 0;
   const damaged: NodeId[] = [];
   const override = isOverridden(view, states);
   for (const member of view.members) {
-    const state = states.find((said) => said.id === member.id && said.incarnation === member.incarnation);
+    const state = states.find((report) => report.id === member.id && report.incarnation === member.incarnation);
     const counts = state?.intact === true || override || isBugInjected(config, "damaged-store-votes");
     if (state !== undefined && counts) votes += votesOf(config, member.id);
     else if (state !== undefined) damaged.push(member.id);
@@ -136,7 +137,7 @@ function votesOf(config: EffectiveQuorum, id: NodeId): number {
 }
 
 /** The operator's override applies only at cluster start. */
-function isOverridden(view: View, states: readonly MemberState[]): boolean {
+function isOverridden(view: View, states: readonly VoterState[]): boolean {
   return !hasRunningMember(view) && states.some((state) => state.startOverride === true);
 }
 
@@ -144,7 +145,7 @@ function isOverridden(view: View, states: readonly MemberState[]): boolean {
 function startObstacle(
   config: EffectiveQuorum,
   view: View,
-  states: readonly MemberState[],
+  states: readonly VoterState[],
   count: VoteCount,
   recovery: Recovery | undefined,
 ): string | undefined {
@@ -160,10 +161,10 @@ function startObstacle(
   }
   const all = config.nodeVotes;
   if (count.damaged.length > 0 && count.votes * 2 <= all) {
-    const way = recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" to go on with what is there` : "";
+    const hint = recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" to go on with what is there` : "";
     return (
       `The stores of ${names(config, idsOf(count.damaged))} are new, lost or damaged, so only ${count.votes} of ${all} votes have a store that ` +
-      `can be trusted: acknowledged changes could be missing, and nothing is started. Bring back the other nodes${way}.`
+      `can be trusted: acknowledged changes could be missing, and nothing is started. Bring back the other nodes${hint}.`
     );
   }
   return undefined;
@@ -187,22 +188,22 @@ function voteObstacle(config: EffectiveQuorum, view: View, count: VoteCount): st
 function arbiterDecides(
   config: EffectiveQuorum,
   count: VoteCount,
-  word: ArbiterWord | undefined,
+  vote: ArbiterVote | undefined,
 ): QuorumVerdict["arbiter"] {
   const all = config.nodeVotes;
   if (config.arbiter === undefined || count.votes === 0 || count.votes * 2 !== all) return "none";
   if (count.expectedVotes !== all) return "none";
-  return word !== undefined && word.register === config.arbiter && word.number > 0 ? "granted" : "wanted";
+  return vote !== undefined && vote.register === config.arbiter && vote.number > 0 ? "granted" : "wanted";
 }
 
 function arbiterObstacle(
   config: EffectiveQuorum,
   arbiter: QuorumVerdict["arbiter"],
   count: VoteCount,
-  word: ArbiterWord | undefined,
+  vote: ArbiterVote | undefined,
 ): string | undefined {
   if (arbiter === "granted") return undefined;
-  const asked = word?.text ?? "It has not been asked yet.";
+  const asked = vote?.text ?? "It has not been asked yet.";
   const text = asked.replace(/\bnode (\d+)\b/g, (_, id) => nameOf(config, Number(id)));
   return `No quorum: exactly half, ${count.votes} of ${count.expectedVotes} expected votes, is here, and the arbiter has not given its vote. ${text}`;
 }
@@ -211,10 +212,10 @@ function arbiterObstacle(
  * The absent members of the newest promised primary view, which counts whether or not it was established. A node that is present in a later incarnation is
  * not missing: probes find what the earlier one left.
  */
-function accountForMissing(
+function findMissing(
   config: EffectiveQuorum,
   view: View,
-  states: readonly MemberState[],
+  states: readonly VoterState[],
   outvoted: boolean,
 ): MissingMember[] {
   let newest = 0;
@@ -229,21 +230,21 @@ function accountForMissing(
   }
   const missing: MissingMember[] = [];
   for (const [id, incarnation] of [...previous].sort(([a], [b]) => a - b)) {
-    missing.push({ id, incarnation, account: accountFor(config, view, states, id, incarnation, outvoted) });
+    missing.push({ id, incarnation, account: absenceCauseOf(config, view, states, id, incarnation, outvoted) });
   }
   return missing;
 }
 
-function accountFor(
+function absenceCauseOf(
   config: EffectiveQuorum,
   view: View,
-  states: readonly MemberState[],
+  states: readonly VoterState[],
   id: NodeId,
   incarnation: Incarnation,
   outvoted: boolean,
-): MissingAccount {
-  const sameOrLater = (life: { id: NodeId; incarnation: Incarnation }) =>
-    life.id === id && life.incarnation >= incarnation;
+): AbsenceCause {
+  const sameOrLater = (node: { id: NodeId; incarnation: Incarnation }) =>
+    node.id === id && node.incarnation >= incarnation;
   // Only this incarnation's own leave counts; a later one may never have probed for its resources.
   const isLeave = (departure: View["departures"][number]) =>
     departure.cause === "left" && departure.id === id && departure.incarnation === incarnation;
@@ -261,7 +262,7 @@ function primaryReason(
   missing: readonly MissingMember[],
   arbiter: QuorumVerdict["arbiter"],
 ): string {
-  const away = missing.map((member) => `${nameOf(config, member.id)} (${ACCOUNT_WORDS[member.account]})`);
+  const away = missing.map((member) => `${nameOf(config, member.id)} (${ABSENCE_TEXT[member.account]})`);
   const rest = away.length > 0 ? `; of the previous primary view these are away: ${away.join(", ")}` : "";
   const device = count.device > 0 ? `, ${count.device} more from the quorum device,` : "";
   const vote =
@@ -271,7 +272,7 @@ function primaryReason(
   return `Quorum: ${count.votes} of ${count.expectedVotes} expected votes are here${vote}${rest}.`;
 }
 
-const ACCOUNT_WORDS: Readonly<Record<MissingAccount, string>> = {
+const ABSENCE_TEXT: Readonly<Record<AbsenceCause, string>> = {
   left: "left cleanly",
   fenced: "confirmed off",
   outvoted: "outvoted by the majority here",

@@ -6,76 +6,81 @@
 // With a shared disk (SBD), others request a reset through this node's slot. Then a clear slot within the lease is enough.
 
 import { earliest } from "../machine.ts";
-import type { Vouch, VouchRequest } from "../membership/datagram.ts";
+import type { LeaseGrant, LeaseRequest } from "../membership/datagram.ts";
 import { compareViewIds, type Incarnation, type NodeId, type View, type ViewId } from "../membership/view.ts";
 import { isBugInjected, type Plantable } from "../planted-fault.ts";
-import { leaseMs, type SlotReading, type WatchdogTerms, type WatchdogWord } from "./terms.ts";
+import { type LeaseStatus, leaseMs, type SlotReading, type WatchdogTerms } from "./terms.ts";
 
 /** Feedings per device timeout, and lease requests per lease. */
-const FEEDINGS = 4;
-const QUESTIONS = 8;
+const FEEDINGS_PER_TIMEOUT = 4;
+const REQUESTS_PER_LEASE = 8;
 
-export type KeeperEffect =
-  | { readonly type: "tell"; readonly to: NodeId; readonly datagram: VouchRequest | Vouch }
+export type LeaseEffect =
+  | { readonly type: "tell"; readonly to: NodeId; readonly datagram: LeaseRequest | LeaseGrant }
   | { readonly type: "feed" }
-  | ({ readonly type: "watchdog" } & WatchdogWord);
+  | ({ readonly type: "watchdog" } & LeaseStatus);
 
-export interface Surroundings {
+export interface LeaseContext {
   readonly view: View;
   /** This node is in doubt or hung, and grants no leases. */
   readonly mute: boolean;
 }
 
-interface KeeperConfig extends Plantable {
+interface LeaseConfig extends Plantable {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
 }
 
 /** Inactive until it has terms. */
-export class Keeper {
-  readonly #self: KeeperConfig;
+export class WatchdogLease {
+  readonly #self: LeaseConfig;
   #terms: WatchdogTerms | undefined;
   #timeoutMs = 0;
   /** Per peer, the request time of its latest grant. */
-  readonly #vouchedMs = new Map<NodeId, number>();
+  readonly #grantedMs = new Map<NodeId, number>();
   /** The last time at which all others together had no quorum. */
-  #unrivalledMs = Number.NEGATIVE_INFINITY;
+  #uncontestedMs = Number.NEGATIVE_INFINITY;
   /** Start of the last read that found the slot clear. */
   #slotMs = Number.NEGATIVE_INFINITY;
-  #doomed = false;
-  #askMs = 0;
+  #resetRequested = false;
+  #requestMs = 0;
   #feedMs = 0;
-  #told: WatchdogWord | undefined;
+  #reported: LeaseStatus | undefined;
 
-  constructor(self: KeeperConfig) {
+  constructor(self: LeaseConfig) {
     this.#self = self;
   }
 
   /** The device is armed, and resets the machine `timeoutMs` after the last feeding. */
   setTerms(terms: WatchdogTerms, timeoutMs: number, nowMs: number): void {
     if (this.#terms === undefined) this.#feedMs = nowMs;
-    if (!sameView(terms.view, this.#terms?.view)) this.#askMs = nowMs;
+    if (!sameView(terms.view, this.#terms?.view)) this.#requestMs = nowMs;
     if (terms.disk !== this.#terms?.disk) this.#slotMs = Number.NEGATIVE_INFINITY;
     this.#terms = terms;
     this.#timeoutMs = timeoutMs;
-    this.#doomed ||= terms.doomed;
+    this.#resetRequested ||= terms.doomed;
   }
 
   readSlot({ beganMs, isDoomed }: SlotReading): void {
-    this.#doomed ||= isDoomed;
+    this.#resetRequested ||= isDoomed;
     if (!isDoomed) this.#slotMs = Math.max(this.#slotMs, beganMs);
   }
 
   deadlineMs(): number | undefined {
-    return this.#terms === undefined ? undefined : earliest(this.#askMs, this.#feedMs);
+    return this.#terms === undefined ? undefined : earliest(this.#requestMs, this.#feedMs);
   }
 
-  receive(from: NodeId, datagram: VouchRequest | Vouch, { view, mute }: Surroundings, nowMs: number): KeeperEffect[] {
+  receive(
+    from: NodeId,
+    datagram: LeaseRequest | LeaseGrant,
+    { view, mute }: LeaseContext,
+    nowMs: number,
+  ): LeaseEffect[] {
     if (!sameView(datagram.view, view.id)) return [];
     if (datagram.type === "vouch") {
       const isOurs = datagram.to === this.#self.incarnation && sameView(datagram.view, this.#terms?.view);
       if (isOurs && datagram.askedMs <= nowMs)
-        this.#vouchedMs.set(from, Math.max(datagram.askedMs, this.#vouchedMs.get(from) ?? 0));
+        this.#grantedMs.set(from, Math.max(datagram.askedMs, this.#grantedMs.get(from) ?? 0));
       return [];
     }
     const { incarnation: to, askedMs } = datagram;
@@ -84,35 +89,40 @@ export class Keeper {
     return [{ type: "tell", to: from, datagram: { type: "vouch", incarnation, to, view: view.id, askedMs } }];
   }
 
-  step({ view, mute }: Surroundings, nowMs: number): KeeperEffect[] {
+  step({ view, mute }: LeaseContext, nowMs: number): LeaseEffect[] {
     const terms = this.#terms;
     if (terms === undefined) return [];
-    const effects: KeeperEffect[] = [];
+    const effects: LeaseEffect[] = [];
     const acts = sameView(view.id, terms.view);
-    if (acts && !mute && couldNotGoOn(terms, terms.rivals.votes)) this.#unrivalledMs = nowMs;
-    if (nowMs >= this.#askMs) {
-      this.#askMs = nowMs + leaseMs(terms.totalMs, this.#timeoutMs) / QUESTIONS;
-      if (acts && !mute) effects.push(...this.#questions(view, nowMs));
+    if (acts && !mute && lacksQuorum(terms, terms.rivals.votes)) this.#uncontestedMs = nowMs;
+    if (nowMs >= this.#requestMs) {
+      this.#requestMs = nowMs + leaseMs(terms.totalMs, this.#timeoutMs) / REQUESTS_PER_LEASE;
+      if (acts && !mute) effects.push(...this.#requestLeases(view, nowMs));
     }
     const held = this.#isHeld(terms, nowMs);
     if (nowMs >= this.#feedMs) {
-      this.#feedMs = nowMs + this.#timeoutMs / FEEDINGS;
+      this.#feedMs = nowMs + this.#timeoutMs / FEEDINGS_PER_TIMEOUT;
       const isHarmless = held || terms.idle || isBugInjected(this.#self, "watchdog-always-fed");
-      if (isHarmless && !this.#doomed) effects.push({ type: "feed" });
+      if (isHarmless && !this.#resetRequested) effects.push({ type: "feed" });
     }
-    const told = this.#told;
-    const word = { number: terms.number, held, doomed: this.#doomed, readsSlot: Number.isFinite(this.#slotMs) };
-    const isNews = told?.number !== word.number || told.held !== held || told.doomed !== word.doomed;
-    if (isNews || told.readsSlot !== word.readsSlot) {
-      this.#told = word;
-      effects.push({ type: "watchdog", ...this.#told });
+    const reported = this.#reported;
+    const status = {
+      number: terms.number,
+      held,
+      doomed: this.#resetRequested,
+      readsSlot: Number.isFinite(this.#slotMs),
+    };
+    const changed = reported?.number !== status.number || reported.held !== held || reported.doomed !== status.doomed;
+    if (changed || reported.readsSlot !== status.readsSlot) {
+      this.#reported = status;
+      effects.push({ type: "watchdog", ...this.#reported });
     }
     return effects;
   }
 
-  #questions(view: View, nowMs: number): KeeperEffect[] {
+  #requestLeases(view: View, nowMs: number): LeaseEffect[] {
     const { id: self, incarnation } = this.#self;
-    const datagram: VouchRequest = { type: "vouch-request", incarnation, view: view.id, askedMs: Math.floor(nowMs) };
+    const datagram: LeaseRequest = { type: "vouch-request", incarnation, view: view.id, askedMs: Math.floor(nowMs) };
     const others = view.members.filter(({ id }) => id !== self);
     return others.map(({ id }) => ({ type: "tell", to: id, datagram }));
   }
@@ -120,14 +130,14 @@ export class Keeper {
   /** The lease holds while the peers with expired grants cannot form a quorum. */
   #isHeld(terms: WatchdogTerms, nowMs: number): boolean {
     if (terms.usesDisk && nowMs < this.#slotMs + leaseMs(terms.totalMs, this.#timeoutMs)) return true;
-    const since = ({ id }: { readonly id: NodeId }) => this.#vouchedMs.get(id) ?? Number.NEGATIVE_INFINITY;
+    const since = ({ id }: { readonly id: NodeId }) => this.#grantedMs.get(id) ?? Number.NEGATIVE_INFINITY;
     const silent = terms.rivals.votes.filter((node) => nowMs >= since(node) + leaseMs(terms.totalMs, this.#timeoutMs));
-    if (!couldNotGoOn(terms, silent)) return false;
-    return silent.length < terms.rivals.votes.length || this.#isUnrivalled(terms, nowMs);
+    if (!lacksQuorum(terms, silent)) return false;
+    return silent.length < terms.rivals.votes.length || this.#isUncontested(terms, nowMs);
   }
 
-  #isUnrivalled(terms: WatchdogTerms, nowMs: number): boolean {
-    return nowMs < this.#unrivalledMs + leaseMs(terms.totalMs, this.#timeoutMs);
+  #isUncontested(terms: WatchdogTerms, nowMs: number): boolean {
+    return nowMs < this.#uncontestedMs + leaseMs(terms.totalMs, this.#timeoutMs);
   }
 }
 
@@ -135,7 +145,7 @@ function sameView(a: ViewId | undefined, b: ViewId | undefined): boolean {
   return a === undefined || b === undefined ? a === b : compareViewIds(a, b) === 0;
 }
 
-function couldNotGoOn({ rivals }: WatchdogTerms, nodes: WatchdogTerms["rivals"]["votes"]): boolean {
+function lacksQuorum({ rivals }: WatchdogTerms, nodes: WatchdogTerms["rivals"]["votes"]): boolean {
   const votes = nodes.reduce((sum, node) => sum + node.votes, 0);
   if (votes * 2 !== rivals.all) return votes * 2 < rivals.all;
   return rivals.half === "none" || (rivals.half !== "any" && !nodes.some(({ id }) => id === rivals.half));

@@ -3,7 +3,7 @@
 import type { Incarnation, NodeId, ViewId } from "../membership/view.ts";
 
 /** The votes that another partition could gather. */
-export interface Rivals {
+export interface OtherPartition {
   readonly votes: readonly { readonly id: NodeId; readonly votes: number }[];
   /** Of the whole cluster. */
   readonly all: number;
@@ -19,7 +19,7 @@ export interface WatchdogTerms {
   readonly totalMs: number;
   /** The primary view of this node. Without one, nothing renews the lease. */
   readonly view?: ViewId;
-  readonly rivals: Rivals;
+  readonly rivals: OtherPartition;
   /** Nothing runs here, and nothing starts until new terms are acknowledged. */
   readonly idle: boolean;
   /** The shared disk with this node's SBD slot. */
@@ -37,7 +37,7 @@ export interface SlotReading {
 }
 
 /** The lease status under the terms with this number. */
-export interface WatchdogWord {
+export interface LeaseStatus {
   readonly number: number;
   /** No other partition can have given this node up. */
   readonly held: boolean;
@@ -67,7 +67,7 @@ export interface SlotOrder {
 export type WatchdogDevice = { readonly timeoutMs: number } | { readonly problem: string };
 
 export type WatchdogReport =
-  | ({ readonly type: "watchdog-word" } & WatchdogWord)
+  | ({ readonly type: "watchdog-word" } & LeaseStatus)
   | { readonly type: "watchdog-device"; readonly device: WatchdogDevice }
   /** `problem`: why the write failed. */
   | { readonly type: "slot-written"; readonly callId: number; readonly problem?: string };

@@ -24,15 +24,15 @@ import { Degradations } from "./degradations.ts";
 import {
   type AlertEvent,
   attributeChanged,
-  fenced,
+  fenceFinished,
   healthChanged,
   isFailureAlert,
-  joined,
-  lost,
   type NamedNode,
+  nodeJoined,
+  nodeLost,
   operationEnded,
+  outageAlerts,
   quorumLost,
-  unavailable,
 } from "./facts.ts";
 import { Outages } from "./outages.ts";
 import { Recipient } from "./recipient.ts";
@@ -84,7 +84,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   #section: Element | undefined;
   /** Re-read at each event if the section has rules. */
   #sinks: readonly Sink[] = [];
-  #depends = false;
+  #hasRules = false;
   #isCoordinator = false;
   /** The members announced so far. */
   readonly #announced = new Map<NodeId, Incarnation>();
@@ -123,16 +123,16 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
         this.#epochOffsetMs = input.epochMs - nowMs;
         break;
       case "cib":
-        this.#takeCib(input.cib, nowMs);
+        this.#onCib(input.cib, nowMs);
         break;
       case "standing":
-        this.#takeStanding(input.standing, nowMs);
+        this.#onQuorumState(input.standing, nowMs);
         break;
       case "fence-outcome":
-        this.#tell(fenced(input.record, input.ok), nowMs);
+        this.#emit(fenceFinished(input.record, input.ok), nowMs);
         break;
       case "operation-result":
-        this.#takeResult(input.result, nowMs);
+        this.#onResult(input.result, nowMs);
         break;
       case "plugin-outcome":
         for (const recipient of this.#recipients.values()) {
@@ -148,25 +148,25 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
 
   // --- events ---
 
-  #takeStanding(standing: Standing, nowMs: number): void {
+  #onQuorumState(standing: Standing, nowMs: number): void {
     const { established, primary, coordinator, view } = standing;
     this.#isCoordinator = established && coordinator === this.#config.self;
     if (!established) return;
-    const lives = new Map(view.members.map(({ id, incarnation }) => [id, incarnation]));
+    const incarnations = new Map(view.members.map(({ id, incarnation }) => [id, incarnation]));
     for (const [id, incarnation] of [...this.#announced]) {
-      if (lives.get(id) === incarnation) continue;
+      if (incarnations.get(id) === incarnation) continue;
       this.#announced.delete(id);
       const departure = view.departures.find((one) => one.id === id && one.incarnation === incarnation);
-      const cause = departure?.cause ?? (lives.has(id) ? "restarted" : "unreachable");
-      if (this.#isCoordinator) this.#tell(lost(this.#nodeOf(id), cause, this.#sender, primary), nowMs);
+      const cause = departure?.cause ?? (incarnations.has(id) ? "restarted" : "unreachable");
+      if (this.#isCoordinator) this.#emit(nodeLost(this.#nodeOf(id), cause, this.#sender, primary), nowMs);
     }
     this.#announceQuorum(standing, nowMs);
     // Joins are announced only in a primary view.
     if (!primary) return;
-    for (const [id, incarnation] of lives) {
+    for (const [id, incarnation] of incarnations) {
       if (this.#announced.has(id)) continue;
       this.#announced.set(id, incarnation);
-      if (this.#isCoordinator) this.#tell(joined(this.#nodeOf(id)), nowMs);
+      if (this.#isCoordinator) this.#emit(nodeJoined(this.#nodeOf(id)), nowMs);
     }
   }
 
@@ -175,12 +175,12 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     const hadQuorum = this.#standing?.quorate === true;
     this.#standing = standing;
     if (!hadQuorum || standing.quorate || !this.#isCoordinator || (this.#cib && holdOf(this.#cib))) return;
-    this.#tell(quorumLost(this.#nodeOf(this.#config.self), standing.votes, standing.expectedVotes), nowMs, true);
+    this.#emit(quorumLost(this.#nodeOf(this.#config.self), standing.votes, standing.expectedVotes), nowMs, true);
   }
 
   #announceOutages(nowMs: number): void {
     const [cib, standing] = [this.#cib, this.#standing];
-    const isListening = this.#depends || this.#sinks.some((sink) => sink.failuresOnly && sink.kinds.has("resource"));
+    const isListening = this.#hasRules || this.#sinks.some((sink) => sink.failuresOnly && sink.kinds.has("resource"));
     if (cib === undefined || standing?.primary !== true || standing.coordinator !== this.#config.self || !isListening) {
       this.#outages.reset();
       return;
@@ -191,27 +191,27 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       { cib, standing, isIdle: this.#isCoordinator && isIdle(), epochMs, zoneMinutes },
       nowMs,
     );
-    for (const event of unavailable(outages, this.#sender)) this.#tell(event, nowMs, true);
+    for (const event of outageAlerts(outages, this.#sender)) this.#emit(event, nowMs, true);
   }
 
-  #takeResult(result: OperationResult, nowMs: number): void {
+  #onResult(result: OperationResult, nowMs: number): void {
     // Repeated for a new coordinator.
     if (result.callId <= this.#lastCallId) return;
     this.#lastCallId = result.callId;
     const event = operationEnded(result, this.#sender);
-    if (event !== undefined) this.#tell(event, nowMs);
+    if (event !== undefined) this.#emit(event, nowMs);
   }
 
-  #takeCib(cib: Element, nowMs: number): void {
+  #onCib(cib: Element, nowMs: number): void {
     const before = this.#cib;
     this.#cib = cib;
     this.#configure(cib, nowMs);
     const listening = this.#sinks.some((sink) => sink.kinds.has("attribute"));
-    if (before === undefined || !this.#isCoordinator || !(listening || this.#depends)) return;
+    if (before === undefined || !this.#isCoordinator || !(listening || this.#hasRules)) return;
     // Only members: the alert for a lost node implies that its attributes are gone.
     for (const id of [...this.#announced.keys()].sort((a, b) => a - b)) {
       for (const { name, value } of attributeChanges(before, cib, `${id}`, this.#momentAt(nowMs))) {
-        if (!isBookkeeping(name)) this.#tell(attributeChanged(this.#nodeOf(id), name, value), nowMs);
+        if (!isBookkeeping(name)) this.#emit(attributeChanged(this.#nodeOf(id), name, value), nowMs);
       }
     }
   }
@@ -231,7 +231,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
         resource: change.resource,
       };
       this.#effects.push({ type: "event", event });
-      this.#tell(alert, nowMs);
+      this.#emit(alert, nowMs);
     }
   }
 
@@ -241,13 +241,13 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     const section = alertsSection(cib);
     if (section === this.#section) return;
     this.#section = section;
-    this.#depends = section !== undefined && hasRules(section);
+    this.#hasRules = section !== undefined && hasRules(section);
     const count = this.#readSinks(nowMs);
-    if (count > MAX_RECIPIENTS) this.#tellTooMany(count);
+    if (count > MAX_RECIPIENTS) this.#reportTooMany(count);
     const wanted = new Set(this.#sinks.map(({ id }) => id));
     for (const [id, recipient] of [...this.#recipients]) {
       // A recipient disabled by a date rule keeps its queue.
-      if (wanted.has(id) || (this.#depends && namesId(section, id))) continue;
+      if (wanted.has(id) || (this.#hasRules && namesId(section, id))) continue;
       this.#recipients.delete(id);
       const { callId } = recipient;
       const why = `the alert ${id} is not configured any more`;
@@ -269,7 +269,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     return all.length;
   }
 
-  #tellTooMany(count: number): void {
+  #reportTooMany(count: number): void {
     const text = `The CIB has ${count} recipients of alerts, and only the first ${MAX_RECIPIENTS} are notified. Use one recipient that forwards to the others.`;
     this.#effects.push({
       type: "event",
@@ -284,16 +284,16 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       sender: this.#sender,
       nextCallId: this.#config.nextCallId,
       call: (call) => this.#effects.push({ type: "plugin-call", kind: "alert", call }),
-      tell: (event) => this.#effects.push({ type: "event", event }),
+      emit: (event) => this.#effects.push({ type: "event", event }),
     });
     this.#recipients.set(sink.id, recipient);
     return recipient;
   }
 
   /** `isSummary`: only for `failures-only` recipients. The others get the Pacemaker-style alerts that imply it. */
-  #tell(event: AlertEvent, nowMs: number, isSummary = false): void {
+  #emit(event: AlertEvent, nowMs: number, isSummary = false): void {
     if (this.#section === undefined) return;
-    if (this.#depends) {
+    if (this.#hasRules) {
       this.#readSinks(nowMs);
       for (const sink of this.#sinks) this.#recipientOf(sink).configure(sink);
     }

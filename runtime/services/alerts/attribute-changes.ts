@@ -14,16 +14,16 @@ export interface AttributeChange {
 }
 
 /** Permanent, then transient attributes; the latter take precedence. */
-function homesOf(cib: Element, nodeId: string): readonly (Element | undefined)[] {
+function sourcesOf(cib: Element, nodeId: string): readonly (Element | undefined)[] {
   const nodes = childNamed(childNamed(cib, "configuration"), "nodes");
   return [childNamed(nodes, "node", nodeId), childNamed(nodeState(cib, nodeId), "transient_attributes")];
 }
 
 /** Sorted by name. */
 export function attributeChanges(before: Element, after: Element, nodeId: string, moment: Moment): AttributeChange[] {
-  const oldHomes = homesOf(before, nodeId);
-  const newHomes = homesOf(after, nodeId);
-  if (oldHomes.every((home, at) => home === newHomes[at])) return [];
+  const oldSources = sourcesOf(before, nodeId);
+  const newSources = sourcesOf(after, nodeId);
+  if (oldSources.every((source, at) => source === newSources[at])) return [];
   const valuesOf = (cib: Element) => nodeAttributes(configurationAt(cib, moment), nodeId, nodeState(cib, nodeId));
   const old = valuesOf(before);
   const fresh = valuesOf(after);

@@ -5,7 +5,7 @@ import type { DepartureCause } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { degradationText } from "../../model/status/reports.ts";
-import { resultWords } from "../controller/messages.ts";
+import { formatResult } from "../controller/messages.ts";
 import { expectedRc, isFailure, isFoundActive } from "../executor/history.ts";
 import { OCF_NOT_RUNNING } from "../executor/ocf.ts";
 import type { FenceRecord } from "../fencer/terms.ts";
@@ -13,8 +13,8 @@ import type { OperationResult } from "../messages.ts";
 import type { HealthChange } from "./degradations.ts";
 import type { Outage } from "./outages.ts";
 
-type Told = "text" | "kind" | "node";
-type Facts<Alert, Own extends keyof Alert> = Pick<Alert, Own | Extract<Told, keyof Alert>>;
+type CommonField = "text" | "kind" | "node";
+type Facts<Alert, Own extends keyof Alert> = Pick<Alert, Own | Extract<CommonField, keyof Alert>>;
 
 /** The part of an alert that is the same for every recipient. */
 export type AlertEvent =
@@ -47,7 +47,7 @@ const CAUSES: Readonly<Record<DepartureCause, string>> = {
   unreachable: "not all other nodes can reach it",
 };
 
-export function joined({ id, name }: NamedNode): AlertEvent {
+export function nodeJoined({ id, name }: NamedNode): AlertEvent {
   return {
     kind: "node",
     node: name,
@@ -59,13 +59,13 @@ export function joined({ id, name }: NamedNode): AlertEvent {
 }
 
 /** `primary`: whether the sender's partition may act. */
-export function lost({ id, name }: NamedNode, cause: DepartureCause, sender: string, primary: boolean): AlertEvent {
+export function nodeLost({ id, name }: NamedNode, cause: DepartureCause, sender: string, primary: boolean): AlertEvent {
   const by = primary ? "" : `, says ${sender}, which has no quorum`;
   const text = `${name} is not a member of the cluster any more (${CAUSES[cause]})${by}`;
   return { kind: "node", node: name, nodeId: id, state: "lost", cause, primary, text };
 }
 
-export function fenced(record: FenceRecord, ok: boolean): AlertEvent {
+export function fenceFinished(record: FenceRecord, ok: boolean): AlertEvent {
   const { target, action, device, by, durationMs = 0, cause, text: reason = "" } = record;
   const is = action === "on" ? "on" : "off";
   const done = `${target} is ${is}: ${device ?? "its device"} says so after ${Math.round(durationMs)} ms`;
@@ -90,7 +90,7 @@ export function operationEnded(result: OperationResult, node: string): AlertEven
   const { action, intervalMs } = operation;
   const failed = isFailure(result);
   if (!failed && action === "monitor" && intervalMs === 0) return undefined;
-  const words = resultWords(result, node, failed);
+  const text = formatResult(result, node, failed);
   return {
     kind: "resource",
     node,
@@ -103,7 +103,7 @@ export function operationEnded(result: OperationResult, node: string): AlertEven
     ok: !failed || isFoundActive(result),
     execTimeMs,
     reason,
-    text: words ?? `${action} of ${operation.resource.id} on ${node} found what was expected`,
+    text: text ?? `${action} of ${operation.resource.id} on ${node} found what was expected`,
   };
 }
 
@@ -145,7 +145,7 @@ export function quorumLost({ id, name }: NamedNode, votes: number, expectedVotes
 const MAX_OUTAGE_ALERTS = 5;
 
 /** Each outage is sent as a failed probe, so that sinks and alert agents need no new kind of alert. */
-export function unavailable(outages: readonly Outage[], node: string): AlertEvent[] {
+export function outageAlerts(outages: readonly Outage[], node: string): AlertEvent[] {
   const rest = outages.length - MAX_OUTAGE_ALERTS;
   return outages.slice(0, MAX_OUTAGE_ALERTS).map(({ resource, reason }, at) => {
     const more = rest > 0 && at === MAX_OUTAGE_ALERTS - 1 ? ` Further services that are down: ${rest}.` : "";

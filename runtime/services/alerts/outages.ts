@@ -27,7 +27,7 @@ export interface Outage {
   readonly reason: string;
 }
 
-export interface Watched {
+export interface OutageInput {
   readonly cib: Element;
   readonly standing: Standing;
   /** No transition is in progress. */
@@ -58,13 +58,13 @@ export class Outages {
     this.#down.clear();
   }
 
-  due(watched: Watched, nowMs: number): Outage[] {
-    const parts = relevantParts(watched.cib);
+  due(input: OutageInput, nowMs: number): Outage[] {
+    const parts = relevantParts(input.cib);
     if (!sameElements(parts, this.#parts)) this.#checkAtMs ??= nowMs + CHECK_DELAY_MS;
     if (this.#checkAtMs !== undefined && this.#checkAtMs <= nowMs) {
-      if (this.#check === undefined && watched.isIdle) {
+      if (this.#check === undefined && input.isIdle) {
         this.#parts = parts;
-        this.#check = outagesOf(watched);
+        this.#check = outagesOf(input);
       }
       this.#advance(nowMs);
       if (!sameElements(parts, this.#parts)) this.#checkAtMs ??= nowMs + CHECK_DELAY_MS;
@@ -94,7 +94,7 @@ function relevantParts(cib: Element): Element[] {
   return [...childrenNamed(cib, "configuration"), ...states.flatMap((state) => childrenNamed(state, "lrm"))];
 }
 
-function* outagesOf({ cib, standing, epochMs, zoneMinutes }: Watched): Steps<Outage[]> {
+function* outagesOf({ cib, standing, epochMs, zoneMinutes }: OutageInput): Steps<Outage[]> {
   const configuration = configurationAt(cib, momentAt(epochMs, zoneMinutes));
   const { maintenance, stopAll } = propertiesIn(configuration);
   if (maintenance || stopAll) return [];

@@ -12,28 +12,28 @@ import { SINK_PREFIX, type Sink } from "./sinks.ts";
 
 export const MAX_WAITING_ALERTS = 256;
 export const MAX_ATTEMPTS = 10;
-export const FIRST_PAUSE_MS = 1_000;
-export const LONGEST_PAUSE_MS = 60_000;
+export const INITIAL_BACKOFF_MS = 1_000;
+export const MAX_BACKOFF_MS = 60_000;
 /** Caps a recipient's Retry-After. */
-export const LONGEST_WISHED_PAUSE_MS = 3_600_000;
+export const MAX_RETRY_AFTER_MS = 3_600_000;
 
-export interface Post {
+export interface RecipientDeps {
   readonly sender: string;
   readonly nextCallId: () => number;
   call(call: AlertCall): void;
-  tell(event: UntimedEvent): void;
+  emit(event: UntimedEvent): void;
 }
 
 type Item = "check" | "count" | "alert";
 
 export class Recipient {
   #sink: Sink;
-  readonly #post: Post;
+  readonly #deps: RecipientDeps;
   readonly #queue: Alert[] = [];
   /** A check that delivery is possible from this node; due when the recipient is new or changed. */
   #checkDue = true;
   #countDue = false;
-  #given: { count: number; last: Alert } | undefined;
+  #dropped: { count: number; last: Alert } | undefined;
   #call: { readonly id: number; readonly item: Item } | undefined;
   #attempts = 0;
   #failuresInARow = 0;
@@ -44,11 +44,11 @@ export class Recipient {
   /** `unusable`: a local check is enough to detect it. */
   #failing: "unusable" | "unreached" | undefined;
   /** Rate-limits the event about dropped alerts to the 1st, 10th, 100th and so on. */
-  #givenUpInARow = 0;
+  #droppedInARow = 0;
 
-  constructor(sink: Sink, post: Post) {
+  constructor(sink: Sink, deps: RecipientDeps) {
     this.#sink = sink;
-    this.#post = post;
+    this.#deps = deps;
   }
 
   /** A changed configuration resets the backoff and is checked at once. */
@@ -57,7 +57,7 @@ export class Recipient {
     this.#sink = sink;
     this.#isGone = false;
     this.#checkDue = true;
-    this.#countDue = this.#given !== undefined;
+    this.#countDue = this.#dropped !== undefined;
     this.#pausedUntilMs = undefined;
     this.#attempts = 0;
     this.#failuresInARow = 0;
@@ -78,19 +78,19 @@ export class Recipient {
   get problem(): string | undefined {
     if (this.#failing === undefined) return undefined;
     const waiting = this.#queue.length === 0 ? "" : ` ${this.#queue.length} wait.`;
-    return `Alerts to ${this.#name} do not get through from ${this.#post.sender}: ${sentence(this.#lastReason)}${waiting}`;
+    return `Alerts to ${this.#name} do not get through from ${this.#deps.sender}: ${sentence(this.#lastReason)}${waiting}`;
   }
 
   add(alert: Alert): void {
     if (this.#isGone) {
-      this.#giveUp(alert, this.#lastReason);
+      this.#drop(alert, this.#lastReason);
       return;
     }
     this.#queue.push(alert);
     if (this.#queue.length <= MAX_WAITING_ALERTS) return;
     // Keep the alert that is being delivered.
     const [oldest] = this.#queue.splice(this.#call?.item === "alert" ? 1 : 0, 1);
-    if (oldest !== undefined) this.#giveUp(oldest, `${MAX_WAITING_ALERTS} alerts waited for it already`);
+    if (oldest !== undefined) this.#drop(oldest, `${MAX_WAITING_ALERTS} alerts waited for it already`);
   }
 
   /** Starts the next delivery, if one is due. */
@@ -100,7 +100,7 @@ export class Recipient {
     this.#pausedUntilMs = undefined;
     const [first] = this.#queue;
     if (this.#checkDue) this.#begin("check");
-    else if (this.#countDue && this.#given !== undefined) this.#begin("count", this.#countOf(this.#given));
+    else if (this.#countDue && this.#dropped !== undefined) this.#begin("count", this.#countOf(this.#dropped));
     else if (first !== undefined) this.#begin("alert", first);
   }
 
@@ -115,34 +115,34 @@ export class Recipient {
     this.#lastReason = outcome.reason;
     this.#attempts += 1;
     const isRefused = outcome.outcome === "refused" || outcome.outcome === "gone";
-    const lasting = isRefused || this.#isProgram || this.#attempts >= MAX_ATTEMPTS;
-    if (this.#failing === undefined) this.#tellFailure(item, isRefused);
+    const isPermanent = isRefused || this.#isProgram || this.#attempts >= MAX_ATTEMPTS;
+    if (this.#failing === undefined) this.#reportFailure(item, isRefused);
     this.#failing = isRefused ? "unusable" : "unreached";
-    if (lasting) this.#abandon(item);
-    if (outcome.outcome === "gone") this.#leave();
+    if (isPermanent) this.#abandon(item);
+    if (outcome.outcome === "gone") this.#suspend();
     if (isRefused || this.#isProgram) return;
     this.#failuresInARow += 1;
-    const pauseMs = backoff(this.#failuresInARow - 1, FIRST_PAUSE_MS, LONGEST_PAUSE_MS);
-    const wishedMs = outcome.outcome === "error" ? Math.min(outcome.retryAfterMs ?? 0, LONGEST_WISHED_PAUSE_MS) : 0;
-    this.#pausedUntilMs = nowMs + Math.max(wishedMs, pauseMs);
+    const pauseMs = backoff(this.#failuresInARow - 1, INITIAL_BACKOFF_MS, MAX_BACKOFF_MS);
+    const retryAfterMs = outcome.outcome === "error" ? Math.min(outcome.retryAfterMs ?? 0, MAX_RETRY_AFTER_MS) : 0;
+    this.#pausedUntilMs = nowMs + Math.max(retryAfterMs, pauseMs);
   }
 
   /** Suspends delivery until the configuration changes; the number dropped is sent then. */
-  #leave(): void {
+  #suspend(): void {
     this.#isGone = true;
     this.#countDue = false;
-    for (const alert of this.#queue.splice(0)) this.#giveUp(alert, this.#lastReason);
+    for (const alert of this.#queue.splice(0)) this.#drop(alert, this.#lastReason);
   }
 
   #begin(item: Item, alert?: Alert): void {
     const sink = this.#sink;
-    const post = this.#post;
-    const id = post.nextCallId();
+    const deps = this.#deps;
+    const id = deps.nextCallId();
     this.#call = { id, item };
     const { id: sinkId, path, parameters, recipient } = sink;
     const to = { id: sinkId, path, parameters, ...given({ recipient }) };
     const what = alert === undefined ? ({ verb: "check" } as const) : ({ verb: "deliver", alert } as const);
-    post.call({ id, sink: to, timeoutMs: sink.timeoutMs, ...what });
+    deps.call({ id, sink: to, timeoutMs: sink.timeoutMs, ...what });
   }
 
   #done(item: Item): void {
@@ -151,22 +151,22 @@ export class Recipient {
     this.#pausedUntilMs = undefined;
     if (item === "check") {
       this.#checkDue = false;
-      if (this.#failing === "unusable") this.#tellWorks("can be delivered");
+      if (this.#failing === "unusable") this.#reportRecovery("can be delivered");
       return;
     }
     if (item === "alert") this.#queue.shift();
     else {
       this.#countDue = false;
-      this.#given = undefined;
+      this.#dropped = undefined;
     }
-    if (this.#failing !== undefined) this.#tellWorks("get through");
+    if (this.#failing !== undefined) this.#reportRecovery("get through");
   }
 
-  #tellWorks(what: string): void {
+  #reportRecovery(what: string): void {
     this.#failing = undefined;
-    this.#givenUpInARow = 0;
-    const text = `Alerts to ${this.#name} ${what} from ${this.#post.sender} again.`;
-    this.#post.tell({ kind: "alert", code: "alert-works", text, severity: "info", resource: this.#sink.id });
+    this.#droppedInARow = 0;
+    const text = `Alerts to ${this.#name} ${what} from ${this.#deps.sender} again.`;
+    this.#deps.emit({ kind: "alert", code: "alert-works", text, severity: "info", resource: this.#sink.id });
   }
 
   #abandon(item: Item): void {
@@ -175,34 +175,34 @@ export class Recipient {
     else if (item === "count") this.#countDue = false;
     else {
       const alert = this.#queue.shift();
-      if (alert !== undefined) this.#giveUp(alert, this.#lastReason);
+      if (alert !== undefined) this.#drop(alert, this.#lastReason);
     }
   }
 
-  #giveUp(alert: Alert, reason: string): void {
+  #drop(alert: Alert, reason: string): void {
     this.#lastReason = reason;
-    this.#given = { count: (this.#given?.count ?? 0) + 1, last: alert };
+    this.#dropped = { count: (this.#dropped?.count ?? 0) + 1, last: alert };
     this.#countDue = !this.#isProgram && !this.#isGone;
-    this.#givenUpInARow += 1;
-    if (!Number.isInteger(Math.log10(this.#givenUpInARow))) return;
-    const count = this.#givenUpInARow === 1 ? "An alert was" : `${this.#givenUpInARow} alerts were`;
-    const told = this.#isProgram ? "" : " It is sent the count when it is back.";
-    const text = `${count} given up, because ${this.#name} did not take it from ${this.#post.sender}: ${sentence(reason)}${told} The last one: ${alert.text}.`;
-    this.#post.tell({ kind: "alert", code: "alert-dropped", text, severity: "warning", resource: this.#sink.id });
+    this.#droppedInARow += 1;
+    if (!Number.isInteger(Math.log10(this.#droppedInARow))) return;
+    const count = this.#droppedInARow === 1 ? "An alert was" : `${this.#droppedInARow} alerts were`;
+    const note = this.#isProgram ? "" : " It is sent the count when it is back.";
+    const text = `${count} given up, because ${this.#name} did not take it from ${this.#deps.sender}: ${sentence(reason)}${note} The last one: ${alert.text}.`;
+    this.#deps.emit({ kind: "alert", code: "alert-dropped", text, severity: "warning", resource: this.#sink.id });
   }
 
-  #tellFailure(item: Item, refused: boolean): void {
-    const lasting = refused || this.#isProgram;
-    const next = lasting
+  #reportFailure(item: Item, refused: boolean): void {
+    const isPermanent = refused || this.#isProgram;
+    const next = isPermanent
       ? `Fix the alert ${this.#sink.id}, or this node; alerts are dropped until then.`
       : `Each is tried up to ${MAX_ATTEMPTS} times, and up to ${MAX_WAITING_ALERTS} are queued. Check the recipient.`;
     const what =
       item === "check"
         ? `Alerts to ${this.#name} cannot be delivered`
         : `An alert to ${this.#name} did not get through`;
-    const text = `${what} from ${this.#post.sender}: ${sentence(this.#lastReason)} ${next}`;
+    const text = `${what} from ${this.#deps.sender}: ${sentence(this.#lastReason)} ${next}`;
     const severity = refused ? "error" : "warning";
-    this.#post.tell({ kind: "alert", code: "alert-failed", text, severity, resource: this.#sink.id });
+    this.#deps.emit({ kind: "alert", code: "alert-failed", text, severity, resource: this.#sink.id });
   }
 
   /** Takes the sequence number of the last dropped alert, so that numbers keep increasing. */

@@ -16,14 +16,14 @@ import { arbiterEdit, committedArbiter, committedVoters, formatVoters, votesBetw
 import type { UntimedEvent } from "../node-events.ts";
 
 /** Health check interval, normally and after a failure. */
-const LOOK_MS = 30_000;
-const LOOK_SOON_MS = 5_000;
+const CHECK_INTERVAL_MS = 30_000;
+const RETRY_MS = 5_000;
 /** Delay after a new view or configuration. */
 const SETTLE_MS = 500;
 /** A health check that fails only warns and is repeated. The vote has its own limit (kernel/quorum/claim.ts). */
 const CALL_TIMEOUT_MS = 5_000;
 
-export interface ArbiterWatchConfig {
+export interface ArbiterMonitorConfig {
   readonly self: NodeId;
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
   readonly runId: string;
@@ -40,7 +40,7 @@ export interface ArbiterStatus {
   readonly text: string;
 }
 
-export type ArbiterWatchInput =
+export type ArbiterMonitorInput =
   | Tick
   | { readonly type: "standing"; readonly standing: Standing }
   | { readonly type: "cib"; readonly cib: Element }
@@ -48,15 +48,15 @@ export type ArbiterWatchInput =
   | PluginOutcome<"arbiter">
   | { readonly type: "answer"; readonly requestId: string; readonly outcome: ChangeOutcome };
 
-export type ArbiterWatchEffect =
+export type ArbiterMonitorEffect =
   | PluginCall<"arbiter">
   | { readonly type: "change"; readonly request: ChangeRequest }
   | { readonly type: "event"; readonly event: UntimedEvent };
 
-type Open =
-  | { readonly open: "look"; readonly id: string }
-  | { readonly open: "set-up" | "prove"; readonly id: string; readonly setUp: SetUp }
-  | { readonly open: "write"; readonly id: string; readonly tell: UntimedEvent };
+type Pending =
+  | { readonly kind: "look"; readonly id: string }
+  | { readonly kind: "set-up" | "prove"; readonly id: string; readonly setUp: SetUp }
+  | { readonly kind: "write"; readonly id: string; readonly event: UntimedEvent };
 
 interface SetUp {
   readonly register: string;
@@ -64,20 +64,20 @@ interface SetUp {
 }
 
 /** Inactive if no voters are configured. */
-export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffect> {
-  readonly #config: ArbiterWatchConfig;
+export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonitorEffect> {
+  readonly #config: ArbiterMonitorConfig;
   #cib: Element;
   #standing: Standing | undefined;
-  #open: Open | undefined;
+  #pending: Pending | undefined;
   #nextMs: number | undefined;
   #count = 0;
   #reachable: { readonly yes: boolean; readonly text: string } | undefined;
   #held: Lineage | undefined;
-  #told = "";
+  #lastReported = "";
   #wanted: string;
-  #effects: ArbiterWatchEffect[] = [];
+  #effects: ArbiterMonitorEffect[] = [];
 
-  constructor(config: ArbiterWatchConfig, cib: Element) {
+  constructor(config: ArbiterMonitorConfig, cib: Element) {
     this.#config = config;
     this.#cib = cib;
     this.#wanted = wantedText(config);
@@ -85,7 +85,7 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
 
   /** True if this call belongs to the monitor rather than the kernel. */
   owns(callId: string): boolean {
-    return this.#open?.id === callId;
+    return this.#pending?.id === callId;
   }
 
   get status(): ArbiterStatus | undefined {
@@ -96,7 +96,7 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
     const reachable = this.#reachable;
     const held = this.#held;
     const isOurs = votes && held?.register === register && held.claim !== SET_UP;
-    const words = [
+    const texts = [
       votes ? "the arbiter has a vote" : "the arbiter has no vote now",
       isNamed ? (reachable?.text ?? "it was not asked from here yet") : "this node's configuration does not name it",
     ];
@@ -104,22 +104,22 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
       votes,
       ...(reachable === undefined ? {} : { reachable: reachable.yes }),
       ...(isOurs ? { given: { members: held.members, primaryNumber: held.number } } : {}),
-      text: words.join("; "),
+      text: texts.join("; "),
     };
   }
 
   deadlineMs(): number | undefined {
-    return this.#open === undefined ? this.#nextMs : undefined;
+    return this.#pending === undefined ? this.#nextMs : undefined;
   }
 
-  step(input: ArbiterWatchInput, nowMs: number): ArbiterWatchEffect[] {
+  step(input: ArbiterMonitorInput, nowMs: number): ArbiterMonitorEffect[] {
     this.#effects = [];
     switch (input.type) {
       case "tick":
-        if (this.#open === undefined && this.#nextMs !== undefined && this.#nextMs <= nowMs) this.#look(nowMs);
+        if (this.#pending === undefined && this.#nextMs !== undefined && this.#nextMs <= nowMs) this.#check(nowMs);
         break;
       case "standing":
-        this.#setStanding(input.standing, nowMs);
+        this.#setQuorumState(input.standing, nowMs);
         break;
       case "cib":
         this.#setCib(input.cib, nowMs);
@@ -131,7 +131,7 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
         this.#outcome(input.id, input.outcome, nowMs);
         break;
       case "answer":
-        this.#answered(input.requestId, input.outcome, nowMs);
+        this.#onResponse(input.requestId, input.outcome, nowMs);
         break;
     }
     return this.#effects;
@@ -144,7 +144,7 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
     this.#wanted = wanted;
   }
 
-  #setStanding(standing: Standing, nowMs: number): void {
+  #setQuorumState(standing: Standing, nowMs: number): void {
     this.#standing = standing;
     if (standing.established) this.#soon(SETTLE_MS, nowMs);
   }
@@ -161,14 +161,14 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
     this.#nextMs = Math.min(this.#nextMs ?? Number.POSITIVE_INFINITY, nowMs + delayMs);
   }
 
-  #look(nowMs: number): void {
-    this.#nextMs = nowMs + LOOK_MS;
+  #check(nowMs: number): void {
+    this.#nextMs = nowMs + CHECK_INTERVAL_MS;
     if (this.#config.wanted?.arbiter === undefined) {
       this.#nextMs = undefined;
-      this.#takeVote("the configuration of this node, which coordinates, names no arbiter");
+      this.#revokeVote("the configuration of this node, which coordinates, names no arbiter");
       return;
     }
-    this.#open = { open: "look", id: this.#call({ verb: "read" }) };
+    this.#pending = { kind: "look", id: this.#call({ verb: "read" }) };
   }
 
   #call(call: ArbiterCall): string {
@@ -179,21 +179,21 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
   }
 
   #outcome(id: string, outcome: ArbiterOutcome, nowMs: number): void {
-    const open = this.#open;
-    if (open?.id !== id || open.open === "write") return;
-    this.#open = undefined;
+    const pending = this.#pending;
+    if (pending?.id !== id || pending.kind === "write") return;
+    this.#pending = undefined;
     if (outcome.outcome === "error" || outcome.outcome === "timeout") {
       this.#setReachable(false, outcome.reason);
-      this.#nextMs = nowMs + LOOK_SOON_MS;
-    } else if (open.open === "set-up") {
-      if (outcome.outcome === "replaced") this.#prove(open.setUp);
-      else this.#nextMs = nowMs + LOOK_SOON_MS;
-    } else if (open.open === "prove") {
-      if (outcome.outcome === "conflict") this.#giveVote(open.setUp.register);
-      else this.#tellUnfit(nowMs);
+      this.#nextMs = nowMs + RETRY_MS;
+    } else if (pending.kind === "set-up") {
+      if (outcome.outcome === "replaced") this.#testPrecondition(pending.setUp);
+      else this.#nextMs = nowMs + RETRY_MS;
+    } else if (pending.kind === "prove") {
+      if (outcome.outcome === "conflict") this.#grantVote(pending.setUp.register);
+      else this.#reportUnsafe(nowMs);
     } else if (outcome.outcome === "read" || outcome.outcome === "absent") {
       this.#setReachable(true, "");
-      this.#judge(outcome.outcome === "read" ? outcome : undefined, nowMs);
+      this.#evaluate(outcome.outcome === "read" ? outcome : undefined, nowMs);
     }
   }
 
@@ -204,7 +204,7 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
     const text = yes
       ? "The arbiter can be asked from this node again."
       : `The arbiter cannot be asked from this node: ${reason} As long as that lasts, this node cannot go on in a half of the cluster. Check the arbiter and the network path to it.`;
-    this.#tell(yes ? "arbiter-reachable" : "arbiter-unreachable", text, yes ? "info" : "warning");
+    this.#emit(yes ? "arbiter-reachable" : "arbiter-unreachable", text, yes ? "info" : "warning");
   }
 
   // --- coordinator: granting and revoking the vote ---
@@ -222,7 +222,7 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
   }
 
   /** Why the arbiter cannot have a vote now, if so. */
-  get #hindrance(): string | undefined {
+  get #obstacle(): string | undefined {
     const { wanted } = this.#config;
     const votes = committedVoters(this.#cib);
     if (wanted === undefined || votes === undefined || votesBetween(votes, wanted.votes) > 0)
@@ -231,23 +231,23 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
     return all % 2 === 0 ? undefined : `of ${all} votes there are no halves, so the nodes decide among themselves`;
   }
 
-  #judge(read: { readonly text: string; readonly tag: string } | undefined, nowMs: number): void {
+  #evaluate(read: { readonly text: string; readonly tag: string } | undefined, nowMs: number): void {
     this.#held = read === undefined ? undefined : parseLineage(read.text);
     if (!this.#mayDecide) return;
     const register = committedArbiter(this.#cib);
-    const hindrance = this.#hindrance;
+    const obstacle = this.#obstacle;
     if (register !== undefined) {
-      if (hindrance !== undefined) this.#takeVote(hindrance);
+      if (obstacle !== undefined) this.#revokeVote(obstacle);
       else if (this.#held?.register !== register)
-        this.#takeVote("its register has lost what it knew, or is another one");
+        this.#revokeVote("its register has lost what it knew, or is another one");
       else if (this.#held.number > (this.#standing?.primaryNumber ?? 0))
-        this.#takeVote(
+        this.#revokeVote(
           "its register is ahead of the cluster: a vote was given in vain, or this cluster comes from a backup",
         );
-    } else if (hindrance === undefined) this.#setUp(read, nowMs);
-    else if (this.#told !== hindrance) {
-      this.#told = hindrance;
-      this.#tell("arbiter-idle", `The arbiter that is configured has no vote: ${hindrance}.`, "info");
+    } else if (obstacle === undefined) this.#setUp(read, nowMs);
+    else if (this.#lastReported !== obstacle) {
+      this.#lastReported = obstacle;
+      this.#emit("arbiter-idle", `The arbiter that is configured has no vote: ${obstacle}.`, "info");
     }
   }
 
@@ -257,12 +257,12 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
     if (wanted?.arbiter === undefined || standing === undefined) return;
     const { cluster } = wanted.arbiter;
     if (read !== undefined && this.#held?.cluster !== cluster) {
-      this.#nextMs = nowMs + LOOK_MS;
+      this.#nextMs = nowMs + CHECK_INTERVAL_MS;
       const whose = this.#held === undefined ? "something else" : `the cluster ${this.#held.cluster}`;
       const text = `The arbiter's register belongs to ${whose}, so it is left alone and the arbiter gets no vote. Give this cluster a register of its own.`;
-      if (this.#told === text) return;
-      this.#told = text;
-      this.#tell("arbiter-foreign", text, "error");
+      if (this.#lastReported === text) return;
+      this.#lastReported = text;
+      this.#emit("arbiter-foreign", text, "error");
       return;
     }
     this.#count += 1;
@@ -279,57 +279,57 @@ export class ArbiterWatch implements Machine<ArbiterWatchInput, ArbiterWatchEffe
     });
     const expected = read === undefined ? {} : { expectedTag: read.tag };
     const setUp = { register, replacement: { verb: "replace", ...expected, text } } as const;
-    this.#open = { open: "set-up", id: this.#call(setUp.replacement), setUp };
+    this.#pending = { kind: "set-up", id: this.#call(setUp.replacement), setUp };
   }
 
   /** Repeats the replacement, which must now conflict: some servers ignore preconditions. */
-  #prove(setUp: SetUp): void {
-    this.#open = { open: "prove", id: this.#call(setUp.replacement), setUp };
+  #testPrecondition(setUp: SetUp): void {
+    this.#pending = { kind: "prove", id: this.#call(setUp.replacement), setUp };
   }
 
-  #tellUnfit(nowMs: number): void {
-    this.#nextMs = nowMs + LOOK_MS;
+  #reportUnsafe(nowMs: number): void {
+    this.#nextMs = nowMs + CHECK_INTERVAL_MS;
     const text =
       'The arbiter\'s register replaces what is there whatever was expected to be there, so both sides of a network partition could get its vote (split brain). It gets none. Use a server that obeys If-Match and If-None-Match for PUT, such as "systole arbiter".';
-    if (this.#told === text) return;
-    this.#told = text;
-    this.#tell("arbiter-unfit", text, "error");
+    if (this.#lastReported === text) return;
+    this.#lastReported = text;
+    this.#emit("arbiter-unfit", text, "error");
   }
 
-  #giveVote(register: string): void {
+  #grantVote(register: string): void {
     // The conditions may have changed during the calls.
-    if (!this.#mayDecide || this.#hindrance !== undefined || committedArbiter(this.#cib) !== undefined) return;
+    if (!this.#mayDecide || this.#obstacle !== undefined || committedArbiter(this.#cib) !== undefined) return;
     const text =
       "the arbiter has a vote from now on: with it half of the nodes can go on when the other half is cut off";
     this.#write(register, "give the arbiter a vote", event("arbiter-votes", text, "info"));
   }
 
-  #takeVote(why: string): void {
+  #revokeVote(why: string): void {
     if (!this.#mayDecide || committedArbiter(this.#cib) === undefined) return;
     const text = `the arbiter has no vote from now on, because ${why}: a half of the nodes waits when the other half is cut off`;
     this.#write(undefined, "take the arbiter's vote", event("arbiter-votes-no-more", text, "warning"));
   }
 
-  #write(register: string | undefined, why: string, tell: UntimedEvent): void {
+  #write(register: string | undefined, why: string, onCommit: UntimedEvent): void {
     const edit = arbiterEdit(this.#cib, register);
     if (edit === undefined) return;
     this.#count += 1;
     const { runId, self, nodes } = this.#config;
     const id = `${runId}:arbiter:${this.#count}`;
     const who = `coordinator ${nodes.find((node) => node.id === self)?.name ?? `node ${self}`}`;
-    this.#open = { open: "write", id, tell };
+    this.#pending = { kind: "write", id, event: onCommit };
     this.#effects.push({ type: "change", request: { id, edits: [edit], base: versionOf(this.#cib), who, why } });
   }
 
-  #answered(requestId: string, outcome: ChangeOutcome, nowMs: number): void {
-    const open = this.#open;
-    if (open?.open !== "write" || open.id !== requestId) return;
-    this.#open = undefined;
-    if (outcome.outcome === "done") this.#effects.push({ type: "event", event: open.tell });
-    this.#soon(LOOK_SOON_MS, nowMs);
+  #onResponse(requestId: string, outcome: ChangeOutcome, nowMs: number): void {
+    const pending = this.#pending;
+    if (pending?.kind !== "write" || pending.id !== requestId) return;
+    this.#pending = undefined;
+    if (outcome.outcome === "done") this.#effects.push({ type: "event", event: pending.event });
+    this.#soon(RETRY_MS, nowMs);
   }
 
-  #tell(code: string, text: string, severity: UntimedEvent["severity"]): void {
+  #emit(code: string, text: string, severity: UntimedEvent["severity"]): void {
     this.#effects.push({ type: "event", event: event(code, text, severity) });
   }
 }
@@ -341,7 +341,7 @@ function event(code: string, text: string, severity: UntimedEvent["severity"]): 
   return { kind: "standing", code, text, severity };
 }
 
-function wantedText({ wanted }: ArbiterWatchConfig): string {
+function wantedText({ wanted }: ArbiterMonitorConfig): string {
   return wanted === undefined ? "" : formatVoters(wanted.votes);
 }
 

@@ -47,7 +47,7 @@ export type AttributesEffect =
   | { readonly type: "send"; readonly to: NodeId; readonly message: ServiceMessage }
   | { readonly type: "change"; readonly request: ChangeRequest };
 
-interface Waiting {
+interface PendingUpdate {
   /** By node name. */
   readonly values: Map<string, string | null>;
   dueMs: number;
@@ -58,7 +58,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
   /** This node's updates that are not in the CIB yet. */
   readonly #own = new Map<string, { readonly value: string | null; readonly dampeningMs: number }>();
   /** By attribute name. */
-  readonly #waiting = new Map<string, Waiting>();
+  readonly #waiting = new Map<string, PendingUpdate>();
   readonly #writes = new Map<string, { readonly request: ChangeRequest; attempts: number }>();
   #coordinator: NodeId | undefined;
   #cib: Element | undefined;
@@ -90,13 +90,13 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
         break;
       case "cib":
         this.#cib = input.cib;
-        this.#forgetOwnThatStands();
+        this.#dropCommitted();
         break;
       case "coordinator":
         this.#follow(input.coordinator);
         break;
       case "answer":
-        this.#answered(input.requestId, input.outcome);
+        this.#onResponse(input.requestId, input.outcome);
         break;
     }
     this.#write(nowMs);
@@ -124,10 +124,10 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
   #setOwn(name: string, value: string | null, dampeningMs: number): void {
     if (this.#own.size >= MAX_WAITING_ATTRIBUTES && !this.#own.has(name)) return;
     this.#own.set(name, { value, dampeningMs });
-    this.#tell(name);
+    this.#sendOwn(name);
   }
 
-  #tell(name: string): void {
+  #sendOwn(name: string): void {
     const wanted = this.#own.get(name);
     if (wanted === undefined || this.#coordinator === undefined) return;
     const node = this.#nameOf(this.#config.self);
@@ -135,7 +135,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
     this.#effects.push({ type: "send", to: this.#coordinator, message });
   }
 
-  #forgetOwnThatStands(): void {
+  #dropCommitted(): void {
     if (this.#cib === undefined) return;
     const id = `${this.#config.self}`;
     for (const [name, { value }] of [...this.#own]) {
@@ -149,7 +149,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
       this.#waiting.clear();
       this.#writes.clear();
     }
-    for (const name of [...this.#own.keys()].sort(compareText)) this.#tell(name);
+    for (const name of [...this.#own.keys()].sort(compareText)) this.#sendOwn(name);
   }
 
   #set(input: AttributesInput & { type: "set" }, nowMs: number): void {
@@ -202,7 +202,7 @@ export class Attributes implements Machine<AttributesInput, AttributesEffect> {
     return attributeEdit(this.#cib, `${known.id}`, name, value);
   }
 
-  #answered(requestId: string, outcome: ChangeOutcome): void {
+  #onResponse(requestId: string, outcome: ChangeOutcome): void {
     const write = this.#writes.get(requestId);
     if (write === undefined) return;
     if (outcome.outcome === "unknown" && write.attempts < MAX_WRITE_ATTEMPTS) {

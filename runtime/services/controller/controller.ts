@@ -12,20 +12,26 @@ import { type Configuration, configurationAt } from "../../model/cib/configurati
 import { lastWritten, momentAt } from "../../model/cib/moment.ts";
 import { type Properties, propertiesIn } from "../../model/cib/properties.ts";
 import { nodeState } from "../attributes/edits.ts";
-import { lettingIn } from "../fencer/cutting.ts";
+import { unfencingTasks } from "../fencer/cutting.ts";
 import { fenceSetup } from "../fencer/devices.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
 import type { RequestOutcome, ServiceRequest } from "../messages.ts";
 import { admissionEdits, admittedNodes } from "../roster/admission.ts";
 import { type ControllerConfig, type ControllerContext, type ControllerEffect, nodeName } from "./effects.ts";
-import { cutOffBefore, hasStaleBoot, hasUncommittedMark, lastBootEdits, notRebootedWords } from "./fencing/cut-off.ts";
-import { Fences, lastLife } from "./fencing/fences.ts";
-import { Lives, uncleanBefore } from "./fencing/incarnations.ts";
+import {
+  cutOffBefore,
+  formatRebootNeeded,
+  hasStaleBoot,
+  hasUncommittedMark,
+  lastBootEdits,
+} from "./fencing/cut-off.ts";
+import { Fences, lastIncarnation } from "./fencing/fences.ts";
+import { OpenIncarnations, uncleanBefore } from "./fencing/incarnations.ts";
 import type { ControllerInput } from "./inputs.ts";
 import { startWhenAllAreBack } from "./maintenance/cluster-restart.ts";
 import { recordKeptServices } from "./maintenance/kept-services.ts";
 import { recordKeptStates, restoreAttributes } from "./maintenance/returning.ts";
-import { leftWords, placeWords } from "./messages.ts";
+import { formatChangedPath, formatLeft } from "./messages.ts";
 import type { Report } from "./planning/background-plan.ts";
 import { NewPlugins } from "./planning/new-plugins.ts";
 import { Planning } from "./planning/planning.ts";
@@ -35,7 +41,7 @@ import { INCARNATION, isLeaving, nodeStateUpdate } from "./status/node-states.ts
 import { MANY_RESULTS, StatusWriter } from "./status/status-writer.ts";
 import { TransitionEngine } from "./transition/engine.ts";
 import type { TransitionStatus } from "./transition/moves.ts";
-import { keepVoters } from "./voters.ts";
+import { reconcileVoters } from "./voters.ts";
 
 export type { ControllerConfig, ControllerEffect } from "./effects.ts";
 
@@ -50,18 +56,18 @@ const INTERRUPTING: ReadonlySet<string> = new Set<ControllerInput["type"]>([
 
 export class Controller implements Machine<ControllerInput, ControllerEffect> {
   readonly #config: ControllerConfig;
-  readonly #conductor = new TransitionEngine();
+  readonly #engine = new TransitionEngine();
   #standing: Standing | undefined;
   #cib: Element;
   /** From the last CIB input, which is repeated whenever a date rule changes its result. */
   #configuration: Configuration;
   /** Present while this node is the coordinator, across views. */
   #writer: StatusWriter | undefined;
-  #tenure = 0;
+  #term = 0;
   readonly #planning: Planning;
   /** When this incarnation installed its first view. */
   #startedMs: number | undefined;
-  readonly #lives = new Lives();
+  readonly #incarnations = new OpenIncarnations();
   /** An earlier incarnation of this node that another coordinator was about to fence. */
   #ownUnclean: Incarnation | undefined;
   readonly #fences: Fences;
@@ -74,13 +80,13 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#config = config;
     this.#cib = cib;
     this.#configuration = configurationAt(cib, lastWritten(cib));
-    this.#fences = new Fences(config, this.#lives, (effect) => this.#effects.push(effect));
+    this.#fences = new Fences(config, this.#incarnations, (effect) => this.#effects.push(effect));
     this.#planning = new Planning({
-      conductor: this.#conductor,
+      engine: this.#engine,
       fences: this.#fences,
       options: () => this.#options,
       startupUntilMs: () => this.#startupUntilMs,
-      hear: (report) => this.#withDesk((context) => this.#hear(report, context)),
+      onReport: (report) => this.#withContext((context) => this.#onReport(report, context)),
     });
   }
 
@@ -94,20 +100,20 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   }
 
   /** Many results are outstanding. */
-  get isCrowded(): boolean {
-    return this.#conductor.flights.size >= MANY_RESULTS;
+  get expectsManyResults(): boolean {
+    return this.#engine.pendingOperations.size >= MANY_RESULTS;
   }
 
   /** True if the node has nothing left to stop and may leave, even without the quorum to commit that. */
-  letsGo(id: NodeId): boolean {
+  mayLeave(id: NodeId): boolean {
     return this.#writer !== undefined && isLeaving(nodeState(this.#writer.working, `${id}`));
   }
 
   get inFlight(): readonly { readonly what: string; readonly sinceMs: number; readonly node: NodeId }[] {
-    return this.#conductor.flights.all.map((flight) => ({
-      what: `${flight.operation.action} of ${flight.operation.resource.id} on ${nodeName(this.#config, flight.node)}`,
-      sinceMs: flight.sinceMs,
-      node: flight.node,
+    return this.#engine.pendingOperations.all.map((pending) => ({
+      what: `${pending.operation.action} of ${pending.operation.resource.id} on ${nodeName(this.#config, pending.node)}`,
+      sinceMs: pending.sinceMs,
+      node: pending.node,
     }));
   }
 
@@ -131,27 +137,27 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         this.#epochOffsetMs = input.epochMs - nowMs;
         break;
       case "standing":
-        this.#setStanding(input.standing);
+        this.#setQuorumState(input.standing);
         break;
       case "cib":
         this.#setCib(input.cib);
         break;
       case "answer":
-        this.#answered(input.requestId, input.outcome);
+        this.#onResponse(input.requestId, input.outcome);
         break;
       case "operation-result":
       case "operations-under-way":
         this.#planning.report(input);
         break;
       case "planned":
-        this.#planning.planned(input.id, input.plan, this.#desk());
+        this.#planning.planned(input.id, input.plan, this.#context());
         break;
       case "fence-outcome":
         this.#fenceEnded(input.record, input.ok, input.life);
         break;
       case "fence-dropped":
         this.#fences.dropped(input.target);
-        this.#conductor.fenceDropped(input.target);
+        this.#engine.fenceDropped(input.target);
         this.#planning.atOnce(`${input.target} has rejoined`);
         break;
       case "still-alive":
@@ -181,13 +187,13 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return this.#writer !== undefined && this.#standing?.established === true;
   }
 
-  #withDesk(act: (context: ControllerContext) => void): void {
-    const context = this.#desk();
+  #withContext(act: (context: ControllerContext) => void): void {
+    const context = this.#context();
     if (context !== undefined) act(context);
   }
 
   /** Undefined unless this node is the coordinator of an established view. */
-  #desk(): ControllerContext | undefined {
+  #context(): ControllerContext | undefined {
     const writer = this.#writer;
     const standing = this.#standing;
     if (writer === undefined || standing?.established !== true) return undefined;
@@ -198,27 +204,27 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       epochMs: this.#nowMs + this.#epochOffsetMs,
       primary: standing.primary,
       emit: (effect) => this.#effects.push(effect),
-      tell: (event) =>
+      report: (event) =>
         this.#effects.push({
           type: "event",
           event: { epochMs: Math.round(this.#nowMs + this.#epochOffsetMs), ...event },
         }),
-      incarnationOf: (id) => this.#lifeOf(id),
+      incarnationOf: (id) => this.#incarnationOf(id),
       replan: (reason) => this.#planning.atOnce(reason),
     };
   }
 
-  #hear(report: Report, context: ControllerContext): void {
+  #onReport(report: Report, context: ControllerContext): void {
     if (report.type === "operation-result")
-      this.#conductor.result(report.result, {
+      this.#engine.result(report.result, {
         ...context,
-        replan: (reason) => this.#planning.surprised(reason, this.#nowMs),
+        replan: (reason) => this.#planning.afterUnexpectedResult(reason, this.#nowMs),
       });
     else if (report.viewNumber === this.#standing?.view.id.number)
-      this.#conductor.heard(report.node, report.operations, context);
+      this.#engine.syncOperations(report.node, report.operations, context);
   }
 
-  #lifeOf(id: NodeId): Incarnation | undefined {
+  #incarnationOf(id: NodeId): Incarnation | undefined {
     const member = this.#standing?.view.members.find((candidate) => candidate.id === id);
     if (member === undefined || this.#unfencedIncarnation(id, member.incarnation) !== undefined) return undefined;
     const off = this.#fences.lastOff(id);
@@ -229,16 +235,16 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #unfencedIncarnation(id: NodeId, incarnation: Incarnation): Incarnation | undefined {
     if (!this.#options.fencingEnabled) return undefined;
     const cib = this.#writer?.working ?? this.#cib;
-    return this.#lives.earlier(id, incarnation) ?? cutOffBefore(cib, id, incarnation);
+    return this.#incarnations.earlier(id, incarnation) ?? cutOffBefore(cib, id, incarnation);
   }
 
   // --- inputs ---
 
-  #setStanding(standing: Standing): void {
+  #setQuorumState(standing: Standing): void {
     const before = this.#standing;
     this.#standing = standing;
     this.#startedMs ??= this.#nowMs;
-    this.#lives.standing(standing);
+    this.#incarnations.standing(standing);
     if (standing.coordinator !== this.#config.self) {
       if (standing.established && !isBugInjected(this.#config, "stale-coordinator-goes-on")) this.#stepDown();
       return;
@@ -247,25 +253,25 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const sameView = before?.view.id.number === standing.view.id.number && before.established;
     if (this.#writer === undefined) this.#takeOver(this.#cib);
     else if (!sameView) this.#writer.viewChanged(this.#cib);
-    if (!sameView) this.#conductor.viewChanged(standing.view.members, this.#nowMs);
+    if (!sameView) this.#engine.viewChanged(standing.view.members, this.#nowMs);
     this.#planning.atOnce(sameView ? "the quorum has changed" : "the view has changed");
   }
 
   #takeOver(cib: Element): void {
-    this.#tenure += 1;
+    this.#term += 1;
     const { self } = this.#config;
     // That fence may have cut this node off from its storage without a committed mark. Probes would not show it, and it would unfence itself.
-    if (this.#ownUnclean !== undefined && lettingIn(cib, nodeName(this.#config, self)).length > 0)
-      this.#lives.inherit(self, this.#ownUnclean);
+    if (this.#ownUnclean !== undefined && unfencingTasks(cib, nodeName(this.#config, self)).length > 0)
+      this.#incarnations.inherit(self, this.#ownUnclean);
     this.#ownUnclean = undefined;
     const who = `coordinator ${nodeName(this.#config, this.#config.self)}`;
-    this.#writer = new StatusWriter(`${this.#config.runId}:status-${this.#tenure}`, who, cib);
+    this.#writer = new StatusWriter(`${this.#config.runId}:status-${this.#term}`, who, cib);
   }
 
   #stepDown(): void {
     if (this.#writer === undefined) return;
     this.#writer = undefined;
-    this.#conductor.clear();
+    this.#engine.clear();
     this.#planning.clear();
     this.#fences.giveUpRequests();
   }
@@ -279,27 +285,29 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     if (this.#configuration !== before) {
       const isByRule = this.#configuration.element === before.element;
       if (isByRule && this.#isActing()) this.#planning.afterChange("a date rule has changed its result", this.#nowMs);
-      this.#conductor.retryNow();
-      if (this.#conductor.waitsToFence && (isByRule || fenceSetup(cib) !== fenceSetup(this.#cib)))
-        this.#conductor.fenceDevicesChanged();
+      this.#engine.retryNow();
+      if (this.#engine.waitsToFence && (isByRule || fenceSetup(cib) !== fenceSetup(this.#cib)))
+        this.#engine.fenceDevicesChanged();
     }
     this.#cib = cib;
-    this.#lives.cib(cib);
+    this.#incarnations.cib(cib);
     const { self } = this.#config;
     const follows = this.#standing?.established === true && this.#standing.primary && this.#writer === undefined;
     const own = follows ? this.#standing?.view.members.find(({ id }) => id === self) : undefined;
     if (own !== undefined) this.#ownUnclean = uncleanBefore(cib, own);
     const difference = this.#writer?.committed(cib);
     if (difference === undefined) return;
-    const place = placeWords(difference, (id) => nodeName(this.#config, Number(id)));
+    const place = formatChangedPath(difference, (id) => nodeName(this.#config, Number(id)));
     this.#planning.afterChange(`${place} has changed`, this.#nowMs);
   }
 
-  #answered(requestId: string, outcome: ChangeOutcome): void {
-    const written = this.#writer?.answered(requestId, outcome);
+  #onResponse(requestId: string, outcome: ChangeOutcome): void {
+    const written = this.#writer?.onResponse(requestId, outcome);
     if (written?.written !== "mine" || written.warning === undefined) return;
     const { warning } = written;
-    this.#withDesk((context) => context.tell({ kind: "disk", code: "status-lost", text: warning, severity: "error" }));
+    this.#withContext((context) =>
+      context.report({ kind: "disk", code: "status-lost", text: warning, severity: "error" }),
+    );
     this.#planning.later("a part of the status could not be written", this.#nowMs);
   }
 
@@ -308,23 +316,23 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   /** Also handled during view formation: a fenced incarnation stays fenced. */
   #fenceEnded(record: FenceRecord, ok: boolean, incarnation?: Incarnation): void {
     this.#fences.ended(record, ok, incarnation);
-    this.#withDesk((context) => {
-      this.#fences.writeDown(record, ok, context);
-      this.#conductor.fenceEnded(record, ok, context);
-      if (this.#conductor.walk === undefined) context.replan(`${record.target} was fenced`);
+    this.#withContext((context) => {
+      this.#fences.record(record, ok, context);
+      this.#engine.fenceEnded(record, ok, context);
+      if (this.#engine.run === undefined) context.replan(`${record.target} was fenced`);
     });
   }
 
   #request(from: NodeId, request: ServiceRequest): void {
     if (!this.#isActing()) {
       const reason = "This node is not the coordinator of an established view. Ask again in a moment.";
-      this.#answerRequest(from, request.id, { outcome: "refused", code: "no-coordinator", reason });
+      this.#respond(from, request.id, { outcome: "refused", code: "no-coordinator", reason });
       return;
     }
-    this.#withDesk((context) => {
+    this.#withContext((context) => {
       if (request.request === "cleanup") {
-        this.#conductor.retryNow();
-        cleanUp(request, context, (outcome) => this.#answerRequest(from, request.id, outcome));
+        this.#engine.retryNow();
+        cleanUp(request, context, (outcome) => this.#respond(from, request.id, outcome));
       } else if (request.request === "fence-confirm") {
         this.#confirmFence(from, request.id, request.node, request.who, context);
       } else if (request.request === "fence") {
@@ -335,43 +343,45 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   #confirmFence(from: NodeId, requestId: string, target: string, who: string, context: ControllerContext): void {
     // For a node that has rejoined, the confirmation refers to its earlier incarnation.
-    const lifeMeant = (id: NodeId) => {
+    const confirmedIncarnation = (id: NodeId) => {
       const member = this.#standing?.view.members.find((candidate) => candidate.id === id);
-      return member === undefined ? this.#lastLifeOf(id) : member.incarnation - 1;
+      return member === undefined ? this.#lastIncarnationOf(id) : member.incarnation - 1;
     };
-    const record = this.#fences.confirm(from, requestId, target, who, context, lifeMeant);
+    const record = this.#fences.confirm(from, requestId, target, who, context, confirmedIncarnation);
     if (record === undefined) return;
     this.#fenceEnded(record, true);
     this.#effects.push({ type: "fence-confirmed", record });
   }
 
-  #lastLifeOf(id: NodeId): Incarnation {
+  #lastIncarnationOf(id: NodeId): Incarnation {
     const state = this.#writer === undefined ? undefined : nodeState(this.#writer.working, `${id}`);
-    return lastLife(this.#standing, state, id);
+    return lastIncarnation(this.#standing, state, id);
   }
 
-  #answerRequest(to: NodeId, requestId: string, outcome: RequestOutcome): void {
+  #respond(to: NodeId, requestId: string, outcome: RequestOutcome): void {
     this.#effects.push({ type: "request-answer", to, requestId, outcome });
   }
 
   // --- reconciliation ---
 
   #advance(isTick: boolean): void {
-    this.#withDesk((context) => {
+    this.#withContext((context) => {
       // A coordinator of an earlier release did not record its own leave, and loses its attributes when it is marked down.
       recordKeptStates(context);
       this.#syncNodeStates(context);
       restoreAttributes(context);
-      this.#newPlugins.welcome(context);
-      this.#fences.spareNewcomers(context.incarnationOf);
-      this.#conductor.dropLost(context);
+      this.#newPlugins.reprobe(context);
+      this.#fences.cancelObsolete(context.incarnationOf);
+      this.#engine.dropLost(context);
       if (!this.#awaitsStorageRecord) this.#planning.advance(context, isTick);
       // Again after planning: a node that the plan releases must be recorded in the same change.
       recordKeptServices(context);
       recordKeptStates(context);
     });
-    this.#fences.noteTargets(this.#effects, (id) => this.#lastLifeOf(id));
-    const request = this.#isActing() ? this.#writer?.flush(this.#nowMs, this.#conductor.flights.size) : undefined;
+    this.#fences.noteTargets(this.#effects, (id) => this.#lastIncarnationOf(id));
+    const request = this.#isActing()
+      ? this.#writer?.flush(this.#nowMs, this.#engine.pendingOperations.size)
+      : undefined;
     if (request !== undefined) this.#effects.push({ type: "change", request });
   }
 
@@ -380,7 +390,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     if (standing === undefined) return;
     const missing = context.primary ? admissionEdits(context.writer.working, this.#config) : [];
     if (missing.length > 0) context.writer.write(missing);
-    if (context.primary) keepVoters(this.#config, this.#cib, standing, context);
+    if (context.primary) reconcileVoters(this.#config, this.#cib, standing, context);
     if (context.primary) startWhenAllAreBack(context);
     this.#fences.markCutOff(context);
     const moment = momentAt(context.epochMs, this.#config.timeZoneOffsetMinutes);
@@ -390,8 +400,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       const fenced = this.#fences.lastOff(node.id);
       const member = standing.view.members.find((candidate) => candidate.id === node.id);
       const recorded = nodeState(context.writer.working, `${node.id}`)?.attributes[INCARNATION];
-      const haunting = this.#unfencedIncarnation(node.id, member?.incarnation ?? Number(recorded ?? 0));
-      const update = nodeStateUpdate(context.writer.working, node, standing, fenced, haunting);
+      const unfenced = this.#unfencedIncarnation(node.id, member?.incarnation ?? Number(recorded ?? 0));
+      const update = nodeStateUpdate(context.writer.working, node, standing, fenced, unfenced);
       const { became } = update;
       const believed = isBugInjected(this.#config, "missing-incarnation-check");
       const edits = believed ? update.edits.filter((edit) => edit.edit !== "delete") : update.edits;
@@ -399,11 +409,11 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       if (update.fencedIncarnation !== undefined) this.#fences.inherit(node, update.fencedIncarnation, context);
       context.writer.write(edits);
       this.#planning.atOnce(`${node.name} is ${became ?? "different"}`);
-      if (became !== undefined) this.#tellNode(node.name, node.id, became, standing, context);
+      if (became !== undefined) this.#reportNodeState(node.name, node.id, became, standing, context);
     }
   }
 
-  #tellNode(
+  #reportNodeState(
     name: string,
     id: NodeId,
     became: "online" | "restarted" | "unclean" | "down",
@@ -411,16 +421,16 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     context: ControllerContext,
   ): void {
     const cause = standing.view.departures.find((departure) => departure.id === id)?.cause;
-    const words = {
+    const texts = {
       online: `${name} is a member of the cluster`,
       restarted: `${name} has restarted; its resources are checked again`,
       unclean:
-        notRebootedWords(context.writer.working, id, name) ??
+        formatRebootNeeded(context.writer.working, id, name) ??
         `${name} is lost (${cause ?? "it stopped answering"}). Its resources may still run there, so it has to be fenced first`,
-      down: leftWords(name, activeResources(context.writer.working, `${id}`)),
+      down: formatLeft(name, activeResources(context.writer.working, `${id}`)),
     };
     const severity = became === "unclean" ? "error" : became === "restarted" ? "warning" : "info";
-    context.tell({ kind: "view", code: `node-${became}`, text: words[became], severity, node: name });
+    context.report({ kind: "view", code: `node-${became}`, text: texts[became], severity, node: name });
   }
 
   /** End of the wait for unseen nodes. It counts from this node's start, not from its takeover, or each change of coordinator would delay recovery. */

@@ -63,7 +63,7 @@ export interface ControllerContext {
   readonly epochMs: number;
   readonly primary: boolean;
   emit(effect: ControllerEffect): void;
-  tell(event: Omit<ClusterEvent, "epochMs">): void;
+  report(event: Omit<ClusterEvent, "epochMs">): void;
   /** Undefined unless the node is a member that may run resources. */
   incarnationOf(id: NodeId): Incarnation | undefined;
   replan(reason: string): void;

@@ -5,11 +5,11 @@ import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, Standing } from "../../kernel/messages.ts";
 import type { FenceRecord } from "../fencer/terms.ts";
-import type { OperationResult, Planned, ServiceMessage, ServiceRequest } from "../messages.ts";
+import type { OperationResult, PlanResponse, ServiceMessage, ServiceRequest } from "../messages.ts";
 
 export type ControllerInput =
   | Tick
-  | Planned
+  | PlanResponse
   | { readonly type: "standing"; readonly standing: Standing }
   | { readonly type: "cib"; readonly cib: Element }
   | { readonly type: "operation-result"; readonly result: OperationResult }

@@ -31,7 +31,7 @@ const DONE: Readonly<Record<string, string>> = {
 };
 
 /** Undefined for probes, monitors and notifications, which are not logged. */
-export function actionWords(action: GraphAction): string | undefined {
+export function formatAction(action: GraphAction): string | undefined {
   const verb = VERBS[action.operation];
   if (verb === undefined || action.primitive === undefined) return undefined;
   const subject = action.primitive.id;
@@ -45,7 +45,7 @@ function because(action: GraphAction): string {
 }
 
 /** Undefined if the result is not worth logging. */
-export function resultWords(result: OperationResult, node: string, failed: boolean): string | undefined {
+export function formatResult(result: OperationResult, node: string, failed: boolean): string | undefined {
   const { operation } = result;
   const subject = operation.resource.id;
   const tookMs = Math.round(result.execTimeMs);
@@ -54,26 +54,26 @@ export function resultWords(result: OperationResult, node: string, failed: boole
     const done = DONE[operation.action];
     return done === undefined ? undefined : `${subject} ${done} on ${node} (${operation.action} took ${tookMs} ms)`;
   }
-  if (isFoundActive(result)) return `A ${probeWords(result, node)}`;
+  if (isFoundActive(result)) return `A ${formatProbe(result, node)}`;
   if (operation.action === "monitor" && operation.intervalMs === 0) {
-    return `probe of ${subject} on ${node}: ${foundWords(result)}${detail(result)}`;
+    return `probe of ${subject} on ${node}: ${formatExitCode(result)}${detail(result)}`;
   }
-  const what = result.status === "timeout" ? "timed out" : `failed: ${foundWords(result)}`;
+  const what = result.status === "timeout" ? "timed out" : `failed: ${formatExitCode(result)}`;
   return `${operation.action} of ${subject} on ${node} ${what}${detail(result)}`;
 }
 
 /** The reason for a replan after an unexpected result. */
-export function surpriseWords(result: OperationResult, node: string): string {
+export function formatReplanReason(result: OperationResult, node: string): string {
   const { action, resource } = result.operation;
-  return isFoundActive(result) ? `a ${probeWords(result, node)}` : `${action} of ${resource.id} on ${node} failed`;
+  return isFoundActive(result) ? `a ${formatProbe(result, node)}` : `${action} of ${resource.id} on ${node} failed`;
 }
 
-function probeWords({ operation, rc }: OperationResult, node: string): string {
+function formatProbe({ operation, rc }: OperationResult, node: string): string {
   const state = withoutDegradation(rc) === OCF_OK ? "running" : "promoted";
   return `probe found ${operation.resource.id} ${state} on ${node}`;
 }
 
-function foundWords(result: OperationResult): string {
+function formatExitCode(result: OperationResult): string {
   return result.rc === 0 ? "running" : ocfResultText(result.rc);
 }
 
@@ -82,30 +82,30 @@ function detail(result: OperationResult): string {
 }
 
 /** Describes a CIB path such as `/cib/status/node_state[1]/transient_attributes[1]` for operators. */
-export function placeWords(path: string, nodeNameOf: (id: string) => string): string {
+export function formatChangedPath(path: string, nodeNameOf: (id: string) => string): string {
   const [, , section = "", part = "", detail = ""] = path.split("/");
-  if (section === "configuration") return part === "" ? "the configuration" : `the configuration (${plain(part)})`;
+  if (section === "configuration") return part === "" ? "the configuration" : `the configuration (${withoutId(part)})`;
   const id = /\[(.*)\]/.exec(part)?.[1];
   if (section !== "status" || id === undefined) return "the CIB";
   const node = nodeNameOf(id);
-  if (plain(detail) === "transient_attributes") return `an attribute of ${node}`;
-  if (plain(detail) === "lrm") return `the operation history of ${node}`;
+  if (withoutId(detail) === "transient_attributes") return `an attribute of ${node}`;
+  if (withoutId(detail) === "lrm") return `the operation history of ${node}`;
   return `the state of ${node}`;
 }
 
-function plain(step: string): string {
+function withoutId(step: string): string {
   return step.replace(/\[.*\]/, "");
 }
 
-export function leavingWords(name: string, running: readonly string[]): string {
-  return `${name} is leaving; ${keptWords(running)}`;
+export function formatLeaving(name: string, running: readonly string[]): string {
+  return `${name} is leaving; ${formatKept(running)}`;
 }
 
-export function leftWords(name: string, running: readonly string[]): string {
-  return `${name} has left${running.length === 0 ? " cleanly, or is off" : ""}; ${keptWords(running)}`;
+export function formatLeft(name: string, running: readonly string[]): string {
+  return `${name} has left${running.length === 0 ? " cleanly, or is off" : ""}; ${formatKept(running)}`;
 }
 
-function keptWords(running: readonly string[]): string {
+function formatKept(running: readonly string[]): string {
   const last = running.at(-1);
   if (last === undefined) return "no service runs there";
   const subject = running.length === 1 ? `${last} keeps` : `${running.slice(0, -1).join(", ")} and ${last} keep`;
@@ -113,7 +113,7 @@ function keptWords(running: readonly string[]): string {
 }
 
 /** The first line of a transition. Until its probes are in, its other actions are guesses, and are not counted. */
-export function transitionWords({ synapses }: TransitionGraph, number: number, reason: string): string {
+export function formatTransition({ synapses }: TransitionGraph, number: number, reason: string): string {
   const probes = synapses.filter(({ action }) => isProbe(action)).length;
   const [count, noun] = probes > 0 ? [probes, "probe"] : [synapses.length, "action"];
   return `transition ${number}: ${count} ${noun}${count === 1 ? "" : "s"}${probes > 0 ? " first" : ""}, because ${reason}`;

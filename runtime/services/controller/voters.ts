@@ -111,17 +111,17 @@ export function votesBetween(one: Votes, other: Votes): number {
 export function nextVoters(
   committed: Votes,
   wanted: Votes,
-  here: readonly NodeId[],
+  present: readonly NodeId[],
   expectedVotes: number | undefined,
 ): Votes | undefined {
   const ids = [...new Set([...committed.keys(), ...wanted.keys()])].sort((a, b) => a - b);
   for (const id of ids) {
     const now = committed.get(id) ?? 0;
     const then = wanted.get(id) ?? 0;
-    if (now === then || (then > now && !here.includes(id))) continue;
+    if (now === then || (then > now && !present.includes(id))) continue;
     const next = new Map(committed).set(id, now + Math.sign(then - now));
     const sum = sumOf([...next.values()]);
-    const ours = sumOf(here.map((member) => next.get(member) ?? 0));
+    const ours = sumOf(present.map((member) => next.get(member) ?? 0));
     if (ours * 2 > Math.max(sum, expectedVotes ?? 0) && sum <= (expectedVotes ?? sum)) return next;
   }
   return undefined;
@@ -132,7 +132,7 @@ function sumOf(values: readonly number[]): number {
 }
 
 /** On the coordinator of a primary view: takes the next step once the previous one is committed. */
-export function keepVoters(
+export function reconcileVoters(
   config: ControllerConfig,
   committedCib: Element,
   standing: Standing,
@@ -148,14 +148,14 @@ export function keepVoters(
     return;
   }
   if (votesBetween(committed, wanted.votes) === 0) return;
-  const here = standing.view.members.map((member) => member.id);
-  const next = nextVoters(committed, wanted.votes, here, wanted.expectedVotes(committedCib));
+  const present = standing.view.members.map((member) => member.id);
+  const next = nextVoters(committed, wanted.votes, present, wanted.expectedVotes(committedCib));
   if (next === undefined) return;
   context.writer.write([votersEdit(next)]);
   const changed = [...next].filter(([id, votes]) => votes !== (committed.get(id) ?? 0));
   const words = changed.map(([id, votes]) => `${nodeName(config, id)} has ${votes === 0 ? "no vote" : `${votes}`}`);
   const text = `the votes are changed as the configuration of the nodes says, one at a time: ${words.join(", ")} from now on`;
-  context.tell({ kind: "view", code: "voters", text, severity: "info" });
+  context.report({ kind: "view", code: "voters", text, severity: "info" });
 }
 
 function votersEdit(votes: Votes): CibEdit {

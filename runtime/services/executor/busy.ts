@@ -1,17 +1,17 @@
 // The set of resources with a running, queued or aborted operation. With hundreds of them, a step visits only those that changed.
 
-import { isIdle, type Managed } from "./managed.ts";
+import { isIdle, type ResourceState } from "./managed.ts";
 
 /** Up to this many are all visited in every step. */
 export const FEW_BUSY = 32;
 
-export class Busy {
-  readonly #all = new Set<Managed>();
+export class BusyResources {
+  readonly #all = new Set<ResourceState>();
   /** Changed since the last visit. */
-  readonly #stirred = new Set<Managed>();
+  readonly #dirty = new Set<ResourceState>();
   #dueMs = Number.POSITIVE_INFINITY;
 
-  get all(): ReadonlySet<Managed> {
+  get all(): ReadonlySet<ResourceState> {
     return this.#all;
   }
 
@@ -20,23 +20,23 @@ export class Busy {
     return this.#dueMs;
   }
 
-  stir(managed: Managed): void {
+  markDirty(managed: ResourceState): void {
     this.#all.add(managed);
-    this.#stirred.add(managed);
+    this.#dirty.add(managed);
   }
 
   /** Calls `attend` for each resource that may have work to do. */
-  look(nowMs: number, attend: (managed: Managed) => void): void {
+  visit(nowMs: number, attend: (managed: ResourceState) => void): void {
     const isAll = this.#all.size <= FEW_BUSY || this.#dueMs <= nowMs;
     let dueMs = isAll ? Number.POSITIVE_INFINITY : this.#dueMs;
-    for (const managed of isAll ? this.#all : this.#stirred) {
+    for (const managed of isAll ? this.#all : this.#dirty) {
       attend(managed);
       const { running, awaited } = managed;
       if (running !== undefined) dueMs = Math.min(dueMs, running.run.deadlineMs, running.pauseUntilMs ?? dueMs);
       if (awaited !== undefined) dueMs = Math.min(dueMs, awaited.untilMs);
       if (isIdle(managed)) this.#all.delete(managed);
     }
-    if (this.#stirred.size > 0) this.#stirred.clear();
+    if (this.#dirty.size > 0) this.#dirty.clear();
     this.#dueMs = dueMs;
   }
 }

@@ -42,13 +42,13 @@ export function checkOutcome(outcome: DeviceOutcome): AgentOutcome {
   return outcome.outcome === "timeout" ? outcome : { outcome: "done" };
 }
 
-export function promotedAfter(before: boolean, operation: Operation, ending: Ending): boolean {
+export function promotedAfter(before: boolean, operation: Operation, exit: Ending): boolean {
   if (operation.action === "monitor") {
-    const rc = withoutDegradation(ending.rc);
+    const rc = withoutDegradation(exit.rc);
     if (rc === OCF_RUNNING_PROMOTED || rc === OCF_FAILED_PROMOTED) return true;
     return rc === OCF_OK || rc === OCF_NOT_RUNNING ? false : before;
   }
-  if (ending.rc !== OCF_OK) return before;
+  if (exit.rc !== OCF_OK) return before;
   if (operation.action === "promote") return true;
   return operation.action === "notify" ? before : false;
 }
@@ -58,13 +58,13 @@ export function activates(operation: Operation, verb: AgentVerb): boolean {
 }
 
 /** True if the resource may be running after the operation. */
-export function activeAfter(before: boolean, operation: Operation, ending: Ending): boolean {
+export function activeAfter(before: boolean, operation: Operation, exit: Ending): boolean {
   if (operation.resource.class === "stonith") return false;
   if (operation.action === "notify") return before;
   if (operation.action === "monitor") {
-    if (ending.rc === OCF_NOT_RUNNING) return false;
-    return before || [OCF_OK, OCF_RUNNING_PROMOTED, OCF_FAILED_PROMOTED].includes(withoutDegradation(ending.rc));
+    if (exit.rc === OCF_NOT_RUNNING) return false;
+    return before || [OCF_OK, OCF_RUNNING_PROMOTED, OCF_FAILED_PROMOTED].includes(withoutDegradation(exit.rc));
   }
   // Only a successful stop proves that nothing runs; a failed start may have left something.
-  return operation.action !== "stop" || ending.rc !== OCF_OK || ending.status !== "done";
+  return operation.action !== "stop" || exit.rc !== OCF_OK || exit.status !== "done";
 }

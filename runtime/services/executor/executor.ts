@@ -11,7 +11,7 @@ import { compareText } from "../../model/values/text.ts";
 import type { AgentOutcome } from "../calls.ts";
 import { ownParameters } from "../fencer/devices.ts";
 import type { Operation, OperationResult } from "../messages.ts";
-import { Busy } from "./busy.ts";
+import { BusyResources } from "./busy.ts";
 import {
   activates,
   activeAfter,
@@ -27,32 +27,32 @@ import {
   ABORT_GRACE_MS,
   dropQueuedRecurring,
   isIdle,
-  type Managed,
-  newManaged,
+  newResourceState,
   type Recurring,
+  type ResourceState,
   withoutResult,
 } from "./managed.ts";
 import { type Ending, OCF_GENERIC_ERROR } from "./ocf.ts";
 import { probeAsStarted } from "./outdated.ts";
 import { Requests } from "./requests.ts";
-import { agentCall, type Next, Run, seenAfter } from "./run.ts";
+import { agentCall, type Next, observedAfter, Run } from "./run.ts";
 import { Timetable } from "./timetable.ts";
 
 /** Per resource. */
 export const MAX_QUEUED = 64;
 /** The oldest are dropped first. */
-export const MAX_UNNOTED_RESULTS = 8192;
+export const MAX_UNACKNOWLEDGED_RESULTS = 8192;
 const MANY_BUSY = 8;
 
 export type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
 
 export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   readonly #config: ExecutorConfig;
-  readonly #resources = new Map<string, Managed>();
-  readonly #busy = new Busy();
-  readonly #unnoted = new Map<number, OperationResult>();
+  readonly #resources = new Map<string, ResourceState>();
+  readonly #busy = new BusyResources();
+  readonly #unacknowledged = new Map<number, OperationResult>();
   /** By call id. */
-  readonly #calls = new Map<number, Managed>();
+  readonly #calls = new Map<number, ResourceState>();
   #allowed: boolean | undefined = true;
   #resultCount = 0;
   #epochOffsetMs = 0;
@@ -72,7 +72,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         managed.awaited = { id, untilMs };
         return id;
       },
-      stir: (managed) => this.#busy.stir(managed),
+      markDirty: (managed) => this.#busy.markDirty(managed),
       emit: (effect) => this.#effects.push(effect),
     });
   }
@@ -100,7 +100,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         this.#clear(input.resource, nowMs);
         break;
       case "operation-noted":
-        this.#unnoted.delete(input.callId);
+        this.#unacknowledged.delete(input.callId);
         break;
       case "agent-request":
         this.#requests.add(input.request, nowMs);
@@ -116,8 +116,8 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         this.#decideHeld(nowMs);
         break;
       case "report-again":
-        for (const result of this.#unnoted.values()) this.#effects.push({ type: "operation-result", result });
-        this.#effects.push({ type: "operations-under-way", operations: this.#underWay() });
+        for (const result of this.#unacknowledged.values()) this.#effects.push({ type: "operation-result", result });
+        this.#effects.push({ type: "operations-under-way", operations: this.#pendingOperations() });
         break;
     }
     this.#wake(nowMs);
@@ -129,7 +129,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     return this.#calls.has(callId);
   }
 
-  #underWay(): readonly Operation[] {
+  #pendingOperations(): readonly Operation[] {
     return isBugInjected(this.#config, "status-not-rebuilt") ? [] : withoutResult(this.#resources.values());
   }
 
@@ -143,7 +143,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     return element("lrm", { id: `${this.#config.self}` }, [element("lrm_resources", {}, resources)]);
   }
 
-  #historyWithPending(managed: Managed): Element | undefined {
+  #historyWithPending(managed: ResourceState): Element | undefined {
     const { self: node, incarnation, name, digest } = this.#config;
     let { history } = managed;
     const { running } = managed;
@@ -163,7 +163,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   }
 
   /** False until an operation has finished in this incarnation. Until then, nothing is known about what an earlier one left. */
-  hasLooked = false;
+  hasProbed = false;
 
   /** No resource is active and no operation is running. */
   get isQuiet(): boolean {
@@ -173,7 +173,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   }
 
   /** Many results are outstanding. */
-  get isCrowded(): boolean {
+  get expectsManyResults(): boolean {
     return this.#busy.all.size >= MANY_BUSY;
   }
 
@@ -187,10 +187,10 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     return list;
   }
 
-  #managed(id: string): Managed {
+  #managed(id: string): ResourceState {
     let managed = this.#resources.get(id);
     if (managed === undefined) {
-      managed = newManaged(id);
+      managed = newResourceState(id);
       this.#resources.set(id, managed);
     }
     return managed;
@@ -210,36 +210,38 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       return;
     }
     managed.queue.push({ operation, arrivedMs: nowMs, recurring: false });
-    this.#busy.stir(managed);
+    this.#busy.markDirty(managed);
   }
 
   /** Deduplicates a request that is running, queued, or has an unacknowledged result. */
-  #isKnown(managed: Managed, transitionKey: string): boolean {
+  #isKnown(managed: ResourceState, transitionKey: string): boolean {
     if (managed.running?.run.operation.transitionKey === transitionKey) return true;
     if (managed.queue.some((waiting) => waiting.operation.transitionKey === transitionKey)) return true;
-    for (const result of this.#unnoted.values()) if (result.operation.transitionKey === transitionKey) return true;
+    for (const result of this.#unacknowledged.values())
+      if (result.operation.transitionKey === transitionKey) return true;
     return false;
   }
 
-  #acceptRecurring(managed: Managed, operation: Operation, nowMs: number): void {
+  #acceptRecurring(managed: ResourceState, operation: Operation, nowMs: number): void {
     this.#cancel(managed.id, operation.operationKey, nowMs);
     const recurring: Recurring = { operation, dueMs: nowMs, last: undefined };
     managed.recurring.set(operation.operationKey, recurring);
-    this.#timetable.enter(recurring, nowMs + operation.startDelayMs);
-    const { seen } = managed;
+    this.#timetable.schedule(recurring, nowMs + operation.startDelayMs);
+    const { observed } = managed;
     // A state read less than one interval ago serves as the monitor's first result.
-    const fresh = seen !== undefined && nowMs - seen.atMs < operation.intervalMs && managed.running === undefined;
+    const fresh =
+      observed !== undefined && nowMs - observed.atMs < operation.intervalMs && managed.running === undefined;
     if (!fresh || managed.queue.length > 0 || operation.startDelayMs > 0 || "OCF_CHECK_LEVEL" in operation.parameters)
       return;
-    if (seen.rc !== expectedRc(operation)) return;
-    this.#timetable.enter(recurring, seen.atMs + operation.intervalMs);
+    if (observed.rc !== expectedRc(operation)) return;
+    this.#timetable.schedule(recurring, observed.atMs + operation.intervalMs);
     this.#timetable.recheck(managed, nowMs);
-    recurring.last = { rc: seen.rc, status: "done", reason: "" };
+    recurring.last = { rc: observed.rc, status: "done", reason: "" };
     this.#report(managed, operation, recurring.last, nowMs, 0, 0);
   }
 
   /** Also applies to a monitor that is running now, or is not scheduled yet. */
-  #recheck(managed: Managed | undefined, afterMs: number, nowMs: number): void {
+  #recheck(managed: ResourceState | undefined, afterMs: number, nowMs: number): void {
     if (managed === undefined) return;
     managed.recheckAtMs = Math.min(managed.recheckAtMs ?? Infinity, nowMs + afterMs);
     this.#timetable.recheck(managed, nowMs);
@@ -253,7 +255,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   }
 
   /** Cancels one recurring operation, or all. One without a result reports "cancelled", because the coordinator waits for it. */
-  #endRecurring(managed: Managed, nowMs: number, operationKey?: string): void {
+  #endRecurring(managed: ResourceState, nowMs: number, operationKey?: string): void {
     for (const [key, recurring] of [...managed.recurring]) {
       if (operationKey !== undefined && operationKey !== key) continue;
       managed.recurring.delete(key);
@@ -267,11 +269,11 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   #clear(resource: string, nowMs: number): void {
     const managed = this.#resources.get(resource);
     if (managed === undefined) return;
-    for (const [callId, result] of [...this.#unnoted]) {
-      if (result.operation.resource.id === resource) this.#unnoted.delete(callId);
+    for (const [callId, result] of [...this.#unacknowledged]) {
+      if (result.operation.resource.id === resource) this.#unacknowledged.delete(callId);
     }
     this.#endRecurring(managed, nowMs);
-    managed.seen = undefined;
+    managed.observed = undefined;
     managed.history = undefined;
     if (isIdle(managed) && !managed.active) this.#resources.delete(resource);
   }
@@ -280,7 +282,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     const managed = this.#calls.get(id);
     if (managed === undefined) return;
     this.#calls.delete(id);
-    this.#busy.stir(managed);
+    this.#busy.markDirty(managed);
     managed.notes = outcome.notes ?? managed.notes;
     if (managed.awaited?.id === id) {
       managed.awaited = undefined;
@@ -297,7 +299,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   /** Handles due timeouts, backoffs and monitors, and starts queued operations. */
   #wake(nowMs: number): void {
     for (const recurring of this.#timetable.take(nowMs)) this.#queueRecurring(recurring, nowMs);
-    this.#busy.look(nowMs, (managed) => {
+    this.#busy.visit(nowMs, (managed) => {
       const { running } = managed;
       if (managed.awaited !== undefined && managed.awaited.untilMs <= nowMs) managed.awaited = undefined;
       if (running !== undefined && running.run.deadlineMs <= nowMs) this.#expire(managed, nowMs);
@@ -313,14 +315,14 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     const { operation } = recurring;
     const managed = this.#managed(operation.resource.id);
     if (managed.queue.length >= MAX_QUEUED) {
-      this.#timetable.enter(recurring, nowMs + operation.intervalMs);
+      this.#timetable.schedule(recurring, nowMs + operation.intervalMs);
       return;
     }
     managed.queue.push({ operation, arrivedMs: nowMs, recurring: true });
-    this.#busy.stir(managed);
+    this.#busy.markDirty(managed);
   }
 
-  #startNext(managed: Managed, nowMs: number): void {
+  #startNext(managed: ResourceState, nowMs: number): void {
     // Each round ends an operation or starts a call, so the queue size bounds the loop.
     for (let round = 0; round <= MAX_QUEUED; round++) {
       const waits = managed.awaited !== undefined && !isBugInjected(this.#config, "aborted-call-not-awaited");
@@ -331,14 +333,14 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       managed.running = { run, waiting, callId: undefined, pauseUntilMs: undefined, held: undefined };
       managed.latest = waiting.operation;
       if (waiting.recurring) managed.recheckAtMs = undefined;
-      const { seen } = managed;
+      const { observed } = managed;
       // The action invalidates the observed state.
-      if (waiting.operation.action !== "monitor" && waiting.operation.action !== "notify") managed.seen = undefined;
-      this.#proceed(managed, nothingToDo(waiting.operation) ?? run.begin(seen, nowMs), nowMs);
+      if (waiting.operation.action !== "monitor" && waiting.operation.action !== "notify") managed.observed = undefined;
+      this.#proceed(managed, nothingToDo(waiting.operation) ?? run.begin(observed, nowMs), nowMs);
     }
   }
 
-  #proceed(managed: Managed, next: Next, nowMs: number): void {
+  #proceed(managed: ResourceState, next: Next, nowMs: number): void {
     const { running } = managed;
     assert(running !== undefined, `a step of an operation of ${managed.id} that is not running`);
     if (next.next === "end") {
@@ -378,12 +380,12 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       const held = running?.held;
       if (running === undefined || held === undefined) continue;
       running.held = undefined;
-      this.#busy.stir(managed);
+      this.#busy.markDirty(managed);
       this.#proceed(managed, held, nowMs);
     }
   }
 
-  #expire(managed: Managed, nowMs: number): void {
+  #expire(managed: ResourceState, nowMs: number): void {
     const { running } = managed;
     assert(running !== undefined, `the end of an operation of ${managed.id} that is not running`);
     if (running.held !== undefined) {
@@ -391,49 +393,49 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       this.#end(managed, NOT_PRIMARY, nowMs);
       return;
     }
-    const ending = running.run.expire(nowMs);
+    const exit = running.run.expire(nowMs);
     if (running.callId !== undefined) {
       const id = running.callId;
       managed.awaited = { id, untilMs: nowMs + ABORT_GRACE_MS };
       const kind = running.run.operation.resource.class === "stonith" ? "fence-device" : "resource-agent";
-      this.#effects.push({ type: "plugin-abort", kind, id, why: ending.reason });
+      this.#effects.push({ type: "plugin-abort", kind, id, why: exit.reason });
     }
-    this.#end(managed, ending, nowMs);
+    this.#end(managed, exit, nowMs);
   }
 
-  #end(managed: Managed, ending: Ending, nowMs: number): void {
+  #end(managed: ResourceState, exit: Ending, nowMs: number): void {
     const { running } = managed;
     assert(running !== undefined, `the end of an operation of ${managed.id} that is not running`);
     managed.running = undefined;
-    this.hasLooked = true;
+    this.hasProbed = true;
     const { operation } = running.waiting;
-    managed.seen = operation.action === "notify" ? managed.seen : seenAfter(operation, ending, nowMs);
-    if (ending.status !== "cancelled") {
-      managed.promoted = promotedAfter(managed.promoted, operation, ending);
-      managed.active = activeAfter(managed.active, operation, ending);
+    managed.observed = operation.action === "notify" ? managed.observed : observedAfter(operation, exit, nowMs);
+    if (exit.status !== "cancelled") {
+      managed.promoted = promotedAfter(managed.promoted, operation, exit);
+      managed.active = activeAfter(managed.active, operation, exit);
     }
     if (running.waiting.recurring) {
       const recurring = managed.recurring.get(operation.operationKey);
       // Cancelled or replaced while it ran.
       if (recurring?.operation.transitionKey !== operation.transitionKey) return;
-      this.#timetable.enter(recurring, nowMs + operation.intervalMs);
+      this.#timetable.schedule(recurring, nowMs + operation.intervalMs);
       this.#timetable.recheck(managed, nowMs);
       const { last } = recurring;
-      recurring.last = ending;
-      if (last !== undefined && last.rc === ending.rc && last.status === ending.status) return;
+      recurring.last = exit;
+      if (last !== undefined && last.rc === exit.rc && last.status === exit.status) return;
     }
     const { startedMs, outdated } = running.run;
     const reported =
       outdated === undefined
         ? operation
         : probeAsStarted(operation, outdated, this.#config.operationParameters?.(managed.id) ?? new Set());
-    this.#report(managed, reported, ending, startedMs, nowMs - startedMs, startedMs - running.waiting.arrivedMs);
+    this.#report(managed, reported, exit, startedMs, nowMs - startedMs, startedMs - running.waiting.arrivedMs);
   }
 
   #report(
-    managed: Managed,
+    managed: ResourceState,
     operation: Operation,
-    ending: Ending,
+    exit: Ending,
     startedMs: number,
     execTimeMs: number,
     queueTimeMs: number,
@@ -444,7 +446,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       node: this.#config.self,
       incarnation: this.#config.incarnation,
       callId: this.#resultCount,
-      ...ending,
+      ...exit,
       startedEpochMs: Math.max(0, startedMs + this.#epochOffsetMs),
       execTimeMs,
       queueTimeMs,
@@ -452,10 +454,10 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     if (result.status !== "cancelled") {
       managed.history = recordResult(managed.history, result, this.#config.name, this.#config.digest);
     }
-    this.#unnoted.set(result.callId, result);
-    if (this.#unnoted.size > MAX_UNNOTED_RESULTS) {
-      const oldest = this.#unnoted.keys().next();
-      if (!oldest.done) this.#unnoted.delete(oldest.value);
+    this.#unacknowledged.set(result.callId, result);
+    if (this.#unacknowledged.size > MAX_UNACKNOWLEDGED_RESULTS) {
+      const oldest = this.#unacknowledged.keys().next();
+      if (!oldest.done) this.#unacknowledged.delete(oldest.value);
     }
     this.#effects.push({ type: "operation-result", result });
   }

@@ -5,12 +5,12 @@ import { compareText } from "../../model/values/text.ts";
 import type { ParameterNotes } from "../calls.ts";
 import type { Operation } from "../messages.ts";
 import type { Ending } from "./ocf.ts";
-import type { Next, Run, Seen } from "./run.ts";
+import type { Next, Observation, Run } from "./run.ts";
 
 /** How long the next operation waits for an aborted call to return. */
 export const ABORT_GRACE_MS = 5000;
 
-interface Waiting {
+interface QueuedOperation {
   readonly operation: Operation;
   readonly arrivedMs: number;
   readonly recurring: boolean;
@@ -28,15 +28,15 @@ export interface Recurring {
 /** An operation in progress: in a call, in a backoff, or held. */
 interface Running {
   readonly run: Run;
-  readonly waiting: Waiting;
+  readonly waiting: QueuedOperation;
   callId: number | undefined;
   pauseUntilMs: number | undefined;
   held: Next | undefined;
 }
 
-export interface Managed {
+export interface ResourceState {
   readonly id: string;
-  readonly queue: Waiting[];
+  readonly queue: QueuedOperation[];
   running: Running | undefined;
   /** An outstanding call outside the running operation: an aborted one, or an operator's request. */
   awaited: { readonly id: number; readonly untilMs: number } | undefined;
@@ -44,7 +44,7 @@ export interface Managed {
   /** The agent wants its next recurring monitor by then. */
   recheckAtMs: number | undefined;
   latest: Operation | undefined;
-  seen: Seen | undefined;
+  observed: Observation | undefined;
   promoted: boolean;
   /** It may be running here. */
   active: boolean;
@@ -52,7 +52,7 @@ export interface Managed {
   notes: ParameterNotes | undefined;
 }
 
-export function newManaged(id: string): Managed {
+export function newResourceState(id: string): ResourceState {
   return {
     id,
     queue: [],
@@ -61,7 +61,7 @@ export function newManaged(id: string): Managed {
     recurring: new Map(),
     recheckAtMs: undefined,
     latest: undefined,
-    seen: undefined,
+    observed: undefined,
     promoted: false,
     active: false,
     history: undefined,
@@ -69,12 +69,12 @@ export function newManaged(id: string): Managed {
   };
 }
 
-export function isIdle({ running, queue, awaited }: Managed): boolean {
+export function isIdle({ running, queue, awaited }: ResourceState): boolean {
   return running === undefined && queue.length === 0 && awaited === undefined;
 }
 
 /** The operations without a result. For a recurring one, only the first result counts. */
-export function withoutResult(resources: Iterable<Managed>): readonly Operation[] {
+export function withoutResult(resources: Iterable<ResourceState>): readonly Operation[] {
   const operations: Operation[] = [];
   for (const { running, queue, recurring } of [...resources].sort((a, b) => compareText(a.id, b.id))) {
     for (const waiting of running === undefined ? queue : [running.waiting, ...queue]) {
@@ -86,7 +86,7 @@ export function withoutResult(resources: Iterable<Managed>): readonly Operation[
 }
 
 /** Removes the queued runs of one recurring operation, or of all. */
-export function dropQueuedRecurring(managed: Managed, operationKey?: string): void {
+export function dropQueuedRecurring(managed: ResourceState, operationKey?: string): void {
   for (let at = managed.queue.length - 1; at >= 0; at--) {
     const waiting = managed.queue[at];
     if (waiting?.recurring !== true) continue;

@@ -82,7 +82,7 @@ function stateCode(state: "running" | "promoted" | "stopped" | "failed", wasProm
 }
 
 /** True for errors that a retry cannot fix. */
-export function isLasting(outcome: AgentOutcome): boolean {
+export function isPermanentError(outcome: AgentOutcome): boolean {
   return outcome.outcome === "error" && outcome.code !== "generic";
 }
 

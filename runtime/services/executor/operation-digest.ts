@@ -4,7 +4,7 @@ import type { Operation } from "../messages.ts";
 import { digestText, filterForDigest } from "../scheduler/action/digests.ts";
 
 /** Cached, because each operation's digest is needed several times. */
-export function rememberingDigest(md5Hex: (text: string) => string): (operation: Operation) => string {
+export function cachingDigest(md5Hex: (text: string) => string): (operation: Operation) => string {
   const known = new WeakMap<Operation, string>();
   return (operation) => {
     let digest = known.get(operation);

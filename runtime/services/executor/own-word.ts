@@ -16,7 +16,7 @@ import { nodeState } from "../attributes/edits.ts";
 import { BOOT, INCARNATION } from "../controller/status/node-states.ts";
 import { isPending, isRecurring, PENDING_CALL_ID } from "./history.ts";
 
-interface Speaker {
+interface NodeIdentity {
   readonly self: NodeId;
   readonly name: string;
   readonly incarnation: Incarnation;
@@ -24,12 +24,16 @@ interface Speaker {
   readonly version?: string | undefined;
 }
 
-export function ownNodeState(cib: Element, lrm: Element, { self, name, incarnation, boot, version }: Speaker): Element {
+export function ownNodeState(
+  cib: Element,
+  lrm: Element,
+  { self, name, incarnation, boot, version }: NodeIdentity,
+): Element {
   const id = `${self}`;
   const recorded = nodeState(cib, id);
-  const isThisLife = recorded?.attributes[INCARNATION] === `${incarnation}`;
-  const attributes = isThisLife ? childNamed(recorded, "transient_attributes") : undefined;
-  const said = {
+  const isCurrent = recorded?.attributes[INCARNATION] === `${incarnation}`;
+  const attributes = isCurrent ? childNamed(recorded, "transient_attributes") : undefined;
+  const reported = {
     id,
     uname: name,
     in_ccm: "true",
@@ -40,13 +44,13 @@ export function ownNodeState(cib: Element, lrm: Element, { self, name, incarnati
     ...(boot === undefined ? {} : { [BOOT]: `${incarnation}.${boot}` }),
     ...(version === undefined ? {} : { [RELEASE]: version }),
   };
-  return element("node_state", said, attributes === undefined ? [lrm] : [lrm, attributes]);
+  return element("node_state", reported, attributes === undefined ? [lrm] : [lrm, attributes]);
 }
 
 /** Merges a member's own <node_state> into the recorded one. */
-export function withOwnWord(recorded: Element, own: Element, options: Plantable = {}): Element {
-  const isOtherLife = recorded.attributes[INCARNATION] !== own.attributes[INCARNATION];
-  if (isOtherLife && !isBugInjected(options, "missing-incarnation-check")) return own;
+export function mergeNodeState(recorded: Element, own: Element, options: Plantable = {}): Element {
+  const isOtherIncarnation = recorded.attributes[INCARNATION] !== own.attributes[INCARNATION];
+  if (isOtherIncarnation && !isBugInjected(options, "missing-incarnation-check")) return own;
   const ownResources = childNamed(childNamed(own, "lrm"), "lrm_resources");
   const lrm = childNamed(recorded, "lrm");
   if (lrm === undefined) {
@@ -56,17 +60,17 @@ export function withOwnWord(recorded: Element, own: Element, options: Plantable 
   const recordedResources = childNamed(lrm, "lrm_resources");
   const newest = newestCallId(recordedResources);
   const resources = [...(recordedResources?.children ?? [])];
-  for (const said of childrenNamed(ownResources, "lrm_resource")) {
-    const at = placeOf(recordedResources?.children ?? [], said.name, said.attributes["id"]);
-    const merged = newerHistory(resources[at], said, newest);
+  for (const reported of childrenNamed(ownResources, "lrm_resource")) {
+    const at = placeOf(recordedResources?.children ?? [], reported.name, reported.attributes["id"]);
+    const merged = newerHistory(resources[at], reported, newest);
     if (merged === undefined) continue;
     if (at < 0) resources.push(merged);
     else resources[at] = merged;
   }
   const remembered = resources.flatMap((resource) => {
-    const said = childNamed(ownResources, "lrm_resource", resource.attributes["id"] ?? "");
-    if (said !== undefined) return [withoutEnded(resource, said)];
-    return isOtherLife ? [resource] : [];
+    const reported = childNamed(ownResources, "lrm_resource", resource.attributes["id"] ?? "");
+    if (reported !== undefined) return [withoutEnded(resource, reported)];
+    return isOtherIncarnation ? [resource] : [];
   });
   if (recordedResources === undefined) {
     return ownResources === undefined ? recorded : replaced(recorded, lrm, withChildren(lrm, [ownResources]));
@@ -75,10 +79,10 @@ export function withOwnWord(recorded: Element, own: Element, options: Plantable 
 }
 
 /** Replaces pending entries by the node's own, and drops recurring ones that it no longer runs: their cancellation was never committed. */
-function withoutEnded(resource: Element, said: Element): Element {
+function withoutEnded(resource: Element, reported: Element): Element {
   if (!resource.children.some((entry) => isPending(entry.attributes) || isRecurring(entry))) return resource;
   const entries = resource.children.map((entry) => {
-    const own = childNamed(said, "lrm_rsc_op", entry.attributes["id"] ?? "");
+    const own = childNamed(reported, "lrm_rsc_op", entry.attributes["id"] ?? "");
     if (isPending(entry.attributes)) return own;
     return isRecurring(entry) && own === undefined ? undefined : entry;
   });
@@ -89,13 +93,13 @@ function withoutEnded(resource: Element, said: Element): Element {
 }
 
 /** The node's history if it has newer entries, without old ones that the status has dropped. */
-function newerHistory(recorded: Element | undefined, said: Element, newest: number): Element | undefined {
+function newerHistory(recorded: Element | undefined, reported: Element, newest: number): Element | undefined {
   const isNew = (entry: Element) => callIdOf(entry) > newest || callIdOf(entry) === PENDING_CALL_ID;
-  if (!said.children.some(isNew)) return undefined;
+  if (!reported.children.some(isNew)) return undefined;
   const known = new Set(recorded?.children.map((entry) => entry.attributes["id"]));
   return withChildren(
-    said,
-    said.children.filter((entry) => isNew(entry) || known.has(entry.attributes["id"])),
+    reported,
+    reported.children.filter((entry) => isNew(entry) || known.has(entry.attributes["id"])),
   );
 }
 

@@ -7,7 +7,7 @@ import { earliest } from "../../kernel/machine.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import type { AgentCall, AgentOutcome, PluginAbort, PluginCall } from "../calls.ts";
 import type { AgentRequest, Operation, RequestOutcome } from "../messages.ts";
-import { ABORT_GRACE_MS, isIdle, type Managed } from "./managed.ts";
+import { ABORT_GRACE_MS, isIdle, type ResourceState } from "./managed.ts";
 
 export const MAX_REQUESTS = 64;
 /** How long a request may delay an operation that the coordinator waits for. */
@@ -24,77 +24,77 @@ export type RequestEffect =
   | PluginAbort<"resource-agent">
   | { readonly type: "request-answer"; readonly requestId: string; readonly outcome: RequestOutcome };
 
-export interface RequestParts {
+export interface RequestDeps {
   readonly nodeName: string;
-  readonly resources: ReadonlyMap<string, Managed>;
+  readonly resources: ReadonlyMap<string, ResourceState>;
   /** Registers a call that blocks the resource's next operation until `untilMs`. Returns its id. */
-  readonly occupy: (managed: Managed, untilMs: number) => number;
-  readonly stir: (managed: Managed) => void;
+  readonly occupy: (managed: ResourceState, untilMs: number) => number;
+  readonly markDirty: (managed: ResourceState) => void;
   readonly emit: (effect: RequestEffect) => void;
 }
 
-interface Open {
+interface PendingRequest {
   readonly request: ConfiguredRequest;
   readonly deadlineMs: number;
-  call: { readonly id: number; readonly managed: Managed } | undefined;
+  call: { readonly id: number; readonly managed: ResourceState } | undefined;
 }
 
 export class Requests {
-  readonly #parts: RequestParts;
-  readonly #open = new Set<Open>();
+  readonly #deps: RequestDeps;
+  readonly #pending = new Set<PendingRequest>();
 
-  constructor(parts: RequestParts) {
-    this.#parts = parts;
+  constructor(deps: RequestDeps) {
+    this.#deps = deps;
   }
 
   get deadlineMs(): number | undefined {
-    if (this.#open.size === 0) return undefined;
-    return earliest(...[...this.#open].flatMap((open) => [open.deadlineMs, yieldAtMs(open)]));
+    if (this.#pending.size === 0) return undefined;
+    return earliest(...[...this.#pending].flatMap((pending) => [pending.deadlineMs, yieldAtMs(pending)]));
   }
 
   add(request: ConfiguredRequest, nowMs: number): void {
-    const open = { request, deadlineMs: nowMs + request.timeoutMs, call: undefined };
-    if (this.#open.size < MAX_REQUESTS) this.#open.add(open);
-    else this.#refuse(open, "busy", `${MAX_REQUESTS} requests wait on ${this.#parts.nodeName}. Try again later.`);
+    const pending = { request, deadlineMs: nowMs + request.timeoutMs, call: undefined };
+    if (this.#pending.size < MAX_REQUESTS) this.#pending.add(pending);
+    else this.#refuse(pending, "busy", `${MAX_REQUESTS} requests wait on ${this.#deps.nodeName}. Try again later.`);
   }
 
   /** The verb of the request that this call belonged to, if any. */
   outcome(id: number, outcome: AgentOutcome): AgentRequest["verb"] | undefined {
-    const open = [...this.#open].find(({ call }) => call?.id === id);
-    if (open !== undefined) this.#answer(open, answerOf(outcome));
-    return open?.request.verb;
+    const pending = [...this.#pending].find(({ call }) => call?.id === id);
+    if (pending !== undefined) this.#respond(pending, responseOf(outcome));
+    return pending?.request.verb;
   }
 
   /** `isPrimary` is undefined while a view forms. */
   advance(isPrimary: boolean | undefined, nowMs: number): void {
-    for (const open of this.#open) {
-      const { resource, timeoutMs } = open.request;
-      const what = `${nameOf(open.request)} of ${resource} on ${this.#parts.nodeName}`;
-      if (open.deadlineMs <= nowMs) {
-        const how = open.call === undefined ? "could not begin" : "did not finish";
-        this.#abort(open, "timeout", `${what} ${how} within ${timeoutMs} ms.`, nowMs);
-      } else if ((yieldAtMs(open) ?? Number.POSITIVE_INFINITY) <= nowMs) {
+    for (const pending of this.#pending) {
+      const { resource, timeoutMs } = pending.request;
+      const what = `${nameOf(pending.request)} of ${resource} on ${this.#deps.nodeName}`;
+      if (pending.deadlineMs <= nowMs) {
+        const how = pending.call === undefined ? "could not begin" : "did not finish";
+        this.#abort(pending, "timeout", `${what} ${how} within ${timeoutMs} ms.`, nowMs);
+      } else if ((yieldAtMs(pending) ?? Number.POSITIVE_INFINITY) <= nowMs) {
         const reason = `${what} was aborted, because the cluster has an operation for it. Check "systole status", then try again.`;
-        this.#abort(open, "interrupted", reason, nowMs);
-      } else if (open.call === undefined) this.#begin(open, isPrimary, nowMs);
+        this.#abort(pending, "interrupted", reason, nowMs);
+      } else if (pending.call === undefined) this.#begin(pending, isPrimary, nowMs);
     }
   }
 
-  #begin(open: Open, isPrimary: boolean | undefined, nowMs: number): void {
-    const { request, deadlineMs } = open;
-    const { nodeName } = this.#parts;
+  #begin(pending: PendingRequest, isPrimary: boolean | undefined, nowMs: number): void {
+    const { request, deadlineMs } = pending;
+    const { nodeName } = this.#deps;
     const managed = this.#instanceOf(request.resource);
     const isAction = request.verb === "action";
     if (request.parameters === undefined) {
-      this.#refuse(open, "not-here", `There is no service ${request.resource}.`);
+      this.#refuse(pending, "not-here", `There is no service ${request.resource}.`);
     } else if (managed?.latest === undefined) {
-      this.#refuse(open, "not-here", `${request.resource} has not been probed on ${nodeName}.`);
+      this.#refuse(pending, "not-here", `${request.resource} has not been probed on ${nodeName}.`);
     } else if (isAction && isPrimary === false) {
-      this.#refuse(open, "no-quorum", `${nodeName} has no quorum, so ${request.resource} is left as it is.`);
+      this.#refuse(pending, "no-quorum", `${nodeName} has no quorum, so ${request.resource} is left as it is.`);
     } else if (isIdle(managed) && (!isAction || isPrimary === true)) {
-      const id = this.#parts.occupy(managed, deadlineMs + ABORT_GRACE_MS);
-      open.call = { id, managed };
-      if (isAction) managed.seen = undefined;
+      const id = this.#deps.occupy(managed, deadlineMs + ABORT_GRACE_MS);
+      pending.call = { id, managed };
+      if (isAction) managed.observed = undefined;
       const { resource, meta, parameters } = managed.latest;
       const call: AgentCall = {
         id,
@@ -106,39 +106,39 @@ export class Requests {
         timeoutMs: deadlineMs - nowMs,
         intervalMs: 0,
       };
-      this.#parts.emit({ type: "plugin-call", kind: "resource-agent", call });
+      this.#deps.emit({ type: "plugin-call", kind: "resource-agent", call });
     }
   }
 
   /** For a globally unique clone, prefers an active instance. */
-  #instanceOf(resource: string): Managed | undefined {
-    const { resources } = this.#parts;
+  #instanceOf(resource: string): ResourceState | undefined {
+    const { resources } = this.#deps;
     const instances = [...resources.values()].filter(({ id }) => id === resource || baseId(id) === resource);
     return instances.find(({ active }) => active) ?? instances[0];
   }
 
-  #abort(open: Open, code: string, reason: string, nowMs: number): void {
-    if (open.call !== undefined) {
-      const { id, managed } = open.call;
+  #abort(pending: PendingRequest, code: string, reason: string, nowMs: number): void {
+    if (pending.call !== undefined) {
+      const { id, managed } = pending.call;
       managed.awaited = { id, untilMs: nowMs + ABORT_GRACE_MS };
-      this.#parts.stir(managed);
-      this.#parts.emit({ type: "plugin-abort", kind: "resource-agent", id, why: reason });
+      this.#deps.markDirty(managed);
+      this.#deps.emit({ type: "plugin-abort", kind: "resource-agent", id, why: reason });
     }
-    this.#refuse(open, code, reason);
+    this.#refuse(pending, code, reason);
   }
 
-  #refuse(open: Open, code: string, reason: string): void {
-    this.#answer(open, { outcome: "refused", code, reason });
+  #refuse(pending: PendingRequest, code: string, reason: string): void {
+    this.#respond(pending, { outcome: "refused", code, reason });
   }
 
-  #answer(open: Open, outcome: RequestOutcome): void {
-    this.#open.delete(open);
-    this.#parts.emit({ type: "request-answer", requestId: open.request.id, outcome });
+  #respond(pending: PendingRequest, outcome: RequestOutcome): void {
+    this.#pending.delete(pending);
+    this.#deps.emit({ type: "request-answer", requestId: pending.request.id, outcome });
   }
 }
 
 /** Nobody waits for the later results of a recurring monitor. */
-function yieldAtMs({ call }: Open): number | undefined {
+function yieldAtMs({ call }: PendingRequest): number | undefined {
   const awaited = call?.managed.queue.find(
     ({ recurring, operation }) => !recurring || call.managed.recurring.get(operation.operationKey)?.last === undefined,
   );
@@ -153,7 +153,7 @@ function withoutNotification(meta: Operation["meta"]): Operation["meta"] {
   return Object.fromEntries(Object.entries(meta).filter(([name]) => !name.startsWith("notify_")));
 }
 
-function answerOf(outcome: AgentOutcome): RequestOutcome {
+function responseOf(outcome: AgentOutcome): RequestOutcome {
   if (outcome.outcome === "done") return { outcome: "done", text: outcome.reason ?? "" };
   if (outcome.outcome === "error") return { outcome: "refused", code: "agent-refused", reason: outcome.reason };
   const code = outcome.outcome === "timeout" ? "timeout" : "agent-unknown";

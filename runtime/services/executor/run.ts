@@ -19,8 +19,8 @@ import type { Operation, OperationResult } from "../messages.ts";
 import {
   type Ending,
   endingOf,
-  isLasting,
   isNative,
+  isPermanentError,
   OCF_FAILED_PROMOTED,
   OCF_GENERIC_ERROR,
   OCF_NOT_RUNNING,
@@ -41,7 +41,7 @@ export const RELOAD_READ_BACK_MS = 10_000;
 export const MAX_STARTUP_MS = 45_000;
 
 /** A resource's last observed state in this incarnation. Any action invalidates it. */
-export interface Seen {
+export interface Observation {
   readonly rc: number;
   readonly atMs: number;
 }
@@ -91,12 +91,13 @@ export class Run {
     return this.#deadlineMs;
   }
 
-  begin(seen: Seen | undefined, nowMs: number): Next {
-    this.#rcBefore = seen?.rc;
+  begin(observed: Observation | undefined, nowMs: number): Next {
+    this.#rcBefore = observed?.rc;
     const { action } = this.operation;
     // The goal of a demote depends on whether the service still runs.
-    const asksFirst = action === "start" ? seen?.rc !== OCF_NOT_RUNNING : action === "demote" && seen === undefined;
-    if (this.#native && asksFirst) {
+    const needsPrecheck =
+      action === "start" ? observed?.rc !== OCF_NOT_RUNNING : action === "demote" && observed === undefined;
+    if (this.#native && needsPrecheck) {
       this.#phase = "look";
       return this.#call("monitor", nowMs);
     }
@@ -105,10 +106,10 @@ export class Run {
 
   outcome(outcome: AgentOutcome, nowMs: number): Next {
     if ("isStarting" in outcome) return this.#repeatAfterStartup(outcome.reason, nowMs);
-    if (this.#phase === "act") return this.#acted(outcome, nowMs);
-    if (this.#phase === "look") return this.#looked(outcome, nowMs);
+    if (this.#phase === "act") return this.#afterAction(outcome, nowMs);
+    if (this.#phase === "look") return this.#afterPrecheck(outcome, nowMs);
     if (this.#failedReload !== undefined) return this.#readAfterReload(this.#failedReload, outcome, nowMs);
-    return this.#wasRead(outcome, nowMs);
+    return this.#afterReadBack(outcome, nowMs);
   }
 
   /** Continues after a backoff. */
@@ -151,7 +152,7 @@ export class Run {
     return this.#phase === "act" ? this.#act(nowMs) : this.#call("monitor", nowMs);
   }
 
-  #looked(outcome: AgentOutcome, nowMs: number): Next {
+  #afterPrecheck(outcome: AgentOutcome, nowMs: number): Next {
     if (this.operation.action === "demote") {
       // The resource was promoted, or it would not be demoted.
       this.#rcBefore = endingOf(outcome, true).rc;
@@ -160,11 +161,11 @@ export class Run {
     if (outcome.outcome === "state" && outcome.state === "running") {
       return { next: "end", ending: { rc: OCF_OK, status: "done", reason: "" } };
     }
-    if (isLasting(outcome)) return { next: "end", ending: endingOf(outcome, this.#wasPromoted) };
+    if (isPermanentError(outcome)) return { next: "end", ending: endingOf(outcome, this.#wasPromoted) };
     return this.#act(nowMs);
   }
 
-  #acted(outcome: AgentOutcome, nowMs: number): Next {
+  #afterAction(outcome: AgentOutcome, nowMs: number): Next {
     const { action } = this.operation;
     if (action === "notify") return { next: "end", ending: { rc: OCF_OK, status: "done", reason: "" } };
     if (outcome.outdated !== undefined && action === "monitor" && this.operation.intervalMs === 0) {
@@ -175,7 +176,7 @@ export class Run {
     // The host answers this itself if the resource was never started.
     if (outcome.outcome === "state" && action === "stop" && outcome.state === "stopped")
       return { next: "end", ending: { rc: OCF_OK, status: "done", reason: "" } };
-    if (this.#native && isReload(action)) return this.#reloaded(outcome, nowMs);
+    if (this.#native && isReload(action)) return this.#afterReload(outcome, nowMs);
     if (!this.#native || (stateAfter(action) === undefined && action !== "monitor"))
       return { next: "end", ending: endingOf(outcome, this.#wasPromoted) };
     if (outcome.outcome === "unknown") return this.#unanswered(outcome.reason, nowMs);
@@ -187,12 +188,12 @@ export class Run {
     return this.#read(nowMs);
   }
 
-  #reloaded(outcome: AgentOutcome, nowMs: number): Next {
+  #afterReload(outcome: AgentOutcome, nowMs: number): Next {
     if (outcome.outcome === "done") return { next: "end", ending: { rc: OCF_OK, status: "done", reason: "" } };
-    const ending = endingOf(outcome, this.#wasPromoted);
+    const exit = endingOf(outcome, this.#wasPromoted);
     // An agent that cannot reload takes the change by a restart.
-    if (outcome.outcome === "error" && outcome.code === "unimplemented") return { next: "end", ending };
-    this.#failedReload = ending;
+    if (outcome.outcome === "error" && outcome.code === "unimplemented") return { next: "end", ending: exit };
+    this.#failedReload = exit;
     return this.#read(nowMs);
   }
 
@@ -216,14 +217,14 @@ export class Run {
     return this.#call("monitor", nowMs);
   }
 
-  #wasRead(outcome: AgentOutcome, nowMs: number): Next {
+  #afterReadBack(outcome: AgentOutcome, nowMs: number): Next {
     const { action } = this.operation;
     if (outcome.outcome === "state" && this.#isReached(outcome.state)) {
       return { next: "end", ending: { rc: OCF_OK, status: "done", reason: "" } };
     }
     if (this.#failedStop !== undefined && outcome.outcome !== "unknown")
       return { next: "end", ending: this.#failedStop };
-    if (isLasting(outcome)) return { next: "end", ending: endingOf(outcome, this.#wasPromoted) };
+    if (isPermanentError(outcome)) return { next: "end", ending: endingOf(outcome, this.#wasPromoted) };
     this.#lastRead = outcome.outcome === "state" ? outcome.state : (outcome.reason ?? outcome.outcome);
     if (outcome.outcome === "state" && outcome.reason) this.#lastRead += ` (${outcome.reason})`;
     if (outcome.outcome === "state" && isFinalFailure(action, outcome.state))
@@ -271,13 +272,13 @@ function isFinalFailure(action: string, state: AgentState): boolean {
 }
 
 /** The state that a result proves, if any. */
-export function seenAfter(operation: Operation, ending: Ending, nowMs: number): Seen | undefined {
-  if (ending.status !== "done") return undefined;
+export function observedAfter(operation: Operation, exit: Ending, nowMs: number): Observation | undefined {
+  if (exit.status !== "done") return undefined;
   if (operation.action === "monitor") {
-    const known = [OCF_OK, OCF_NOT_RUNNING, OCF_RUNNING_PROMOTED, OCF_FAILED_PROMOTED].includes(ending.rc);
-    return known ? { rc: ending.rc, atMs: nowMs } : undefined;
+    const known = [OCF_OK, OCF_NOT_RUNNING, OCF_RUNNING_PROMOTED, OCF_FAILED_PROMOTED].includes(exit.rc);
+    return known ? { rc: exit.rc, atMs: nowMs } : undefined;
   }
-  if (!isNative(operation.resource) || ending.rc !== OCF_OK) return undefined;
+  if (!isNative(operation.resource) || exit.rc !== OCF_OK) return undefined;
   switch (stateAfter(operation.action)) {
     case "running":
       return { rc: OCF_OK, atMs: nowMs };

@@ -1,17 +1,17 @@
 // Timer coalescing for recurring monitors. Waking two sleeping processes costs several times as much as a monitor, so monitors that are due at nearly the same
 // time start together, and stay aligned from then on.
 
-import type { Managed, Recurring } from "./managed.ts";
+import type { Recurring, ResourceState } from "./managed.ts";
 import { isNative } from "./ocf.ts";
 
 /** A monitor may start early or late by this share of its interval, up to `MAX_SLACK_MS`. */
 export const SLACK_SHARE = 0.05;
-export const SLACK_MOST_MS = 500;
+export const MAX_SLACK_MS = 500;
 /** Limits a group, because agents may spawn programs. */
-export const MOST_TOGETHER = 24;
+export const MAX_COALESCED = 24;
 
 /** Limits one step, because thousands may be due after a long pause. */
-export const MOST_AT_ONCE = 100;
+export const MAX_PER_STEP = 100;
 
 /** Minimum delay of a monitor that the agent requested. */
 export const MIN_RECHECK_PAUSE_MS = 100;
@@ -19,23 +19,23 @@ export const MIN_RECHECK_PAUSE_MS = 100;
 /** No slack for a first result or a recheck, which are awaited, nor for scripts, which spawn a process anyway. */
 function slackMs({ operation, last, isRecheck }: Recurring): number {
   if (last === undefined || isRecheck === true || !isNative(operation.resource)) return 0;
-  return Math.min(operation.intervalMs * SLACK_SHARE, SLACK_MOST_MS);
+  return Math.min(operation.intervalMs * SLACK_SHARE, MAX_SLACK_MS);
 }
 
 export class Timetable {
-  readonly #gathers: boolean;
+  readonly #coalesces: boolean;
   /** Sorted by due time. */
   readonly #waiting: Recurring[] = [];
   /** Cached, because it is read after every step. */
   #startMs: number | undefined;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
 
-  constructor(gathers: boolean) {
-    this.#gathers = gathers;
+  constructor(coalesces: boolean) {
+    this.#coalesces = coalesces;
   }
 
   /** Schedules or reschedules a monitor. */
-  enter(recurring: Recurring, dueMs: number): void {
+  schedule(recurring: Recurring, dueMs: number): void {
     this.remove(recurring);
     recurring.dueMs = dueMs;
     recurring.isRecheck = false;
@@ -43,12 +43,12 @@ export class Timetable {
   }
 
   /** Moves the resource's most frequent monitor forward to the time that its agent requested. */
-  recheck({ recheckAtMs, recurring }: Managed, nowMs: number): void {
+  recheck({ recheckAtMs, recurring }: ResourceState, nowMs: number): void {
     if (recheckAtMs === undefined) return;
     const [first] = [...recurring.values()].sort((a, b) => a.operation.intervalMs - b.operation.intervalMs);
     const dueMs = Math.max(recheckAtMs, nowMs + MIN_RECHECK_PAUSE_MS);
     if (first === undefined || first.dueMs <= dueMs || !this.#waiting.includes(first)) return;
-    this.enter(first, dueMs);
+    this.schedule(first, dueMs);
     first.isRecheck = true;
   }
 
@@ -69,7 +69,7 @@ export class Timetable {
   #findStart(): number {
     let startMs = Number.POSITIVE_INFINITY;
     let latestMs = Number.POSITIVE_INFINITY;
-    for (const one of this.#waiting.slice(0, this.#gathers ? MOST_TOGETHER : 1)) {
+    for (const one of this.#waiting.slice(0, this.#coalesces ? MAX_COALESCED : 1)) {
       if (one.dueMs > latestMs) break;
       startMs = one.dueMs;
       latestMs = Math.min(latestMs, one.dueMs + slackMs(one));
@@ -81,11 +81,11 @@ export class Timetable {
   take(nowMs: number): readonly Recurring[] {
     if (this.startMs > nowMs) return [];
     this.#startMs = undefined;
-    const due = this.#waiting.splice(0, Math.min(this.#dueBy(nowMs), MOST_AT_ONCE));
-    if (due.length === MOST_AT_ONCE) this.#notBeforeMs = nowMs + 1;
-    if (!this.#gathers || due.length >= MOST_TOGETHER) return due;
-    const soon = this.#waiting.slice(0, this.#dueBy(nowMs + SLACK_MOST_MS));
-    const early = soon.filter((one) => one.dueMs - slackMs(one) <= nowMs).slice(0, MOST_TOGETHER - due.length);
+    const due = this.#waiting.splice(0, Math.min(this.#dueBy(nowMs), MAX_PER_STEP));
+    if (due.length === MAX_PER_STEP) this.#notBeforeMs = nowMs + 1;
+    if (!this.#coalesces || due.length >= MAX_COALESCED) return due;
+    const soon = this.#waiting.slice(0, this.#dueBy(nowMs + MAX_SLACK_MS));
+    const early = soon.filter((one) => one.dueMs - slackMs(one) <= nowMs).slice(0, MAX_COALESCED - due.length);
     for (const one of early) this.remove(one);
     return [...due, ...early];
   }

@@ -3,7 +3,7 @@
 import type { Departure, Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { DeviceCall } from "../calls.ts";
 import type { FencerConfig, FencerEffect, Member } from "./contract.ts";
-import { isItsBusiness } from "./cutting.ts";
+import { isResponsible } from "./cutting.ts";
 import type { FenceDevice } from "./device.ts";
 import { canFence, deviceOn } from "./devices.ts";
 import { FENCING_LEVEL } from "./terms.ts";
@@ -18,7 +18,7 @@ export interface PendingCall {
 export function mayCall(name: string, device: FenceDevice, target: string, want: "off" | "on"): boolean {
   const own = deviceOn(device, name);
   if (device.byNode !== undefined && !canFence(own, target)) return false;
-  return isItsBusiness(name, own, target, want) && !device.bannedFrom.includes(name);
+  return isResponsible(name, own, target, want) && !device.bannedFrom.includes(name);
 }
 
 export class Callers {
@@ -26,7 +26,7 @@ export class Callers {
   readonly #emit: (effect: FencerEffect) => void;
   /** Sorted by id. */
   #members: ReadonlyMap<NodeId, Member> = new Map();
-  readonly #lastLives = new Map<NodeId, Incarnation>();
+  readonly #lastIncarnations = new Map<NodeId, Incarnation>();
   #departures: readonly Departure[] = [];
 
   constructor(config: FencerConfig, emit: (effect: FencerEffect) => void) {
@@ -42,7 +42,7 @@ export class Callers {
     this.#members = new Map(members.toSorted((a, b) => a.id - b.id).map((member) => [member.id, member]));
     this.#departures = departures;
     for (const { id, incarnation } of [...members, ...departures])
-      this.#lastLives.set(id, Math.max(incarnation, this.#lastLives.get(id) ?? 0));
+      this.#lastIncarnations.set(id, Math.max(incarnation, this.#lastIncarnations.get(id) ?? 0));
   }
 
   idOf(name: string): NodeId | undefined {
@@ -62,8 +62,8 @@ export class Callers {
   }
 
   /** The latest incarnation seen, or 0. */
-  lastLifeOf(name: string): Incarnation {
-    return this.#lastLives.get(this.idOf(name) ?? 0) ?? 0;
+  lastIncarnationOf(name: string): Incarnation {
+    return this.#lastIncarnations.get(this.idOf(name) ?? 0) ?? 0;
   }
 
   /** True if the member's release reports no device timing, and would drop the newer messages. */

@@ -32,14 +32,14 @@ export function stepOutCause(code: string): Cause {
   return { code: "disk-failed", text: "its state disk had failed" };
 }
 
-type Remembered = AnnouncedFence & { readonly atMs: number };
+type TimedAnnouncement = AnnouncedFence & { readonly atMs: number };
 
-export class Causes {
+export class FenceCauses {
   readonly #callers: Callers;
   /** By node name. */
-  readonly #announced = new Map<string, Remembered>();
+  readonly #announced = new Map<string, TimedAnnouncement>();
   /** Operator requests; separate, so that the earlier cause applies again when one is withdrawn. */
-  readonly #requested = new Map<string, Remembered>();
+  readonly #requested = new Map<string, TimedAnnouncement>();
 
   constructor(callers: Callers) {
     this.#callers = callers;
@@ -60,33 +60,33 @@ export class Causes {
   }
 
   /** The action that an operator requested for the same incarnation, if any. */
-  requestedFor({ target, action, life, byHand }: FenceOrder): AnnouncedFence["requested"] {
+  requestedFor({ target, action, life: incarnation, byHand }: FenceOrder): AnnouncedFence["requested"] {
     if (action === "on") return undefined;
     if (byHand === true) return action;
     const request = this.#requested.get(target);
-    return request?.life === (life ?? this.#callers.lastLifeOf(target)) ? request.requested : undefined;
+    return request?.life === (incarnation ?? this.#callers.lastIncarnationOf(target)) ? request.requested : undefined;
   }
 
   /** Call before the members change. */
   expire(nowMs: number): void {
     for (const remembered of [this.#announced, this.#requested]) {
-      for (const [target, { life, atMs }] of remembered) {
-        const isMember = this.#callers.memberNamed(target)?.incarnation === life;
+      for (const [target, { life: incarnation, atMs }] of remembered) {
+        const isMember = this.#callers.memberNamed(target)?.incarnation === incarnation;
         if (isMember && nowMs - atMs > CAUSE_EXPIRY_MS) remembered.delete(target);
       }
     }
   }
 
   /** The most specific known cause. */
-  of({ target, why, code = "unknown", life }: FenceOrder): Cause {
+  of({ target, why, code = "unknown", life: incarnation }: FenceOrder): Cause {
     if (code !== LOST) return { code, text: why };
-    const lastLife = this.#callers.lastLifeOf(target);
+    const lastIncarnation = this.#callers.lastIncarnationOf(target);
     const known = [this.#requested.get(target), this.#announced.get(target)];
-    const announced = known.find((one) => one?.life === (life ?? lastLife));
+    const announced = known.find((one) => one?.life === (incarnation ?? lastIncarnation));
     if (announced !== undefined) return announced.cause;
-    if (lastLife === 0) return NEVER_SEEN;
+    if (lastIncarnation === 0) return NEVER_SEEN;
     const departure = this.#callers.departureOf(target)?.cause;
-    if (lastLife > (life ?? lastLife) || departure === "restarted") return RESTARTED;
+    if (lastIncarnation > (incarnation ?? lastIncarnation) || departure === "restarted") return RESTARTED;
     return departure === "unreachable" ? UNREACHABLE : SILENT;
   }
 }

@@ -3,12 +3,12 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Departure, Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import type { NodeLife } from "../../kernel/messages.ts";
+import type { NodeIncarnation } from "../../kernel/messages.ts";
 import type { Plantable } from "../../kernel/planted-fault.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { Cause } from "../transition.ts";
-import type { DuelWaits } from "./head-start.ts";
+import type { RaceDelays } from "./head-start.ts";
 import type { DevicesInUse, FenceAction, FenceOrder, FenceRecord, FencerMessage, StillAlive } from "./terms.ts";
 
 export interface FencerConfig extends Plantable {
@@ -18,11 +18,11 @@ export interface FencerConfig extends Plantable {
   readonly random: () => number;
   readonly nextCallId: () => number;
   /** See fence-race.ts. */
-  readonly duelWaits?: (cib: Element) => DuelWaits | undefined;
+  readonly duelWaits?: (cib: Element) => RaceDelays | undefined;
 }
 
 /** Without a feature level, it has this node's. */
-export type Member = NodeLife & { readonly featureLevel?: number };
+export type Member = NodeIncarnation & { readonly featureLevel?: number };
 
 export interface Established {
   readonly type: "established";

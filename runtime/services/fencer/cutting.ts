@@ -13,12 +13,12 @@ import { canFence, deviceOn, type FenceDevice, providesUnfencing, readDevices } 
 import type { Task } from "./terms.ts";
 
 /** True if no device of this level switches power. */
-export function onlyCutsOff(way: readonly Task[]): boolean {
-  return way.length > 0 && way.every(({ device }) => device.cutsOff);
+export function isStorageLevel(level: readonly Task[]): boolean {
+  return level.length > 0 && level.every(({ device }) => device.cutsOff);
 }
 
 /** The same for a record's comma-separated device ids. */
-export function namesOnlyCutting(cib: Element, ids: string | undefined): boolean {
+export function areStorageDevices(cib: Element, ids: string | undefined): boolean {
   // Disabled devices count too, because their effect remains.
   const cutting = fenceDevicesOf(configurationAt(cib, lastWritten(cib))).filter(providesUnfencing);
   return ids?.split(",").every((id) => cutting.some((device) => device.id === id)) === true;
@@ -26,11 +26,11 @@ export function namesOnlyCutting(cib: Element, ids: string | undefined): boolean
 
 /** False for a storage device and a node that is not unfenced yet. */
 export function mustReadOn(cib: Element, device: string, node: NodeId): boolean {
-  return !namesOnlyCutting(cib, device) || transientAttribute(cib, `${node}`, "#node-unfenced") !== undefined;
+  return !areStorageDevices(cib, device) || transientAttribute(cib, `${node}`, "#node-unfenced") !== undefined;
 }
 
 /** The devices that must unfence a node. */
-export function lettingIn(cib: Element, target: string, moment?: Moment): Task[] {
+export function unfencingTasks(cib: Element, target: string, moment?: Moment): Task[] {
   const devices = readDevices(cib, moment)
     .map((device) => deviceOn(device, target))
     .filter((device) => device.cutsOff && canFence(device, target));
@@ -41,11 +41,11 @@ export function lettingIn(cib: Element, target: string, moment?: Moment): Task[]
  * A node unfences itself; other nodes do everything else. Only a node that is registered with the device can cut another off, because only it can
  * distinguish a fenced node from storage that has lost all registrations.
  */
-export function isItsBusiness(name: string, device: FenceDevice, target: string, want: "off" | "on"): boolean {
+export function isResponsible(name: string, device: FenceDevice, target: string, want: "off" | "on"): boolean {
   if (!device.cutsOff) return name !== target;
   return canFence(device, name) && (name === target) === (want === "on");
 }
 
-export function cutOffWords(devices: string, target: string): string {
+export function formatCutOff(devices: string, target: string): string {
   return `${devices} has cut ${target} off from its storage, but ${target} still runs. It is terminating all its services now. Reboot ${target}: it runs no services before that`;
 }

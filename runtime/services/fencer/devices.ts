@@ -117,7 +117,7 @@ function readBans(configuration: Element | undefined): Map<string, string[]> {
 
 /** Applies pcmk_host_list, pcmk_host_map and pcmk_host_check. */
 export function canFence(device: Pick<FenceDevice, "settings">, target: string): boolean {
-  const list = words(device.settings["pcmk_host_list"]);
+  const list = splitList(device.settings["pcmk_host_list"]);
   const written = device.settings["pcmk_host_map"] ?? "";
   const map = readHostMap(written);
   const name = target.toLowerCase();
@@ -142,7 +142,7 @@ export function targetName(device: Pick<FenceDevice, "settings">, target: string
   return readHostMap(device.settings["pcmk_host_map"] ?? "").plugs.get(target.toLowerCase()) ?? target;
 }
 
-function words(text: string | undefined): string[] {
+function splitList(text: string | undefined): string[] {
   return (text ?? "").split(/[\s,;]+/).filter((word) => word !== "");
 }
 

@@ -18,7 +18,7 @@ export interface Fence {
   readonly timeoutMs: number;
   readonly cause: Cause;
   /** The incarnation that the cause refers to. */
-  readonly causeLife: Incarnation;
+  readonly causeIncarnation: Incarnation;
   /** The action that an operator requested, from this coordinator or an earlier one. */
   requested: AnnouncedFence["requested"];
   /** An operator waits for its outcome. */
@@ -26,9 +26,9 @@ export interface Fence {
   readonly startedMs: number;
   readonly epochMs: number;
   /** The fencing levels to try. The first whose devices all succeed is enough. */
-  ways: readonly (readonly Task[])[];
-  way: number;
-  task: number;
+  levels: readonly (readonly Task[])[];
+  levelIndex: number;
+  taskIndex: number;
   /** A command was sent to some device. */
   hasBegun: boolean;
   /** The only cause is the target's absence. */
@@ -44,9 +44,9 @@ export interface Fence {
   /** When the level's last device read "off". After that, devices are only read, to verify that the power stays off. */
   offSinceMs: number | undefined;
   /** The target's incarnation at the last off command. It and all earlier ones have ended once the power reads off. */
-  life: Incarnation;
+  incarnation: Incarnation;
   /** Its incarnation at the last power reading. A later one has ended too if it is silent. */
-  lifeAtReading: Incarnation;
+  incarnationAtReading: Incarnation;
   by: string | undefined;
   /** One reason per failed device. */
   readonly failures: string[];
@@ -56,12 +56,12 @@ export interface Fence {
   endsByMs: number | undefined;
 }
 
-export function wayOf(fence: Fence): readonly Task[] {
-  return fence.ways[fence.way] ?? [];
+export function levelOf(fence: Fence): readonly Task[] {
+  return fence.levels[fence.levelIndex] ?? [];
 }
 
 export function taskOf(fence: Fence): Task | undefined {
-  return wayOf(fence)[fence.task];
+  return levelOf(fence)[fence.taskIndex];
 }
 
 /** With redundant supplies, power is lost only with the last one, so the longest time counts from then. */
@@ -69,9 +69,9 @@ export function longest({ timings }: Fence, time: keyof OffTiming): number {
   return Math.max(0, ...timings.map((timing) => timing[time]));
 }
 
-export function progressWords(fence: Fence, nowMs: number): string {
+export function formatProgress(fence: Fence, nowMs: number): string {
   const { target, phase, wakeMs = nowMs, switching } = fence;
-  const device = (taskOf(fence) ?? wayOf(fence)[0])?.device;
+  const device = (taskOf(fence) ?? levelOf(fence)[0])?.device;
   const wait = `${Math.max(0, Math.ceil((wakeMs - nowMs) / 1000))} s`;
   const progress = {
     delay: `begins in ${wait}`,
@@ -84,7 +84,7 @@ export function progressWords(fence: Fence, nowMs: number): string {
 }
 
 export function recordOf(fence: Fence, state: FenceRecord["state"], durationMs: number | undefined): FenceRecord {
-  const device = wayOf(fence)
+  const device = levelOf(fence)
     .map((task) => task.device.id)
     .join(",");
   return {
@@ -100,8 +100,8 @@ export function recordOf(fence: Fence, state: FenceRecord["state"], durationMs: 
   };
 }
 
-export function announcementOf({ target, causeLife: life, cause, requested }: Fence): AnnouncedFence {
-  return { target, life, cause, ...given({ requested }) };
+export function announcementOf({ target, causeIncarnation: incarnation, cause, requested }: Fence): AnnouncedFence {
+  return { target, life: incarnation, cause, ...given({ requested }) };
 }
 
 export function newFence(
@@ -115,16 +115,16 @@ export function newFence(
     want: action === "on" ? "on" : "off",
     timeoutMs,
     isAwaited: byHand === true,
-    way: 0,
-    task: 0,
+    levelIndex: 0,
+    taskIndex: 0,
     hasBegun: false,
     phase: "queue",
     switching: undefined,
     wakeMs: undefined,
     timings: [],
     offSinceMs: undefined,
-    life: 0,
-    lifeAtReading: 0,
+    incarnation: 0,
+    incarnationAtReading: 0,
     by: undefined,
     failures: [],
     leftOff: new Map(),

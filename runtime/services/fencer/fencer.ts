@@ -9,14 +9,14 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import type { NodeLife } from "../../kernel/messages.ts";
+import type { NodeIncarnation } from "../../kernel/messages.ts";
 import { isBugInjected } from "../../kernel/planted-fault.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
 import { Callers } from "./callers.ts";
-import { Causes } from "./causes.ts";
+import { FenceCauses } from "./causes.ts";
 import type { FencerConfig, FencerEffect, FencerInput } from "./contract.ts";
-import { onlyCutsOff } from "./cutting.ts";
+import { isStorageLevel } from "./cutting.ts";
 import {
   deviceActionLimit,
   deviceAttempts,
@@ -25,18 +25,18 @@ import {
   type FenceDevice,
   readDevices,
 } from "./devices.ts";
-import { toldToEnd } from "./ending.ts";
-import { announcementOf, type Fence, longest, newFence, progressWords, recordOf, taskOf, wayOf } from "./fence.ts";
-import { duelWaitMs } from "./head-start.ts";
-import { isKeptOff, leftOffWords, noteLeftOff, powerOnsAfter } from "./left-off.ts";
-import { Offs, onlyWatchdogs } from "./offs.ts";
-import { Peers } from "./peers.ts";
-import { asPowerOn, PowerOns, powerOnWords } from "./power-ons.ts";
+import { requestTermination } from "./ending.ts";
+import { announcementOf, type Fence, formatProgress, levelOf, longest, newFence, recordOf, taskOf } from "./fence.ts";
+import { raceDelayMs } from "./head-start.ts";
+import { formatLeftOff, isKeptOff, noteLeftOff, powerOnsAfter } from "./left-off.ts";
+import { FencedNodes, onlyWatchdogs } from "./offs.ts";
+import { FencerPeers } from "./peers.ts";
+import { asPowerOn, formatPowerOn, PowerOns } from "./power-ons.ts";
 import { FenceRecords } from "./records.ts";
-import { READ_AGAIN_FIRST_MS, Switching, type SwitchResult } from "./switching.ts";
+import { POLL_FIRST_MS, Switching, type SwitchResult } from "./switching.ts";
 import type { FenceOrder, FenceRecord } from "./terms.ts";
-import { Trust } from "./trust.ts";
-import { joins, queueOf, type Ways, waysNow } from "./ways.ts";
+import { DeviceTrust } from "./trust.ts";
+import { joins, queueOf, type UsableLevels, usableLevels } from "./ways.ts";
 
 export type { FencerConfig, FencerEffect, FencerInput } from "./contract.ts";
 export type { FenceAction, FenceRecord } from "./terms.ts";
@@ -47,15 +47,15 @@ export const MAX_FENCES = 256;
 type DeviceUser = { switching?: Switching | undefined; phase?: Fence["phase"] };
 
 export class Fencer implements Machine<FencerInput, FencerEffect> {
-  readonly trust = new Trust();
+  readonly trust = new DeviceTrust();
   readonly #config: FencerConfig;
   readonly #fences = new Map<string, Fence>();
   readonly #records = new FenceRecords();
-  readonly #offs = new Offs(this.trust);
+  readonly #fenced = new FencedNodes(this.trust);
   readonly #callers: Callers;
-  readonly #causes: Causes;
+  readonly #causes: FenceCauses;
   readonly #powerOns: PowerOns;
-  readonly #peers: Peers;
+  readonly #peers: FencerPeers;
   #cib: Element | undefined;
   /** For date rules. The CIB input is repeated whenever one changes its result. */
   #moment: Moment | undefined;
@@ -68,9 +68,9 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     const emit = (effect: FencerEffect) => this.#effects.push(effect);
     this.#config = config;
     this.#callers = new Callers(config, emit);
-    this.#causes = new Causes(this.#callers);
+    this.#causes = new FenceCauses(this.#callers);
     this.#powerOns = new PowerOns(this.#callers, (target, text) => this.#note(target, text, "warning"));
-    this.#peers = new Peers(config.self, this.#callers, emit, () =>
+    this.#peers = new FencerPeers(config.self, this.#callers, emit, () =>
       this.#cib === undefined ? [] : readDevices(this.#cib, this.#moment),
     );
   }
@@ -83,8 +83,8 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
 
   underWay(nowMs: number): readonly { readonly what: string; readonly sinceMs: number }[] {
     return [
-      ...[...this.#fences.values()].map((fence) => ({ what: progressWords(fence, nowMs), sinceMs: fence.startedMs })),
-      ...this.#powerOns.all.map((powerOn) => ({ what: powerOnWords(powerOn, nowMs), sinceMs: powerOn.sinceMs })),
+      ...[...this.#fences.values()].map((fence) => ({ what: formatProgress(fence, nowMs), sinceMs: fence.startedMs })),
+      ...this.#powerOns.all.map((powerOn) => ({ what: formatPowerOn(powerOn, nowMs), sinceMs: powerOn.sinceMs })),
     ];
   }
 
@@ -97,14 +97,14 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   step(input: FencerInput, nowMs: number): FencerEffect[] {
     this.#effects = [];
     this.#nowMs = nowMs;
-    this.#take(input);
+    this.#handle(input);
     for (const { switching } of this.#users) if (switching?.result === undefined) switching?.wake(nowMs);
     this.#advance();
     this.#peers.publish([...this.#fences.values()], this.#powerOns, nowMs);
     return this.#effects;
   }
 
-  #take(input: FencerInput): void {
+  #handle(input: FencerInput): void {
     const nowMs = this.#nowMs;
     switch (input.type) {
       case "tick":
@@ -129,7 +129,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
         this.#learn(input.records);
         break;
       case "fences-under-way":
-        this.#peers.hear(input.from, input, nowMs);
+        this.#peers.receive(input.from, input, nowMs);
         for (const fence of input.causes) this.#causes.announce(fence, nowMs);
         break;
       case "node-failing":
@@ -139,7 +139,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
         );
         break;
       case "watched":
-        this.#watched(input.node, input.incarnation, input.heard);
+        this.#onLiveness(input.node, input.incarnation, input.heard);
         break;
       case "needless":
         this.#drop(input.target, "its machine has rebooted, so none of its resources run any more: no fence is needed");
@@ -163,9 +163,9 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   }
 
   #learn(records: readonly FenceRecord[]): void {
-    const news = this.#records.learn(records);
-    this.#peers.passOn(news);
-    for (const record of news) {
+    const learned = this.#records.learn(records);
+    this.#peers.forward(learned);
+    for (const record of learned) {
       const { target, action, epochMs } = record;
       this.#causes.learn(record);
       if (action !== "on") this.#powerOns.cancel(target, "another coordinator has fenced it since", epochMs);
@@ -182,12 +182,12 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       this.#powerOns.collect();
       for (const fence of [...this.#fences.values()]) {
         const { switching, wakeMs } = fence;
-        if (!this.#isPrimary && fence.want === "on" && onlyCutsOff(wayOf(fence))) this.#refuseUnfencing(fence);
+        if (!this.#isPrimary && fence.want === "on" && isStorageLevel(levelOf(fence))) this.#refuseUnfencing(fence);
         else if (switching?.result !== undefined) this.#deviceEnded(fence, switching, switching.result);
         else if (wakeMs !== undefined && wakeMs <= this.#nowMs) this.#waitEnded(fence);
       }
       for (const fence of queueOf(this.#fences.values())) this.#startLate(fence);
-      this.#powerOns.start((device) => this.#rivals(device, "on").length === 0, this.#nowMs);
+      this.#powerOns.start((device) => this.#blockingUsers(device, "on").length === 0, this.#nowMs);
     } while (this.#users.some(({ switching }) => switching?.result !== undefined));
   }
 
@@ -198,9 +198,9 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     this.#fail(fence, why);
   }
 
-  #begin(asked: FenceOrder): void {
-    const requested = this.#causes.requestedFor(asked);
-    const order = { ...asked, action: requested ?? asked.action };
+  #begin(received: FenceOrder): void {
+    const requested = this.#causes.requestedFor(received);
+    const order = { ...received, action: requested ?? received.action };
     const { target, action } = order;
     const nowMs = this.#nowMs;
     const running = this.#fences.get(target);
@@ -208,12 +208,12 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       if (running.want === "off") this.#causes.announce(announcementOf(running), nowMs);
       return;
     }
-    this.#makeWay(target, running);
-    const { ways, refusal } = this.#waysFor(order);
+    this.#preempt(target, running);
+    const { levels, refusal } = this.#levelsFor(order);
     const fence = newFence(order, {
-      ways,
+      levels,
       cause: this.#causes.of(order),
-      causeLife: order.life ?? this.#callers.lastLifeOf(target),
+      causeIncarnation: order.life ?? this.#callers.lastIncarnationOf(target),
       requested,
       isForAbsence: order.byHand !== true && this.#callers.memberNamed(target) === undefined,
       startedMs: nowMs,
@@ -221,8 +221,8 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     });
     if (action !== "on") this.#causes.announce(announcementOf(fence), nowMs);
     this.#effects.push({ type: "fence-begins", target, action, why: fence.cause.text });
-    if (ways.length === 0 || this.#fences.size >= MAX_FENCES) {
-      this.#fail(fence, ways.length === 0 ? refusal : `${MAX_FENCES} fences are under way already`);
+    if (levels.length === 0 || this.#fences.size >= MAX_FENCES) {
+      this.#fail(fence, levels.length === 0 ? refusal : `${MAX_FENCES} fences are under way already`);
       return;
     }
     this.#fences.set(target, fence);
@@ -234,29 +234,29 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   }
 
   /** Cancels whatever is in progress for the node, before its next fence. */
-  #makeWay(target: string, running: Fence | undefined): void {
+  #preempt(target: string, running: Fence | undefined): void {
     const why = "the next fence of this node was asked for";
     const byHand = running && asPowerOn(running);
     if (byHand !== undefined) this.#fences.delete(target);
     this.#drop(target, why);
-    this.#powerOns.overtake(target, why, byHand);
+    this.#powerOns.supersede(target, why, byHand);
   }
 
-  #waysFor(order: Pick<Fence, "target" | "action">): Ways {
+  #levelsFor(order: Pick<Fence, "target" | "action">): UsableLevels {
     const want = order.action === "on" ? "on" : "off";
     const callerOf = (device: FenceDevice) => {
       const caller = this.#callers.callerFor(device, order.target, want);
       return caller === undefined ? undefined : this.#callers.nameOf(caller);
     };
-    return waysNow(this.#cib, order, this.trust, callerOf, this.#moment);
+    return usableLevels(this.#cib, order, this.trust, callerOf, this.#moment);
   }
 
   /** Re-reads the configuration, which may have been corrected while the fence waited. */
   #startLate(fence: Fence): void {
-    if (!fence.hasBegun && fence.way === 0 && fence.timings.length === 0) {
-      const { ways, refusal } = this.#waysFor(fence);
-      fence.ways = ways;
-      if (ways.length === 0) this.#fail(fence, refusal);
+    if (!fence.hasBegun && fence.levelIndex === 0 && fence.timings.length === 0) {
+      const { levels, refusal } = this.#levelsFor(fence);
+      fence.levels = levels;
+      if (levels.length === 0) this.#fail(fence, refusal);
     }
     this.#startDevice(fence);
   }
@@ -267,8 +267,10 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     const device = taskOf(fence)?.device;
     const cib = this.#cib;
     if (device === undefined || cib === undefined) return 0;
-    const isDuel = !isDecided && fence.isForAbsence && fence.action !== "on";
-    const waitMs = isDuel ? duelWaitMs(duelWaits?.(cib), self, this.#callers.idOf(fence.target), cib, this.#moment) : 0;
+    const isRace = !isDecided && fence.isForAbsence && fence.action !== "on";
+    const waitMs = isRace
+      ? raceDelayMs(duelWaits?.(cib), self, this.#callers.idOf(fence.target), cib, this.#moment)
+      : 0;
     if (waitMs === 0) return deviceDelayMs(device, fence.target, random);
     const why = "so that two partitioned nodes do not fence each other";
     this.#note(fence.target, `it begins in ${waitMs / 1000} s, ${why}`, "info");
@@ -276,8 +278,8 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   }
 
   #membersChanged(): void {
-    const lives = new Map(this.#callers.members.map(({ id, incarnation }) => [id, incarnation]));
-    this.#effects.push(...this.#offs.returned(lives));
+    const incarnations = new Map(this.#callers.members.map(({ id, incarnation }) => [id, incarnation]));
+    this.#effects.push(...this.#fenced.returned(incarnations));
     for (const { target, isForAbsence, hasBegun } of [...this.#fences.values()]) {
       if (!isForAbsence || hasBegun || this.#callers.memberNamed(target) === undefined) continue;
       this.#drop(target, "it has rejoined, so it is not fenced");
@@ -286,7 +288,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   }
 
   /** The users that exhaust the device's pcmk_action_limit, if they do. */
-  #rivals(device: FenceDevice, want: "off" | "on"): readonly DeviceUser[] {
+  #blockingUsers(device: FenceDevice, want: "off" | "on"): readonly DeviceUser[] {
     // Each node unfences itself, with its own agent.
     const isShared = (wanted: "off" | "on"): boolean => !device.cutsOff || wanted === "off";
     const users = this.#users.filter(({ switching }) => {
@@ -301,50 +303,54 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     const { target, want, action } = fence;
     const device = taskOf(fence)?.device;
     if (device === undefined || this.#powerOns.isEnding(target)) return;
-    const rivals = this.#rivals(device, want);
+    const blockers = this.#blockingUsers(device, want);
     // A power-off preempts a power-on.
     const yielding =
       want === "off"
-        ? rivals.find(({ switching }) => switching?.order.want === "on" && !switching.isEnding)
+        ? blockers.find(({ switching }) => switching?.order.want === "on" && !switching.isEnding)
         : undefined;
     if (yielding !== undefined) {
       yielding.switching?.abort("another node has to be switched off first");
       yielding.switching = undefined;
       if (yielding.phase !== undefined) yielding.phase = "queue";
-    } else if (rivals.length > 0) return;
+    } else if (blockers.length > 0) return;
     fence.hasBegun ||= device.type !== WATCHDOG;
     fence.phase = "device";
-    const isLast = fence.way >= fence.ways.length - 1;
+    const isLast = fence.levelIndex >= fence.levels.length - 1;
     const order = {
       device,
       target,
       want,
       timeoutMs: deviceTimeoutMs(device, action, fence.timeoutMs),
       attempts: fence.offSinceMs === undefined ? deviceAttempts(device, action, isLast) : 0,
-      backoffMs: READ_AGAIN_FIRST_MS,
+      backoffMs: POLL_FIRST_MS,
       skipsReading: isBugInjected(this.#config, "fence-done-on-request"),
     };
     fence.switching = new Switching(order, this.#callers, this.#nowMs);
     fence.by = fence.switching.by ?? fence.by;
   }
 
-  #deviceEnded(fence: Fence, { life, lifeAtReading, by }: Switching, result: SwitchResult): void {
+  #deviceEnded(
+    fence: Fence,
+    { incarnation, incarnationAtReading: lifeAtReading, by }: Switching,
+    result: SwitchResult,
+  ): void {
     fence.switching = undefined;
     fence.by = by ?? fence.by;
     if (!result.ok) {
       fence.failures.push(result.reason);
       noteLeftOff(fence, this.#nowMs);
-      this.#nextWay(fence, result.reason);
+      this.#nextLevel(fence, result.reason);
       return;
     }
     if (fence.offSinceMs !== undefined) {
-      this.#readAgain(fence, fence.task + 1);
+      this.#readAgain(fence, fence.taskIndex + 1);
       return;
     }
-    fence.life = life;
-    fence.lifeAtReading = lifeAtReading;
+    fence.incarnation = incarnation;
+    fence.incarnationAtReading = lifeAtReading;
     fence.timings.push(result.timing);
-    fence.task += 1;
+    fence.taskIndex += 1;
     if (taskOf(fence) !== undefined) fence.phase = "queue";
     else if (fence.want === "on") this.#confirm(fence);
     else this.#settle(fence);
@@ -375,7 +381,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       this.#awaitSilence(fence);
       return;
     }
-    fence.task = next;
+    fence.taskIndex = next;
     fence.phase = "queue";
   }
 
@@ -383,65 +389,67 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     const node = this.#callers.idOf(fence.target);
     if (node === this.#config.self) {
       // This node is still running, so the device is wrong.
-      this.#contradicted(fence, { id: node, incarnation: fence.life });
-    } else if (node !== undefined && fence.life > 0) {
+      this.#contradicted(fence, { id: node, incarnation: fence.incarnation });
+    } else if (node !== undefined && fence.incarnation > 0) {
       fence.phase = "silence";
-      this.#effects.push({ type: "watch", node, incarnation: Math.max(fence.life, fence.lifeAtReading) });
+      this.#effects.push({ type: "watch", node, incarnation: Math.max(fence.incarnation, fence.incarnationAtReading) });
     } else {
       this.#confirm(fence);
     }
   }
 
   /** Handles the liveness verdict on a node that was read as off. */
-  #watched(node: NodeId, incarnation: Incarnation, heard: boolean): void {
+  #onLiveness(node: NodeId, incarnation: Incarnation, isAlive: boolean): void {
     const target = this.#callers.nameOf(node);
     const fence = this.#fences.get(target);
-    if (fence?.phase === "silence" && incarnation >= fence.life) {
-      if (heard && incarnation === fence.life && !onlyWatchdogs(wayOf(fence))) {
+    if (fence?.phase === "silence" && incarnation >= fence.incarnation) {
+      if (isAlive && incarnation === fence.incarnation && !onlyWatchdogs(levelOf(fence))) {
         this.#contradicted(fence, { id: node, incarnation });
         return;
       }
       // An incarnation that joined after the command either died with it, or started afterwards and is healthy.
-      if (!heard) fence.life = incarnation;
+      if (!isAlive) fence.incarnation = incarnation;
       this.#confirm(fence);
       return;
     }
-    if (heard && !isBugInjected(this.#config, "survivor-unnoticed"))
-      this.#effects.push(...this.#offs.heard(target, { id: node, incarnation }, this.#nowMs));
+    if (isAlive && !isBugInjected(this.#config, "survivor-unnoticed"))
+      this.#effects.push(...this.#fenced.foundAlive(target, { id: node, incarnation }, this.#nowMs));
   }
 
   /** The device reads "off", but the target is alive. */
-  #contradicted(fence: Fence, life: NodeLife): void {
-    const ending = toldToEnd(fence, life, life.id === this.#config.self, this.#nowMs);
+  #contradicted(fence: Fence, incarnation: NodeIncarnation): void {
+    const ending = requestTermination(fence, incarnation, incarnation.id === this.#config.self, this.#nowMs);
     this.#effects.push(...(ending ?? []));
     if (ending !== undefined) return;
-    const text = this.trust.contradicted(wayOf(fence), fence.target);
+    const text = this.trust.contradicted(levelOf(fence), fence.target);
     this.#note(fence.target, text, "error");
-    this.#nextWay(fence, text);
+    this.#nextLevel(fence, text);
   }
 
   #confirm(fence: Fence): void {
     const { target } = fence;
     this.#fences.delete(target);
-    if (fence.want === "off") this.#offs.note(this.#callers.idOf(target), fence);
+    if (fence.want === "off") this.#fenced.note(this.#callers.idOf(target), fence);
     const powerOns = powerOnsAfter(fence, this.#nowMs);
     if (isKeptOff(fence)) fence.action = "off";
     const before = fence.failures.length === 0 ? "" : `. Before that failed ${fence.failures.join("; ")}`;
-    const text = `${fence.cause.text}${before}${leftOffWords(fence, [...wayOf(fence), ...powerOns])}`;
+    const text = `${fence.cause.text}${before}${formatLeftOff(fence, [...levelOf(fence), ...powerOns])}`;
     const record = { ...recordOf(fence, "done", this.#nowMs - fence.startedMs), text };
-    this.#effects.push({ type: "fence-outcome", record, ok: true, life: fence.want === "off" ? fence.life : 0 });
+    this.#effects.push({ type: "fence-outcome", record, ok: true, life: fence.want === "off" ? fence.incarnation : 0 });
     this.#remember(record);
     for (const powerOn of powerOns) this.#powerOns.add(powerOn);
   }
 
-  #nextWay(fence: Fence, failure: string): void {
-    const next = fence.ways.findIndex((way, at) => at > fence.way && this.trust.objection(way) === undefined);
+  #nextLevel(fence: Fence, failure: string): void {
+    const next = fence.levels.findIndex(
+      (level, at) => at > fence.levelIndex && this.trust.objection(level) === undefined,
+    );
     if (next < 0) {
       this.#fail(fence, failure);
       return;
     }
-    fence.way = next;
-    fence.task = 0;
+    fence.levelIndex = next;
+    fence.taskIndex = 0;
     fence.timings = [];
     fence.offSinceMs = undefined;
     fence.phase = "queue";
@@ -449,7 +457,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   }
 
   #fail(fence: Fence, failure: string): void {
-    const text = `${failure}${leftOffWords(fence, [])}`;
+    const text = `${failure}${formatLeftOff(fence, [])}`;
     this.#fences.delete(fence.target);
     if (fence.isAwaited) this.#causes.withdraw(fence.target);
     const record = { ...recordOf(fence, "failed", this.#nowMs - fence.startedMs), text };

@@ -13,33 +13,33 @@ import { readDevices } from "./devices.ts";
 const SWITCHING_MS = 4_000;
 
 /** For the lower and the higher id. */
-export interface DuelWaits {
+export interface RaceDelays {
   readonly firstMs: number;
   readonly secondMs: number;
 }
 
 /** Undefined unless two_node applies. The nodes notice the failure up to one detection timeout apart. */
-export function duelWaits(
+export function raceDelays(
   config: QuorumConfig,
   detectionTimeoutMs: number,
   standing?: Standing,
-): DuelWaits | undefined {
+): RaceDelays | undefined {
   if (!effectiveQuorum(config, standing?.view).twoNode) return undefined;
   return { firstMs: detectionTimeoutMs, secondMs: 2 * detectionTimeoutMs + SWITCHING_MS };
 }
 
 /** 0 if any device has a configured delay, even the other node's. */
-export function duelWaitMs(
-  waits: DuelWaits | undefined,
+export function raceDelayMs(
+  delays: RaceDelays | undefined,
   self: NodeId,
   target: NodeId | undefined,
   cib: Element,
   moment?: Moment,
 ): number {
-  if (waits === undefined || target === undefined) return 0;
+  if (delays === undefined || target === undefined) return 0;
   const hasDelays = readDevices(cib, moment)
     .flatMap((device) => [device, ...(device.byNode?.values() ?? [])])
     .some(({ settings }) => settings["pcmk_delay_base"] !== undefined || settings["pcmk_delay_max"] !== undefined);
   if (hasDelays) return 0;
-  return self < target ? waits.firstMs : waits.secondMs;
+  return self < target ? delays.firstMs : delays.secondMs;
 }

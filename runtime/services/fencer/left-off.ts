@@ -3,7 +3,7 @@
 import { WATCHDOG } from "../../model/watchdog.ts";
 import type { FenceDevice } from "./device.ts";
 import { powerOnTimeoutMs, switchesOnAgain } from "./devices.ts";
-import { type Fence, longest, wayOf } from "./fence.ts";
+import { type Fence, levelOf, longest } from "./fence.ts";
 import type { PowerOn } from "./power-ons.ts";
 
 function switchesPower({ cutsOff, type }: FenceDevice): boolean {
@@ -14,7 +14,7 @@ function switchesPower({ cutsOff, type }: FenceDevice): boolean {
 export function noteLeftOff(fence: Fence, nowMs: number): void {
   if (fence.want === "on") return;
   // During the second reading, the failing device may have been found on.
-  const done = wayOf(fence).filter((_task, at) => at < fence.timings.length && at !== fence.task);
+  const done = levelOf(fence).filter((_task, at) => at < fence.timings.length && at !== fence.taskIndex);
   const notBeforeMs = nowMs + longest(fence, "minOffMs");
   for (const { device } of done) if (switchesPower(device)) fence.leftOff.set(device.id, { device, notBeforeMs });
 }
@@ -23,7 +23,7 @@ export function noteLeftOff(fence: Fence, nowMs: number): void {
 export function powerOnsAfter(fence: Fence, nowMs: number): PowerOn[] {
   const { target, action, epochMs, startedMs: sinceMs, offSinceMs = nowMs } = fence;
   const minOffEndMs = offSinceMs + longest(fence, "minOffMs");
-  const own = wayOf(fence).map(({ device }) => ({ device, notBeforeMs: minOffEndMs }));
+  const own = levelOf(fence).map(({ device }) => ({ device, notBeforeMs: minOffEndMs }));
   const isRebooted = own.some(({ device }) => switchesOnAgain(device, action));
   if (fence.want === "on" || !isRebooted) return [];
   return [...own, ...fence.leftOff.values()]
@@ -41,11 +41,11 @@ export function powerOnsAfter(fence: Fence, nowMs: number): PowerOn[] {
 /** True if the devices turn a reboot into "off" (pcmk_reboot_action=off). */
 export function isKeptOff(fence: Fence): boolean {
   const isKeeping = (device: FenceDevice) => switchesPower(device) && !switchesOnAgain(device, fence.action);
-  return fence.action === "reboot" && wayOf(fence).every(({ device }) => isKeeping(device));
+  return fence.action === "reboot" && levelOf(fence).every(({ device }) => isKeeping(device));
 }
 
 /** A suffix for the fence's message; empty if only `except` are left off. */
-export function leftOffWords({ target, leftOff }: Fence, except: readonly { readonly device: FenceDevice }[]): string {
+export function formatLeftOff({ target, leftOff }: Fence, except: readonly { readonly device: FenceDevice }[]): string {
   const ids = [...leftOff.keys()].filter((id) => !except.some(({ device }) => device.id === id));
   if (ids.length === 0) return "";
   return `. The supply of ${target} through ${ids.join(" and ")} was switched off and stays off, until it is switched on at the device or with "systole fence ${target} --action on"`;

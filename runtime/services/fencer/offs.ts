@@ -1,55 +1,55 @@
 // Remembers fenced incarnations and their devices. If one turns up alive, its device has lied.
 
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import type { NodeLife } from "../../kernel/messages.ts";
+import type { NodeIncarnation } from "../../kernel/messages.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
-import { onlyCutsOff } from "./cutting.ts";
+import { isStorageLevel } from "./cutting.ts";
 import type { Fence } from "./fence.ts";
 import type { StillAlive, Task } from "./terms.ts";
-import { liedWords, type Trust } from "./trust.ts";
+import { type DeviceTrust, formatFalseOff } from "./trust.ts";
 
 /** Time for a node that survived its fence to terminate. After that it is treated like any member. */
 export const SURVIVOR_MS = 15_000;
 
-interface Off {
+interface FencedNode {
   readonly node: NodeId;
-  readonly life: Incarnation;
-  readonly way: readonly Task[];
-  heardSinceMs: number | undefined;
+  readonly incarnation: Incarnation;
+  readonly level: readonly Task[];
+  aliveSinceMs: number | undefined;
 }
 
-export class Offs {
-  readonly #trust: Trust;
-  readonly #offs = new Map<string, Off>();
+export class FencedNodes {
+  readonly #trust: DeviceTrust;
+  readonly #fenced = new Map<string, FencedNode>();
 
-  constructor(trust: Trust) {
+  constructor(trust: DeviceTrust) {
     this.#trust = trust;
   }
 
-  note(node: NodeId | undefined, { target, life, ways, way }: Fence): void {
-    this.#offs.set(target, { node: node ?? 0, life, way: ways[way] ?? [], heardSinceMs: undefined });
+  note(node: NodeId | undefined, { target, incarnation, levels, levelIndex: level }: Fence): void {
+    this.#fenced.set(target, { node: node ?? 0, incarnation, level: levels[level] ?? [], aliveSinceMs: undefined });
   }
 
   /** Handles a fenced incarnation that is still reachable. */
-  heard(
+  foundAlive(
     target: string,
-    { id: node, incarnation }: NodeLife,
+    { id: node, incarnation }: NodeIncarnation,
     nowMs: number,
   ): readonly (StillAlive | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation })[] {
-    const off = this.#offs.get(target);
-    if (off?.life !== incarnation) return [];
-    const device = off.way.map((task) => task.device.id).join(",");
+    const off = this.#fenced.get(target);
+    if (off?.incarnation !== incarnation) return [];
+    const device = off.level.map((task) => task.device.id).join(",");
     const about = { type: "still-alive", node, incarnation, device } as const;
     // It stopped its resources instead of being reset.
-    if (onlyWatchdogs(off.way)) return [];
-    const isCutOff = onlyCutsOff(off.way);
+    if (onlyWatchdogs(off.level)) return [];
+    const isCutOff = isStorageLevel(off.level);
     // A cut-off node must reboot first, so it is told again.
-    if (isCutOff && nowMs - (off.heardSinceMs ?? nowMs) >= SURVIVOR_MS) off.heardSinceMs = undefined;
-    const isFirst = off.heardSinceMs === undefined;
-    off.heardSinceMs ??= nowMs;
-    const isStaying = nowMs - off.heardSinceMs >= SURVIVOR_MS;
-    if (isStaying) this.#offs.delete(target);
-    const text = isFirst ? this.#trust.contradicted(off.way, target) : liedWords(device, target);
+    if (isCutOff && nowMs - (off.aliveSinceMs ?? nowMs) >= SURVIVOR_MS) off.aliveSinceMs = undefined;
+    const isFirst = off.aliveSinceMs === undefined;
+    off.aliveSinceMs ??= nowMs;
+    const isStaying = nowMs - off.aliveSinceMs >= SURVIVOR_MS;
+    if (isStaying) this.#fenced.delete(target);
+    const text = isFirst ? this.#trust.contradicted(off.level, target) : formatFalseOff(device, target);
     const alive: StillAlive = { ...about, isStaying, text };
     return [
       ...(isFirst || isStaying ? [alive] : []),
@@ -59,16 +59,18 @@ export class Offs {
 
   /** Self-fenced members that stopped their resources instead of being reset, and have rejoined. */
   returned(members: ReadonlyMap<NodeId, Incarnation>): readonly StillAlive[] {
-    const back = [...this.#offs].filter(([, { node, life, way }]) => onlyWatchdogs(way) && members.get(node) === life);
-    return back.map(([target, { node, life: incarnation, way }]) => {
-      this.#offs.delete(target);
-      const device = way.map((task) => task.device.id).join(",");
+    const back = [...this.#fenced].filter(
+      ([, { node, incarnation, level }]) => onlyWatchdogs(level) && members.get(node) === incarnation,
+    );
+    return back.map(([target, { node, incarnation, level }]) => {
+      this.#fenced.delete(target);
+      const device = level.map((task) => task.device.id).join(",");
       const text = `${target} runs nothing and is back`;
       return { type: "still-alive", node, incarnation, device, text, isStaying: true };
     });
   }
 }
 
-export function onlyWatchdogs(way: readonly Task[]): boolean {
-  return way.length > 0 && way.every((task) => task.device.type === WATCHDOG);
+export function onlyWatchdogs(level: readonly Task[]): boolean {
+  return level.length > 0 && level.every((task) => task.device.type === WATCHDOG);
 }

@@ -10,7 +10,7 @@ import { announcementOf, type Fence } from "./fence.ts";
 import type { PowerOn, PowerOns } from "./power-ons.ts";
 import type { FenceRecord, FencesUnderWay } from "./terms.ts";
 
-const NOTHING: FencesUnderWay = { causes: [], uses: [], powerOns: [] };
+const EMPTY_REPORT: FencesUnderWay = { causes: [], uses: [], powerOns: [] };
 /** Time for the members of a new view to report confirmations, which may cancel an inherited power-on. */
 const CONFIRMATIONS_MS = 1_000;
 
@@ -23,7 +23,7 @@ function reportKey({ causes, uses, powerOns }: FencesUnderWay): string {
   return JSON.stringify([causes, keyOf(uses), keyOf(powerOns)]);
 }
 
-export class Peers {
+export class FencerPeers {
   readonly #self: NodeId;
   readonly #callers: Callers;
   readonly #emit: (effect: FencerEffect) => void;
@@ -31,10 +31,10 @@ export class Peers {
   #isCoordinator = false;
   #hasReported = false;
   /** Keys of the last reports to the members and the host. */
-  #reported = reportKey(NOTHING);
+  #reported = reportKey(EMPTY_REPORT);
   #inUse = "";
   /** The last report of another coordinator. */
-  #heard = { from: 0, report: NOTHING, atMs: 0 };
+  #received = { from: 0, report: EMPTY_REPORT, atMs: 0 };
 
   constructor(
     self: NodeId,
@@ -50,7 +50,7 @@ export class Peers {
 
   /** Returns the power-ons inherited from the last coordinator. None without quorum: the other partition may have fenced the node again. */
   established({ coordinator, primary }: Established, records: readonly FenceRecord[], nowMs: number): PowerOn[] {
-    const { from, report, atMs } = this.#heard;
+    const { from, report, atMs } = this.#received;
     this.#isCoordinator = coordinator === this.#self;
     if (this.#isCoordinator) {
       // A member may have missed a report while it was away, even the final one.
@@ -71,7 +71,7 @@ export class Peers {
       return [];
     }
     const earliestMs = this.#others.length === 0 ? nowMs : nowMs + CONFIRMATIONS_MS;
-    this.#heard = { from: 0, report: NOTHING, atMs: nowMs };
+    this.#received = { from: 0, report: EMPTY_REPORT, atMs: nowMs };
     return (this.#isCoordinator ? open : []).flatMap(({ waitMs, ...powerOn }) => {
       const device = this.#device(powerOn.device);
       const notBeforeMs = atMs + waitMs;
@@ -88,12 +88,12 @@ export class Peers {
   }
 
   /** Forwards records that were new to this node. */
-  passOn(records: readonly FenceRecord[]): void {
+  forward(records: readonly FenceRecord[]): void {
     if (this.#isCoordinator) this.sendRecords(records);
   }
 
-  hear(from: NodeId, report: FencesUnderWay, nowMs: number): void {
-    this.#heard = { from, report, atMs: nowMs };
+  receive(from: NodeId, report: FencesUnderWay, nowMs: number): void {
+    this.#received = { from, report, atMs: nowMs };
   }
 
   sendRecords(all: readonly FenceRecord[]): void {
@@ -112,9 +112,9 @@ export class Peers {
     });
     const causes = fences.filter(({ want }) => want === "off").map(announcementOf);
     this.#report({ causes, uses, powerOns: powerOns.report(nowMs) });
-    const { report, atMs } = this.#heard;
+    const { report, atMs } = this.#received;
     const elsewhere = report.uses.map((use) => ({ ...use, forMs: Math.max(0, atMs + use.forMs - nowMs) }));
-    this.#tellHost([...uses, ...elsewhere]);
+    this.#reportToHost([...uses, ...elsewhere]);
   }
 
   #report(report: FencesUnderWay): void {
@@ -128,7 +128,7 @@ export class Peers {
     }
   }
 
-  #tellHost(all: FencesUnderWay["uses"]): void {
+  #reportToHost(all: FencesUnderWay["uses"]): void {
     if (keyOf(all) === this.#inUse) return;
     this.#inUse = keyOf(all);
     const uses = all.flatMap(({ target, device: id, forMs }) => {

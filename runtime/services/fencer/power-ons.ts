@@ -57,7 +57,7 @@ export class PowerOns {
   }
 
   /** Makes way for a new fence. `byHand` is an operator's "on" for the same node. */
-  overtake(target: string, why: string, byHand?: PowerOn): void {
+  supersede(target: string, why: string, byHand?: PowerOn): void {
     const sent = [...this.#pending, ...(byHand === undefined ? [] : [byHand])].filter(
       (one) => one.target === target && one.switching !== undefined,
     );
@@ -117,7 +117,7 @@ export function asPowerOn({ target, epochMs, startedMs, switching }: Fence): Pow
   return { target, device, epochMs, sinceMs: startedMs, notBeforeMs: startedMs, timeoutMs, switching };
 }
 
-export function powerOnWords({ target, device, notBeforeMs, switching }: PowerOn, nowMs: number): string {
+export function formatPowerOn({ target, device, notBeforeMs, switching }: PowerOn, nowMs: number): string {
   const waitSeconds = Math.ceil((notBeforeMs - nowMs) / 1000);
   const waiting = waitSeconds > 0 ? `in ${waitSeconds} s` : "when the device is free";
   const progress = switching === undefined ? ` ${waiting}` : `, ${switching.progress(nowMs)}`;

@@ -12,8 +12,8 @@ import type { Callers, PendingCall } from "./callers.ts";
 import { deviceOn, type FenceDevice, offTiming, targetName } from "./devices.ts";
 
 /** Backoff between readings. */
-export const READ_AGAIN_FIRST_MS = 20;
-export const READ_AGAIN_MAX_MS = 1000;
+export const POLL_FIRST_MS = 20;
+export const POLL_MAX_MS = 1000;
 /** Minimum time for a reading, even if the command used up the timeout. */
 export const LAST_READ_MS = 2000;
 /** The longest backoff between two attempts. */
@@ -45,8 +45,8 @@ export class Switching {
   /** The node that made the last call. */
   by: string | undefined;
   /** The target's latest incarnation at the last command, and at the last reading. */
-  life: Incarnation = 0;
-  lifeAtReading: Incarnation = 0;
+  incarnation: Incarnation = 0;
+  incarnationAtReading: Incarnation = 0;
   /** The current attempt is the last. */
   isEnding = false;
   readonly endsMs: number;
@@ -56,12 +56,12 @@ export class Switching {
   #verb: "setPower" | "power" = "setPower";
   #call: PendingCall | undefined;
   #wakeMs: number | undefined;
-  #pauseMs = READ_AGAIN_FIRST_MS;
+  #pauseMs = POLL_FIRST_MS;
   /** The attempt fails if no reading matches by then. */
   #readUntilMs: number;
   #isRefused = false;
   /** The device reported a permanent error. */
-  #isHopeless = false;
+  #isPermanent = false;
   #lastFailure = "";
 
   constructor(order: SwitchOrder, callers: Callers, nowMs: number) {
@@ -117,8 +117,8 @@ export class Switching {
   outcome(by: NodeId, id: number, outcome: DeviceOutcome, nowMs: number): void {
     if (this.#call?.id !== id || this.#call.node !== by) return;
     this.#call = undefined;
-    if (this.#verb === "setPower") this.#switched(outcome, nowMs);
-    else this.#wasRead(outcome, by, nowMs);
+    if (this.#verb === "setPower") this.#onSwitched(outcome, nowMs);
+    else this.#onReading(outcome, by, nowMs);
   }
 
   #start(verb: "setPower" | "power", nowMs: number): void {
@@ -133,10 +133,10 @@ export class Switching {
     this.by = this.#callers.nameOf(node);
     if (verb === "setPower") {
       this.#attempt += 1;
-      this.#pauseMs = READ_AGAIN_FIRST_MS;
-      this.life = this.#callers.lastLifeOf(target);
+      this.#pauseMs = POLL_FIRST_MS;
+      this.incarnation = this.#callers.lastIncarnationOf(target);
     } else {
-      this.lifeAtReading = this.#callers.lastLifeOf(target);
+      this.incarnationAtReading = this.#callers.lastIncarnationOf(target);
     }
     const call = {
       device: { id: device.id, type: device.type, parameters: deviceOn(device, this.by).parameters },
@@ -148,9 +148,9 @@ export class Switching {
     this.#call = this.#callers.call(node, call, nowMs);
   }
 
-  #switched(outcome: DeviceOutcome, nowMs: number): void {
+  #onSwitched(outcome: DeviceOutcome, nowMs: number): void {
     const { device, attempts, skipsReading } = this.order;
-    this.#isHopeless = outcome.outcome === "error" && outcome.isPermanent === true;
+    this.#isPermanent = outcome.outcome === "error" && outcome.isPermanent === true;
     // A fence agent reads the power itself, so its failure is final. A plugin may have switched and lost only the reply.
     if (outcome.outcome === "timeout" || (outcome.outcome === "error" && isFenceAgent(device.type))) {
       this.#attemptFailed(outcome.reason, nowMs);
@@ -167,7 +167,7 @@ export class Switching {
     this.#start("power", nowMs);
   }
 
-  #wasRead(outcome: DeviceOutcome, by: NodeId, nowMs: number): void {
+  #onReading(outcome: DeviceOutcome, by: NodeId, nowMs: number): void {
     const { device, want, attempts } = this.order;
     if (outcome.outcome === "power" && outcome.power === want) {
       const declared = this.#callers.isOutdated(by) ? "unknown" : outcome.timing;
@@ -189,14 +189,14 @@ export class Switching {
       return;
     }
     this.#wakeMs = nowMs + this.#pauseMs;
-    this.#pauseMs = backoff(1, this.#pauseMs, READ_AGAIN_MAX_MS);
+    this.#pauseMs = backoff(1, this.#pauseMs, POLL_MAX_MS);
   }
 
   #attemptFailed(reason: string, nowMs: number): void {
     const { attempts, backoffMs } = this.order;
     const retryMs = nowMs + backoff(this.#attempt - 1, backoffMs, RETRY_MAX_MS);
     this.#lastFailure = reason;
-    if (this.#isHopeless || this.isEnding || this.#attempt >= attempts || retryMs >= this.endsMs) {
+    if (this.#isPermanent || this.isEnding || this.#attempt >= attempts || retryMs >= this.endsMs) {
       this.#fail(reason);
       return;
     }

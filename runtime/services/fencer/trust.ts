@@ -2,48 +2,48 @@
 //
 // Either the device lies or pcmk_host_map is wrong. It is not used again until its configuration changes or an operator cleans it up.
 
-import { cutOffWords, onlyCutsOff } from "./cutting.ts";
+import { formatCutOff, isStorageLevel } from "./cutting.ts";
 import type { FenceDevice } from "./devices.ts";
 import type { Task } from "./terms.ts";
 
-export class Trust {
+export class DeviceTrust {
   /** By device id: its configuration at that time, and the target. */
-  readonly #doubted = new Map<string, { readonly setup: string; readonly target: string }>();
+  readonly #distrusted = new Map<string, { readonly setup: string; readonly target: string }>();
 
-  doubt(way: readonly Task[], target: string): void {
-    for (const { device } of way) this.#doubted.set(device.id, { setup: setupOf(device), target });
+  distrust(level: readonly Task[], target: string): void {
+    for (const { device } of level) this.#distrusted.set(device.id, { setup: setupOf(device), target });
   }
 
   /** Distrusts the level's devices, unless they only fence storage, and returns the message. */
-  contradicted(way: readonly Task[], target: string): string {
-    const devices = way.map(({ device }) => device.id).join(",");
-    if (onlyCutsOff(way)) return cutOffWords(devices, target);
-    this.doubt(way, target);
-    return liedWords(devices, target);
+  contradicted(level: readonly Task[], target: string): string {
+    const devices = level.map(({ device }) => device.id).join(",");
+    if (isStorageLevel(level)) return formatCutOff(devices, target);
+    this.distrust(level, target);
+    return formatFalseOff(devices, target);
   }
 
   /** Without an id, restores all devices. */
   restore(id: string | undefined): void {
-    if (id === undefined) this.#doubted.clear();
-    else this.#doubted.delete(id);
+    if (id === undefined) this.#distrusted.clear();
+    else this.#distrusted.delete(id);
   }
 
   /** One message per distrusted device. */
   get problems(): readonly string[] {
-    return [...this.#doubted].map(([id, { target }]) => `${liedWords(id, target)}.`);
+    return [...this.#distrusted].map(([id, { target }]) => `${formatFalseOff(id, target)}.`);
   }
 
   /** Why the level is distrusted, if it is. */
-  objection(way: readonly Task[]): string | undefined {
-    for (const { device } of way) {
-      const doubt = this.#doubted.get(device.id);
-      if (doubt?.setup === setupOf(device)) return liedWords(device.id, doubt.target);
+  objection(level: readonly Task[]): string | undefined {
+    for (const { device } of level) {
+      const doubt = this.#distrusted.get(device.id);
+      if (doubt?.setup === setupOf(device)) return formatFalseOff(device.id, doubt.target);
     }
     return undefined;
   }
 }
 
-export function liedWords(devices: string, target: string): string {
+export function formatFalseOff(devices: string, target: string): string {
   const cleanup = devices
     .split(",")
     .map((id) => `"systole resource cleanup ${id}"`)

@@ -6,13 +6,13 @@ import { IMPLICIT_WATCHDOG, WATCHDOG, watchdogUse } from "../../model/watchdog.t
 import type { FenceDevice } from "./device.ts";
 
 /** The fence timeout as a multiple of stonith-watchdog-timeout, because each new view restarts the wait. */
-const PATIENCE = 4;
+const TIMEOUT_FACTOR = 4;
 
 /** Any node may wait for any other's watchdog. As in Pacemaker, the property alone enables it. */
 export function withWatchdogs(devices: readonly FenceDevice[], cib: Element, moment: Moment): FenceDevice[] {
   const use = watchdogUse(cib, moment);
   if (use === undefined) return [...devices];
-  const timeout = `${PATIENCE * use.totalMs}ms`;
+  const timeout = `${TIMEOUT_FACTOR * use.totalMs}ms`;
   const waits = {
     pcmk_off_timeout: timeout,
     pcmk_reboot_timeout: timeout,

@@ -4,47 +4,47 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { agentRefusal } from "../../model/fence-agents.ts";
 import { compareText } from "../../model/values/text.ts";
-import { lettingIn } from "./cutting.ts";
+import { unfencingTasks } from "./cutting.ts";
 import { canFence, deviceOn, type FenceAction, type FenceDevice } from "./devices.ts";
 import { type Fence, waysFor } from "./fence.ts";
 import type { FenceOrder, Task } from "./terms.ts";
-import type { Trust } from "./trust.ts";
+import type { DeviceTrust } from "./trust.ts";
 
 /** `refusal` explains an empty list. */
-export interface Ways {
-  readonly ways: readonly (readonly Task[])[];
+export interface UsableLevels {
+  readonly levels: readonly (readonly Task[])[];
   readonly refusal: string;
 }
 
 /** `callerOf` names the member that would call a device, if any may. */
-export function waysNow(
+export function usableLevels(
   cib: Element | undefined,
   { target, action }: { readonly target: string; readonly action: FenceAction },
-  trust: Trust,
+  trust: DeviceTrust,
   callerOf: (device: FenceDevice) => string | undefined,
   moment?: Moment,
-): Ways {
+): UsableLevels {
   const isReachable = (device: FenceDevice): boolean => callerOf(device) !== undefined;
   const asCalled = (device: FenceDevice): FenceDevice => deviceOn(device, callerOf(device) ?? "");
-  const letIn = cib === undefined || action !== "on" ? [] : lettingIn(cib, target, moment);
+  const unfencing = cib === undefined || action !== "on" ? [] : unfencingTasks(cib, target, moment);
   // For a member, "on" means unfencing; an absent node cannot unfence itself.
-  if (letIn.some(({ device }) => isReachable(device))) return { ways: [letIn], refusal: "" };
+  if (unfencing.some(({ device }) => isReachable(device))) return { levels: [unfencing], refusal: "" };
   const isUsable = (device: FenceDevice): boolean => isReachable(device) && canFence(asCalled(device), target);
-  const found = (cib === undefined ? [] : waysFor(cib, target, isUsable, moment)).map((way) =>
-    way.map((task) => ({ ...task, device: asCalled(task.device) })),
+  const found = (cib === undefined ? [] : waysFor(cib, target, isUsable, moment)).map((level) =>
+    level.map((task) => ({ ...task, device: asCalled(task.device) })),
   );
-  const all = action === "on" ? found.map(withPower).filter((way) => way.length > 0) : found;
+  const all = action === "on" ? found.map(withPower).filter((level) => level.length > 0) : found;
   // A refused agent is excluded here too, because a node of an earlier release would run it.
-  const objectionTo = (way: readonly Task[]): string | undefined =>
-    way.map(({ device }) => agentRefusal(device.type)).find((text) => text !== undefined) ?? trust.objection(way);
-  const ways = all.filter((way) => objectionTo(way) === undefined);
+  const objectionTo = (level: readonly Task[]): string | undefined =>
+    level.map(({ device }) => agentRefusal(device.type)).find((text) => text !== undefined) ?? trust.objection(level);
+  const levels = all.filter((level) => objectionTo(level) === undefined);
   const objection = all.map(objectionTo).find((text) => text !== undefined);
   const none = `no fence device is configured for ${target} that can be used from the nodes that are here; add one, or list the node in its pcmk_host_list`;
-  return { ways, refusal: objection ?? none };
+  return { levels, refusal: objection ?? none };
 }
 
-function withPower(way: readonly Task[]): readonly Task[] {
-  return way.filter(({ device }) => !device.cutsOff);
+function withPower(level: readonly Task[]): readonly Task[] {
+  return level.filter(({ device }) => !device.cutsOff);
 }
 
 /** The fences that wait for a device, power-offs first. */

@@ -19,7 +19,7 @@ import { beginKeyChange, dropKeyChange, keyChangeUnderWay, nextPhase } from "./k
 import { addNode, type ClusterFacts, firstRoster, followFiles, removeNode } from "./node-changes.ts";
 
 /** The inputs of a decision. The records are the committed ones. */
-export interface Situation extends Plantable {
+export interface DecisionInput extends Plantable {
   readonly roster: Roster | undefined;
   readonly keys: KeyState;
   readonly facts: ClusterFacts;
@@ -48,7 +48,7 @@ const PHASE_TEXTS: Readonly<Record<KeyChange["phase"], string>> = {
 };
 
 /** The next change that needs no command, if any. */
-export function automaticChange(situation: Situation): Decision | undefined {
+export function automaticChange(situation: DecisionInput): Decision | undefined {
   const { roster, keys, facts, files, isKeyOverdue } = situation;
   if (roster === undefined) {
     if (olderMembers(situation).length > 0) return undefined;
@@ -63,7 +63,7 @@ export function automaticChange(situation: Situation): Decision | undefined {
   return phase === change.phase ? undefined : keyDecision(keys, { ...keys, change: { ...change, phase } });
 }
 
-export function commandedChange(command: RosterCommand, situation: Situation): Decision | Refusal {
+export function commandedChange(command: RosterCommand, situation: DecisionInput): Decision | Refusal {
   const { roster, keys, facts } = situation;
   const older = olderMembers(situation);
   if (roster === undefined || older.length > 0) return olderRelease(older);
@@ -107,7 +107,7 @@ export function olderRelease(names: readonly string[]): Refusal {
 function add(
   command: Extract<RosterCommand, { command: "add" }>,
   roster: Roster,
-  situation: Situation,
+  situation: DecisionInput,
 ): Decision | Refusal {
   const { keys, facts } = situation;
   const { name } = command.node;
@@ -132,7 +132,11 @@ function add(
 }
 
 /** `changesPair`: both nodes of a two_node cluster read that option at their start, so they cannot leave the mode together. */
-function refuseListChange(what: string, changesPair: boolean, { twoNode, takesPeers }: Situation): Refusal | undefined {
+function refuseListChange(
+  what: string,
+  changesPair: boolean,
+  { twoNode, takesPeers }: DecisionInput,
+): Refusal | undefined {
   if (!takesPeers) {
     const how = `Add or remove the node there, then change "nodes" in the configuration files and restart the nodes one after the other`;
     return { refused: `The backend of this cluster has its own list of nodes. ${how}.` };
@@ -142,11 +146,11 @@ function refuseListChange(what: string, changesPair: boolean, { twoNode, takesPe
   return { refused: `This cluster has "quorum.twoNode", which is for exactly two nodes. ${how}.` };
 }
 
-function olderMembers({ view, nameOf }: Situation): string[] {
+function olderMembers({ view, nameOf }: DecisionInput): string[] {
   return view.members.filter(({ featureLevel }) => featureLevel < LEVEL_OF_ROSTER).map(({ id }) => nameOf(id));
 }
 
-function rosterDecision(next: Roster, why: string, situation: Situation): Decision {
+function rosterDecision(next: Roster, why: string, situation: DecisionInput): Decision {
   if (next === situation.roster) return { edits: [], why };
   const forgets = isBugInjected(situation, "node-list-forgotten");
   const outdated = next.outdated.filter(({ node }) => !forgets || situation.facts.members.includes(node));

@@ -20,7 +20,7 @@ import {
   type RosterOrder,
   type RosterRequest,
 } from "./contract.ts";
-import { automaticChange, commandedChange, type Decision, type Situation } from "./coordinator.ts";
+import { automaticChange, commandedChange, type Decision, type DecisionInput } from "./coordinator.ts";
 import { keyOrder, LEARN_TIMEOUT_MS } from "./key-changes.ts";
 import { isRetired } from "./node-changes.ts";
 import { entriesToWrite, type ListSources, notifiedNodes, ownNodes } from "./own-list.ts";
@@ -60,21 +60,21 @@ export type RosterEffect =
   /** This node was removed from the cluster, and exits. */
   | { readonly type: "step-out"; readonly code: string; readonly text: string };
 
-type Asked = Extract<RosterInput, { type: "request" }>;
-type Host = Extract<RosterHostInput, { report: "files" }>;
+type PendingCommand = Extract<RosterInput, { type: "request" }>;
+type HostState = Extract<RosterHostInput, { report: "files" }>;
 
-interface Submitted {
+interface PendingChange {
   readonly request: ChangeRequest;
   readonly view: View | undefined;
   readonly isRoutine: boolean;
-  readonly asked: Asked | undefined;
+  readonly pending: PendingCommand | undefined;
 }
 
 export class RosterService implements Machine<RosterInput, RosterEffect> {
   readonly #config: RosterConfig;
   #cib: Element;
   #standing: Standing | undefined;
-  #host: Host | undefined;
+  #host: HostState | undefined;
   #effects: RosterEffect[] = [];
   #nowMs = 0;
   /** The roster of the last primary view. */
@@ -90,8 +90,8 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
 
   // Coordinator state, from here on.
   readonly #files = new Map<NodeId, NodeFiles>();
-  #asked: Asked[] = [];
-  #change: Submitted | undefined;
+  #pending: PendingCommand[] = [];
+  #change: PendingChange | undefined;
   #changeRetryMs: number | undefined;
   #changes = 0;
   #learnUntilMs: number | undefined;
@@ -114,7 +114,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     this.#nowMs = nowMs;
     if (nowMs >= (this.#writeRetryMs ?? nowMs)) this.#writeRetryMs = undefined;
     if (nowMs >= (this.#changeRetryMs ?? nowMs)) this.#changeRetryMs = undefined;
-    this.#take(input);
+    this.#handle(input);
     if (this.#host !== undefined) {
       this.#follow(this.#host);
       this.#report(this.#host.files);
@@ -132,13 +132,13 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     return rosterOf(this.#cib);
   }
 
-  #take(input: RosterInput): void {
+  #handle(input: RosterInput): void {
     const before = this.#cib;
     if (input.type === "cib") this.#cib = input.cib;
     else if (input.type === "standing") this.#setStanding(input.standing);
     else if (input.type === "node-files") this.#files.set(input.from, input.files);
-    else if (input.type === "request") this.#asked.push(input);
-    else if (input.type === "answer") this.#answered(input.requestId, input.outcome);
+    else if (input.type === "request") this.#pending.push(input);
+    else if (input.type === "answer") this.#onResponse(input.requestId, input.outcome);
     else if (input.type === "roster") this.#fromHost(input);
     // A status change matters only while an unlisted node waits to be down.
     const isSame = this.#roster === rosterOf(before) && keyStateOf(this.#cib) === keyStateOf(before);
@@ -193,7 +193,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
 
   // --- every node ---
 
-  #follow({ files, takesPeers }: Host): void {
+  #follow({ files, takesPeers }: HostState): void {
     const { self } = this.#config;
     const roster = this.#roster;
     if (this.#isPrimary && roster !== undefined) {
@@ -242,7 +242,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   }
 
   /** A node that does not know all members cannot join them to get the log. Every member announces, because it may know only one. */
-  #announce({ takesPeers }: Host): void {
+  #announce({ takesPeers }: HostState): void {
     const standing = this.#standing;
     const roster = this.#roster;
     const nodes = roster?.nodes ?? this.#used?.nodes ?? [];
@@ -262,14 +262,14 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
 
   // --- coordinator ---
 
-  #coordinate(host: Host): void {
+  #coordinate(host: HostState): void {
     const standing = this.#standing;
     if (standing?.established !== true || this.#change !== undefined) return;
     if (!standing.primary || standing.coordinator !== this.#config.self) {
       this.#learnUntilMs = undefined;
       const reason = `The cluster has no quorum now, so nothing was changed. "systole status" says why.`;
       const code = standing.primary ? "coordinator-changed" : "no-quorum";
-      for (const asked of this.#asked.splice(0)) this.#answer(asked, { outcome: "refused", code, reason });
+      for (const pending of this.#pending.splice(0)) this.#respond(pending, { outcome: "refused", code, reason });
       return;
     }
     const isLearning = keyStateOf(this.#cib).change?.phase === "learn";
@@ -285,22 +285,22 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     const automatic = this.#changeRetryMs === undefined ? automaticChange(situation) : undefined;
     if (automatic !== undefined) this.#submit(automatic, `coordinator ${this.#nameOf(this.#config.self)}`);
     while (this.#change === undefined) {
-      const asked = this.#asked.shift();
-      if (asked === undefined) return;
-      this.#command(asked, situation);
+      const pending = this.#pending.shift();
+      if (pending === undefined) return;
+      this.#command(pending, situation);
     }
   }
 
-  #command(asked: Asked, situation: Situation): void {
-    const decision = commandedChange(asked.request.command, situation);
+  #command(pending: PendingCommand, situation: DecisionInput): void {
+    const decision = commandedChange(pending.request.command, situation);
     if ("refused" in decision) {
       const reason = `${decision.refused} Nothing was changed.`;
-      this.#answer(asked, { outcome: "refused", code: "members-refused", reason });
-    } else if (decision.edits.length === 0) this.#answer(asked, { outcome: "done", text: decision.why });
-    else this.#submit(decision, asked.request.who, asked);
+      this.#respond(pending, { outcome: "refused", code: "members-refused", reason });
+    } else if (decision.edits.length === 0) this.#respond(pending, { outcome: "done", text: decision.why });
+    else this.#submit(decision, pending.request.who, pending);
   }
 
-  #situation(view: View, { takesPeers }: Host): Situation {
+  #situation(view: View, { takesPeers }: HostState): DecisionInput {
     const { quorum, workingCib, planted } = this.#config;
     const { twoNode, expectedVotes } = quorum(this.#cib);
     const members = view.members.map(({ id }) => id);
@@ -321,16 +321,16 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   }
 
   /** One change at a time, and only in this view: each depends on the members and on the previous change. */
-  #submit({ edits, why, isRoutine = false }: Decision, who: string, asked?: Asked): void {
+  #submit({ edits, why, isRoutine = false }: Decision, who: string, pending?: PendingCommand): void {
     this.#changes += 1;
     const request = { id: `${this.#config.runId}:roster:${this.#changes}`, edits, who, why };
-    this.#change = { request, view: this.#standing?.view, isRoutine, asked };
+    this.#change = { request, view: this.#standing?.view, isRoutine, pending };
     this.#effects.push({ type: "change", request });
   }
 
-  #answered(id: string, outcome: ChangeOutcome): void {
+  #onResponse(id: string, outcome: ChangeOutcome): void {
     if (this.#change?.request.id !== id) return;
-    const { request, view, isRoutine, asked } = this.#change;
+    const { request, view, isRoutine, pending } = this.#change;
     const { why } = request;
     // It may still be committed, and the next change would overwrite it.
     if (outcome.outcome === "unknown" && view === this.#standing?.view) {
@@ -339,13 +339,13 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     }
     this.#change = undefined;
     if (outcome.outcome === "done") {
-      if (asked !== undefined) this.#answer(asked, { outcome: "done", text: why });
+      if (pending !== undefined) this.#respond(pending, { outcome: "done", text: why });
       if (!isRoutine) this.#event("roster", "info", why);
-    } else if (asked === undefined) {
+    } else if (pending === undefined) {
       if (outcome.outcome === "refused" && this.#isPrimary) this.#changeRetryMs = this.#nowMs + RETRY_MS;
     } else {
       const code = outcome.outcome === "refused" ? outcome.code : "coordinator-changed";
-      this.#answer(asked, { outcome: "refused", code, reason: outcome.reason });
+      this.#respond(pending, { outcome: "refused", code, reason: outcome.reason });
     }
   }
 
@@ -355,7 +355,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     this.#effects.push({ type: "roster", ...order });
   }
 
-  #answer({ from, request }: Asked, outcome: RequestOutcome): void {
+  #respond({ from, request }: PendingCommand, outcome: RequestOutcome): void {
     this.#effects.push({ type: "request-answer", to: from, requestId: request.id, outcome });
   }
 

@@ -10,16 +10,16 @@ import type { ChangeOutcome, ChangeRequest, Standing } from "../../kernel/messag
 import { given } from "../../kernel/objects.ts";
 import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
 import { effectiveQuorum } from "../../kernel/quorum/effective.ts";
-import { rivalsOf } from "../../kernel/quorum/rivals.ts";
+import { otherPartitionOf } from "../../kernel/quorum/rivals.ts";
 import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
 import {
   deviceTimeoutMs,
+  type LeaseStatus,
   leaseMs,
-  type Rivals,
+  type OtherPartition,
   type WatchdogDevice,
   type WatchdogOrder,
   type WatchdogTerms,
-  type WatchdogWord,
 } from "../../kernel/watchdog/terms.ts";
 import { lastWritten, type Moment } from "../../model/cib/moment.ts";
 import {
@@ -34,8 +34,8 @@ import {
 import type { UntimedEvent } from "../node-events.ts";
 import { strandedNodes } from "./stranded.ts";
 
-const ASK_AGAIN_MS = 1_000;
-const ARM_AGAIN_MS = 60_000;
+const CHANGE_RETRY_MS = 1_000;
+const ARM_RETRY_MS = 60_000;
 /** The lease must outlast the detection timeout by this factor, so that the others can form a view first. */
 const DETECTIONS_IN_LEASE = 3;
 
@@ -59,30 +59,30 @@ export class OwnWatchdog {
   /** The committed promise. */
   #promised: WatchdogPromise | undefined;
   /** A promise whose commit is uncertain until a later primary view. */
-  #doubted: { readonly promise: WatchdogPromise; readonly view: number } | undefined;
+  #uncertain: { readonly promise: WatchdogPromise; readonly view: number } | undefined;
   #standing: Standing | undefined;
   /** Nothing runs here. */
   #isQuiet = true;
-  #doomed = false;
+  #resetRequested = false;
   #device: WatchdogDevice | undefined;
   /** The total for which the device was last armed. */
   #armedForMs = 0;
   /** This node is leaving with services still running. */
-  #retreats = false;
+  #isWithdrawing = false;
   /** See stranded.ts. */
   #stranded: readonly NodeId[] = [];
   #moment: Moment | undefined;
   /** Never reset, or a late status could be mistaken for one about newer terms. */
   #lastNumber = 0;
   #terms: WatchdogTerms | undefined;
-  #word: WatchdogWord | undefined;
+  #lease: LeaseStatus | undefined;
   /** The pending change of the promise. */
-  #asked: { readonly id: string; readonly promise: WatchdogPromise | undefined } | undefined;
+  #pendingChange: { readonly id: string; readonly promise: WatchdogPromise | undefined } | undefined;
   #count = 0;
   #isStale = true;
   #pauseUntilMs: number | undefined;
   #armAgainMs: number | undefined;
-  #told = "";
+  #lastReported = "";
 
   constructor(config: OwnWatchdogConfig, cib: Element) {
     this.#config = config;
@@ -91,7 +91,7 @@ export class OwnWatchdog {
   }
 
   get isUsed(): boolean {
-    return this.#use !== undefined || this.binds || this.#terms !== undefined;
+    return this.#use !== undefined || this.isReliedOn || this.#terms !== undefined;
   }
 
   /** Why this node cannot be fenced by its watchdog, if so. */
@@ -124,24 +124,24 @@ export class OwnWatchdog {
 
   /** Restricts activation to a held lease. Undefined means not known yet. */
   gate(allowed: boolean | undefined): boolean | undefined {
-    if (allowed !== true || !this.binds) return allowed;
+    if (allowed !== true || !this.isReliedOn) return allowed;
     return this.#isHeld && this.#terms?.idle === false ? true : undefined;
   }
 
   /** True if the others may rely on this node's watchdog. */
-  get binds(): boolean {
-    return this.#promised !== undefined || this.#asked !== undefined || this.#doubted !== undefined;
+  get isReliedOn(): boolean {
+    return this.#promised !== undefined || this.#pendingChange !== undefined || this.#uncertain !== undefined;
   }
 
   get #promises(): readonly WatchdogPromise[] {
-    return [this.#promised, this.#asked?.promise, this.#doubted?.promise].filter((one) => one !== undefined);
+    return [this.#promised, this.#pendingChange?.promise, this.#uncertain?.promise].filter((one) => one !== undefined);
   }
 
   /** The lease is held under the current terms. With a shared disk, the SBD slot must have been read too. */
   get #isHeld(): boolean {
-    const word = this.#word;
-    const isObeyed = this.#terms?.usesDisk !== true || word?.readsSlot === true;
-    return word?.held === true && isObeyed && word.number === this.#terms?.number;
+    const lease = this.#lease;
+    const isObeyed = this.#terms?.usesDisk !== true || lease?.readsSlot === true;
+    return lease?.held === true && isObeyed && lease.number === this.#terms?.number;
   }
 
   get #acts(): boolean {
@@ -164,8 +164,8 @@ export class OwnWatchdog {
   setStanding(standing: Standing): void {
     this.#standing = standing;
     this.#findStranded();
-    const isLater = standing.view.id.number > (this.#doubted?.view ?? Number.POSITIVE_INFINITY);
-    if (isLater && this.#acts) this.#doubted = undefined;
+    const isLater = standing.view.id.number > (this.#uncertain?.view ?? Number.POSITIVE_INFINITY);
+    if (isLater && this.#acts) this.#uncertain = undefined;
     this.#isStale = true;
   }
 
@@ -193,38 +193,38 @@ export class OwnWatchdog {
     this.#isStale = true;
   }
 
-  setWord(word: WatchdogWord): void {
-    this.#word = word;
+  setLeaseStatus(lease: LeaseStatus): void {
+    this.#lease = lease;
     this.#isStale = true;
   }
 
   /** A node that is about to be reset fences nobody. */
   get isDoomed(): boolean {
-    return this.#doomed || this.#word?.doomed === true;
+    return this.#resetRequested || this.#lease?.doomed === true;
   }
 
   /** Irrevocable. */
-  doom(): void {
-    this.#doomed = this.isUsed;
+  requestReset(): void {
+    this.#resetRequested = this.isUsed;
     this.#isStale = true;
   }
 
-  answered(requestId: string, outcome: ChangeOutcome, nowMs: number): void {
-    if (requestId !== this.#asked?.id) return;
-    const { promise } = this.#asked;
+  onResponse(requestId: string, outcome: ChangeOutcome, nowMs: number): void {
+    if (requestId !== this.#pendingChange?.id) return;
+    const { promise } = this.#pendingChange;
     if (outcome.outcome === "done") this.#promised = promise;
     // It may have been committed, and then the others rely on it.
     else if (outcome.outcome === "unknown" && promise !== undefined)
-      this.#doubted = { promise, view: this.#standing?.view.id.number ?? 0 };
-    this.#asked = undefined;
+      this.#uncertain = { promise, view: this.#standing?.view.id.number ?? 0 };
+    this.#pendingChange = undefined;
     this.#isStale = true;
-    if (outcome.outcome !== "done") this.#pauseUntilMs = nowMs + ASK_AGAIN_MS;
+    if (outcome.outcome !== "done") this.#pauseUntilMs = nowMs + CHANGE_RETRY_MS;
   }
 
   /** Withdraws the promise, because services keep running after this node leaves. */
-  retreat(): void {
-    this.#isStale ||= !this.#retreats;
-    this.#retreats = true;
+  withdraw(): void {
+    this.#isStale ||= !this.#isWithdrawing;
+    this.#isWithdrawing = true;
   }
 
   deadlineMs(nowMs: number): number | undefined {
@@ -240,10 +240,10 @@ export class OwnWatchdog {
     if (isDue(this.#pauseUntilMs)) this.#pauseUntilMs = undefined;
     if (isDue(this.#armAgainMs)) this.#armAgain();
     const effects: OwnWatchdogEffect[] = [];
-    const withdraws = this.#retreats || this.#stranded.includes(this.#config.self);
+    const withdraws = this.#isWithdrawing || this.#stranded.includes(this.#config.self);
     const isFit = this.#use !== undefined && this.problem === undefined && !withdraws;
-    this.#tell(effects);
-    if (this.#hasFailed) this.#armAgainMs ??= nowMs + ARM_AGAIN_MS;
+    this.#reportProblem(effects);
+    if (this.#hasFailed) this.#armAgainMs ??= nowMs + ARM_RETRY_MS;
     const order = this.#order(isFit);
     if (order !== undefined) effects.push(order);
     // An earlier promise stands until it is known whether the device works.
@@ -267,7 +267,7 @@ export class OwnWatchdog {
 
   #order(isFit: boolean): WatchdogOrder | undefined {
     if (this.#hasFailed) return undefined;
-    if (!isFit && !this.binds && !this.#doomed) {
+    if (!isFit && !this.isReliedOn && !this.#resetRequested) {
       if (this.#terms === undefined) return undefined;
       this.#terms = undefined;
       return { type: "watchdog", timeoutMs: 0 };
@@ -288,31 +288,31 @@ export class OwnWatchdog {
     const disk = this.#use?.disk;
     const promises = this.#promises;
     // Before it has promised, the node must not be reset; it only tests whether it gets a lease.
-    const isBusy = this.binds ? this.#acts || !this.#isQuiet : isFit && this.#acts && this.#word?.held === true;
+    const isBusy = this.isReliedOn ? this.#acts || !this.#isQuiet : isFit && this.#acts && this.#lease?.held === true;
     return {
       number: this.#lastNumber + 1,
       totalMs,
       ...(standing?.established === true && standing.quorate ? { view: standing.view.id } : {}),
-      rivals: this.#rivals(),
+      rivals: this.#otherPartition(),
       idle: !isBusy,
       ...given({ disk }),
       // A promise for another disk, or for none, needs the network lease.
       usesDisk: disk !== undefined && promises.length > 0 && promises.every((promise) => promise.disk === disk),
-      doomed: this.#doomed,
+      doomed: this.#resetRequested,
     };
   }
 
-  #rivals(): Rivals {
+  #otherPartition(): OtherPartition {
     const { self, quorum } = this.#config;
     const standing = isBugInjected(this.#config, "watchdog-ignores-backend-quorum") ? undefined : this.#standing;
-    return rivalsOf(effectiveQuorum(quorum(this.#cib), standing?.view), self, standing);
+    return otherPartitionOf(effectiveQuorum(quorum(this.#cib), standing?.view), self, standing);
   }
 
   /** Requests a change of the promise. It promises only what the lease already guarantees. */
   #promise(use: WatchdogUse | undefined): ChangeRequest | undefined {
-    if (!this.#acts || this.#asked !== undefined || this.#pauseUntilMs !== undefined) return undefined;
+    if (!this.#acts || this.#pendingChange !== undefined || this.#pauseUntilMs !== undefined) return undefined;
     const promise = use && { totalMs: use.totalMs, ...given({ disk: use.disk }) };
-    const isRead = promise?.disk === undefined || this.#word?.readsSlot === true;
+    const isRead = promise?.disk === undefined || this.#lease?.readsSlot === true;
     const isKept = this.#isHeld && isRead && this.#terms?.idle === false;
     if (isSamePromise(promise, this.#promised) || (promise !== undefined && !isKept)) return undefined;
     const { self, name, runId } = this.#config;
@@ -320,15 +320,15 @@ export class OwnWatchdog {
     if (edits.length === 0) return undefined;
     this.#count += 1;
     const id = `${runId}${OWN_REQUEST}${this.#count}`;
-    this.#asked = { id, promise };
+    this.#pendingChange = { id, promise };
     const why = promise === undefined ? "its watchdog fences it no more" : "its watchdog is armed";
     return { id, edits, who: name, why };
   }
 
-  #tell(effects: OwnWatchdogEffect[]): void {
+  #reportProblem(effects: OwnWatchdogEffect[]): void {
     const text = this.problem ?? "";
-    if (text === this.#told) return;
-    this.#told = text;
+    if (text === this.#lastReported) return;
+    this.#lastReported = text;
     const { name } = this.#config;
     const event =
       text === ""

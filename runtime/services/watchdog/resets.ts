@@ -17,7 +17,7 @@ import type { DeviceCall, DeviceOutcome } from "../calls.ts";
 /** Allows for clock drift. */
 const DRIFT = 1.02;
 
-export type ResetsEffect =
+export type WatchdogFenceEffect =
   | { readonly type: "outcome"; readonly id: number; readonly outcome: DeviceOutcome }
   /** Tells a member to reset. */
   | { readonly type: "reset"; readonly node: NodeId; readonly incarnation: Incarnation }
@@ -27,7 +27,7 @@ interface Wait {
   readonly callId: number;
   readonly node: NodeId;
   /** The target incarnation. */
-  life: Incarnation | undefined;
+  incarnation: Incarnation | undefined;
   readonly totalMs: number;
   /** When the SBD message was written; undefined until then. */
   writtenMs: number | undefined;
@@ -35,19 +35,19 @@ interface Wait {
   untilMs: number | undefined;
 }
 
-export interface ResetsConfig extends Plantable {
+export interface WatchdogFenceConfig extends Plantable {
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
 }
 
-export class Resets {
-  readonly #config: ResetsConfig;
+export class WatchdogFences {
+  readonly #config: WatchdogFenceConfig;
   #cib: Element;
   #standing: Standing | undefined;
   readonly #waits = new Map<number, Wait>();
   /** The power state to report for each node. */
   readonly #power = new Map<NodeId, "on" | "off">();
 
-  constructor(config: ResetsConfig, cib: Element) {
+  constructor(config: WatchdogFenceConfig, cib: Element) {
     this.#config = config;
     this.#cib = cib;
   }
@@ -61,21 +61,21 @@ export class Resets {
   }
 
   call(call: DeviceCall, own: { readonly problem?: string | undefined; readonly isDoomed: boolean }, nowMs: number) {
-    const answer = (outcome: DeviceOutcome): ResetsEffect[] => [{ type: "outcome", id: call.id, outcome }];
-    if (call.verb === "identity") return answer({ outcome: "identity" });
+    const respond = (outcome: DeviceOutcome): WatchdogFenceEffect[] => [{ type: "outcome", id: call.id, outcome }];
+    if (call.verb === "identity") return respond({ outcome: "identity" });
     if (call.verb === "check")
-      return answer(own.problem === undefined ? { outcome: "done" } : { outcome: "error", reason: own.problem });
+      return respond(own.problem === undefined ? { outcome: "done" } : { outcome: "error", reason: own.problem });
     const { target = "" } = call;
     const node = this.#config.nodes.find(({ name }) => sameText(name, target));
     const promise = node === undefined ? undefined : promiseOfNode(this.#cib, `${node.id}`);
     if (node === undefined || promise === undefined) {
-      return answer({ outcome: "error", reason: unarmedWords(target) });
+      return respond({ outcome: "error", reason: unarmedWords(target) });
     }
-    if (call.verb === "power") return answer({ outcome: "power", power: this.#power.get(node.id) ?? "on" });
+    if (call.verb === "power") return respond({ outcome: "power", power: this.#power.get(node.id) ?? "on" });
     this.#power.set(node.id, "on");
     // A reset node starts by itself.
-    if (call.want === "on") return answer({ outcome: "done" });
-    if (own.isDoomed) return answer({ outcome: "error", reason: "this node is about to be reset itself" });
+    if (call.want === "on") return respond({ outcome: "done" });
+    if (own.isDoomed) return respond({ outcome: "error", reason: "this node is about to be reset itself" });
     return this.#wait(call.id, node, promise, nowMs);
   }
 
@@ -84,22 +84,22 @@ export class Resets {
     { id: node, name }: { readonly id: NodeId; readonly name: string },
     { totalMs, disk }: WatchdogPromise,
     nowMs: number,
-  ): ResetsEffect[] {
-    const life = this.#lastLife(node);
+  ): WatchdogFenceEffect[] {
+    const lastSeen = this.#lastIncarnation(node);
     const writtenMs = disk === undefined ? nowMs : undefined;
-    const wait: Wait = { callId, node, life, totalMs, writtenMs, untilMs: undefined };
+    const wait: Wait = { callId, node, incarnation: lastSeen, totalMs, writtenMs, untilMs: undefined };
     this.#waits.set(callId, wait);
-    const order: ResetsEffect[] =
-      disk === undefined ? [] : [{ type: "slot-write", callId, disk, node: name, ...given({ incarnation: life }) }];
-    return [...order, ...this.#beginAnew(wait, nowMs)];
+    const order: WatchdogFenceEffect[] =
+      disk === undefined ? [] : [{ type: "slot-write", callId, disk, node: name, ...given({ incarnation: lastSeen }) }];
+    return [...order, ...this.#restartWait(wait, nowMs)];
   }
 
   /** The SBD write has finished or failed. */
-  written(callId: number, problem: string | undefined, nowMs: number): ResetsEffect[] {
+  written(callId: number, problem: string | undefined, nowMs: number): WatchdogFenceEffect[] {
     const wait = this.#waits.get(callId);
     if (wait === undefined) return [];
     wait.writtenMs = nowMs;
-    if (problem === undefined) return this.#beginAnew(wait, nowMs);
+    if (problem === undefined) return this.#restartWait(wait, nowMs);
     this.#waits.delete(callId);
     return [{ type: "outcome", id: callId, outcome: { outcome: "error", reason: problem } }];
   }
@@ -108,15 +108,15 @@ export class Resets {
     this.#waits.delete(callId);
   }
 
-  setStanding(standing: Standing, nowMs: number): ResetsEffect[] {
+  setStanding(standing: Standing, nowMs: number): WatchdogFenceEffect[] {
     const before = this.#standing;
     this.#standing = standing;
     for (const { id } of standing.view.members) this.#power.delete(id);
     const isSame = before?.view === standing.view && before.established && before.quorate === standing.quorate;
-    return isSame ? [] : [...this.#waits.values()].flatMap((wait) => this.#beginAnew(wait, nowMs));
+    return isSame ? [] : [...this.#waits.values()].flatMap((wait) => this.#restartWait(wait, nowMs));
   }
 
-  #beginAnew(wait: Wait, nowMs: number): ResetsEffect[] {
+  #restartWait(wait: Wait, nowMs: number): WatchdogFenceEffect[] {
     const standing = this.#standing;
     wait.untilMs = undefined;
     if (standing?.established !== true || !standing.quorate || wait.writtenMs === undefined) return [];
@@ -126,23 +126,23 @@ export class Resets {
       return [];
     }
     const { incarnation } = member;
-    wait.life ??= incarnation;
+    wait.incarnation ??= incarnation;
     // After an armed watchdog, no new incarnation starts before a reboot.
-    if (incarnation > wait.life) wait.untilMs = nowMs;
+    if (incarnation > wait.incarnation) wait.untilMs = nowMs;
     else return [{ type: "reset", node: wait.node, incarnation }];
     return [];
   }
 
-  #lastLife(node: NodeId): Incarnation | undefined {
+  #lastIncarnation(node: NodeId): Incarnation | undefined {
     const standing = this.#standing;
-    const lives = [standing?.view.members, standing?.view.departures, standing?.missing].flatMap(
+    const incarnations = [standing?.view.members, standing?.view.departures, standing?.missing].flatMap(
       (list) => list?.filter(({ id }) => id === node).map(({ incarnation }) => incarnation) ?? [],
     );
-    return lives.length === 0 ? undefined : Math.max(...lives);
+    return incarnations.length === 0 ? undefined : Math.max(...incarnations);
   }
 
   /** Completes the waits that have expired. */
-  wake(nowMs: number): ResetsEffect[] {
+  wake(nowMs: number): WatchdogFenceEffect[] {
     const over = [...this.#waits.values()].filter(({ untilMs }) => untilMs !== undefined && untilMs <= nowMs);
     return over.map(({ callId, node }) => {
       this.#waits.delete(callId);

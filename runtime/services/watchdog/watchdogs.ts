@@ -10,7 +10,7 @@ import { WATCHDOG } from "../../model/watchdog.ts";
 import type { DeviceCall } from "../calls.ts";
 import type { NodeEffect } from "../messages.ts";
 import { OwnWatchdog, type OwnWatchdogConfig, type OwnWatchdogEffect } from "./own.ts";
-import { Resets, type ResetsConfig, type ResetsEffect } from "./resets.ts";
+import { type WatchdogFenceConfig, type WatchdogFenceEffect, WatchdogFences } from "./resets.ts";
 
 export type WatchdogsInput =
   | Tick
@@ -30,25 +30,25 @@ export type WatchdogsInput =
 
 export type WatchdogsEffect =
   | OwnWatchdogEffect
-  | ResetsEffect
+  | WatchdogFenceEffect
   /** The permission to activate resources may have changed. */
   | { readonly type: "gate" };
 
 /** Intercepts calls to `systole:watchdog`, which never reach the host. */
-export function askedOfWatchdogs(effect: NodeEffect): WatchdogsInput | undefined {
+export function watchdogCallOf(effect: NodeEffect): WatchdogsInput | undefined {
   if (effect.type !== "plugin-call" || effect.kind !== "fence-device") return undefined;
   return effect.call.device.type === WATCHDOG ? { type: "call", call: effect.call } : undefined;
 }
 
 export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
   readonly #own: OwnWatchdog;
-  readonly #resets: Resets;
+  readonly #fences: WatchdogFences;
   readonly #incarnation: Incarnation;
   #nowMs = 0;
 
-  constructor(config: OwnWatchdogConfig & ResetsConfig & { readonly incarnation: Incarnation }, cib: Element) {
+  constructor(config: OwnWatchdogConfig & WatchdogFenceConfig & { readonly incarnation: Incarnation }, cib: Element) {
     this.#own = new OwnWatchdog(config, cib);
-    this.#resets = new Resets(config, cib);
+    this.#fences = new WatchdogFences(config, cib);
     this.#incarnation = config.incarnation;
   }
 
@@ -57,8 +57,8 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
   }
 
   /** True if the others may rely on this node's watchdog. */
-  get binds(): boolean {
-    return this.#own.binds;
+  get isReliedOn(): boolean {
+    return this.#own.isReliedOn;
   }
 
   /** True if another node's watchdog would reset it once this node leaves. */
@@ -76,53 +76,53 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
   }
 
   deadlineMs(): number | undefined {
-    return earliest(this.#own.deadlineMs(this.#nowMs), this.#resets.deadlineMs());
+    return earliest(this.#own.deadlineMs(this.#nowMs), this.#fences.deadlineMs());
   }
 
   step(input: WatchdogsInput, nowMs: number): WatchdogsEffect[] {
     this.#nowMs = nowMs;
     const before = this.#own.gate(true);
-    const effects: WatchdogsEffect[] = [...this.#take(input, nowMs), ...this.#resets.wake(nowMs)];
+    const effects: WatchdogsEffect[] = [...this.#handle(input, nowMs), ...this.#fences.wake(nowMs)];
     effects.push(...this.#own.settle(nowMs));
     if (this.#own.gate(true) !== before) effects.push({ type: "gate" });
     return effects;
   }
 
-  #take(input: WatchdogsInput, nowMs: number): readonly ResetsEffect[] {
+  #handle(input: WatchdogsInput, nowMs: number): readonly WatchdogFenceEffect[] {
     switch (input.type) {
       case "tick":
         return [];
       case "cib":
         this.#own.setCib(input.cib, input.moment);
-        this.#resets.setCib(input.cib);
+        this.#fences.setCib(input.cib);
         return [];
       case "standing":
         this.#own.setStanding(input.standing);
-        return this.#resets.setStanding(input.standing, nowMs);
+        return this.#fences.setStanding(input.standing, nowMs);
       case "quiet":
         this.#own.setQuiet(input.isQuiet);
         return [];
       case "watchdog-word":
-        this.#own.setWord(input);
+        this.#own.setLeaseStatus(input);
         return [];
       case "watchdog-device":
         this.#own.setDevice(input.device);
         return [];
       case "call":
-        return this.#resets.call(input.call, this.#own, nowMs);
+        return this.#fences.call(input.call, this.#own, nowMs);
       case "slot-written":
-        return this.#resets.written(input.callId, input.problem, nowMs);
+        return this.#fences.written(input.callId, input.problem, nowMs);
       case "abort":
-        this.#resets.abort(input.id);
+        this.#fences.abort(input.id);
         return [];
       case "answer":
-        this.#own.answered(input.requestId, input.outcome, nowMs);
+        this.#own.onResponse(input.requestId, input.outcome, nowMs);
         return [];
       case "retreat":
-        this.#own.retreat();
+        this.#own.withdraw();
         return [];
       case "doom":
-        if (input.incarnation === this.#incarnation) this.#own.doom();
+        if (input.incarnation === this.#incarnation) this.#own.requestReset();
         return [];
     }
   }

@@ -3,11 +3,11 @@
 
 import { createKernel, type Kernel, type KernelConfig } from "../../../runtime/kernel/kernel.ts";
 import type { KernelEffect, KernelInput } from "../../../runtime/kernel/messages.ts";
-import { callOfArbiter } from "../../../runtime/services/arbiter/call.ts";
+import { toPluginCall } from "../../../runtime/services/arbiter/call.ts";
 import { createJudge, quorumUnder } from "../../../runtime/services/judgement.ts";
 import type { NodeEffect, NodeInput } from "../../../runtime/services/messages.ts";
 import { quickHex } from "../../../runtime/sim/hashes.ts";
-import type { Brain } from "../../../runtime/sim/surroundings.ts";
+import type { SimNode } from "../../../runtime/sim/surroundings.ts";
 import { kernelCheckers } from "../checkers/all.ts";
 import { membersMissing } from "../checkers/whole.ts";
 import type { Computer } from "../computer.ts";
@@ -37,7 +37,7 @@ export function kernelConfig({ planted }: World, computer: Computer): Omit<Kerne
 }
 
 /** The kernel in the place of the node machine. */
-class KernelAlone implements Brain {
+class KernelAlone implements SimNode {
   readonly #kernel: Kernel;
 
   constructor(kernel: Kernel) {
@@ -95,7 +95,7 @@ function nodeEffect(effect: KernelEffect): NodeEffect[] {
     case "answer":
       return [{ type: "change-answer", requestId: effect.requestId, outcome: effect.outcome }];
     case "arbiter-call":
-      return [callOfArbiter(effect)];
+      return [toPluginCall(effect)];
     case "cib":
       return [{ type: "cib", cib: effect.cib }];
     case "note":

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ROUND_WAIT_MS } from "../../../runtime/kernel/cib/rounds.ts";
+import { BATCH_WAIT_MS } from "../../../runtime/kernel/cib/rounds.ts";
 import type { KernelMessage } from "../../../runtime/kernel/messages.ts";
 import { PulseNet } from "../../sim/pulse-net.ts";
 import { Cluster, property, sha256 } from "./cluster.ts";
@@ -33,7 +33,7 @@ test("a change that a member could not read is made up for in a new view", () =>
   cluster.ask(1, { id: "a", edits: [property("first")] });
   cluster.run(10);
   cluster.ask(1, { id: "b", edits: [property("second")] });
-  cluster.run(ROUND_WAIT_MS);
+  cluster.run(BATCH_WAIT_MS);
   const behind = [...cluster.nodes.values()].filter((node) =>
     node.notes.some((note) => note.startsWith("fell-behind")),
   );

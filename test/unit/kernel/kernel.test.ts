@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ROUND_WAIT_MS } from "../../../runtime/kernel/cib/rounds.ts";
+import { BATCH_WAIT_MS } from "../../../runtime/kernel/cib/rounds.ts";
 import { elementAt, versionOf } from "../../../runtime/kernel/cib/version.ts";
 import { Cluster, nodeState, property, sha256 } from "./cluster.ts";
 
@@ -303,7 +303,7 @@ function withTailOnNode1(persistMs: (node: number) => number): Cluster {
   for (const id of ["t1", "t2", "t3"]) {
     cluster.ask(1, { id, edits: [property(id)] });
     cluster.nowMs += 5;
-    cluster.nowMs += ROUND_WAIT_MS;
+    cluster.nowMs += BATCH_WAIT_MS;
     cluster.confirmWrites();
     cluster.tick();
   }

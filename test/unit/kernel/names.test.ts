@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { element } from "../../../runtime/kernel/cib/element.ts";
 import type { KernelEffect, KernelMessage } from "../../../runtime/kernel/messages.ts";
-import { findMisfits, type NodeList } from "../../../runtime/kernel/quorum/names.ts";
+import { findConflicts, type NodeList } from "../../../runtime/kernel/quorum/names.ts";
 import { Cluster } from "./cluster.ts";
 
 /** The file of this node has the names of two nodes swapped. */
@@ -82,7 +82,7 @@ test("whoever comes to a running cluster has to fit to it, however many they are
     { ...list(3), nodes: renamed },
   ];
   assert.deepEqual(
-    findMisfits(lists).map(({ member, others }) => [member, others]),
+    findConflicts(lists).map(({ member, others }) => [member, others]),
     [
       [2, [1]],
       [3, [1]],
@@ -91,6 +91,6 @@ test("whoever comes to a running cluster has to fit to it, however many they are
 });
 
 test("a node more or less is no contradiction", () => {
-  assert.deepEqual(findMisfits([list(1, "n1", "n2"), list(2, "n1", "n2", "n3"), list(3, "n3")]), []);
-  assert.deepEqual(findMisfits([]), []);
+  assert.deepEqual(findConflicts([list(1, "n1", "n2"), list(2, "n1", "n2", "n3"), list(3, "n3")]), []);
+  assert.deepEqual(findConflicts([]), []);
 });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Element, element, sameElements } from "../../../runtime/kernel/cib/element.ts";
-import { remember } from "../../../runtime/kernel/cib/recent.ts";
+import { recordCompleted } from "../../../runtime/kernel/cib/recent.ts";
 import { statusOf } from "../../../runtime/kernel/cib/version.ts";
 import type { CibVersion } from "../../../runtime/kernel/messages.ts";
 import { Cluster, property } from "./cluster.ts";
@@ -30,7 +30,7 @@ test("the first change waits for nothing, and those after it go together", () =>
 
 test("of recent requests, the one that was done longest ago is forgotten", () => {
   const recent = new Map<string, CibVersion>();
-  for (const id of "abcdbef") remember(recent, id, { adminEpoch: 0, epoch: 0, numUpdates: 0 }, 3);
+  for (const id of "abcdbef") recordCompleted(recent, id, { adminEpoch: 0, epoch: 0, numUpdates: 0 }, 3);
   assert.deepEqual([...recent.keys()], ["b", "e", "f"]);
 });
 

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import type { NodeId } from "../../../runtime/kernel/membership/view.ts";
-import { Leaving } from "../../../runtime/services/leaving.ts";
+import { Shutdown } from "../../../runtime/services/leaving.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { Cluster, EPOCH_MS } from "./cluster.ts";
 
@@ -184,7 +184,7 @@ test("a node that was let go in maintenance, and sees that it has ended, stays u
     };
     const md5Hex = (text: string): string => createHash("md5").update(text).digest("hex");
     const options = () => ({ nowEpochSeconds: EPOCH_MS / 1000, md5Hex });
-    return new Leaving({ self: 2, incarnation: 1, schedule }, "n2", parts, options).decide(0)?.text;
+    return new Shutdown({ self: 2, incarnation: 1, schedule }, "n2", parts, options).decide(0)?.text;
   };
   assert.match(leaves(letGo) ?? "", /n2 is leaving; web keeps running, unmanaged/);
   const path = [...OPTIONS, { name: "nvpair", id: "options-maintenance-mode" }];

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { View } from "../../../runtime/kernel/membership/view.ts";
-import { callNumbersBegin, type DeviceCall } from "../../../runtime/services/calls.ts";
+import { type DeviceCall, firstCallId } from "../../../runtime/services/calls.ts";
 import type { NodeEffect } from "../../../runtime/services/messages.ts";
 import { MAX_REMOTE_DEVICE_CALLS, RemoteCalls } from "../../../runtime/services/remote-calls.ts";
 
@@ -86,10 +86,10 @@ test("too many at once are refused in words", () => {
 
 test("each life numbers its calls above all earlier ones, exactly, whatever the clock says", () => {
   const now = 1_800_000_000_000;
-  assert.ok(callNumbersBegin(now + 1) > callNumbersBegin(now));
-  assert.ok(callNumbersBegin(now + 60_000) - callNumbersBegin(now) > 10_000_000);
+  assert.ok(firstCallId(now + 1) > firstCallId(now));
+  assert.ok(firstCallId(now + 60_000) - firstCallId(now) > 10_000_000);
   for (const incarnation of [1, now, 2 ** 42 - 1, 2 ** 42, Number.MAX_SAFE_INTEGER]) {
-    assert.ok(Number.isSafeInteger(callNumbersBegin(incarnation) + 1e12), `${incarnation}`);
+    assert.ok(Number.isSafeInteger(firstCallId(incarnation) + 1e12), `${incarnation}`);
   }
 });
 

@@ -11,7 +11,7 @@ import { type Configuration, configurationAt } from "../../../model/cib/configur
 import { lastWritten, type Moment } from "../../../model/cib/moment.ts";
 import { CUT_OFF, LAST_BOOT, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
 import { WATCHDOG } from "../../../model/watchdog.ts";
-import { namesOnlyCutting } from "../../fencer/cutting.ts";
+import { areStorageDevices } from "../../fencer/cutting.ts";
 import { readDevices } from "../../fencer/devices.ts";
 import { type ConfiguredNode, statusBoot } from "../status/node-states.ts";
 
@@ -50,8 +50,8 @@ function hasRebooted(cib: Element, id: string, mark: string): boolean {
 export function cutOffBefore(cib: Element, id: NodeId, incarnation: Incarnation): Incarnation | undefined {
   const mark = marksIn(cib).get(`${id}`);
   if (mark === undefined || hasRebooted(cib, `${id}`, mark)) return undefined;
-  const life = Number.parseInt(mark, 10);
-  return life <= incarnation ? life : undefined;
+  const cutOff = Number.parseInt(mark, 10);
+  return cutOff <= incarnation ? cutOff : undefined;
 }
 
 /** Updates the mark after a fence: storage fencing sets it; power fencing or an operator's confirmation removes it. */
@@ -65,7 +65,7 @@ export function markEdits(
   // A self-fencing node may have stopped its resources instead of being reset.
   const isByWatchdog = readDevices(cib, moment).some((one) => one.id === device && one.type === WATCHDOG);
   if (isByWatchdog) return [];
-  if (!namesOnlyCutting(cib, device)) return nodeRecordEdits(cib, `${id}`, CUT_OFF, undefined);
+  if (!areStorageDevices(cib, device)) return nodeRecordEdits(cib, `${id}`, CUT_OFF, undefined);
   // The status has no boot for a node unseen since the cluster started.
   const boots = [statusBoot(cib, `${id}`), nodeRecord(cib, `${id}`, LAST_BOOT), bootIn(marksIn(cib).get(`${id}`))];
   const boot = boots.find((one) => one !== undefined && one !== "");
@@ -124,7 +124,7 @@ export function hasStaleBoot(committed: Element, working: Element, nodes: readon
 }
 
 /** The advice for a node that was cut off and has not rebooted, if so. */
-export function notRebootedWords(cib: Element, id: NodeId, name: string): string | undefined {
+export function formatRebootNeeded(cib: Element, id: NodeId, name: string): string | undefined {
   if (cutOffBefore(cib, id, Number.POSITIVE_INFINITY) === undefined) return undefined;
   return `${name} was cut off from its storage. It runs no services until its machine has rebooted. Reboot ${name}, and start the node`;
 }

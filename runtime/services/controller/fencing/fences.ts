@@ -6,14 +6,14 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
 import type { Standing } from "../../../kernel/messages.ts";
 import { momentAt } from "../../../model/cib/moment.ts";
-import { lettingIn, namesOnlyCutting } from "../../fencer/cutting.ts";
+import { areStorageDevices, unfencingTasks } from "../../fencer/cutting.ts";
 import type { FenceAction, FenceRecord } from "../../fencer/fencer.ts";
 import type { RequestOutcome } from "../../messages.ts";
 import { type ControllerConfig, type ControllerContext, type ControllerEffect, nodeNamed } from "../effects.ts";
 import { type ConfiguredNode, downEdits, INCARNATION, listedNode } from "../status/node-states.ts";
 import { unfencedEdits } from "../transition/cluster-actions.ts";
 import { markEdits, outdatedMarks } from "./cut-off.ts";
-import type { Lives } from "./incarnations.ts";
+import type { OpenIncarnations } from "./incarnations.ts";
 
 /** For a fence requested before the first plan. */
 export const DEFAULT_STONITH_TIMEOUT_MS = 60_000;
@@ -23,23 +23,23 @@ export class Fences {
   /** The stonith timeout of the last plan. */
   timeoutMs = DEFAULT_STONITH_TIMEOUT_MS;
   readonly #config: ControllerConfig;
-  readonly #lives: Lives;
+  readonly #incarnations: OpenIncarnations;
   readonly #emit: (effect: ControllerEffect) => void;
   /** The last incarnation of each node that was confirmed off here. */
   readonly #off = new Map<NodeId, Incarnation>();
   /** The target incarnation of each pending fence, by node name. */
   readonly #targets = new Map<string, Incarnation>();
   /** Attributes to set when a node is unfenced, by node name. */
-  readonly #letInWith = new Map<string, Readonly<Record<string, string>>>();
+  readonly #unfenceAttributes = new Map<string, Readonly<Record<string, string>>>();
   /** Fences whose cut-off mark is not written yet. */
-  readonly #unmarked = new Map<NodeId, { readonly life: Incarnation; readonly device: string | undefined }>();
+  readonly #unmarked = new Map<NodeId, { readonly incarnation: Incarnation; readonly device: string | undefined }>();
   /** The last incarnation of each node whose fence has ended during this term as coordinator. */
   readonly #witnessed = new Map<NodeId, Incarnation>();
   readonly #waiting: { readonly target: string; readonly requestId: string; readonly from: NodeId }[] = [];
 
-  constructor(config: ControllerConfig, lives: Lives, emit: (effect: ControllerEffect) => void) {
+  constructor(config: ControllerConfig, incarnations: OpenIncarnations, emit: (effect: ControllerEffect) => void) {
     this.#config = config;
-    this.#lives = lives;
+    this.#incarnations = incarnations;
     this.#emit = emit;
   }
 
@@ -48,18 +48,18 @@ export class Fences {
   }
 
   /** Records the target incarnation of each new fence order. */
-  noteTargets(effects: readonly ControllerEffect[], lastLifeOf: (id: NodeId) => Incarnation): void {
+  noteTargets(effects: readonly ControllerEffect[], lastIncarnationOf: (id: NodeId) => Incarnation): void {
     for (const effect of effects) {
       if (effect.type !== "fence") continue;
-      if (effect.letInWith !== undefined) this.#letInWith.set(effect.target, effect.letInWith);
+      if (effect.letInWith !== undefined) this.#unfenceAttributes.set(effect.target, effect.letInWith);
       if (this.#targets.has(effect.target)) continue;
       const node = nodeNamed(this.#config, effect.target);
-      if (node !== undefined) this.#targets.set(effect.target, lastLifeOf(node.id));
+      if (node !== undefined) this.#targets.set(effect.target, lastIncarnationOf(node.id));
     }
   }
 
   /** Cancels fences whose target incarnation has certainly ended and been replaced by a member. */
-  spareNewcomers(incarnationOf: (id: NodeId) => Incarnation | undefined): void {
+  cancelObsolete(incarnationOf: (id: NodeId) => Incarnation | undefined): void {
     for (const [target, incarnation] of this.#targets) {
       const node = nodeNamed(this.#config, target);
       const present = node === undefined ? undefined : incarnationOf(node.id);
@@ -67,7 +67,7 @@ export class Fences {
       this.#targets.delete(target);
       this.#emit({ type: "fence-needless", target });
       const text = `${target} has restarted and none of its earlier resources run any more, so it was not fenced.`;
-      this.#answerWaiting(target, { outcome: "done", text });
+      this.#respondToWaiting(target, { outcome: "done", text });
     }
   }
 
@@ -75,37 +75,37 @@ export class Fences {
   dropped(target: string): void {
     this.#targets.delete(target);
     const reason = `${target} has rejoined, so it was not fenced. Repeat the request to fence it anyway.`;
-    this.#answerWaiting(target, { outcome: "refused", code: "node-is-up", reason });
+    this.#respondToWaiting(target, { outcome: "refused", code: "node-is-up", reason });
   }
 
-  #answerWaiting(target: string, outcome: RequestOutcome): void {
+  #respondToWaiting(target: string, outcome: RequestOutcome): void {
     for (const waiting of this.#waiting.filter((candidate) => candidate.target === target)) {
       this.#waiting.splice(this.#waiting.indexOf(waiting), 1);
-      this.#answer(waiting.from, waiting.requestId, outcome);
+      this.#respond(waiting.from, waiting.requestId, outcome);
     }
   }
 
   /** Records a finished fence, regardless of the view, and answers its requests. */
-  ended(record: FenceRecord, ok: boolean, life: Incarnation = 0): void {
+  ended(record: FenceRecord, ok: boolean, fencedIncarnation: Incarnation = 0): void {
     const node = nodeNamed(this.#config, record.target);
-    const incarnation = Math.max(life, this.#targets.get(record.target) ?? 0);
+    const incarnation = Math.max(fencedIncarnation, this.#targets.get(record.target) ?? 0);
     this.#targets.delete(record.target);
     if (ok && node !== undefined && record.action !== "on") {
-      this.#lives.close(node.id, incarnation);
+      this.#incarnations.close(node.id, incarnation);
       this.#off.set(node.id, Math.max(incarnation, this.#off.get(node.id) ?? 0));
-      this.#unmarked.set(node.id, { life: incarnation, device: record.device });
+      this.#unmarked.set(node.id, { incarnation, device: record.device });
       this.#witnessed.set(node.id, incarnation);
       this.#emit({ type: "fenced", node: node.id, incarnation });
     }
-    this.#answerWaiting(record.target, fenceAnswer(record, ok));
+    this.#respondToWaiting(record.target, fenceResponse(record, ok));
   }
 
   /** A node counts as off by a fence that an earlier coordinator has not recorded. Its device is unknown, so it may have been a cut-off. */
   inherit(node: ConfiguredNode, incarnation: Incarnation, context: ControllerContext): void {
     if ((this.#witnessed.get(node.id) ?? -1) >= incarnation) return;
-    const device = lettingIn(context.writer.working, node.name)[0]?.device.id;
+    const device = unfencingTasks(context.writer.working, node.name)[0]?.device.id;
     if (device === undefined) return;
-    this.#unmarked.set(node.id, { life: incarnation, device });
+    this.#unmarked.set(node.id, { incarnation, device });
     this.markCutOff(context);
   }
 
@@ -114,7 +114,7 @@ export class Fences {
     if (!primary) return;
     writer.write(outdatedMarks(writer.working));
     const moment = momentAt(epochMs, config.timeZoneOffsetMinutes);
-    for (const [id, { life: incarnation, device }] of this.#unmarked)
+    for (const [id, { incarnation, device }] of this.#unmarked)
       writer.write(markEdits(writer.working, id, incarnation, device, moment));
     this.#unmarked.clear();
   }
@@ -122,20 +122,20 @@ export class Fences {
   /** The node counted as off but is alive. It is probed like any other member. */
   stillAlive(id: NodeId, incarnation: Incarnation): void {
     if ((this.#off.get(id) ?? 0) <= incarnation) this.#off.delete(id);
-    this.#lives.reopen(id, incarnation);
+    this.#incarnations.reopen(id, incarnation);
   }
 
   /** Writes the outcome to the status. */
-  writeDown(record: FenceRecord, ok: boolean, context: ControllerContext): void {
+  record(record: FenceRecord, ok: boolean, context: ControllerContext): void {
     const { writer } = context;
     // The CIB may list a node that the configuration files do not name any more.
     const node = nodeNamed(this.#config, record.target) ?? listedNode(writer.working, record.target);
     if (ok && node !== undefined && record.action === "on") {
-      writer.write(unfencedEdits(context, node, this.#letInWith.get(node.name)));
+      writer.write(unfencedEdits(context, node, this.#unfenceAttributes.get(node.name)));
     } else if (ok && node !== undefined && context.incarnationOf(node.id) === undefined) {
       writer.write(downEdits(writer.working, node));
     }
-    tellFence(record, ok, context);
+    reportFence(record, ok, context);
   }
 
   /** An operator's fence request. */
@@ -149,7 +149,7 @@ export class Fences {
     if (this.#refuseUnknown(from, requestId, target)) return;
     if (this.#waiting.length >= MAX_WAITING_REQUESTS) {
       const reason = `${MAX_WAITING_REQUESTS} fence requests are already pending. Try again later.`;
-      this.#answer(from, requestId, { outcome: "refused", code: "busy", reason });
+      this.#respond(from, requestId, { outcome: "refused", code: "busy", reason });
       return;
     }
     this.#waiting.push({ target, requestId, from });
@@ -165,17 +165,17 @@ export class Fences {
     target: string,
     who: string,
     context: ControllerContext,
-    lastLifeOf: (id: NodeId) => Incarnation,
+    lastIncarnationOf: (id: NodeId) => Incarnation,
   ): FenceRecord | undefined {
     if (this.#refuseUnknown(from, requestId, target)) return undefined;
     const node = nodeNamed(this.#config, target);
     if (node === undefined || context.incarnationOf(node.id) !== undefined) {
       const reason = `${target} is a member of the cluster now, so it is not off. To power it off, fence it.`;
-      this.#answer(from, requestId, { outcome: "refused", code: "node-is-up", reason });
+      this.#respond(from, requestId, { outcome: "refused", code: "node-is-up", reason });
       return undefined;
     }
-    this.#targets.set(target, lastLifeOf(node.id));
-    this.#answer(from, requestId, { outcome: "done", text: `${target} counts as off, as confirmed by ${who}.` });
+    this.#targets.set(target, lastIncarnationOf(node.id));
+    this.#respond(from, requestId, { outcome: "done", text: `${target} counts as off, as confirmed by ${who}.` });
     const epochMs = Math.round(context.epochMs);
     const device = `the word of ${who}`;
     const cause = { code: "confirmed", text: "confirmed by hand" };
@@ -189,7 +189,7 @@ export class Fences {
     for (const { requestId, from } of this.#waiting.splice(0)) {
       const reason =
         'Another node has become the coordinator, so this may be done or still under way. Check "systole status" before you ask again.';
-      this.#answer(from, requestId, { outcome: "refused", code: "coordinator-changed", reason });
+      this.#respond(from, requestId, { outcome: "refused", code: "coordinator-changed", reason });
     }
   }
 
@@ -197,32 +197,32 @@ export class Fences {
     if (this.#config.nodes.some((node) => node.name === target)) return false;
     const names = this.#config.nodes.map((node) => node.name).join(", ");
     const reason = `There is no node ${target} in this cluster. Use one of ${names}.`;
-    this.#answer(from, requestId, { outcome: "refused", code: "no-such-node", reason });
+    this.#respond(from, requestId, { outcome: "refused", code: "no-such-node", reason });
     return true;
   }
 
-  #answer(to: NodeId, requestId: string, outcome: RequestOutcome): void {
+  #respond(to: NodeId, requestId: string, outcome: RequestOutcome): void {
     this.#emit({ type: "request-answer", to, requestId, outcome });
   }
 }
 
 /** The latest known incarnation of a node. */
-export function lastLife(standing: Standing | undefined, state: Element | undefined, id: NodeId): Incarnation {
+export function lastIncarnation(standing: Standing | undefined, state: Element | undefined, id: NodeId): Incarnation {
   const sources = [standing?.view.members, standing?.missing, standing?.view.departures];
-  const lives = sources.map((source) => source?.find((candidate) => candidate.id === id)?.incarnation ?? 0);
-  return Math.max(...lives, Number(state?.attributes[INCARNATION] ?? 0));
+  const incarnations = sources.map((source) => source?.find((candidate) => candidate.id === id)?.incarnation ?? 0);
+  return Math.max(...incarnations, Number(state?.attributes[INCARNATION] ?? 0));
 }
 
-function tellFence(record: FenceRecord, ok: boolean, context: ControllerContext): void {
+function reportFence(record: FenceRecord, ok: boolean, context: ControllerContext): void {
   const tookMs = record.durationMs ?? 0;
   if (record.action === "on") {
     const by = record.device ?? "the device";
-    const isLetIn = namesOnlyCutting(context.writer.working, record.device);
+    const isUnfencing = areStorageDevices(context.writer.working, record.device);
     const text = ok
-      ? `${record.target} is ${isLetIn ? "unfenced" : "on"}: ${by} says so after ${Math.round(tookMs)} ms`
-      : `${record.target} could not be ${isLetIn ? "unfenced" : "powered on"}: ${record.text ?? "no reason given"}. What needs that does not start there`;
+      ? `${record.target} is ${isUnfencing ? "unfenced" : "on"}: ${by} says so after ${Math.round(tookMs)} ms`
+      : `${record.target} could not be ${isUnfencing ? "unfenced" : "powered on"}: ${record.text ?? "no reason given"}. What needs that does not start there`;
     const code = ok ? "switched-on" : "fence-failed";
-    context.tell({
+    context.report({
       kind: "fence",
       code,
       text,
@@ -235,7 +235,7 @@ function tellFence(record: FenceRecord, ok: boolean, context: ControllerContext)
   const text = ok
     ? `${record.target} is off: ${record.device ?? "the device"} says so after ${Math.round(tookMs)} ms${record.cause === undefined ? "" : ` (${record.cause.text})`}`
     : `fencing of ${record.target} failed (${record.text ?? "no reason given"}); what it may run is not started elsewhere until it is confirmed off. Repair the device, or switch ${record.target} off and confirm it with "systole fence confirm ${record.target}"`;
-  context.tell({
+  context.report({
     kind: "fence",
     code: ok ? "fenced" : "fence-failed",
     text,
@@ -245,7 +245,7 @@ function tellFence(record: FenceRecord, ok: boolean, context: ControllerContext)
   });
 }
 
-function fenceAnswer(record: FenceRecord, ok: boolean): RequestOutcome {
+function fenceResponse(record: FenceRecord, ok: boolean): RequestOutcome {
   if (ok) {
     const state = record.action === "on" ? "on" : "off";
     return { outcome: "done", text: `${record.target} was read as ${state} by ${record.device ?? "its device"}.` };

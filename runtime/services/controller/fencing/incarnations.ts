@@ -6,11 +6,11 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
-import type { NodeLife, Standing } from "../../../kernel/messages.ts";
+import type { NodeIncarnation, Standing } from "../../../kernel/messages.ts";
 import { nodeState } from "../../attributes/edits.ts";
 import { BOOT, INCARNATION, isDown } from "../status/node-states.ts";
 
-export class Lives {
+export class OpenIncarnations {
   readonly #open = new Map<NodeId, Incarnation>();
   /** The machine and boot of each open incarnation, where known. */
   readonly #boots = new Map<
@@ -40,12 +40,12 @@ export class Lives {
       const state = nodeState(cib, `${id}`);
       if (state === undefined) continue;
       if (isDown(state)) this.close(id, Number(state.attributes[INCARNATION] ?? 0));
-      else this.#takeBoot(id, state);
+      else this.#trackBoot(id, state);
     }
   }
 
   /** A later incarnation on another boot of the same machine closes the open one. */
-  #takeBoot(id: NodeId, state: Element): void {
+  #trackBoot(id: NodeId, state: Element): void {
     const [incarnation = "", machine = "", boot = ""] = state.attributes[BOOT]?.split(".") ?? [];
     const open = this.#open.get(id);
     if (open === undefined || boot === "") return;
@@ -87,7 +87,7 @@ export class Lives {
 }
 
 /** The member's earlier incarnation that the status shows as unclean, if any. */
-export function uncleanBefore(cib: Element, { id, incarnation }: NodeLife): Incarnation | undefined {
+export function uncleanBefore(cib: Element, { id, incarnation }: NodeIncarnation): Incarnation | undefined {
   const state = nodeState(cib, `${id}`);
   if (state?.attributes["in_ccm"] !== "false" || isDown(state)) return undefined;
   const recorded = Number(state.attributes[INCARNATION]);

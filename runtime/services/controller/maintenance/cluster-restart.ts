@@ -15,22 +15,22 @@ export function startWhenAllAreBack(context: ControllerContext): void {
   if ("refused" in released) return;
   context.writer.write(released.edits);
   const text = "all nodes are back after the stop of the cluster, so the services start again";
-  context.tell({ kind: "note", code: "cluster-starts", text, severity: "info" });
+  context.report({ kind: "note", code: "cluster-starts", text, severity: "info" });
   context.replan("the cluster starts again");
 }
 
 /** Constraint sections known to have no pins; checked with every plan. */
-const withoutPlaces = new WeakSet<Element>();
+const withoutPins = new WeakSet<Element>();
 
 /** Removes the constraints that pinned services to their nodes, once a plan has nothing left to do. */
-export function forgetOldPlaces(context: ControllerContext): void {
+export function unpinServices(context: ControllerContext): void {
   const { working } = context.writer;
   const constraints = childNamed(childNamed(working, "configuration"), "constraints");
-  if (!context.primary || constraints === undefined || withoutPlaces.has(constraints) || holdOf(working) !== undefined)
+  if (!context.primary || constraints === undefined || withoutPins.has(constraints) || holdOf(working) !== undefined)
     return;
   const edits = forgetPlaces(working);
   if (edits.length === 0) {
-    withoutPlaces.add(constraints);
+    withoutPins.add(constraints);
     return;
   }
   // Services with a ping rule have yet to start. The first result causes the next plan.

@@ -47,7 +47,7 @@ export function probeAgainEdits(context: ControllerContext, id: string, services
 }
 
 /** Refuses maintenance without quorum: the services could not be listed, so nothing would probe them later. */
-export function refusedKeeping(cib: Element, node: ConfiguredNode, isPrimary: boolean): string | undefined {
+export function refuseKeepServices(cib: Element, node: ConfiguredNode, isPrimary: boolean): string | undefined {
   if (isPrimary || !skipsProbes(configurationAt(cib, lastWritten(cib)))) return undefined;
   const listed = keptOn(cib, `${node.id}`);
   const unlisted = activeResources(cib, `${node.id}`).filter((resource) => !listed.includes(resource));

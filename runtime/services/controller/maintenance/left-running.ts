@@ -22,7 +22,7 @@ export function nodeWithLeftover(
   });
 }
 
-export function leftoverWords(resource: string, node: string): string {
+export function formatLeftover(resource: string, node: string): string {
   const remedy = `Start ${node} again, or switch it off and run "systole fence confirm ${node}"`;
   return `${resource} was left running on ${node}, which is away, so it is not started anywhere else. ${remedy}`;
 }

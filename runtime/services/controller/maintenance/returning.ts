@@ -21,11 +21,11 @@ import { isProbe } from "../transition/operations.ts";
 /** Names the incarnation whose attributes were restored, in <node_state>. */
 const RESTORED = "systole-restored";
 
-const OF_THE_STOP: ReadonlySet<string> = new Set(["shutdown", "terminate", "maintenance"]);
+const SHUTDOWN_ATTRIBUTES: ReadonlySet<string> = new Set(["shutdown", "terminate", "maintenance"]);
 
 /** Each incarnation is unfenced ("#"), and its probes make their own reports. */
 function survives(name: string): boolean {
-  return !OF_THE_STOP.has(name) && !name.startsWith("#") && !name.startsWith(REPORT_PREFIX);
+  return !SHUTDOWN_ATTRIBUTES.has(name) && !name.startsWith("#") && !name.startsWith(REPORT_PREFIX);
 }
 
 /** Keeps the record of each node that is leaving up to date, and removes that of a node that stays after all. */
@@ -96,7 +96,7 @@ function hasHistory(cib: Element, id: string): boolean {
  * Returns a filter for the actions that may start. Removes a node's record once all its probes are in; the hold lasts until that is committed, together
  * with the attributes that the probes set.
  */
-export function despiteReturning(
+export function filterForReturningNodes(
   context: ControllerContext,
   isProbing: (node: ConfiguredNode) => boolean,
 ): (action: GraphAction) => boolean {

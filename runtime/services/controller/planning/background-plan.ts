@@ -10,11 +10,11 @@ import type { ControllerInput } from "../inputs.ts";
 /** Consecutive non-empty plans that may be discarded. */
 export const MAX_STALE_PLANS = 2;
 /** After this, the plan is computed synchronously. */
-export const PLAN_PATIENCE_MS = 10_000;
+export const PLAN_TIMEOUT_MS = 10_000;
 
 export type Report = Extract<ControllerInput, { type: "operation-result" | "operations-under-way" }>;
 
-export interface Awaited {
+export interface PendingPlan {
   readonly id: number;
   readonly cib: Element;
   readonly reason: string;
@@ -22,24 +22,24 @@ export interface Awaited {
   readonly epochMs: number;
 }
 
-export class PlanAside {
-  awaited: Awaited | undefined;
+export class BackgroundPlan {
+  pending: PendingPlan | undefined;
   #held: Report[] = [];
   #lastId = 0;
   #stale = 0;
 
-  get isWorthIt(): boolean {
+  get isAllowed(): boolean {
     return this.#stale < MAX_STALE_PLANS;
   }
 
   get deadlineMs(): number | undefined {
-    return this.awaited === undefined ? undefined : this.awaited.sinceMs + PLAN_PATIENCE_MS;
+    return this.pending === undefined ? undefined : this.pending.sinceMs + PLAN_TIMEOUT_MS;
   }
 
   /** Returns the plan's id. */
-  ask(wanted: Omit<Awaited, "id">): number {
+  request(wanted: Omit<PendingPlan, "id">): number {
     this.#lastId += 1;
-    this.awaited = { ...wanted, id: this.#lastId };
+    this.pending = { ...wanted, id: this.#lastId };
     return this.#lastId;
   }
 
@@ -58,7 +58,7 @@ export class PlanAside {
 
   /** A plan has begun, or none is needed any more. */
   settled(): void {
-    this.awaited = undefined;
+    this.pending = undefined;
     this.#stale = 0;
   }
 }

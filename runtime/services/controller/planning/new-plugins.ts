@@ -14,7 +14,7 @@ export class NewPlugins {
   /** The approved hash, by kind and name. */
   #known: ReadonlyMap<string, string> = new Map();
 
-  welcome(context: ControllerContext): void {
+  reprobe(context: ControllerContext): void {
     const config = crmConfig(context.writer.working);
     if (config === this.#config && context.writer === this.#writer) return;
     const approved = readPluginLock(context.writer.working).plugins.filter(
@@ -27,7 +27,8 @@ export class NewPlugins {
     const isNewHere = context.writer !== this.#writer;
     this.#writer = context.writer;
     if (isNewHere) return;
-    for (const plugin of approved) if (before.get(keyOf(plugin)) !== plugin.current.sha512) lookAgain(plugin, context);
+    for (const plugin of approved)
+      if (before.get(keyOf(plugin)) !== plugin.current.sha512) cleanUpMissing(plugin, context);
   }
 }
 
@@ -35,7 +36,7 @@ function keyOf({ kind, name }: LockedPlugin): string {
   return `${kind} ${name}`;
 }
 
-function lookAgain({ kind, name }: LockedPlugin, context: ControllerContext): void {
+function cleanUpMissing({ kind, name }: LockedPlugin, context: ControllerContext): void {
   if (!isPluginKind(kind)) return;
   for (const state of childrenNamed(childNamed(context.writer.working, "status"), "node_state")) {
     const histories = childrenNamed(childNamed(childNamed(state, "lrm"), "lrm_resources"), "lrm_resource");
@@ -43,13 +44,13 @@ function lookAgain({ kind, name }: LockedPlugin, context: ControllerContext): vo
       const { id: resource } = history.attributes;
       const { uname: node } = state.attributes;
       if (resource === undefined || node === undefined) continue;
-      if (KINDS[kind].usedBy(history) === name && wasNeverThere(history))
+      if (KINDS[kind].usedBy(history) === name && wasNeverInstalled(history))
         cleanUp({ resource, node }, context, () => {});
     }
   }
 }
 
 /** True if every recorded result is "not installed". */
-function wasNeverThere({ children }: Element): boolean {
+function wasNeverInstalled({ children }: Element): boolean {
   return children.length > 0 && children.every(({ attributes }) => attributes["rc-code"] === `${OCF_NOT_INSTALLED}`);
 }

@@ -1,21 +1,21 @@
 // Rate limit for the scheduler. Most plans are made at once, but a flood of changes or unexpected results is coalesced into a few.
 
 /** Mean interval between throttled plans. */
-export const CHANGES_PAUSE_MS = 50;
+export const PLAN_INTERVAL_MS = 50;
 /** Burst allowance. */
-export const CHANGES_AT_ONCE = 8;
+export const PLAN_BURST = 8;
 /** Throttled plans get at most 1/N of the coordinator's time. */
 export const PLAN_TIME_PARTS = 5;
 /** Upper bound on the delay, however long plans take. */
-export const MAX_CHANGES_PAUSE_MS = 2000;
+export const MAX_PLAN_DELAY_MS = 2000;
 
-export class PlanPace {
+export class PlanThrottle {
   /** The first reason for a plan since the last one. */
   reason: string | undefined;
   /** Delays the plan and the remaining actions of the previous one. A tick triggers it, so that a client's change is answered before planning. */
   pausesUntilMs: number | undefined;
   /** The delay only collects results, so the previous plan's probes may continue. */
-  gathers = false;
+  collectsResults = false;
   /** Virtual time of the leaky bucket. */
   #plannedUpToMs = 0;
   /** End of the rest period after the last plan. */
@@ -24,24 +24,20 @@ export class PlanPace {
   atOnce(reason: string): void {
     this.reason ??= reason;
     this.pausesUntilMs = undefined;
-    this.gathers = false;
+    this.collectsResults = false;
   }
 
   afterChange(reason: string, nowMs: number): void {
     const canWait = this.reason === undefined || this.pausesUntilMs !== undefined;
     this.atOnce(reason);
     if (canWait)
-      this.pausesUntilMs = Math.max(
-        this.#plannedUpToMs - CHANGES_AT_ONCE * CHANGES_PAUSE_MS,
-        this.#restsUntilMs,
-        nowMs,
-      );
+      this.pausesUntilMs = Math.max(this.#plannedUpToMs - PLAN_BURST * PLAN_INTERVAL_MS, this.#restsUntilMs, nowMs);
   }
 
   afterResult(reason: string, nowMs: number): void {
-    const gathers = this.reason === undefined || this.gathers;
+    const gathers = this.reason === undefined || this.collectsResults;
     this.afterChange(reason, nowMs);
-    this.gathers = gathers;
+    this.collectsResults = gathers;
   }
 
   made(nowMs: number, tookMs: number): void {
@@ -50,19 +46,19 @@ export class PlanPace {
   }
 
   /** Accounts for a stale plan. The next one is still needed. */
-  inVain(nowMs: number, tookMs: number): void {
+  discarded(nowMs: number, tookMs: number): void {
     this.#count(nowMs, tookMs);
     if (this.reason !== undefined) this.afterChange(this.reason, this.pausesUntilMs ?? nowMs);
   }
 
   #count(nowMs: number, tookMs: number): void {
-    this.#plannedUpToMs = Math.max(nowMs, this.#plannedUpToMs) + CHANGES_PAUSE_MS;
-    this.#restsUntilMs = nowMs + Math.min(tookMs * PLAN_TIME_PARTS, MAX_CHANGES_PAUSE_MS);
+    this.#plannedUpToMs = Math.max(nowMs, this.#plannedUpToMs) + PLAN_INTERVAL_MS;
+    this.#restsUntilMs = nowMs + Math.min(tookMs * PLAN_TIME_PARTS, MAX_PLAN_DELAY_MS);
   }
 
   clear(): void {
     this.reason = undefined;
     this.pausesUntilMs = undefined;
-    this.gathers = false;
+    this.collectsResults = false;
   }
 }

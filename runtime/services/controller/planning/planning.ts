@@ -8,117 +8,118 @@ import type { DisturbingPlan, Plan } from "../../messages.ts";
 import { admittedNodes } from "../../roster/admission.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
-import { forgetOldPlaces } from "../maintenance/cluster-restart.ts";
+import { unpinServices } from "../maintenance/cluster-restart.ts";
 import { withDeletedServicesProbed } from "../maintenance/deleted-services.ts";
 import { withKeptServicesProbed, withOnlyKeptProbes } from "../maintenance/kept-services.ts";
-import { despiteReturning } from "../maintenance/returning.ts";
-import { transitionWords } from "../messages.ts";
+import { filterForReturningNodes } from "../maintenance/returning.ts";
+import { formatTransition } from "../messages.ts";
 import { isLeaving, stayEdits } from "../status/node-states.ts";
 import type { TransitionEngine } from "../transition/engine.ts";
 import { progressOf, type TransitionStatus } from "../transition/moves.ts";
 import { isProbe } from "../transition/operations.ts";
-import { type Awaited, PlanAside, type Report } from "./background-plan.ts";
-import { PlanPace } from "./plan-throttle.ts";
+import { BackgroundPlan, type PendingPlan, type Report } from "./background-plan.ts";
+import { PlanThrottle } from "./plan-throttle.ts";
 
 /** Further plans wait for the next step, so that plans which fail at once cannot block the node. */
 export const MAX_PLANS_PER_STEP = 8;
 export const PLAN_AGAIN_MS = 100;
 /** Unexpected results are coalesced when this many operations are pending, or plans take this long. */
-const MANY_FLIGHTS = 8;
+const MANY_PENDING_OPERATIONS = 8;
 const LONG_PLAN_MS = 100;
 /** Loop guard: after this many plans triggered only by the previous one, wait for an external change. */
 export const MAX_FOLLOW_UP_PLANS = 20;
 /** Lower bound for the scheduler's recheck time. */
 export const MIN_RECHECK_MS = 1000;
 
-export interface PlanningParts {
-  readonly conductor: TransitionEngine;
+export interface PlanningDeps {
+  readonly engine: TransitionEngine;
   /** Operator-requested fences use the timeout of the last plan. */
   readonly fences: { timeoutMs: number };
   readonly options: () => Properties;
   /** End of the wait for unseen nodes. */
   readonly startupUntilMs: () => number;
-  readonly hear: (report: Report) => void;
+  readonly onReport: (report: Report) => void;
 }
 
 export class Planning {
-  readonly #parts: PlanningParts;
-  readonly #pace = new PlanPace();
-  readonly #aside = new PlanAside();
+  readonly #deps: PlanningDeps;
+  readonly #throttle = new PlanThrottle();
+  readonly #background = new BackgroundPlan();
   #tookMs = 0;
   #count = 0;
   #followUps = 0;
   #recheckAtMs: number | undefined;
   #againMs: number | undefined;
   #waitsForNodes = false;
-  #toldProblems = new Set<string>();
+  #reportedProblems = new Set<string>();
   /** The current plan, until its first disruptive action begins. */
   #unexplained: { readonly plan: DisturbingPlan; readonly actionIds: readonly number[] } | undefined;
 
-  constructor(parts: PlanningParts) {
-    this.#parts = parts;
+  constructor(deps: PlanningDeps) {
+    this.#deps = deps;
   }
 
   /** The transition that is running or being computed. */
   get transition(): TransitionStatus | undefined {
-    const { walk } = this.#parts.conductor;
-    if (walk !== undefined) return progressOf(walk);
-    const { awaited } = this.#aside;
-    return awaited && { number: this.#count + 1, actions: 0, confirmed: 0, reason: awaited.reason, moves: [] };
+    const { run } = this.#deps.engine;
+    if (run !== undefined) return progressOf(run);
+    const { pending } = this.#background;
+    return pending && { number: this.#count + 1, actions: 0, confirmed: 0, reason: pending.reason, moves: [] };
   }
 
   deadlineMs(nowMs: number): number | undefined {
-    const planAt = this.#pace.reason === undefined ? undefined : (this.#againMs ?? this.#parts.startupUntilMs());
-    return this.#aside.deadlineMs ?? earliest(this.#parts.conductor.deadlineMs(nowMs), this.#recheckAtMs, planAt);
+    const planAt = this.#throttle.reason === undefined ? undefined : (this.#againMs ?? this.#deps.startupUntilMs());
+    return this.#background.deadlineMs ?? earliest(this.#deps.engine.deadlineMs(nowMs), this.#recheckAtMs, planAt);
   }
 
   atOnce(reason: string): void {
-    this.#pace.atOnce(reason);
+    this.#throttle.atOnce(reason);
     this.#followUps = 0;
   }
 
   /** Requests a delayed plan, because it may fail like the last one. */
   later(reason: string, nowMs: number): void {
     this.atOnce(reason);
-    this.#pace.pausesUntilMs = nowMs + MIN_RECHECK_MS;
+    this.#throttle.pausesUntilMs = nowMs + MIN_RECHECK_MS;
   }
 
   afterChange(reason: string, nowMs: number): void {
-    this.#pace.afterChange(reason, nowMs);
+    this.#throttle.afterChange(reason, nowMs);
     this.#followUps = 0;
   }
 
-  surprised(reason: string, nowMs: number): void {
-    const isFlood = this.#parts.conductor.flights.size >= (this.#pace.gathers ? 1 : MANY_FLIGHTS);
-    if (isFlood || this.#tookMs >= LONG_PLAN_MS) this.#pace.afterResult(reason, nowMs);
-    else this.#pace.atOnce(reason);
+  afterUnexpectedResult(reason: string, nowMs: number): void {
+    const isFlood =
+      this.#deps.engine.pendingOperations.size >= (this.#throttle.collectsResults ? 1 : MANY_PENDING_OPERATIONS);
+    if (isFlood || this.#tookMs >= LONG_PLAN_MS) this.#throttle.afterResult(reason, nowMs);
+    else this.#throttle.atOnce(reason);
     this.#followUps = 0;
   }
 
   report(report: Report): void {
-    if (this.#aside.awaited === undefined) this.#parts.hear(report);
-    else this.#aside.hold(report);
+    if (this.#background.pending === undefined) this.#deps.onReport(report);
+    else this.#background.hold(report);
   }
 
   /** Marks a background plan stale, and first processes the reports held for it. */
   interrupt(): void {
-    const { awaited } = this.#aside;
-    if (awaited === undefined) return;
-    this.#pace.atOnce(awaited.reason);
-    this.#hearHeld();
+    const { pending } = this.#background;
+    if (pending === undefined) return;
+    this.#throttle.atOnce(pending.reason);
+    this.#releaseHeld();
   }
 
   clear(): void {
-    this.#pace.clear();
-    this.#aside.settled();
+    this.#throttle.clear();
+    this.#background.settled();
     this.#recheckAtMs = undefined;
     this.#waitsForNodes = false;
   }
 
   tick(nowMs: number): void {
-    const { awaited, deadlineMs = Number.POSITIVE_INFINITY } = this.#aside;
-    if (awaited !== undefined) {
-      if (deadlineMs <= nowMs) this.planned(awaited.id, undefined, undefined);
+    const { pending, deadlineMs = Number.POSITIVE_INFINITY } = this.#background;
+    if (pending !== undefined) {
+      if (deadlineMs <= nowMs) this.planned(pending.id, undefined, undefined);
     } else if (this.#recheckAtMs !== undefined && this.#recheckAtMs <= nowMs) {
       this.#recheckAtMs = undefined;
       this.atOnce("a regular check was due");
@@ -127,68 +128,71 @@ export class Planning {
 
   /** The scheduler thread's response. `context` is undefined during view formation. */
   planned(id: number, plan: Plan | undefined, context: ControllerContext | undefined): void {
-    const { awaited } = this.#aside;
-    if (awaited?.id !== id) return;
-    const { conductor } = this.#parts;
-    this.#aside.awaited = undefined;
-    const isStale = this.#pace.reason !== undefined;
+    const { pending } = this.#background;
+    if (pending?.id !== id) return;
+    const { engine } = this.#deps;
+    this.#background.pending = undefined;
+    const isStale = this.#throttle.reason !== undefined;
     if (plan !== undefined && context !== undefined && !isStale) {
-      this.#begin(plan, awaited, context);
-      this.#carryOut(context);
-    } else if (plan?.graph.synapses.length === 0 && conductor.walk === undefined) {
-      this.#pace.inVain(awaited.sinceMs, plan.tookMs ?? 0);
+      this.#begin(plan, pending, context);
+      this.#execute(context);
+    } else if (plan?.graph.synapses.length === 0 && engine.run === undefined) {
+      this.#throttle.discarded(pending.sinceMs, plan.tookMs ?? 0);
     } else {
-      this.#aside.missed(plan);
-      this.#pace.atOnce(awaited.reason);
+      this.#background.missed(plan);
+      this.#throttle.atOnce(pending.reason);
     }
-    this.#hearHeld();
+    this.#releaseHeld();
   }
 
-  #hearHeld(): void {
-    for (const report of this.#aside.release()) this.#parts.hear(report);
+  #releaseHeld(): void {
+    for (const report of this.#background.release()) this.#deps.onReport(report);
   }
 
   /** Makes a plan if one is due, and starts what can be started. */
   advance(context: ControllerContext, isTick: boolean): void {
-    const { conductor } = this.#parts;
+    const { engine } = this.#deps;
     // Timeouts are suspended too, because their results may be held.
-    if (this.#aside.awaited !== undefined) return;
-    conductor.dropLate(context);
+    if (this.#background.pending !== undefined) return;
+    engine.dropLate(context);
     this.#againMs = undefined;
     for (let plans = 0; plans < MAX_PLANS_PER_STEP; plans++) {
-      if (this.#pace.pausesUntilMs !== undefined && (!isTick || this.#pace.pausesUntilMs > context.nowMs)) {
-        this.#againMs = this.#pace.pausesUntilMs;
-        if (this.#pace.gathers) this.#carryOut(context, isProbe);
+      if (this.#throttle.pausesUntilMs !== undefined && (!isTick || this.#throttle.pausesUntilMs > context.nowMs)) {
+        this.#againMs = this.#throttle.pausesUntilMs;
+        if (this.#throttle.collectsResults) this.#execute(context, isProbe);
         return;
       }
-      if (this.#pace.reason !== undefined) this.#plan(this.#pace.reason, context);
-      if (this.#aside.awaited !== undefined) return;
-      this.#carryOut(context);
-      if (conductor.isOver) this.#finish(context);
-      if (this.#pace.reason === undefined || this.#waitsForNodes) return;
+      if (this.#throttle.reason !== undefined) this.#plan(this.#throttle.reason, context);
+      if (this.#background.pending !== undefined) return;
+      this.#execute(context);
+      if (engine.isOver) this.#finish(context);
+      if (this.#throttle.reason === undefined || this.#waitsForNodes) return;
     }
     this.#againMs = context.nowMs + PLAN_AGAIN_MS;
   }
 
-  #carryOut(context: ControllerContext, isWanted: (action: GraphAction) => boolean = () => true): void {
-    const { conductor } = this.#parts;
+  #execute(context: ControllerContext, isWanted: (action: GraphAction) => boolean = () => true): void {
+    const { engine } = this.#deps;
     // A plan that is due may have further probes.
-    const mayStart = despiteReturning(context, ({ id }) => this.#pace.reason !== undefined || conductor.isProbing(id));
-    conductor.advance(context, (action) => isWanted(action) && mayStart(action));
+    const mayStart = filterForReturningNodes(
+      context,
+      ({ id }) => this.#throttle.reason !== undefined || engine.isProbing(id),
+    );
+    engine.advance(context, (action) => isWanted(action) && mayStart(action));
     this.#explainIfBegun(context);
   }
 
   /** A plan assumes that unprobed resources are stopped, and may be replaced without disrupting anything. So report it only once it acts. */
   #explainIfBegun(context: ControllerContext): void {
-    const { walk } = this.#parts.conductor;
-    if (walk === undefined || !this.#unexplained?.actionIds.some((id) => walk.hasBegun(id))) return;
+    const { run } = this.#deps.engine;
+    if (run === undefined || !this.#unexplained?.actionIds.some((id) => run.hasBegun(id))) return;
     context.emit(this.#unexplained.plan);
     this.#unexplained = undefined;
   }
 
   /** Unseen nodes may run resources, so they get time to appear before any decision about them. */
   #missesUnseenNodes({ config, writer, nowMs, incarnationOf }: ControllerContext): boolean {
-    if (nowMs >= this.#parts.startupUntilMs()) return false;
+    if (nowMs >= this.#deps.startupUntilMs()) return false;
     const nodes = admittedNodes(writer.working, config);
     return nodes.some(({ id }) => incarnationOf(id) === undefined && nodeState(writer.working, `${id}`) === undefined);
   }
@@ -200,29 +204,29 @@ export class Planning {
     const cib = withKeptServicesProbed(context);
     const wanted = { cib, reason, sinceMs: context.nowMs, epochMs: context.epochMs };
     const nowEpochSeconds = Math.floor(context.epochMs / 1000);
-    if (this.#aside.isWorthIt && plansAside?.(cib) === true) {
-      this.#pace.clear();
-      context.emit({ type: "plan", id: this.#aside.ask(wanted), cib, nowEpochSeconds });
+    if (this.#background.isAllowed && plansAside?.(cib) === true) {
+      this.#throttle.clear();
+      context.emit({ type: "plan", id: this.#background.request(wanted), cib, nowEpochSeconds });
     } else this.#begin(schedule(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes }), wanted, context);
   }
 
-  #begin(plan: Plan, { cib, reason, sinceMs, epochMs }: Omit<Awaited, "id">, context: ControllerContext): void {
-    this.#aside.settled();
+  #begin(plan: Plan, { cib, reason, sinceMs, epochMs }: Omit<PendingPlan, "id">, context: ControllerContext): void {
+    this.#background.settled();
     this.#count += 1;
     this.#tookMs = plan.tookMs ?? 0;
-    this.#pace.made(sinceMs, this.#tookMs);
+    this.#throttle.made(sinceMs, this.#tookMs);
     const graph = withoutDone(withDeletedServicesProbed(withOnlyKeptProbes(plan.graph, context), context), cib);
-    this.#parts.fences.timeoutMs = graph.stonithTimeoutMs;
+    this.#deps.fences.timeoutMs = graph.stonithTimeoutMs;
     context.writer.write(stayEdits(graph, cib, context.config.nodes));
     // Each probe that finds a service running leads to a new plan. The finding has its own line in the log.
-    const continuesProbing = [this.#parts.conductor.walk?.graph, graph].every(hasProbes);
-    this.#parts.conductor.begin(graph, this.#count, reason, context);
+    const continuesProbing = [this.#deps.engine.run?.graph, graph].every(hasProbes);
+    this.#deps.engine.begin(graph, this.#count, reason, context);
     this.#planRecheck(graph.recheckAtEpochSeconds, context);
-    this.#tellProblems(plan.problems, context);
-    if (graph.synapses.length === 0) forgetOldPlaces(context);
+    this.#reportProblems(plan.problems, context);
+    if (graph.synapses.length === 0) unpinServices(context);
     else if (!continuesProbing) {
-      const text = transitionWords(graph, this.#count, reason);
-      context.tell({ kind: "transition", code: "begins", text, severity: "info" });
+      const text = formatTransition(graph, this.#count, reason);
+      context.report({ kind: "transition", code: "begins", text, severity: "info" });
     }
     const actionIds = disturbingActions(graph);
     const disturbing = { type: "disturbing-plan", cib, epochMs: Math.round(epochMs) } as const;
@@ -230,34 +234,34 @@ export class Planning {
   }
 
   #planRecheck(atEpochSeconds: number | undefined, { nowMs, epochMs }: ControllerContext): void {
-    const { recheckIntervalMs } = this.#parts.options();
+    const { recheckIntervalMs } = this.#deps.options();
     const regular = recheckIntervalMs > 0 ? nowMs + recheckIntervalMs : undefined;
     const asked =
       atEpochSeconds === undefined ? undefined : nowMs + Math.max(atEpochSeconds * 1000 - epochMs, MIN_RECHECK_MS);
     this.#recheckAtMs = earliest(regular, asked);
   }
 
-  #tellProblems(problems: Plan["problems"], context: ControllerContext): void {
+  #reportProblems(problems: Plan["problems"], context: ControllerContext): void {
     for (const { code, text, severity } of problems) {
-      if (!this.#toldProblems.has(text)) context.tell({ kind: "note", code, text, severity });
+      if (!this.#reportedProblems.has(text)) context.report({ kind: "note", code, text, severity });
     }
-    this.#toldProblems = new Set(problems.map(({ text }) => text));
+    this.#reportedProblems = new Set(problems.map(({ text }) => text));
   }
 
   /** Plans once more after a finished transition, to verify that nothing is left. */
   #finish(context: ControllerContext): void {
-    const { conductor } = this.#parts;
-    const { walk } = conductor;
-    if (walk === undefined || this.#pace.reason !== undefined) return;
-    conductor.walk = undefined;
-    if (walk.size === 0) return;
+    const { engine } = this.#deps;
+    const { run } = engine;
+    if (run === undefined || this.#throttle.reason !== undefined) return;
+    engine.run = undefined;
+    if (run.size === 0) return;
     if (this.#followUps >= MAX_FOLLOW_UP_PLANS) {
       const text = `${MAX_FOLLOW_UP_PLANS} plans in a row have led to another one; waiting for a change. This is a bug in Systole: please report it with the CIB`;
-      context.tell({ kind: "transition", code: "restless", text, severity: "error" });
+      context.report({ kind: "transition", code: "restless", text, severity: "error" });
       return;
     }
     this.#followUps += 1;
-    this.#pace.reason = `transition ${walk.number} is done`;
+    this.#throttle.reason = `transition ${run.number} is done`;
   }
 }
 

@@ -27,7 +27,7 @@ export function activeResources(cib: Element, nodeId: string): string[] {
 
 export function isPromotedOn(cib: Element, nodeId: string, resource: string): boolean {
   let promoted = false;
-  for (const { attributes } of byAge(historyOf(cib, nodeId, resource))) {
+  for (const { attributes } of byCallId(historyOf(cib, nodeId, resource))) {
     const { operation, "rc-code": rc } = attributes;
     if (operation === "promote" || rc === "8" || rc === "9") promoted = true;
     else if (operation !== "monitor" || rc === "0" || rc === "7") promoted = false;
@@ -35,7 +35,7 @@ export function isPromotedOn(cib: Element, nodeId: string, resource: string): bo
   return promoted;
 }
 
-function byAge(history: Element | undefined): readonly Element[] {
+function byCallId(history: Element | undefined): readonly Element[] {
   const callId = (entry: Element) => Number(entry.attributes["call-id"] ?? 0);
   return [...(history?.children ?? [])].sort((a, b) => callId(a) - callId(b));
 }
@@ -43,7 +43,7 @@ function byAge(history: Element | undefined): readonly Element[] {
 /** The latest conclusive operation decides. */
 function isActive(history: Element): boolean {
   let active = false;
-  for (const entry of byAge(history)) {
+  for (const entry of byCallId(history)) {
     const { operation, "rc-code": rc, "op-status": status } = entry.attributes;
     const stopped = (operation === "stop" || operation === "migrate_to") && rc === "0" && status === "0";
     if (stopped || (operation === "monitor" && rc === "7")) active = false;

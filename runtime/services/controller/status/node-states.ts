@@ -44,22 +44,22 @@ export function nodeStateUpdate(
   node: ConfiguredNode,
   standing: Standing,
   fenced: Incarnation | undefined,
-  haunting: Incarnation | undefined,
+  unfenced: Incarnation | undefined,
 ): NodeStateUpdate {
   const state = nodeState(cib, `${node.id}`);
   const member = standing.view.members.find((candidate) => candidate.id === node.id);
   // A member that was confirmed off is gone, even before the failure detector notices.
-  const wasRead = member !== undefined && fenced !== undefined && fenced >= member.incarnation;
-  if (member !== undefined && !wasRead && haunting === undefined) return memberUpdate(state, node, member.incarnation);
+  const isFenced = member !== undefined && fenced !== undefined && fenced >= member.incarnation;
+  if (member !== undefined && !isFenced && unfenced === undefined) return memberUpdate(state, node, member.incarnation);
   if (state === undefined) return { edits: [] };
-  if (member !== undefined && !wasRead) return uncleanUpdate(cib, state, node, haunting);
-  const incarnation = haunting ?? Number(state.attributes[INCARNATION] ?? 0);
+  if (member !== undefined && !isFenced) return uncleanUpdate(cib, state, node, unfenced);
+  const incarnation = unfenced ?? Number(state.attributes[INCARNATION] ?? 0);
   if (isDown(state)) return { edits: [] };
   if (isOff(standing, node.id, incarnation) || (fenced !== undefined && fenced >= incarnation)) {
     return { edits: downEdits(cib, node), became: "down", fencedIncarnation: incarnation };
   }
   if (hasLeft(standing, node.id, incarnation)) return { edits: leftEdits(cib, node), became: "down" };
-  return uncleanUpdate(cib, state, node, haunting);
+  return uncleanUpdate(cib, state, node, unfenced);
 }
 
 const ONLINE = { in_ccm: "true", crmd: "online", join: "member" } as const;
@@ -77,17 +77,17 @@ function saysOnline(state: Element, node: ConfiguredNode, expected: string): boo
 
 function memberUpdate(state: Element | undefined, node: ConfiguredNode, incarnation: Incarnation): NodeStateUpdate {
   const id = `${node.id}`;
-  const sameLife = state !== undefined && state.attributes[INCARNATION] === `${incarnation}`;
+  const sameIncarnation = state !== undefined && state.attributes[INCARNATION] === `${incarnation}`;
   // A member expected "down" has been released and is leaving.
-  const expected = sameLife && isLeaving(state) ? "down" : "member";
+  const expected = sameIncarnation && isLeaving(state) ? "down" : "member";
   // Fast path: this runs after every step.
-  if (sameLife && saysOnline(state, node, expected)) return NOTHING_CHANGES;
+  if (sameIncarnation && saysOnline(state, node, expected)) return NOTHING_CHANGES;
   const wanted = { uname: node.name, ...ONLINE, expected, [INCARNATION]: `${incarnation}` };
   const edits: CibEdit[] = [];
-  if (state !== undefined && !sameLife) edits.push(...forgetEdits(state, id));
+  if (state !== undefined && !sameIncarnation) edits.push(...forgetEdits(state, id));
   edits.push({ edit: "set", path: nodeStatePath(id), attributes: wanted });
   const before = state?.attributes[INCARNATION];
-  const restarted = before !== undefined && !sameLife && state?.attributes["in_ccm"] === "true";
+  const restarted = before !== undefined && !sameIncarnation && state?.attributes["in_ccm"] === "true";
   return { edits, became: restarted ? "restarted" : "online" };
 }
 
@@ -140,13 +140,13 @@ function uncleanUpdate(
   cib: Element,
   state: Element,
   node: ConfiguredNode,
-  haunting: Incarnation | undefined,
+  unfenced: Incarnation | undefined,
 ): NodeStateUpdate {
   const lost = { in_ccm: "false", crmd: "offline", join: "down", expected: "member" };
   // Name the lost incarnation, so that another coordinator does not mistake a later one's leave for its own.
-  const wanted = haunting === undefined ? lost : { ...lost, [INCARNATION]: `${haunting}` };
+  const wanted = unfenced === undefined ? lost : { ...lost, [INCARNATION]: `${unfenced}` };
   const differs = !hasAttributes(state, wanted);
-  const overrides = EXCUSES.flatMap((name) => overrideEdit(cib, `${node.id}`, name) ?? []);
+  const overrides = SHUTDOWN_ATTRIBUTES.flatMap((name) => overrideEdit(cib, `${node.id}`, name) ?? []);
   if (!differs) return { edits: overrides };
   return {
     edits: [{ edit: "set", path: nodeStatePath(`${node.id}`), attributes: wanted }, ...overrides],
@@ -155,7 +155,7 @@ function uncleanUpdate(
 }
 
 /** These attributes would make the scheduler treat a lost node as shut down or fenced. But it may have been lost before that, or somebody else set them. */
-const EXCUSES = ["shutdown", "terminate"];
+const SHUTDOWN_ATTRIBUTES = ["shutdown", "terminate"];
 
 /** Removes a transient attribute. A permanent one is the user's, so it is overridden by a transient "0" instead. */
 function overrideEdit(cib: Element, id: string, name: string): CibEdit | undefined {
@@ -167,8 +167,8 @@ function overrideEdit(cib: Element, id: string, name: string): CibEdit | undefin
 function leftEdits(cib: Element, node: ConfiguredNode): CibEdit[] {
   const id = `${node.id}`;
   if (activeResources(cib, id).length === 0) return downEdits(cib, node);
-  const passing = transientPairs(cib, id).filter((pair) => pair.attributes["name"] !== "maintenance");
-  const forgotten = passing.map((pair) => attributeEdit(cib, id, pair.attributes["name"] ?? "", null));
+  const transient = transientPairs(cib, id).filter((pair) => pair.attributes["name"] !== "maintenance");
+  const forgotten = transient.map((pair) => attributeEdit(cib, id, pair.attributes["name"] ?? "", null));
   const edits = forgotten.filter((edit) => edit !== undefined);
   return [...edits, { edit: "set", path: nodeStatePath(id), attributes: { uname: node.name, ...DOWN } }];
 }

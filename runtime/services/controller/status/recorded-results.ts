@@ -5,18 +5,18 @@ import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
 /** Results arrive in call id order, so the oldest can be evicted. */
 export const MAX_SEEN_PER_NODE = 16_384;
 
-export class Seen {
+export class RecordedResults {
   readonly #nodes = new Map<NodeId, { readonly incarnation: Incarnation; readonly calls: Map<number, boolean> }>();
 
   /** Returns the result's state, and records it if it is new. */
-  look(node: NodeId, incarnation: Incarnation, callId: number): "new" | "taken" | "noted" {
+  check(node: NodeId, incarnation: Incarnation, callId: number): "new" | "taken" | "noted" {
     let entry = this.#nodes.get(node);
     if (entry?.incarnation !== incarnation) {
       entry = { incarnation, calls: new Map() };
       this.#nodes.set(node, entry);
     }
-    const noted = entry.calls.get(callId);
-    if (noted !== undefined) return noted ? "noted" : "taken";
+    const isCommitted = entry.calls.get(callId);
+    if (isCommitted !== undefined) return isCommitted ? "noted" : "taken";
     entry.calls.set(callId, false);
     if (entry.calls.size > MAX_SEEN_PER_NODE) {
       const oldest = entry.calls.keys().next();
@@ -26,7 +26,7 @@ export class Seen {
   }
 
   /** The result is committed. */
-  noted(node: NodeId, incarnation: Incarnation, callId: number): void {
+  markCommitted(node: NodeId, incarnation: Incarnation, callId: number): void {
     const entry = this.#nodes.get(node);
     if (entry?.incarnation === incarnation && entry.calls.has(callId)) entry.calls.set(callId, true);
   }

@@ -6,7 +6,7 @@
 // Uncommitted reports are dropped at a view change, because members resend them. Replaying them could overwrite newer results, or credit a new incarnation with
 // those of an earlier one.
 
-import { applyEdits, fitEdits, isStatusEdit } from "../../../kernel/cib/edits.ts";
+import { applyEdits, isStatusEdit, sanitizeEdits } from "../../../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit } from "../../../kernel/messages.ts";
 import { unexpectedChange } from "../planning/unexpected-changes.ts";
@@ -20,7 +20,7 @@ export const GATHER_MS = 100;
 
 interface Item {
   readonly edits: readonly CibEdit[];
-  readonly receipt: (() => void) | undefined;
+  readonly onCommit: (() => void) | undefined;
   readonly isReport: boolean;
 }
 
@@ -30,7 +30,7 @@ interface Batch {
   readonly attempts: number;
 }
 
-export type Written =
+export type WriteResult =
   | { readonly written: "mine"; readonly warning?: string; readonly lost?: boolean }
   | { readonly written: "not-mine" };
 
@@ -43,11 +43,11 @@ export class StatusWriter {
   #batch: Batch | undefined;
   #attempts = 0;
   /** This many waiting items are sent singly, because their batch was refused. */
-  #alone = 0;
+  #sendSingly = 0;
   #count = 0;
   #gathersUntilMs: number | undefined;
   /** Edits that this configuration refuses. Reconciliation would otherwise repeat them forever. */
-  readonly #hopeless = new Set<string>();
+  readonly #refused = new Set<string>();
 
   constructor(idPrefix: string, who: string, committed: Element) {
     this.#idPrefix = idPrefix;
@@ -68,33 +68,33 @@ export class StatusWriter {
     return this.#batch === undefined && this.#waiting.length === 0;
   }
 
-  /** Applies the edits to the working tree at once. `receipt` is called on commit. */
-  write(edits: readonly CibEdit[], receipt?: () => void): void {
-    this.#add({ edits, receipt, isReport: false });
+  /** Applies the edits to the working tree at once. `onCommit` is called on commit. */
+  write(edits: readonly CibEdit[], onCommit?: () => void): void {
+    this.#add({ edits, onCommit, isReport: false });
   }
 
   /** Like `write`, but dropped at a view change. */
-  report(edits: readonly CibEdit[], receipt: (() => void) | undefined): void {
-    this.#add({ edits, receipt, isReport: true });
+  report(edits: readonly CibEdit[], onCommit: (() => void) | undefined): void {
+    this.#add({ edits, onCommit, isReport: true });
   }
 
-  #add({ edits: given, receipt, isReport }: Item): void {
-    const fit = fitEdits(given);
-    if (!fit.ok) return;
-    const { edits } = fit;
+  #add({ edits: given, onCommit, isReport }: Item): void {
+    const valid = sanitizeEdits(given);
+    if (!valid.ok) return;
+    const { edits } = valid;
     if (edits.length > 0) {
-      if (this.#hopeless.size > 0 && this.#hopeless.has(JSON.stringify(edits))) return;
+      if (this.#refused.size > 0 && this.#refused.has(JSON.stringify(edits))) return;
       const edited = applyEdits(this.#workingTree, edits);
       // It would fail on the committed tree too.
       if (!edited.ok) return;
       this.#workingTree = edited.cib;
-    } else if (receipt === undefined) {
+    } else if (onCommit === undefined) {
       return;
     } else if (this.isSettled) {
-      receipt();
+      onCommit();
       return;
     }
-    this.#waiting.push({ edits, receipt, isReport });
+    this.#waiting.push({ edits, onCommit, isReport });
   }
 
   get deadlineMs(): number | undefined {
@@ -105,13 +105,13 @@ export class StatusWriter {
   flush(nowMs: number, expected: number): ChangeRequest | undefined {
     if (this.#batch !== undefined || this.#waiting.length === 0) return undefined;
     this.#gathersUntilMs ??= nowMs + GATHER_MS;
-    const gathers = expected >= MANY_RESULTS && nowMs < this.#gathersUntilMs && this.#alone === 0;
+    const gathers = expected >= MANY_RESULTS && nowMs < this.#gathersUntilMs && this.#sendSingly === 0;
     if (gathers && this.#waiting.every((item) => item.isReport)) return undefined;
     this.#gathersUntilMs = undefined;
     this.#count += 1;
     let size = this.#waiting[0]?.edits.length ?? 0;
     let taken = 1;
-    for (; taken < this.#waiting.length && this.#alone === 0; taken += 1) {
+    for (; taken < this.#waiting.length && this.#sendSingly === 0; taken += 1) {
       size += this.#waiting[taken]?.edits.length ?? 0;
       if (size > MAX_EDITS_PER_CHANGE) break;
     }
@@ -125,7 +125,7 @@ export class StatusWriter {
   /** Rebases on a committed CIB. Returns the path of an unexpected change, if any. */
   committed(cib: Element): string | undefined {
     const before = this.#committedTree;
-    if (childNamed(before, "configuration") !== childNamed(cib, "configuration")) this.#hopeless.clear();
+    if (childNamed(before, "configuration") !== childNamed(cib, "configuration")) this.#refused.clear();
     this.#committedTree = cib;
     const inBatch = editsOf(this.#batch?.items ?? []);
     const expected = this.#batch === undefined ? before : withEdits(before, inBatch);
@@ -139,27 +139,27 @@ export class StatusWriter {
     this.#waiting = [...(this.#batch?.items ?? []), ...this.#waiting].filter((item) => !item.isReport);
     this.#batch = undefined;
     this.#attempts = 0;
-    this.#alone = 0;
-    this.#hopeless.clear();
+    this.#sendSingly = 0;
+    this.#refused.clear();
     this.#committedTree = cib;
     this.#workingTree = withEdits(cib, editsOf(this.#waiting));
   }
 
-  answered(id: string, outcome: ChangeOutcome): Written {
+  onResponse(id: string, outcome: ChangeOutcome): WriteResult {
     const batch = this.#batch;
     if (batch?.id !== id) return { written: "not-mine" };
     this.#batch = undefined;
     if (outcome.outcome === "refused" && batch.items.length > 1) {
       this.#attempts = 0;
-      this.#alone = batch.items.length;
+      this.#sendSingly = batch.items.length;
       this.#waiting = [...batch.items, ...this.#waiting];
       return { written: "mine" };
     }
     if (outcome.outcome === "done") {
       this.#attempts = 0;
-      this.#alone = Math.max(0, this.#alone - 1);
-      for (const item of batch.items) item.receipt?.();
-      while (this.#waiting[0]?.edits.length === 0) this.#waiting.shift()?.receipt?.();
+      this.#sendSingly = Math.max(0, this.#sendSingly - 1);
+      for (const item of batch.items) item.onCommit?.();
+      while (this.#waiting[0]?.edits.length === 0) this.#waiting.shift()?.onCommit?.();
       return { written: "mine" };
     }
     if (batch.attempts < MAX_WRITE_ATTEMPTS) {
@@ -169,8 +169,8 @@ export class StatusWriter {
     }
     this.#attempts = 0;
     if (outcome.outcome === "refused")
-      for (const { edits } of batch.items) if (edits.length > 0) this.#hopeless.add(JSON.stringify(edits));
-    this.#alone = Math.max(0, this.#alone - 1);
+      for (const { edits } of batch.items) if (edits.length > 0) this.#refused.add(JSON.stringify(edits));
+    this.#sendSingly = Math.max(0, this.#sendSingly - 1);
     this.#workingTree = withEdits(this.#committedTree, editsOf(this.#waiting));
     return { written: "mine", lost: true, warning: `The status could not be written: ${outcome.reason}` };
   }

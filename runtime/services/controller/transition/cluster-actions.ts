@@ -5,7 +5,7 @@ import { given } from "../../../kernel/objects.ts";
 import { attributeEdit, nodeStatePath } from "../../attributes/edits.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
-import { leavingWords } from "../messages.ts";
+import { formatLeaving } from "../messages.ts";
 import { activeResources } from "../status/history.ts";
 import type { ConfiguredNode } from "../status/node-states.ts";
 import { clearFailureEdits, forgetFailureEdits, forgetResourceEdits } from "../status/results.ts";
@@ -33,10 +33,10 @@ export function clusterAction(
     case "do_shutdown":
       // The node leaves when it sees this. It is a report: replayed in a later view, it could release the next incarnation unprobed.
       writer.report([{ edit: "set", path: nodeStatePath(nodeId), attributes: { expected: "down" } }], undefined);
-      context.tell({
+      context.report({
         kind: "view",
         code: "may-leave",
-        text: leavingWords(action.node ?? nodeId, activeResources(writer.working, nodeId)),
+        text: formatLeaving(action.node ?? nodeId, activeResources(writer.working, nodeId)),
         severity: "info",
         ...given({ node: action.node }),
       });
@@ -47,7 +47,7 @@ export function clusterAction(
       }
       break;
     default:
-      context.tell({
+      context.report({
         kind: "transition",
         code: "unknown-action",
         text: `The plan has an action "${action.operation}" that this release does not know; it counts as done`,

@@ -19,9 +19,9 @@ export interface TransitionStatus {
   readonly moves: readonly ResourceMove[];
 }
 
-export function progressOf(walk: TransitionRun): TransitionStatus {
-  const { number, size: actions, confirmed, reason } = walk;
-  return { number, actions, confirmed, reason, moves: movesOf(walk) };
+export function progressOf(run: TransitionRun): TransitionStatus {
+  const { number, size: actions, confirmed, reason } = run;
+  return { number, actions, confirmed, reason, moves: movesOf(run) };
 }
 
 type Pair = readonly [end: GraphAction, begin: GraphAction];
@@ -29,31 +29,31 @@ type Pair = readonly [end: GraphAction, begin: GraphAction];
 /** Cached, because every status request reads it. */
 const known = new WeakMap<TransitionRun, readonly Pair[]>();
 
-function pairsOf(walk: TransitionRun): readonly Pair[] {
+function pairsOf(run: TransitionRun): readonly Pair[] {
   const ending = new Map<string, GraphAction>();
-  for (const { action } of walk.graph.synapses) {
+  for (const { action } of run.graph.synapses) {
     const { primitive, operation } = action;
     const isLive = operation === "migrate_to";
     // In a live migration, the stop only cleans up afterwards.
     if (primitive !== undefined && (isLive || (operation === "stop" && !ending.has(primitive.id))))
       ending.set(primitive.id, action);
   }
-  return walk.graph.synapses.flatMap(({ action }): Pair[] => {
+  return run.graph.synapses.flatMap(({ action }): Pair[] => {
     const end = ending.get(action.primitive?.id ?? "");
     const begins = action.operation === (end?.operation === "migrate_to" ? "migrate_from" : "start");
     return end !== undefined && begins ? [[end, action]] : [];
   });
 }
 
-function movesOf(walk: TransitionRun): ResourceMove[] {
-  const pairs = known.get(walk) ?? pairsOf(walk);
-  known.set(walk, pairs);
+function movesOf(run: TransitionRun): ResourceMove[] {
+  const pairs = known.get(run) ?? pairsOf(run);
+  known.set(run, pairs);
   return pairs.flatMap(([end, action]): ResourceMove[] => {
     const resource = action.primitive?.id ?? "";
     const isLive = end.operation === "migrate_to";
     const { node: from = "" } = end;
     const { node: to = "" } = action;
-    const [ended, begun] = [walk.stateOf(end.id), walk.stateOf(action.id)];
+    const [ended, begun] = [run.stateOf(end.id), run.stateOf(action.id)];
     if (from === to || begun === "confirmed" || begun === "failed" || ended === "failed") return [];
     const isBusy = ended === "started" || begun === "started";
     if (isLive) return [{ resource, from, to, step: isBusy || ended === "confirmed" ? "migrating" : "waiting" }];

@@ -4,19 +4,19 @@
 import type { NodeId } from "../../../kernel/membership/view.ts";
 
 /** A member that is silent for this long is hung or of another release, and is not waited for. */
-export const ROLL_CALL_MS = 2000;
+export const OPERATION_SYNC_MS = 2000;
 
-export class RollCall {
+export class OperationSync {
   readonly #missing = new Set<NodeId>();
   #untilMs: number | undefined;
 
   begin(members: readonly { readonly id: NodeId }[], nowMs: number): void {
     this.#missing.clear();
     for (const { id } of members) this.#missing.add(id);
-    this.#untilMs = nowMs + ROLL_CALL_MS;
+    this.#untilMs = nowMs + OPERATION_SYNC_MS;
   }
 
-  heard(node: NodeId): void {
+  received(node: NodeId): void {
     this.#missing.delete(node);
   }
 

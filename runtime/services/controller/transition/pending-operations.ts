@@ -11,11 +11,11 @@ import { sameOperation } from "./operations.ts";
 const OPERATIONS_PER_NODE = 32;
 
 /** A safety net: the node enforces each operation's own timeout. */
-const INHERITED_PATIENCE_MS = 3_600_000;
+const INHERITED_GRACE_MS = 3_600_000;
 /** The transition number of operations inherited from another coordinator. */
 const NO_TRANSITION = -1;
 
-export interface Flight {
+export interface PendingOperation {
   readonly operation: Operation;
   readonly node: NodeId;
   readonly incarnation: Incarnation;
@@ -30,86 +30,86 @@ export interface Flight {
   holds?: number;
 }
 
-export class Flights {
-  readonly #flights = new Map<string, Flight>();
+export class PendingOperations {
+  readonly #pending = new Map<string, PendingOperation>();
 
   get size(): number {
-    return this.#flights.size;
+    return this.#pending.size;
   }
 
   /** In dispatch order. */
-  get all(): readonly Flight[] {
-    return [...this.#flights.values()];
+  get all(): readonly PendingOperation[] {
+    return [...this.#pending.values()];
   }
 
-  add(flight: Flight): void {
-    this.#flights.set(flight.operation.transitionKey, flight);
+  add(pending: PendingOperation): void {
+    this.#pending.set(pending.operation.transitionKey, pending);
   }
 
   has(transitionKey: string): boolean {
-    return this.#flights.has(transitionKey);
+    return this.#pending.has(transitionKey);
   }
 
   /** Requests sent in the previous view may have been lost. */
   viewChanged(): void {
-    for (const flight of this.#flights.values()) flight.confirmed = false;
+    for (const pending of this.#pending.values()) pending.confirmed = false;
   }
 
   /** Removes and returns the operations from earlier views that the node does not know. */
-  dropUnknown(node: NodeId, known: ReadonlySet<string>): Flight[] {
-    for (const flight of this.#flights.values()) {
-      if (flight.node === node && known.has(flight.operation.transitionKey)) flight.confirmed = true;
+  dropUnknown(node: NodeId, known: ReadonlySet<string>): PendingOperation[] {
+    for (const pending of this.#pending.values()) {
+      if (pending.node === node && known.has(pending.operation.transitionKey)) pending.confirmed = true;
     }
-    return this.#drop((flight) => flight.node === node && !flight.confirmed);
+    return this.#drop((pending) => pending.node === node && !pending.confirmed);
   }
 
-  take(transitionKey: string, node: NodeId): Flight | undefined {
-    const flight = this.#flights.get(transitionKey);
-    if (flight?.node !== node) return undefined;
-    this.#flights.delete(transitionKey);
-    return flight;
+  take(transitionKey: string, node: NodeId): PendingOperation | undefined {
+    const pending = this.#pending.get(transitionKey);
+    if (pending?.node !== node) return undefined;
+    this.#pending.delete(transitionKey);
+    return pending;
   }
 
-  on(node: NodeId, resource: string): Flight | undefined {
-    for (const flight of this.#flights.values()) {
-      if (flight.node === node && flight.operation.resource.id === resource) return flight;
+  on(node: NodeId, resource: string): PendingOperation | undefined {
+    for (const pending of this.#pending.values()) {
+      if (pending.node === node && pending.operation.resource.id === resource) return pending;
     }
     return undefined;
   }
 
   /** An equivalent pending operation. */
-  same(node: NodeId, operation: Operation): Flight | undefined {
-    for (const flight of this.#flights.values()) {
-      if (flight.node === node && sameOperation(flight.operation, operation)) return flight;
+  same(node: NodeId, operation: Operation): PendingOperation | undefined {
+    for (const pending of this.#pending.values()) {
+      if (pending.node === node && sameOperation(pending.operation, operation)) return pending;
     }
     return undefined;
   }
 
   /** Removes and returns the operations of departed incarnations. */
-  dropLost(incarnationOf: (id: NodeId) => Incarnation | undefined): Flight[] {
-    return this.#drop((flight) => incarnationOf(flight.node) !== flight.incarnation);
+  dropLost(incarnationOf: (id: NodeId) => Incarnation | undefined): PendingOperation[] {
+    return this.#drop((pending) => incarnationOf(pending.node) !== pending.incarnation);
   }
 
   /** Removes and returns overdue operations. */
-  dropLate(nowMs: number): Flight[] {
-    return this.#drop((flight) => flight.deadlineMs <= nowMs);
+  dropLate(nowMs: number): PendingOperation[] {
+    return this.#drop((pending) => pending.deadlineMs <= nowMs);
   }
 
   clear(): void {
-    this.#flights.clear();
+    this.#pending.clear();
   }
 
   deadlineMs(): number | undefined {
     let first: number | undefined;
-    for (const flight of this.#flights.values()) first = earliest(first, flight.deadlineMs);
+    for (const pending of this.#pending.values()) first = earliest(first, pending.deadlineMs);
     return first;
   }
 
   /** The resource sets with a pending operation of another transition. */
   setsOfOthers(transition: number, related: Related): Set<string> {
     const sets = new Set<string>();
-    for (const flight of this.#flights.values()) {
-      if (flight.transition !== transition) sets.add(related.setOf(flight.operation.resource.id));
+    for (const pending of this.#pending.values()) {
+      if (pending.transition !== transition) sets.add(related.setOf(pending.operation.resource.id));
     }
     return sets;
   }
@@ -120,7 +120,7 @@ export class Flights {
     const others = this.all.filter(
       (one) => one.transition !== transition && related.setOf(one.operation.resource.id) === set,
     );
-    for (const flight of others) flight.holds = transition;
+    for (const pending of others) pending.holds = transition;
     return others.length > 0;
   }
 
@@ -130,36 +130,41 @@ export class Flights {
   }
 
   /** Enforces migration-limit. */
-  hasMigrations({ migrationLimit }: TransitionGraph, action: GraphAction, node: NodeId): boolean {
+  atMigrationLimit({ migrationLimit }: TransitionGraph, action: GraphAction, node: NodeId): boolean {
     if (migrationLimit === undefined || migrationLimit < 0 || !action.operation.startsWith("migrate_")) return false;
     const migrations = this.all.filter(
-      (flight) => flight.node === node && flight.operation.action.startsWith("migrate_"),
+      (pending) => pending.node === node && pending.operation.action.startsWith("migrate_"),
     );
     return migrations.length >= migrationLimit;
   }
 
   othersOn(transition: number, node: NodeId): boolean {
-    return this.all.some((flight) => flight.transition !== transition && flight.node === node);
+    return this.all.some((pending) => pending.transition !== transition && pending.node === node);
   }
 
-  #drop(which: (flight: Flight) => boolean): Flight[] {
+  #drop(which: (pending: PendingOperation) => boolean): PendingOperation[] {
     // A plain loop, because this runs after every step.
-    const dropped: Flight[] = [];
-    for (const flight of this.#flights.values()) if (which(flight)) dropped.push(flight);
-    for (const flight of dropped) this.#flights.delete(flight.operation.transitionKey);
+    const dropped: PendingOperation[] = [];
+    for (const pending of this.#pending.values()) if (which(pending)) dropped.push(pending);
+    for (const pending of dropped) this.#pending.delete(pending.operation.transitionKey);
     return dropped;
   }
 }
 
-export function inheritedFlight(operation: Operation, node: NodeId, incarnation: Incarnation, nowMs: number): Flight {
-  const deadlineMs = nowMs + operation.startDelayMs + operation.timeoutMs + INHERITED_PATIENCE_MS;
-  const whose = { transition: NO_TRANSITION, actionId: NO_TRANSITION };
-  return { operation, node, incarnation, sinceMs: nowMs, deadlineMs, ...whose, confirmed: true };
+export function inheritedOperation(
+  operation: Operation,
+  node: NodeId,
+  incarnation: Incarnation,
+  nowMs: number,
+): PendingOperation {
+  const deadlineMs = nowMs + operation.startDelayMs + operation.timeoutMs + INHERITED_GRACE_MS;
+  const owner = { transition: NO_TRANSITION, actionId: NO_TRANSITION };
+  return { operation, node, incarnation, sinceMs: nowMs, deadlineMs, ...owner, confirmed: true };
 }
 
 /** The timeout result for an operation that was never reported. */
 export function lateResult(
-  { operation, node, incarnation, sinceMs }: Flight,
+  { operation, node, incarnation, sinceMs }: PendingOperation,
   name: string,
   callId: number,
   { nowMs, epochMs }: { readonly nowMs: number; readonly epochMs: number },

@@ -21,7 +21,7 @@ function addTo<Key>(lists: Map<Key, number[]>, key: Key, id: number): void {
 }
 
 export class Probes {
-  readonly #walk: TransitionRun;
+  readonly #run: TransitionRun;
   readonly #related: Related;
   /** By resource set. */
   readonly #ids = new Map<string, number[]>();
@@ -31,13 +31,13 @@ export class Probes {
   /** With utilization placement: the probes that may still be pending. */
   readonly #ofCapacity = new Set<number>();
 
-  constructor(walk: TransitionRun, related: Related, context: ControllerContext) {
+  constructor(run: TransitionRun, related: Related, context: ControllerContext) {
     const isByUtilization = propertiesIn(configurationOf(context)).placement !== "default";
-    this.#walk = walk;
+    this.#run = run;
     this.#related = related;
-    for (const { action, inputs } of walk.graph.synapses) {
+    for (const { action, inputs } of run.graph.synapses) {
       if (!isProbe(action)) continue;
-      if (inputs.some((id) => walk.action(id)?.operation === "stonith")) this.#afterUnfencing.add(action.id);
+      if (inputs.some((id) => run.action(id)?.operation === "stonith")) this.#afterUnfencing.add(action.id);
       addTo(this.#ids, related.setOf(action.primitive?.id ?? ""), action.id);
       addTo(this.#byNode, action.nodeId, action.id);
       if (isByUtilization) this.#ofCapacity.add(action.id);
@@ -45,33 +45,33 @@ export class Probes {
   }
 
   /** True if a probe of this or a related resource is pending. */
-  lookFor(resource: string): boolean {
+  arePendingFor(resource: string): boolean {
     if (this.#isCapacityUnknown()) return true;
-    return this.#ids.get(this.#related.setOf(resource))?.some((id) => this.#isOwed(id)) === true;
+    return this.#ids.get(this.#related.setOf(resource))?.some((id) => this.#isPending(id)) === true;
   }
 
   /** True if a pending probe may make the action needless. Probes behind an unfencing do not count, as that may wait for a stop. */
-  maySpare({ operation, primitive }: GraphAction): boolean {
+  mayMakeNeedless({ operation, primitive }: GraphAction): boolean {
     if (!DISTURBING.has(operation)) return false;
     if (this.#isCapacityUnknown()) return true;
-    return this.#ids.get(this.#related.setOf(primitive?.id ?? ""))?.some((id) => this.#walk.isOpen(id)) === true;
+    return this.#ids.get(this.#related.setOf(primitive?.id ?? ""))?.some((id) => this.#run.isOpen(id)) === true;
   }
 
   /** True if the node has a pending probe. */
-  areOwedBy(nodeId: string): boolean {
-    return this.#byNode.get(nodeId)?.some((id) => this.#isOwed(id)) === true;
+  arePendingOn(nodeId: string): boolean {
+    return this.#byNode.get(nodeId)?.some((id) => this.#isPending(id)) === true;
   }
 
   /** Called for each action after each result, so it drops finished probes. */
   #isCapacityUnknown(): boolean {
     for (const id of this.#ofCapacity) {
-      if (this.#walk.isOpen(id)) return true;
-      if (this.#walk.hasBegun(id)) this.#ofCapacity.delete(id);
+      if (this.#run.isOpen(id)) return true;
+      if (this.#run.hasBegun(id)) this.#ofCapacity.delete(id);
     }
     return false;
   }
 
-  #isOwed(id: number): boolean {
-    return this.#walk.isOpen(id) || (this.#afterUnfencing.has(id) && this.#walk.stateOf(id) === "waiting");
+  #isPending(id: number): boolean {
+    return this.#run.isOpen(id) || (this.#afterUnfencing.has(id) && this.#run.stateOf(id) === "waiting");
   }
 }

@@ -7,7 +7,7 @@ export interface Ranked {
 }
 
 /** Minimum number of stale entries before compaction. */
-const MIN_VOID = 64;
+const MIN_STALE = 64;
 
 /** Ordered by descending priority, then by id. */
 export class ReadySteps<Step extends Ranked> {
@@ -38,7 +38,7 @@ export class ReadySteps<Step extends Ranked> {
   took(): void {
     this.#count -= 1;
     while (this.#steps[this.#head]?.isReady === false) this.#head += 1;
-    if (this.#steps.length - this.#count < Math.max(MIN_VOID, this.#count)) return;
+    if (this.#steps.length - this.#count < Math.max(MIN_STALE, this.#count)) return;
     this.#steps = this.#steps.filter(({ isReady }) => isReady);
     this.#head = 0;
   }

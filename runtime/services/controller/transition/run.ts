@@ -160,7 +160,7 @@ export class TransitionRun {
   }
 
   /** Aborts the transition. Running actions finish and post-notifications are still sent; nothing else starts. */
-  giveUp(): void {
+  abort(): void {
     for (const step of this.#steps.values()) {
       if (step.state !== "waiting" && step.state !== "ready") continue;
       const { action, priority } = step.synapse;

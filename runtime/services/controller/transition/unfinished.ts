@@ -5,64 +5,64 @@
 
 import type { Operation } from "../../messages.ts";
 import type { GraphAction } from "../../transition.ts";
-import type { Flight } from "./pending-operations.ts";
+import type { PendingOperation } from "./pending-operations.ts";
 import type { TransitionRun } from "./run.ts";
 
-export class Unfinished {
-  readonly #walks = new Map<number, TransitionRun>();
+export class AbortedTransitions {
+  readonly #runs = new Map<number, TransitionRun>();
 
-  add(walk: TransitionRun): void {
-    walk.giveUp();
-    if (!walk.isOver) this.#walks.set(walk.number, walk);
+  add(run: TransitionRun): void {
+    run.abort();
+    if (!run.isOver) this.#runs.set(run.number, run);
   }
 
   /** An operation has ended, or was adopted by another transition. */
-  ended({ transition, actionId }: Flight, done: boolean): void {
-    const walk = this.#walks.get(transition);
-    if (walk === undefined) return;
-    if (done) walk.confirm(actionId);
-    else walk.fail(actionId);
-    if (walk.isOver) this.#walks.delete(transition);
+  ended({ transition, actionId }: PendingOperation, done: boolean): void {
+    const run = this.#runs.get(transition);
+    if (run === undefined) return;
+    if (done) run.confirm(actionId);
+    else run.fail(actionId);
+    if (run.isOver) this.#runs.delete(transition);
   }
 
-  get candidates(): readonly { readonly walk: TransitionRun; readonly action: GraphAction }[] {
-    return [...this.#walks.values()].flatMap((walk) => [...walk.candidates()].map((action) => ({ walk, action })));
+  get candidates(): readonly { readonly run: TransitionRun; readonly action: GraphAction }[] {
+    return [...this.#runs.values()].flatMap((run) => [...run.candidates()].map((action) => ({ walk: run, action })));
   }
 
   clear(): void {
-    this.#walks.clear();
+    this.#runs.clear();
   }
 }
 
 /** The pre-notification that each instance last received. A recomputed plan must not repeat it, because only one post-notification follows. */
-export class Announced {
-  readonly #told = new Map<string, string>();
+export class PreNotifications {
+  readonly #received = new Map<string, string>();
 
   /** True if the instance has received this notification, and nothing has happened since. */
   knows(node: number, operation: Operation): boolean {
-    return this.#told.get(`${node} ${operation.resource.id}`) === contentOf(operation);
+    return this.#received.get(`${node} ${operation.resource.id}`) === contentOf(operation);
   }
 
   /** Records a successful operation. */
   ended(node: number, operation: Operation): void {
     const { action, meta, resource } = operation;
     if (action === "notify" && meta["notify_type"] === "pre") {
-      this.#told.set(`${node} ${resource.id}`, contentOf(operation));
+      this.#received.set(`${node} ${resource.id}`, contentOf(operation));
     }
   }
 
   /** Any other action on the resource consumes its pre-notifications. */
   begins({ action, resource }: Operation): void {
     if (action === "notify" || action === "monitor") return;
-    for (const key of this.#told.keys()) if (key.endsWith(` ${resource.id}`)) this.#told.delete(key);
+    for (const key of this.#received.keys()) if (key.endsWith(` ${resource.id}`)) this.#received.delete(key);
   }
 
   clear(): void {
-    this.#told.clear();
+    this.#received.clear();
   }
 }
 
 function contentOf({ meta }: Operation): string {
-  const said = Object.entries(meta).filter(([name]) => name.startsWith("notify_"));
-  return JSON.stringify(said.sort(([a], [b]) => (a < b ? -1 : 1)));
+  const entries = Object.entries(meta).filter(([name]) => name.startsWith("notify_"));
+  return JSON.stringify(entries.sort(([a], [b]) => (a < b ? -1 : 1)));
 }

@@ -9,7 +9,7 @@ import {
   HISTORY_CHANGES,
   HISTORY_CHARACTERS,
 } from "../../../../runtime/kernel/cib/history.ts";
-import { DurableLog, differenceFor, extendLog, snapshotOf } from "../../../../runtime/kernel/cib/log.ts";
+import { catchUpFor, DurableLog, extendLog, snapshotOf } from "../../../../runtime/kernel/cib/log.ts";
 import { foundingCib } from "../../../../runtime/kernel/cib/version.ts";
 import type { LogPosition } from "../../../../runtime/kernel/messages.ts";
 import { property } from "../cluster.ts";
@@ -37,8 +37,8 @@ test("each change is there with its number, author, reason and time, and every d
 test("caught up by entries, with a whole document, or from the disk: the same history", () => {
   const log = grow(newLog(), 40);
   const lagging = grow(newLog(), 10);
-  const entries = extendLog(lagging, differenceFor(log, lagging.position));
-  const whole = extendLog(newLog(), differenceFor(log, BEHIND));
+  const entries = extendLog(lagging, catchUpFor(log, lagging.position));
+  const whole = extendLog(newLog(), catchUpFor(log, BEHIND));
   assert.ok(typeof entries !== "string" && typeof whole !== "string");
   assert.deepEqual(entries.log.history, log.history);
   assert.deepEqual(whole.log.history, log.history);

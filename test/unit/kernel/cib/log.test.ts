@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { differenceFor, extendLog, RECENT_REQUESTS } from "../../../../runtime/kernel/cib/log.ts";
+import { catchUpFor, extendLog, RECENT_REQUESTS } from "../../../../runtime/kernel/cib/log.ts";
 import { grow, newLog } from "./log-bench.ts";
 
 test("who lacks the end is given the entries after its own, and comes to the same document", () => {
   const long = grow(newLog(), 9);
   for (const have of [0, 1, 8]) {
     const short = grow(newLog(), have);
-    const difference = differenceFor(long, short.position);
+    const difference = catchUpFor(long, short.position);
     assert.equal(difference?.difference === "entries" ? difference.entries.length : -1, 9 - have);
     const extended = extendLog(short, difference);
     assert.ok(typeof extended !== "string");
@@ -17,14 +17,14 @@ test("who lacks the end is given the entries after its own, and comes to the sam
     assert.deepEqual([...extended.log.recent], [...long.recent]);
     assert.equal(short.position.index, have);
   }
-  assert.equal(differenceFor(long, grow(newLog(), 9).position), undefined);
+  assert.equal(catchUpFor(long, grow(newLog(), 9).position), undefined);
 });
 
 test("a tail of its own, a damaged store, or too old an end: everything", () => {
   const long = grow(newLog(), 1500);
   const own = grow(grow(newLog(), 3), 2, 7);
   for (const position of [own.position, { ...long.position, intact: false }, grow(newLog(), 2).position]) {
-    const difference = differenceFor(long, position);
+    const difference = catchUpFor(long, position);
     assert.equal(difference?.difference, "whole");
     const extended = extendLog(own, difference);
     assert.ok(typeof extended !== "string");

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { type Element, element } from "../../../../runtime/kernel/cib/element.ts";
 import { applyPatchset, makePatchset } from "../../../../runtime/kernel/cib/patchset.ts";
-import { MANY_CHILDREN, placeOf, withPlaces } from "../../../../runtime/kernel/cib/places.ts";
+import { MANY_CHILDREN, placeOf, spliceChildren } from "../../../../runtime/kernel/cib/places.ts";
 import { stepOf } from "../../../../runtime/kernel/cib/version.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
 import { unexpectedChange } from "../../../../runtime/services/controller/planning/unexpected-changes.ts";
@@ -33,7 +33,7 @@ test("in every version of a list, however they branch, a child is found where a 
   const holds = fc.property(fc.array(step, { minLength: 8, maxLength: 16 }), (steps) => {
     const versions = [many(MANY_CHILDREN - 1)];
     for (const [base, replaced, added] of steps) {
-      versions.push(withPlaces(versions[base % versions.length] ?? [], replaced, added));
+      versions.push(spliceChildren(versions[base % versions.length] ?? [], replaced, added));
       for (const list of versions)
         for (const id of IDS)
           for (const from of [0, 41]) {

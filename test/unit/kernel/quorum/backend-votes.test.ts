@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { BackendVotes, View } from "../../../../runtime/kernel/membership/view.ts";
-import { sameVotes, votesTogether } from "../../../../runtime/kernel/quorum/backend-votes.ts";
-import type { MemberState, QuorumConfig } from "../../../../runtime/kernel/quorum/terms.ts";
-import { judgeQuorum } from "../../../../runtime/kernel/quorum/votes.ts";
+import { combineVotes, sameVotes } from "../../../../runtime/kernel/quorum/backend-votes.ts";
+import type { QuorumConfig, VoterState } from "../../../../runtime/kernel/quorum/terms.ts";
+import { evaluateQuorum } from "../../../../runtime/kernel/quorum/votes.ts";
 
 function config(nodes: number): QuorumConfig {
   return {
@@ -35,14 +35,14 @@ function judge(
     backendQuorate: true,
     ...(votes === undefined ? {} : { backendVotes: votes }),
   };
-  const states: MemberState[] = lives.slice(0, here).map((life) => ({
+  const states: VoterState[] = lives.slice(0, here).map((life) => ({
     ...life,
     promisedPrimary: 4,
     promisedMembers: lives,
     intact: true,
     fenced: fenced ? lives.slice(here) : [],
   }));
-  const { quorate, primary, reason } = judgeQuorum(
+  const { quorate, primary, reason } = evaluateQuorum(
     { ...config(nodes), ...(arbiter === undefined ? {} : { arbiter }) },
     view,
     states,
@@ -99,16 +99,16 @@ describe("the votes of the transport's cluster engine", () => {
   });
 
   it("are together what is asked more of, and nothing while a member says nothing", () => {
-    assert.equal(votesTogether([two, undefined]), undefined);
-    assert.deepEqual(votesTogether([two, { expected: 3, twoNode: false }]), { expected: 3, twoNode: false });
-    assert.deepEqual(votesTogether([device, { ...device, device: 0 }]), { ...device, device: 0 });
+    assert.equal(combineVotes([two, undefined]), undefined);
+    assert.deepEqual(combineVotes([two, { expected: 3, twoNode: false }]), { expected: 3, twoNode: false });
+    assert.deepEqual(combineVotes([device, { ...device, device: 0 }]), { ...device, device: 0 });
     const none = { expected: 5, twoNode: false };
     for (const words of [
       [device, none],
       [none, device],
     ])
-      assert.deepEqual(votesTogether(words), { ...device, device: 0 });
-    assert.ok(sameVotes(votesTogether([device, device]), device));
+      assert.deepEqual(combineVotes(words), { ...device, device: 0 });
+    assert.ok(sameVotes(combineVotes([device, device]), device));
     assert.ok(!sameVotes(device, none));
   });
 });

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
+  evaluateLineage,
   formatLineage,
   type Half,
-  judgeLineage,
   type Lineage,
   parseLineage,
 } from "../../../../runtime/kernel/quorum/lineage.ts";
@@ -16,7 +16,7 @@ const half = (more: Partial<Half>): Half => ({ register: "r1", intact: [2], adop
 
 describe("the arbiter's register", () => {
   it("refuses a half that knows nothing of the one that went on, whatever was fenced", () => {
-    const refused = judgeLineage(HELD, half({}));
+    const refused = evaluateLineage(HELD, half({}));
     assert.equal(refused.granted, false);
     assert.match(
       "reason" in refused ? refused.reason : "",
@@ -26,29 +26,29 @@ describe("the arbiter's register", () => {
 
   it("takes whoever has adopted that primary view or a later one; what was before is then no matter", () => {
     for (const adopted of [7, 8, 100]) {
-      assert.deepEqual(judgeLineage(HELD, half({ adopted })), { granted: true, base: 7, above: 0 });
+      assert.deepEqual(evaluateLineage(HELD, half({ adopted })), { granted: true, base: 7, above: 0 });
     }
   });
 
   it("takes a member of the registered half that never adopted it: then nobody has", () => {
-    assert.deepEqual(judgeLineage(HELD, half({ intact: [1, 2], adopted: 6 })), { granted: true, base: 6, above: 0 });
+    assert.deepEqual(evaluateLineage(HELD, half({ intact: [1, 2], adopted: 6 })), { granted: true, base: 6, above: 0 });
   });
 
   it("but not one that an earlier half has gone on without", () => {
-    const refused = judgeLineage(HELD, half({ intact: [1, 2], adopted: 5 }));
+    const refused = evaluateLineage(HELD, half({ intact: [1, 2], adopted: 5 }));
     assert.equal(refused.granted, false);
   });
 
   it("counts only members whose store is intact", () => {
-    assert.equal(judgeLineage(HELD, half({ intact: [], adopted: 0 })).granted, false);
+    assert.equal(evaluateLineage(HELD, half({ intact: [], adopted: 0 })).granted, false);
   });
 
   it("gives way to the operator, with a number above all that others may have", () => {
-    assert.deepEqual(judgeLineage(HELD, half({ override: true })), { granted: true, base: 6, above: 7 });
+    assert.deepEqual(evaluateLineage(HELD, half({ override: true })), { granted: true, base: 6, above: 7 });
   });
 
   it("is nobody's when it is not the one that the cluster has agreed on, even for the operator", () => {
-    const other = judgeLineage({ ...HELD, register: "r0" }, half({ adopted: 9, override: true }));
+    const other = evaluateLineage({ ...HELD, register: "r0" }, half({ adopted: 9, override: true }));
     assert.equal("code" in other ? other.code : "", "unknown-register");
   });
 

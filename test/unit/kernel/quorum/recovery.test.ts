@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { View } from "../../../../runtime/kernel/membership/view.ts";
-import type { MemberState, QuorumConfig } from "../../../../runtime/kernel/quorum/terms.ts";
-import { judgeQuorum } from "../../../../runtime/kernel/quorum/votes.ts";
+import type { QuorumConfig, VoterState } from "../../../../runtime/kernel/quorum/terms.ts";
+import { evaluateQuorum } from "../../../../runtime/kernel/quorum/votes.ts";
 
 interface Scene {
   readonly nodes: number;
@@ -30,7 +30,7 @@ function judge({ nodes, here, before, running = true, config, featureLevel = 2 }
     departures: [],
   };
   const isNew = before.length === 0;
-  const states = here.map((id): MemberState => {
+  const states = here.map((id): VoterState => {
     return {
       id,
       incarnation: 1,
@@ -45,7 +45,7 @@ function judge({ nodes, here, before, running = true, config, featureLevel = 2 }
   const all = Array.from({ length: nodes }, (_, i) => ({ id: i + 1, name: `n${i + 1}`, votes: 1 }));
   const plain = { twoNode: false, waitForAll: false, autoTieBreaker: false, fencing: false, acceptLoss: false };
   const word = config?.arbiter === undefined ? undefined : { register: "r", number: 0, text: "It does not answer." };
-  return judgeQuorum({ nodes: all, ...plain, ...config }, view, states, word);
+  return evaluateQuorum({ nodes: all, ...plain, ...config }, view, states, word);
 }
 
 /** Does the commands that a reason names, the first or the last of them first, until none is named. */
@@ -129,7 +129,7 @@ function judgeAfter(
     })),
     departures: [],
   };
-  const states = here.map((id): MemberState => {
+  const states = here.map((id): VoterState => {
     const store =
       joined(id) && isNew ? { promisedPrimary: 0, intact: false, empty: true } : { promisedPrimary: 5, intact: true };
     const promisedMembers = store.intact ? before.map((member) => ({ id: member, incarnation: 1 })) : [];
@@ -137,7 +137,7 @@ function judgeAfter(
   });
   const nodes = [1, 2, 3].map((id) => ({ id, name: `n${id}`, votes: 1 }));
   const plain = { twoNode: false, waitForAll: false, autoTieBreaker: false, fencing: true, acceptLoss: false };
-  return judgeQuorum({ nodes, ...plain }, view, states);
+  return evaluateQuorum({ nodes, ...plain }, view, states);
 }
 
 test("who goes on by the operator's word still does in the next view, also when new nodes join", () => {

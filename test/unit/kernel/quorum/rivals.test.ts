@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import type { BackendVotes, NodeId, View } from "../../../../runtime/kernel/membership/view.ts";
-import type { PlantedFault } from "../../../../runtime/kernel/planted-fault.ts";
+import type { InjectedBug } from "../../../../runtime/kernel/planted-fault.ts";
 import type { QuorumConfig } from "../../../../runtime/kernel/quorum/terms.ts";
-import { judgeQuorum } from "../../../../runtime/kernel/quorum/votes.ts";
-import { Keeper } from "../../../../runtime/kernel/watchdog/keeper.ts";
+import { evaluateQuorum } from "../../../../runtime/kernel/quorum/votes.ts";
+import { WatchdogLease } from "../../../../runtime/kernel/watchdog/keeper.ts";
 import { Watchdogs } from "../../../../runtime/services/watchdog/watchdogs.ts";
 
 const TOTAL_MS = 15_000;
@@ -26,17 +26,17 @@ function verdictOf(config: QuorumConfig, view: View) {
   const before = config.nodes.map(({ id }) => ({ id, incarnation: 1 }));
   const promised = { promisedPrimary: 1, promisedMembers: before, intact: true, fenced: [] };
   const states = view.members.map(({ id, incarnation }) => ({ id, incarnation, ...promised }));
-  return judgeQuorum(config, view, states);
+  return evaluateQuorum(config, view, states);
 }
 
 /** Whether n2 still counts as safe after the nodes in `silent` have not answered for the whole watchdog timeout. */
-function isHeld(config: QuorumConfig, view: View, silent: readonly NodeId[], planted?: PlantedFault): boolean {
+function isHeld(config: QuorumConfig, view: View, silent: readonly NodeId[], planted?: InjectedBug): boolean {
   const own = { self: SELF, name: "n2", incarnation: 1, nodes: config.nodes, runId: "run", detectionTimeoutMs: 1_000 };
   const watchdogs = new Watchdogs({ ...own, quorum: () => config, planted }, CIB);
   const standing = { ...verdictOf(config, view), view, coordinator: 1, established: true, primaryNumber: 1 };
   const order = watchdogs.step({ type: "standing", standing }, 0).find((effect) => effect.type === "watchdog");
   assert.ok(order?.terms !== undefined);
-  const keeper = new Keeper({ id: SELF, incarnation: 1 });
+  const keeper = new WatchdogLease({ id: SELF, incarnation: 1 });
   keeper.setTerms(order.terms, order.timeoutMs, 0);
   const around = { view, mute: false };
   for (const { id } of view.members.filter((member) => !silent.includes(member.id)))
@@ -75,7 +75,7 @@ function* settings(): Iterable<QuorumConfig> {
 }
 
 /** Every partition in which the others have quorum and n2 stays fed. */
-function violations(planted?: PlantedFault): string[] {
+function violations(planted?: InjectedBug): string[] {
   const found: string[] = [];
   for (const config of settings()) {
     const all = config.nodes.map(({ id }) => id);

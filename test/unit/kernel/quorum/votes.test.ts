@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Departure, View } from "../../../../runtime/kernel/membership/view.ts";
 import { START_OVERRIDE_COMMAND } from "../../../../runtime/kernel/quorum/recovery.ts";
-import type { MemberState, QuorumConfig } from "../../../../runtime/kernel/quorum/terms.ts";
-import { judgeQuorum, refuseImpossible, refuseLossy } from "../../../../runtime/kernel/quorum/votes.ts";
+import type { QuorumConfig, VoterState } from "../../../../runtime/kernel/quorum/terms.ts";
+import { evaluateQuorum, refuseImpossible, refuseLossy } from "../../../../runtime/kernel/quorum/votes.ts";
 
 function config(nodes: number, more: Partial<QuorumConfig> = {}): QuorumConfig {
   return {
@@ -28,7 +28,7 @@ function view(ids: readonly number[], running = true, departures: readonly Depar
 }
 
 /** What the members said: their last primary view had these members. */
-function states(ids: readonly number[], previous: readonly number[], more: Partial<MemberState> = {}): MemberState[] {
+function states(ids: readonly number[], previous: readonly number[], more: Partial<VoterState> = {}): VoterState[] {
   return ids.map((id) => ({
     id,
     incarnation: 1,
@@ -47,7 +47,7 @@ describe("quorum", () => {
     for (let nodes = 1; nodes <= 9; nodes++) {
       for (let here = 1; here <= nodes; here++) {
         const ids = Array.from({ length: here }, (_, i) => i + 1);
-        const verdict = judgeQuorum(config(nodes), view(ids), states(ids, ids));
+        const verdict = evaluateQuorum(config(nodes), view(ids), states(ids, ids));
         assert.equal(verdict.quorate, here * 2 > nodes, `${here} of ${nodes}`);
         assert.equal(verdict.votes, here);
       }
@@ -62,7 +62,7 @@ describe("quorum", () => {
       [2, false, false],
     ] as const) {
       const ids = ALL.slice(0, here);
-      const verdict = judgeQuorum(config(5), { ...view(ids), backendQuorate }, states(ids, ids));
+      const verdict = evaluateQuorum(config(5), { ...view(ids), backendQuorate }, states(ids, ids));
       assert.equal(verdict.quorate, quorate, `${here} of 5, backend: ${backendQuorate}`);
       assert.equal(verdict.primary, quorate);
       assert.match(
@@ -80,15 +80,15 @@ describe("quorum", () => {
       for (let split = 1; split < 31; split++) {
         const one = ALL.filter((_, i) => (split >> i) & 1);
         const other = ALL.filter((id) => !one.includes(id));
-        const a = judgeQuorum(config(5, options), view(one), states(one, ALL));
-        const b = judgeQuorum(config(5, options), view(other), states(other, ALL));
+        const a = evaluateQuorum(config(5, options), view(one), states(one, ALL));
+        const b = evaluateQuorum(config(5, options), view(other), states(other, ALL));
         assert.ok(!(a.primary && b.primary), `${one} and ${other} with ${JSON.stringify(options)}`);
       }
     }
   });
 
   it("a majority is primary without waiting for a fence; it outvotes the rest", () => {
-    const verdict = judgeQuorum(config(5), view([1, 2, 3]), states([1, 2, 3], ALL));
+    const verdict = evaluateQuorum(config(5), view([1, 2, 3]), states([1, 2, 3], ALL));
     assert.equal(verdict.primary, true);
     assert.deepEqual(
       verdict.missing.map(({ id, account }) => [id, account]),
@@ -101,32 +101,32 @@ describe("quorum", () => {
   });
 
   it("a minority is not quorate, and says what is missing", () => {
-    const verdict = judgeQuorum(config(5), view([4, 5]), states([4, 5], ALL));
+    const verdict = evaluateQuorum(config(5), view([4, 5]), states([4, 5], ALL));
     assert.deepEqual([verdict.quorate, verdict.primary], [false, false]);
     assert.match(verdict.reason, /No quorum: 2 of 5 expected votes.*3 are needed/);
   });
 
   it("the tie breaker makes the half with the lowest id quorate, which still waits for the fence", () => {
     const tie = config(4, { autoTieBreaker: true });
-    const one = judgeQuorum(tie, view([1, 3]), states([1, 3], [1, 2, 3, 4]));
+    const one = evaluateQuorum(tie, view([1, 3]), states([1, 3], [1, 2, 3, 4]));
     assert.deepEqual([one.quorate, one.primary], [true, false]);
-    assert.equal(judgeQuorum(tie, view([2, 4]), states([2, 4], [1, 2, 3, 4])).quorate, false);
+    assert.equal(evaluateQuorum(tie, view([2, 4]), states([2, 4], [1, 2, 3, 4])).quorate, false);
     const fenced = [
       { id: 2, incarnation: 1 },
       { id: 4, incarnation: 1 },
     ];
-    assert.equal(judgeQuorum(tie, view([1, 3]), states([1, 3], [1, 2, 3, 4], { fenced })).primary, true);
+    assert.equal(evaluateQuorum(tie, view([1, 3]), states([1, 3], [1, 2, 3, 4], { fenced })).primary, true);
   });
 
   it("a store that is damaged counts no vote", () => {
     const said = [...states([1, 2], ALL), ...states([3], ALL, { intact: false })];
-    const verdict = judgeQuorum(config(5), view([1, 2, 3]), said);
+    const verdict = evaluateQuorum(config(5), view([1, 2, 3]), said);
     assert.deepEqual([verdict.quorate, verdict.votes], [false, 2]);
     assert.match(verdict.reason, /node3 count no vote until caught up/);
   });
 
   it("a member that has said nothing counts no vote", () => {
-    assert.equal(judgeQuorum(config(3), view([1, 2]), states([1], [1, 2, 3])).votes, 1);
+    assert.equal(evaluateQuorum(config(3), view([1, 2]), states([1], [1, 2, 3])).votes, 1);
   });
 });
 
@@ -134,43 +134,47 @@ describe("two nodes", () => {
   const two = config(2, { twoNode: true, waitForAll: true });
 
   it("the survivor has the quorum, and is primary only when the other is confirmed off", () => {
-    const before = judgeQuorum(two, view([1]), states([1], [1, 2]));
+    const before = evaluateQuorum(two, view([1]), states([1], [1, 2]));
     assert.deepEqual([before.quorate, before.primary, before.quorumVotes], [true, false, 1]);
     assert.match(before.reason, /node2 may still run resources.*Waiting for the confirmed fence/);
     const fenced = [{ id: 2, incarnation: 1 }];
-    assert.equal(judgeQuorum(two, view([1]), states([1], [1, 2], { fenced })).primary, true);
+    assert.equal(evaluateQuorum(two, view([1]), states([1], [1, 2], { fenced })).primary, true);
   });
 
   it("the fence of an earlier life is no fence of this one", () => {
     const fenced = [{ id: 2, incarnation: 0 }];
-    assert.equal(judgeQuorum(two, view([1]), states([1], [1, 2], { fenced })).primary, false);
+    assert.equal(evaluateQuorum(two, view([1]), states([1], [1, 2], { fenced })).primary, false);
   });
 
   it("who left cleanly needs no fence; who was only silent does", () => {
     const left = view([1], true, [{ id: 2, incarnation: 1, cause: "left" }]);
-    assert.equal(judgeQuorum(two, left, states([1], [1, 2])).primary, true);
+    assert.equal(evaluateQuorum(two, left, states([1], [1, 2])).primary, true);
     const laterLife = view([1], true, [{ id: 2, incarnation: 2, cause: "left" }]);
-    assert.equal(judgeQuorum(two, laterLife, states([1], [1, 2])).primary, false, "a later life does not speak for it");
+    assert.equal(
+      evaluateQuorum(two, laterLife, states([1], [1, 2])).primary,
+      false,
+      "a later life does not speak for it",
+    );
     for (const cause of ["silent", "restarted", "unreachable"] as const) {
       const gone = view([1], true, [{ id: 2, incarnation: 1, cause }]);
-      assert.equal(judgeQuorum(two, gone, states([1], [1, 2])).primary, false, cause);
+      assert.equal(evaluateQuorum(two, gone, states([1], [1, 2])).primary, false, cause);
     }
   });
 
   it("after a start, nobody waits for a node that has no vote yet: not every member may know of it", () => {
     const added = { ...two, nodes: [...two.nodes, { id: 3, name: "node3", votes: 0 }] };
-    assert.equal(judgeQuorum(added, view([1, 2], false), states([1, 2], [1, 2])).primary, true);
+    assert.equal(evaluateQuorum(added, view([1, 2], false), states([1, 2], [1, 2])).primary, true);
   });
 
   it("after a start, one waits for the other even when it is confirmed off", () => {
     const fenced = [{ id: 2, incarnation: 1 }];
-    const alone = judgeQuorum(two, view([1], false), states([1], [1, 2], { fenced }));
+    const alone = evaluateQuorum(two, view([1], false), states([1], [1, 2], { fenced }));
     assert.equal(alone.quorate, false);
     assert.match(alone.reason, /wait_for_all.*not seen yet: node2/);
     assert.ok(alone.reason.includes(START_OVERRIDE_COMMAND));
-    assert.equal(judgeQuorum(two, view([1, 2], false), states([1, 2], [1, 2])).primary, true);
+    assert.equal(evaluateQuorum(two, view([1, 2], false), states([1, 2], [1, 2])).primary, true);
     const overridden = states([1], [1, 2], { fenced, startOverride: true });
-    assert.equal(judgeQuorum(two, view([1], false), overridden).primary, true);
+    assert.equal(evaluateQuorum(two, view([1], false), overridden).primary, true);
   });
 });
 
@@ -180,29 +184,29 @@ describe("start of the whole cluster", () => {
       ...states([1], [1, 2, 3], { startOverride: override }),
       ...states([2, 3], [], { intact: false }),
     ];
-    const refused = judgeQuorum(config(3), view([1, 2, 3], false), said(false));
+    const refused = evaluateQuorum(config(3), view([1, 2, 3], false), said(false));
     assert.deepEqual([refused.quorate, refused.primary], [false, false]);
     assert.match(refused.reason, /stores of node2, node3 are new, lost or damaged/);
     assert.ok(refused.reason.includes(START_OVERRIDE_COMMAND));
-    assert.equal(judgeQuorum(config(3), view([1, 2, 3], false), said(true)).primary, true);
+    assert.equal(evaluateQuorum(config(3), view([1, 2, 3], false), said(true)).primary, true);
   });
 
   it("of two nodes one damaged store is too many, unless the other is running", () => {
     const two = config(2, { twoNode: true, waitForAll: true });
     const said = [...states([1], [1, 2]), ...states([2], [], { intact: false })];
-    assert.equal(judgeQuorum(two, view([1, 2], false), said).quorate, false);
-    assert.equal(judgeQuorum(two, view([1, 2], true), said).primary, true);
+    assert.equal(evaluateQuorum(two, view([1, 2], false), said).quorate, false);
+    assert.equal(evaluateQuorum(two, view([1, 2], true), said).primary, true);
   });
 
   it("a new cluster, where nobody has promised anything, starts with a majority", () => {
-    assert.equal(judgeQuorum(config(3), view([1, 2], false), states([1, 2], [])).primary, true);
+    assert.equal(evaluateQuorum(config(3), view([1, 2], false), states([1, 2], [])).primary, true);
   });
 });
 
 describe("the previous primary view", () => {
   it("is the newest that any member knows", () => {
     const said = [...states([1], [1, 2], {}), ...states([3], [2, 3], { promisedPrimary: 6 })];
-    const verdict = judgeQuorum(config(4, { autoTieBreaker: true }), view([1, 3]), said);
+    const verdict = evaluateQuorum(config(4, { autoTieBreaker: true }), view([1, 3]), said);
     assert.deepEqual(
       verdict.missing.map(({ id, account }) => [id, account]),
       [[2, "unaccounted"]],
@@ -216,7 +220,7 @@ describe("the previous primary view", () => {
       members: now.members.map((m) => (m.id === 2 ? { ...m, incarnation: 2, seniority: 0 } : m)),
     };
     const said = [...states([1], [1, 2]), ...states([2], [1, 2], { incarnation: 2 })];
-    const verdict = judgeQuorum(config(2, { twoNode: true, waitForAll: true }), later, said);
+    const verdict = evaluateQuorum(config(2, { twoNode: true, waitForAll: true }), later, said);
     assert.deepEqual(verdict.missing, []);
     assert.equal(verdict.primary, true);
   });
@@ -237,10 +241,10 @@ describe("options that can lose changes", () => {
 
   it("accepted losses without a fence device let the survivor go on", () => {
     const two = config(2, { twoNode: true, waitForAll: true, fencing: false, acceptLoss: true });
-    assert.equal(judgeQuorum(two, view([1]), states([1], [1, 2])).primary, true);
+    assert.equal(evaluateQuorum(two, view([1]), states([1], [1, 2])).primary, true);
     const withFence = { ...two, fencing: true };
     assert.equal(
-      judgeQuorum(withFence, view([1]), states([1], [1, 2])).primary,
+      evaluateQuorum(withFence, view([1]), states([1], [1, 2])).primary,
       false,
       "a device that is there is waited for",
     );
@@ -270,11 +274,11 @@ describe("quorum with an arbiter", () => {
   const said = states([3, 4], [1, 2, 3, 4]);
 
   it("exactly half waits for the vote, and with it goes on at once: the others are outvoted", () => {
-    const waits = judgeQuorum(four, view([3, 4]), said);
+    const waits = evaluateQuorum(four, view([3, 4]), said);
     assert.deepEqual([waits.quorate, waits.arbiter], [false, "wanted"]);
-    const refused = judgeQuorum(four, view([3, 4]), said, word(0));
+    const refused = evaluateQuorum(four, view([3, 4]), said, word(0));
     assert.match(refused.reason, /exactly half, 2 of 4.*node2 went on/);
-    const granted = judgeQuorum(four, view([3, 4]), said, word(5));
+    const granted = evaluateQuorum(four, view([3, 4]), said, word(5));
     assert.deepEqual([granted.quorate, granted.primary, granted.arbiter], [true, true, "granted"]);
     assert.deepEqual(
       granted.missing.map(({ account }) => account),
@@ -283,36 +287,39 @@ describe("quorum with an arbiter", () => {
   });
 
   it("the word of another register counts for nothing", () => {
-    assert.equal(judgeQuorum(four, view([3, 4]), said, word(5, "r0")).quorate, false);
-    assert.equal(judgeQuorum(config(4), view([3, 4]), said, word(5)).quorate, false, "nor where none is agreed on");
+    assert.equal(evaluateQuorum(four, view([3, 4]), said, word(5, "r0")).quorate, false);
+    assert.equal(evaluateQuorum(config(4), view([3, 4]), said, word(5)).quorate, false, "nor where none is agreed on");
   });
 
   it("neither less than half nor more than half asks for it", () => {
-    assert.equal(judgeQuorum(four, view([4]), states([4], [1, 2, 3, 4]), word(5)).quorate, false);
-    const majority = judgeQuorum(four, view([2, 3, 4]), states([2, 3, 4], [1, 2, 3, 4]));
+    assert.equal(evaluateQuorum(four, view([4]), states([4], [1, 2, 3, 4]), word(5)).quorate, false);
+    const majority = evaluateQuorum(four, view([2, 3, 4]), states([2, 3, 4], [1, 2, 3, 4]));
     assert.deepEqual([majority.primary, majority.arbiter], [true, "none"]);
-    assert.equal(judgeQuorum(config(5, { arbiter: "r1" }), view([1, 2]), states([1, 2], ALL), word(5)).quorate, false);
+    assert.equal(
+      evaluateQuorum(config(5, { arbiter: "r1" }), view([1, 2]), states([1, 2], ALL), word(5)).quorate,
+      false,
+    );
   });
 
   it("a damaged store counts no vote, so it can make a half of a majority", () => {
     const [first, second] = states([1, 2], [1, 2]);
     assert.ok(first && second);
     const two = config(2, { arbiter: "r1" });
-    const verdict = judgeQuorum(two, view([1, 2]), [first, { ...second, intact: false }]);
+    const verdict = evaluateQuorum(two, view([1, 2]), [first, { ...second, intact: false }]);
     assert.deepEqual([verdict.quorate, verdict.arbiter], [false, "wanted"]);
   });
 
   it("of two nodes none goes on by a fence alone, nor by the tie-breaker: the other's changes would be lost", () => {
     const fenced = states([1], [1, 2], { fenced: [{ id: 2, incarnation: 1 }] });
     for (const options of [{ twoNode: true, waitForAll: true }, { autoTieBreaker: true }]) {
-      assert.equal(judgeQuorum(config(2, options), view([1]), fenced).primary, true, "without an arbiter it may");
-      assert.equal(judgeQuorum(config(2, { ...options, arbiter: "r1" }), view([1]), fenced).primary, false);
+      assert.equal(evaluateQuorum(config(2, options), view([1]), fenced).primary, true, "without an arbiter it may");
+      assert.equal(evaluateQuorum(config(2, { ...options, arbiter: "r1" }), view([1]), fenced).primary, false);
     }
   });
 
   it("wait_for_all comes first", () => {
     const two = config(2, { waitForAll: true, arbiter: "r1" });
-    const verdict = judgeQuorum(two, view([1], false), states([1], [1, 2]), word(5));
+    const verdict = evaluateQuorum(two, view([1], false), states([1], [1, 2]), word(5));
     assert.deepEqual([verdict.quorate, verdict.arbiter], [false, "none"]);
     assert.match(verdict.reason, /wait_for_all/);
   });

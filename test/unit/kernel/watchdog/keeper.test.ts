@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { View } from "../../../../runtime/kernel/membership/view.ts";
-import { Keeper, type KeeperEffect } from "../../../../runtime/kernel/watchdog/keeper.ts";
-import { leaseMs, type Rivals, type WatchdogTerms } from "../../../../runtime/kernel/watchdog/terms.ts";
+import { type LeaseEffect, WatchdogLease } from "../../../../runtime/kernel/watchdog/keeper.ts";
+import { leaseMs, type OtherPartition, type WatchdogTerms } from "../../../../runtime/kernel/watchdog/terms.ts";
 
 const TOTAL_MS = 15_000;
 const TIMEOUT_MS = 3_000;
@@ -13,21 +13,21 @@ function viewOf(number: number, ...ids: number[]): View {
   return { id: { number, proposer: 1 }, members, departures: [] };
 }
 
-function votesOf(...ids: number[]): Rivals {
+function votesOf(...ids: number[]): OtherPartition {
   return { votes: ids.map((id) => ({ id, votes: 1 })), all: ids.length + 1, half: "none" };
 }
 
 /** The keeper of node 1, and others that vouch for it while they are said to. */
 class Bench {
   nowMs = 1_000;
-  readonly keeper = new Keeper({ id: 1, incarnation: 1 });
+  readonly keeper = new WatchdogLease({ id: 1, incarnation: 1 });
   view = viewOf(1, 1, 2, 3);
   vouching: readonly number[] = [2, 3];
   answersAfterMs = 0;
   lastFedMs = Number.NEGATIVE_INFINITY;
   held: boolean | undefined;
   #number = 0;
-  readonly #waiting: { readonly atMs: number; readonly from: number; readonly effect: KeeperEffect }[] = [];
+  readonly #waiting: { readonly atMs: number; readonly from: number; readonly effect: LeaseEffect }[] = [];
 
   terms(changes: Partial<WatchdogTerms> = {}): void {
     this.#number += 1;
@@ -153,7 +153,7 @@ test("Half of the votes: what the others could do with them decides", () => {
 });
 
 test("A node vouches only for a member of its own view, in the life that is in it, and not while it is in doubt", () => {
-  const keeper = new Keeper({ id: 1, incarnation: 1 });
+  const keeper = new WatchdogLease({ id: 1, incarnation: 1 });
   const view = viewOf(4, 1, 2);
   const ask = (from: number, incarnation: number, about: View, mute = false) =>
     keeper.receive(from, { type: "vouch-request", incarnation, view: about.id, askedMs: 7 }, { view, mute }, 1_000);

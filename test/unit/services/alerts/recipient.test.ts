@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
-  FIRST_PAUSE_MS,
-  LONGEST_PAUSE_MS,
-  LONGEST_WISHED_PAUSE_MS,
+  INITIAL_BACKOFF_MS,
   MAX_ATTEMPTS,
+  MAX_BACKOFF_MS,
+  MAX_RETRY_AFTER_MS,
   MAX_WAITING_ALERTS,
   Recipient,
 } from "../../../../runtime/services/alerts/recipient.ts";
@@ -58,7 +58,7 @@ class Bench {
       sender: "n1",
       nextCallId: () => ++this.#ids,
       call: (call) => this.calls.push(call),
-      tell: (event) => this.events.push(event),
+      emit: (event) => this.events.push(event),
     });
     this.proceed();
     this.answer(DONE);
@@ -117,9 +117,9 @@ test("a failure is tried again after growing pauses, under the same delivery id,
   const bench = new Bench();
   bench.add(1, 2);
   bench.answer(ERROR);
-  assert.equal(bench.wait(), FIRST_PAUSE_MS);
+  assert.equal(bench.wait(), INITIAL_BACKOFF_MS);
   bench.answer({ outcome: "timeout", reason: "late" });
-  assert.equal(bench.wait(), 2 * FIRST_PAUSE_MS);
+  assert.equal(bench.wait(), 2 * INITIAL_BACKOFF_MS);
   const ids = bench.calls.map((call) => call.alert?.deliveryId);
   assert.deepEqual(ids, ["life-1-ops", "life-1-ops", "life-1-ops"]);
   assert.deepEqual(bench.taken(), ["1", "1", "1"]);
@@ -142,7 +142,7 @@ test("an alert that never gets through is given up, the next is tried, and the r
     pauses.push(bench.wait());
   }
   assert.deepEqual(bench.taken(), [...Array.from({ length: MAX_ATTEMPTS }, () => "1"), "dropped 1"]);
-  assert.equal(Math.max(...pauses), LONGEST_PAUSE_MS);
+  assert.equal(Math.max(...pauses), MAX_BACKOFF_MS);
   bench.answer(DONE);
   bench.answer(DONE);
   assert.deepEqual(bench.taken(), ["2"]);
@@ -195,9 +195,9 @@ test("a recipient that wants to be left alone for a while is, and not for ever",
   bench.answer({ ...ERROR, retryAfterMs: 120_000 });
   assert.equal(bench.wait(), 120_000);
   bench.answer({ ...ERROR, retryAfterMs: 1 });
-  assert.equal(bench.wait(), 2 * FIRST_PAUSE_MS);
+  assert.equal(bench.wait(), 2 * INITIAL_BACKOFF_MS);
   bench.answer({ ...ERROR, retryAfterMs: 1e12 });
-  assert.equal(bench.wait(), LONGEST_WISHED_PAUSE_MS);
+  assert.equal(bench.wait(), MAX_RETRY_AFTER_MS);
 });
 
 test("where nobody is any more, nothing is sent until the configuration changes; then it hears what it missed", () => {

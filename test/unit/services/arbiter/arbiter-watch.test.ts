@@ -7,7 +7,7 @@ import { type Element, element } from "../../../../runtime/kernel/cib/element.ts
 import { foundingCib } from "../../../../runtime/kernel/cib/version.ts";
 import type { ArbiterCall, ArbiterOutcome, Standing } from "../../../../runtime/kernel/messages.ts";
 import { formatLineage, type Lineage, parseLineage } from "../../../../runtime/kernel/quorum/lineage.ts";
-import { ArbiterWatch, type ArbiterWatchEffect } from "../../../../runtime/services/arbiter/arbiter-watch.ts";
+import { ArbiterMonitor, type ArbiterMonitorEffect } from "../../../../runtime/services/arbiter/arbiter-watch.ts";
 import { committedArbiter } from "../../../../runtime/services/controller/voters.ts";
 
 const NODES = [1, 2, 3, 4].map((id) => ({ id, name: `n${id}` }));
@@ -50,7 +50,7 @@ interface Setup {
 
 /** A watch, what it does, and the way to answer it. */
 class Bench {
-  readonly watch: ArbiterWatch;
+  readonly watch: ArbiterMonitor;
   readonly events: string[] = [];
   readonly wanted = new Map<number, number>();
   readonly calls: { readonly id: string; readonly call: ArbiterCall }[] = [];
@@ -66,14 +66,14 @@ class Bench {
     const arbiter = named ? { arbiter: { cluster: "shop" } } : {};
     const voters = { votes, expectedVotes: () => undefined, ...arbiter };
     const runId = "01234567-0000-4000-8000-000000000000";
-    this.watch = new ArbiterWatch({ self, nodes: NODES, runId, wanted: voters }, cib);
+    this.watch = new ArbiterMonitor({ self, nodes: NODES, runId, wanted: voters }, cib);
   }
 
   get register(): string | undefined {
     return committedArbiter(this.#cib);
   }
 
-  take(effects: readonly ArbiterWatchEffect[]): void {
+  take(effects: readonly ArbiterMonitorEffect[]): void {
     for (const effect of effects) {
       if (effect.type === "plugin-call") {
         const { id, timeoutMs: _, ...call } = effect.call;

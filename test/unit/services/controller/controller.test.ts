@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import {
-  CHANGES_AT_ONCE,
-  CHANGES_PAUSE_MS,
-  MAX_CHANGES_PAUSE_MS,
+  MAX_PLAN_DELAY_MS,
+  PLAN_BURST,
+  PLAN_INTERVAL_MS,
   PLAN_TIME_PARTS,
 } from "../../../../runtime/services/controller/planning/plan-throttle.ts";
 import { MAX_FOLLOW_UP_PLANS } from "../../../../runtime/services/controller/planning/planning.ts";
@@ -58,8 +58,8 @@ test("a flood of changes costs a few plans: nothing new is begun until the next 
     bench.configurationChanges();
   }
   const plans = bench.planned - before;
-  assert.ok(plans <= CHANGES_AT_ONCE + (seconds * 1000) / CHANGES_PAUSE_MS, `${plans} plans`);
-  assert.ok(plans >= (seconds * 1000) / CHANGES_PAUSE_MS, `${plans} plans`);
+  assert.ok(plans <= PLAN_BURST + (seconds * 1000) / PLAN_INTERVAL_MS, `${plans} plans`);
+  assert.ok(plans >= (seconds * 1000) / PLAN_INTERVAL_MS, `${plans} plans`);
   bench.plans.push([resource(1, "stop", "a", 2)]);
   bench.configurationChanges();
   const last = bench.planned;
@@ -217,7 +217,7 @@ test("who makes a change does not pay for the plan: that is made by the next tic
   bench.give({ type: "tick" });
   assert.equal(bench.planned, before + 2);
   bench.configurationChanges();
-  assert.equal(bench.controller.deadlineMs(), bench.nowMs + MAX_CHANGES_PAUSE_MS);
+  assert.equal(bench.controller.deadlineMs(), bench.nowMs + MAX_PLAN_DELAY_MS);
   bench.plans.push([resource(1, "start", "a", 3)]);
   bench.view([1, 2, 3]);
   assert.deepEqual(bench.operations, ["n3 start a"], "what a view asks for waits for nothing");

@@ -16,7 +16,7 @@ function cibWith(incarnation: number) {
 test("a permission to leave that was not committed is not written again in the next view", () => {
   const writer = new StatusWriter("status", "coordinator", cibWith(4));
   const action = { id: 1, kind: "cluster", operation: "do_shutdown", operationKey: "stop", attributes: {} } as const;
-  clusterAction(action, { id: 1, name: "n1" }, { writer, tell: () => undefined });
+  clusterAction(action, { id: 1, name: "n1" }, { writer, report: () => undefined });
   assert.ok(isLeaving(nodeState(writer.working, "1")));
   writer.viewChanged(cibWith(5));
   assert.equal(isLeaving(nodeState(writer.working, "1")), false);

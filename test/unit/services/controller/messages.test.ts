@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { leavingWords, placeWords } from "../../../../runtime/services/controller/messages.ts";
+import { formatChangedPath, formatLeaving } from "../../../../runtime/services/controller/messages.ts";
 
 test("places in the CIB are called what people call them", () => {
   const name = (id: string): string => `n${id}`;
-  const words = (path: string): string => placeWords(path, name);
+  const words = (path: string): string => formatChangedPath(path, name);
   assert.equal(words("/cib/configuration/resources/primitive[web]"), "the configuration (resources)");
   assert.equal(words("/cib/configuration"), "the configuration");
   assert.equal(words("/cib/status/node_state[2]/transient_attributes[2]/instance_attributes[x]"), "an attribute of n2");
@@ -15,7 +15,7 @@ test("places in the CIB are called what people call them", () => {
 
 test("a node that leaves names the services that keep running", () => {
   assert.deepEqual(
-    [[], ["db"], ["db", "ping", "web"]].map((running) => leavingWords("n1", running)),
+    [[], ["db"], ["db", "ping", "web"]].map((running) => formatLeaving("n1", running)),
     [
       "n1 is leaving; no service runs there",
       "n1 is leaving; db keeps running, unmanaged",

@@ -4,15 +4,15 @@ import type { AgentCall } from "../../../../runtime/services/calls.ts";
 import { FEW_BUSY } from "../../../../runtime/services/executor/busy.ts";
 import { Executor, type ExecutorEffect } from "../../../../runtime/services/executor/executor.ts";
 import {
-  MOST_AT_ONCE,
-  MOST_TOGETHER,
-  SLACK_MOST_MS,
+  MAX_COALESCED,
+  MAX_PER_STEP,
+  MAX_SLACK_MS,
   SLACK_SHARE,
 } from "../../../../runtime/services/executor/timetable.ts";
 import type { Operation } from "../../../../runtime/services/messages.ts";
 
 const INTERVAL_MS = 10_000;
-const SLACK_MS = Math.min(INTERVAL_MS * SLACK_SHARE, SLACK_MOST_MS);
+const SLACK_MS = Math.min(INTERVAL_MS * SLACK_SHARE, MAX_SLACK_MS);
 
 function monitor(id: string, startDelayMs: number, provider = "systole", intervalMs = INTERVAL_MS): Operation {
   return {
@@ -119,7 +119,7 @@ test("no more than a few are gathered: an agent may run programs", () => {
   clock.runTo(60_000);
   const together = new Map<number, number>();
   for (const { atMs } of clock.calls) together.set(atMs, (together.get(atMs) ?? 0) + 1);
-  assert.equal(Math.max(...together.values()), MOST_TOGETHER);
+  assert.equal(Math.max(...together.values()), MAX_COALESCED);
   assert(clock.wakeUps(50_000) < 100);
 });
 
@@ -145,12 +145,12 @@ const callsIn = (effects: readonly ExecutorEffect[]): number[] =>
 
 test("after a long pause, the monitors that are due start in portions", () => {
   const clock = new Clock(true);
-  spread(clock, 2.5 * MOST_AT_ONCE);
+  spread(clock, 2.5 * MAX_PER_STEP);
   const { executor } = clock;
   const counts = [60_000, 60_000, 60_001].map((atMs) => callsIn(executor.step({ type: "tick" }, atMs)).length);
-  assert.deepEqual(counts, [MOST_AT_ONCE, 0, MOST_AT_ONCE]);
+  assert.deepEqual(counts, [MAX_PER_STEP, 0, MAX_PER_STEP]);
   assert.equal(executor.deadlineMs(), 60_002);
-  assert.equal(callsIn(executor.step({ type: "tick" }, 60_002)).length, MOST_AT_ONCE / 2);
+  assert.equal(callsIn(executor.step({ type: "tick" }, 60_002)).length, MAX_PER_STEP / 2);
 });
 
 test("among many operations, the next of a resource begins at once, and each that hangs ends at its own time", () => {
@@ -171,5 +171,5 @@ test("among many operations, the next of a resource begins at once, and each tha
     assert.notEqual(executor.deadlineMs(), atMs);
   }
   assert.deepEqual(aborted, [...times.slice(1), 300]);
-  assert.equal(executor.isCrowded, false);
+  assert.equal(executor.expectsManyResults, false);
 });

@@ -9,7 +9,7 @@ import {
   type FencerInput,
 } from "../../../../runtime/services/fencer/fencer.ts";
 import { MAX_FENCE_HISTORY } from "../../../../runtime/services/fencer/records.ts";
-import { READ_AGAIN_FIRST_MS } from "../../../../runtime/services/fencer/switching.ts";
+import { POLL_FIRST_MS } from "../../../../runtime/services/fencer/switching.ts";
 
 function device(id: string, settings: Record<string, string> = {}, type = "systole:dummy"): string {
   const pairs = Object.entries(settings).map(
@@ -103,7 +103,7 @@ test("off is set, read at once, and counts only as read", () => {
   bench.done();
   bench.power("on");
   assert.equal(bench.outcomes.length, 0);
-  assert.equal(bench.fencer.deadlineMs(), bench.nowMs + READ_AGAIN_FIRST_MS);
+  assert.equal(bench.fencer.deadlineMs(), bench.nowMs + POLL_FIRST_MS);
   bench.tick();
   bench.power("off");
   assert.deepEqual(bench.log, ["n1 power setPower off n3", "n1 power power n3", "n1 power power n3"]);
@@ -151,7 +151,7 @@ test("a device that refuses is read once and tried again, then the next one has 
     if (attempt === 1) bench.tick();
   }
   assert.equal(bench.calls.at(-1)?.call.device.id, "b");
-  assert.ok(bench.nowMs - startedMs <= READ_AGAIN_FIRST_MS);
+  assert.ok(bench.nowMs - startedMs <= POLL_FIRST_MS);
   assert.deepEqual(bench.outcomes, []);
 });
 

@@ -254,7 +254,7 @@ test("A node that leaves something running takes its promise back", () => {
   bench.answer(true);
   bench.give({ type: "retreat" });
   assert.deepEqual(bench.changes, ["delete"]);
-  assert.equal(bench.watchdogs.binds, false);
+  assert.equal(bench.watchdogs.isReliedOn, false);
 });
 
 test("Another disk is another promise, and until it is given nobody counts on a reading", () => {

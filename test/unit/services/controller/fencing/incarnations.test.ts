@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { element } from "../../../../../runtime/kernel/cib/element.ts";
 import type { Departure } from "../../../../../runtime/kernel/membership/view.ts";
 import type { Standing } from "../../../../../runtime/kernel/messages.ts";
-import { Lives } from "../../../../../runtime/services/controller/fencing/incarnations.ts";
+import { OpenIncarnations } from "../../../../../runtime/services/controller/fencing/incarnations.ts";
 import { BOOT, INCARNATION, nodeStateUpdate } from "../../../../../runtime/services/controller/status/node-states.ts";
 
 function standing(lives: Readonly<Record<number, number>>, departures: readonly Departure[] = []): Standing {
@@ -31,7 +31,7 @@ function standing(lives: Readonly<Record<number, number>>, departures: readonly 
 }
 
 test("a later life that leaves does not account for the one before", () => {
-  const lives = new Lives();
+  const lives = new OpenIncarnations();
   lives.standing(standing({ 1: 1, 2: 1 }));
   assert.equal(lives.earlier(2, 2), 1);
   lives.standing(standing({ 1: 1 }, [{ id: 2, incarnation: 2, cause: "left" }]));
@@ -47,7 +47,7 @@ function saying(incarnation: number, boot: string) {
 
 test("a machine that has booted anew runs nothing of an earlier life; a process that was started again proves nothing", () => {
   const comesBackOn = (boot: string) => {
-    const lives = new Lives();
+    const lives = new OpenIncarnations();
     lives.standing(standing({ 1: 1, 2: 1 }));
     lives.cib(saying(1, "machine.boot-1"));
     lives.cib(saying(2, boot));
@@ -60,7 +60,7 @@ test("a machine that has booted anew runs nothing of an earlier life; a process 
 });
 
 test("a life that leaves accounts for itself", () => {
-  const lives = new Lives();
+  const lives = new OpenIncarnations();
   lives.standing(standing({ 1: 1, 2: 1 }));
   lives.standing(standing({ 1: 1 }, [{ id: 2, incarnation: 1, cause: "left" }]));
   assert.equal(lives.earlier(2, 2), undefined);

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   MAX_STALE_PLANS,
-  PLAN_PATIENCE_MS,
+  PLAN_TIMEOUT_MS,
 } from "../../../../../runtime/services/controller/planning/background-plan.ts";
-import { ROLL_CALL_MS } from "../../../../../runtime/services/controller/transition/operation-sync.ts";
+import { OPERATION_SYNC_MS } from "../../../../../runtime/services/controller/transition/operation-sync.ts";
 import { type Bench, fence, resource, type Step, started } from "../bench.ts";
 
 const START_A = resource(1, "start", "a", 2);
@@ -77,7 +77,7 @@ test("answers to the roll call count, however long the plan takes", () => {
   bench.plansAside = true;
   bench.busy.set(3, [operation]);
   bench.view([1, 2, 3]);
-  bench.nowMs += 2 * ROLL_CALL_MS;
+  bench.nowMs += 2 * OPERATION_SYNC_MS;
   bench.planArrives(START_A, START_C);
   assert.deepEqual(bench.operations, ["n3 start c"]);
 });
@@ -107,8 +107,8 @@ test("while there is nothing to do, changes without end are planned aside", () =
 test("a thread that does not answer is not waited for, and its late answer does nothing", () => {
   const bench = planning();
   bench.plans.push([START_A]);
-  assert.equal(bench.controller.deadlineMs(), bench.nowMs + PLAN_PATIENCE_MS);
-  bench.nowMs += PLAN_PATIENCE_MS;
+  assert.equal(bench.controller.deadlineMs(), bench.nowMs + PLAN_TIMEOUT_MS);
+  bench.nowMs += PLAN_TIMEOUT_MS;
   bench.give({ type: "tick" });
   bench.planArrives(START_C);
   assert.deepEqual(bench.operations, ["n2 start a"]);

@@ -37,12 +37,12 @@ test("edits show at once, go out one batch at a time, and receipts follow the co
   const committed = applied(CIB, first?.edits ?? []);
   assert.equal(writer.committed(committed), undefined, "its own change is no news");
   assert.equal(valueIn(writer.working), "c");
-  writer.answered(first?.id ?? "", DONE);
+  writer.onResponse(first?.id ?? "", DONE);
   assert.deepEqual(receipts, ["a"]);
   const second = writer.flush(0, 0);
   assert.equal(second?.edits.length, 2);
   assert.equal(writer.committed(applied(committed, second?.edits ?? [])), undefined);
-  writer.answered(second?.id ?? "", DONE);
+  writer.onResponse(second?.id ?? "", DONE);
   assert.deepEqual(receipts, ["a", "b", "c"]);
   assert(writer.isSettled);
 });
@@ -77,7 +77,7 @@ test("a write that fails is repeated, in its order, and given up in words", () =
     const request = writer.flush(0, 0);
     assert(request !== undefined, `attempt ${attempt}`);
     assert.deepEqual(request.edits, [join("a")]);
-    const written = writer.answered(request.id, UNKNOWN);
+    const written = writer.onResponse(request.id, UNKNOWN);
     if (attempt < MAX_WRITE_ATTEMPTS) assert.equal("warning" in written, false);
     else assert.match("warning" in written ? (written.warning ?? "") : "", /the view has changed/);
   }
@@ -107,7 +107,7 @@ test("what cannot be written any more takes nothing with it that went out in the
     if (edited.ok) tree = edited.cib;
     if (edited.ok) writer.committed(tree);
     const refused = { outcome: "refused", code: "no-such-element", reason: "node 2 has no state" } as const;
-    const written = writer.answered(request.id, edited.ok ? DONE : refused);
+    const written = writer.onResponse(request.id, edited.ok ? DONE : refused);
     if ("warning" in written && written.warning !== undefined) warnings.push(written.warning);
   }
   assert(writer.isSettled);
@@ -124,10 +124,10 @@ test("a report that was not committed does not outlive its view, another edit do
   writer.write([join("decided here")], () => receipts.push("write"));
   writer.viewChanged(CIB);
   assert.equal(valueIn(writer.working), "decided here");
-  assert.deepEqual(writer.answered(first?.id ?? "", UNKNOWN), { written: "not-mine" });
+  assert.deepEqual(writer.onResponse(first?.id ?? "", UNKNOWN), { written: "not-mine" });
   const second = writer.flush(0, 0);
   assert.deepEqual(second?.edits, [join("decided here")]);
-  writer.answered(second?.id ?? "", DONE);
+  writer.onResponse(second?.id ?? "", DONE);
   assert.deepEqual(receipts, ["write"], "so the node reports its result again");
 });
 
@@ -138,7 +138,7 @@ test("what the configuration does not allow is not written again and again, unti
     writer.write([join("a")]);
     let count = 0;
     for (let request = writer.flush(0, 0); request !== undefined; request = writer.flush(0, 0), count += 1)
-      writer.answered(request.id, refused);
+      writer.onResponse(request.id, refused);
     return count;
   };
   assert.equal(attempts(), MAX_WRITE_ATTEMPTS);
