@@ -290,7 +290,7 @@ class NodeKernel implements Kernel {
       digestOf: this.#digestOf,
       outlet: this.#outlet,
       nowMs: () => this.#nowMs,
-      planted: this.#config.planted,
+      injectedBug: this.#config.injectedBug,
       adopted: (primaryNumber) => this.#adopted(view, primaryNumber),
       established: (result) => this.#established(view, result),
     });
@@ -402,7 +402,7 @@ class NodeKernel implements Kernel {
         validate: this.#config.validateConfiguration,
         guard: this.#config.guard,
         outlet: this.#outlet,
-        planted: this.#config.planted,
+        injectedBug: this.#config.injectedBug,
         recentStatus: this.#recentStatus,
         stallTimeoutMs: this.#persistTimeoutMs + Math.max(this.#persistTimeoutMs, this.#config.mainSilenceMs ?? 0),
       },

@@ -52,9 +52,9 @@ export type InjectedBug =
 
 export interface Plantable {
   /** Set only by the simulator. */
-  readonly planted?: InjectedBug | undefined;
+  readonly injectedBug?: InjectedBug | undefined;
 }
 
 export function isBugInjected(config: Plantable, bug: InjectedBug): boolean {
-  return config.planted === bug;
+  return config.injectedBug === bug;
 }

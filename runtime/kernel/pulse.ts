@@ -93,7 +93,11 @@ class MembershipWorker implements Machine<PulseInput, PulseEffect> {
     this.#links = config.links;
     this.#membership = new Membership(config);
     this.#channel = new Channel(config);
-    this.#lease = new WatchdogLease({ id: config.self, incarnation: config.incarnation, planted: config.planted });
+    this.#lease = new WatchdogLease({
+      id: config.self,
+      incarnation: config.incarnation,
+      injectedBug: config.injectedBug,
+    });
   }
 
   step(input: PulseInput, nowMs: number): PulseEffect[] {

@@ -41,7 +41,7 @@ export class Components {
   #lastCallId: number;
 
   constructor(config: NodeMachineConfig, initial: KernelInitial) {
-    const { self, nodes, runId, incarnation, schedule, md5Hex, planted } = config;
+    const { self, nodes, runId, incarnation, schedule, md5Hex, injectedBug } = config;
     this.config = config;
     this.#name = nodes.find((node) => node.id === self)?.name ?? `node ${self}`;
     this.#lastCallId = isBugInjected(config, "late-answer-believed") ? 0 : firstCallId(incarnation);
@@ -64,7 +64,7 @@ export class Components {
       incarnation,
       digest,
       nextCallId,
-      planted,
+      injectedBug,
       gatherMonitors: config.gatherMonitors === true,
       operationParameters: (resource) => operationParameterNames(this.kernel.cib, resource),
     });
@@ -73,14 +73,14 @@ export class Components {
       nodes,
       random: config.random,
       nextCallId,
-      planted,
+      injectedBug,
       duelWaits: (cib) => raceDelays(config.kernel.quorum(cib), config.detectionTimeoutMs, this.kernel.standing),
     });
     this.attributes = new Attributes({ self, nodes, runId });
     this.arbiter = new ArbiterMonitor({ self, nodes, runId, wanted: config.voters }, this.kernel.cib);
     const { detectionTimeoutMs } = config;
     const { quorum } = config.kernel;
-    const own = { self, name: this.#name, incarnation, nodes, runId, quorum, detectionTimeoutMs, planted };
+    const own = { self, name: this.#name, incarnation, nodes, runId, quorum, detectionTimeoutMs, injectedBug };
     this.watchdogs = new Watchdogs(own, this.kernel.cib);
     const timeZoneOffsetMinutes = config.timeZoneOffsetMinutes ?? 0;
     this.rules = new RuleClock(timeZoneOffsetMinutes, this.kernel.cib);
@@ -103,11 +103,11 @@ export class Components {
       digest,
       runId,
       timeZoneOffsetMinutes,
-      planted,
+      injectedBug,
     };
     this.controller = new Controller(controllerConfig, this.kernel.cib);
     const workingCib = () => this.controller.workingCib;
-    this.roster = new RosterService({ self, nodes, runId, quorum, workingCib, planted }, this.kernel.cib);
+    this.roster = new RosterService({ self, nodes, runId, quorum, workingCib, injectedBug }, this.kernel.cib);
   }
 
   /** Ids for agent and device calls, unique across all incarnations of the node. */

@@ -122,7 +122,7 @@ class ClusterNode implements NodeMachine {
       name: this.#name,
       nextCallId: () => this.#router.nextCallId(),
       emit: (effect) => this.#emit(effect),
-      planted: config.planted,
+      injectedBug: config.injectedBug,
     });
     const options = () => ({
       nowEpochSeconds: Math.floor((this.#nowMs + (this.#epochOffsetMs ?? 0)) / 1000),

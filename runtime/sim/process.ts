@@ -75,7 +75,7 @@ export class Process implements ProcessFacts {
         mainSilenceMs: dials.mainSilenceMs,
         fragmentBytes: environment.wire?.fragmentBytes ?? dials.fragmentBytes,
         chain: brain.chain,
-        planted: environment.planted,
+        injectedBug: environment.injectedBug,
         backendViews: dials.rings !== undefined,
       }),
       perform: (effect, atMs) => {

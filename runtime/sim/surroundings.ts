@@ -91,7 +91,7 @@ export interface Surroundings {
   readonly mailbag: MessageCodec;
   /** Set to pass everything through the real codecs. */
   readonly wire: { readonly fragmentBytes: number; datagram(datagram: Datagram): Datagram } | undefined;
-  readonly planted?: InjectedBug | undefined;
+  readonly injectedBug?: InjectedBug | undefined;
   readonly slots?: SbdHost | undefined;
   readonly operators: {
     answered(requestId: string, outcome: ChangeOutcome): void;

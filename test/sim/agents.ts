@@ -34,7 +34,7 @@ export class Agents {
   readonly #calls = new Map<number, RunningCall>();
   /** Calls of a life of Systole that is over. */
   readonly #orphans = new Set<RunningCall>();
-  /** Running, and the planted agent says they are not. */
+  /** Running, and the buggy agent says they are not. */
   readonly #denied = new Set<string>();
   /** A fault makes every change fail here. */
   failing = false;

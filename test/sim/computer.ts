@@ -66,7 +66,7 @@ export class Computer implements NodeFacts {
     this.clock = new Clock(1 + drift, this.random.between(-2000, 2000));
     const chance = this.random.fork("disk");
     this.disk = dials.disk.realStore
-      ? new StoreDisk(queue, chance, dials.disk, world.planted)
+      ? new StoreDisk(queue, chance, dials.disk, world.injectedBug)
       : new RecordDisk(queue, chance, dials.disk, (text) => world.violation("log-out-of-order", `${name}: ${text}`));
     this.agents = new Agents(queue, this.random.fork("agents"), dials.agents, this.#watch());
     this.watchdog = new Watchdog(queue, 1 + this.random.fork("watchdog").between(-0.01, 0.01), () =>

@@ -1,7 +1,7 @@
 // The fence device: a BMC or an outlet for every computer, or the shared storage. Switching takes time, fails, hangs, is claimed and not done,
 // or done and denied; and after it was done the power may linger for a moment. Reading says what is true, or fails, or says "on" of what is off,
 // or that it does not know. An outlet reads "off" at once, while its computer rides through a short cut. That a device says "off" of what
-// stays on nobody can survive: only a planted device does that.
+// stays on nobody can survive: only a device with an injected bug does that.
 
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../../runtime/services/calls.ts";
 import type { EventQueue } from "../../runtime/sim/queue.ts";

@@ -14,7 +14,7 @@ export interface AgentDials {
   readonly hangRate: number;
   /** A start or promote that says "done" and did nothing. */
   readonly lieRate: number;
-  /** Planted: stops nothing, and says "stopped" of what runs. Nothing survives that; the checkers must see it. */
+  /** Injected bug: stops nothing, and says "stopped" of what runs. Nothing survives that; the checkers must see it. */
   readonly deniesRunning: boolean;
 }
 
@@ -39,7 +39,7 @@ export interface DeviceDials {
   readonly rideThroughMs: number;
   /** No seed sets this: a node's key is registered at the end of a slow call, perhaps after the node was cut off. The product does not survive that. */
   readonly unfencesLate?: boolean;
-  /** Planted: reads "off" of what is on. */
+  /** Injected bug: reads "off" of what is on. */
   readonly readsOff: boolean;
 }
 

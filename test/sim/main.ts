@@ -1,12 +1,12 @@
 // npm run sim: runs whole clusters under seeds, on as many processes as there are cores, and ends with status 1 when something happened that may
-// never happen. With --planted the product makes that mistake, and the status is 0 when it was found. docs/internals/simulator.md has the options.
+// never happen. With --inject the product makes that bug, and the status is 0 when it was found. docs/internals/simulator.md has the options.
 
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { given } from "../../runtime/kernel/objects.ts";
 import type { InjectedBug } from "../../runtime/kernel/planted-fault.ts";
 import { Coverage, describe } from "./coverage.ts";
-import { isPlanted, PLANTED } from "./planted.ts";
+import { INJECTED_BUGS, isInjectableBug } from "./planted.ts";
 import { type Answer, runTasks } from "./pool.ts";
 import { BACKENDS, FENCING_KINDS, QUORUM_MODES, setupsFor } from "./setups.ts";
 import { runTask, type Task, taskFor } from "./worker.ts";
@@ -24,7 +24,7 @@ const { values } = parseArgs({
     minutes: { type: "string" },
     layer: { type: "string" },
     workers: { type: "string" },
-    planted: { type: "string" },
+    inject: { type: "string" },
     trace: { type: "boolean", default: false },
     codec: { type: "boolean", default: false },
     quick: { type: "boolean", default: false },
@@ -56,8 +56,8 @@ function oneOf<Word extends string>(name: string, text: string | undefined, word
 }
 
 function commonTask(): Omit<Task, "seed"> {
-  const planted = plantedFault(values.planted);
-  const row = planted === undefined ? undefined : taskFor(planted, 0);
+  const injectedBug = parseInjectedBug(values.inject);
+  const row = injectedBug === undefined ? undefined : taskFor(injectedBug, 0);
   const nodes = values.nodes === undefined ? row?.nodes : wholeNumber("nodes", values.nodes, 2, 64);
   const setup = {
     ...row?.setup,
@@ -76,14 +76,14 @@ function commonTask(): Omit<Task, "seed"> {
     codec: values.codec,
     setup,
     small: values.quick,
-    planted,
+    injectedBug,
     dials: values.dials === undefined ? undefined : JSON.parse(values.dials),
   };
 }
 
-function plantedFault(name: string | undefined): InjectedBug | undefined {
-  if (name === undefined || isPlanted(name)) return name;
-  return refuse(`--planted is ${name}; give one of ${Object.keys(PLANTED).join(", ")}.`);
+function parseInjectedBug(name: string | undefined): InjectedBug | undefined {
+  if (name === undefined || isInjectableBug(name)) return name;
+  return refuse(`--inject is ${name}; give one of ${Object.keys(INJECTED_BUGS).join(", ")}.`);
 }
 
 /** The command that shows one seed of this run again. */
@@ -113,7 +113,7 @@ async function main(): Promise<void> {
     for (const { checker, atMs, text } of result.violations)
       print(`  ${checker} at ${(atMs / 1000).toFixed(3)} s: ${text}`);
     if (bad) print(`  again: ${again(result.seed)}`);
-    stop ||= bad && common.planted !== undefined;
+    stop ||= bad && common.injectedBug !== undefined;
   };
   function* tasks(): Generator<Task, undefined> {
     for (let seed = first; seed < first + seeds && !stop; seed += 1) yield { ...common, seed };
@@ -124,7 +124,7 @@ async function main(): Promise<void> {
   else await runTasks(tasks(), workers, done);
   clearInterval(progress);
   for (const line of coverage.lines(performance.now() - begin)) print(line);
-  process.exitCode = coverage.violations > 0 === (common.planted !== undefined) ? 0 : 1;
+  process.exitCode = coverage.violations > 0 === (common.injectedBug !== undefined) ? 0 : 1;
 }
 
 function tellProgress(coverage: Coverage, seeds: number, tookMs: number): void {

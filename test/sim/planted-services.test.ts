@@ -1,6 +1,6 @@
-// Mistakes in the services are found: see find-planted.ts.
+// Bugs in the services are found: see find-planted.ts.
 
 import { describe } from "node:test";
-import { testMistakesOf } from "./find-planted.ts";
+import { testBugsOf } from "./find-planted.ts";
 
-describe("a mistake in the services is found", () => testMistakesOf("all"));
+describe("a bug in the services is found", () => testBugsOf("all"));

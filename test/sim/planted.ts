@@ -1,4 +1,4 @@
-// The mistakes that can be planted in the product (runtime/kernel/planted-fault.ts): what each is, and under what it shows. `seeds` is
+// The bugs that can be injected into the product (runtime/kernel/planted-fault.ts): what each is, and under what it shows. `seeds` is
 // within how many seeds some checker must speak; no checker knows of any of them. Every change of the product shifts the random streams, so
 // the dials aim at the situation: a row that only a lucky seed finds will fail one day.
 
@@ -6,8 +6,8 @@ import type { InjectedBug } from "../../runtime/kernel/planted-fault.ts";
 import { calmed, type Dials, NO_FAULTS, NO_OPERATIONS, reduced, withoutProbes, workingDevice } from "./dials.ts";
 import type { Setup } from "./setups.ts";
 
-/** One mistake. */
-export interface Mistake {
+/** A bug, and the scenario that exposes it. */
+export interface BugScenario {
   /** What the product does wrong, in a sentence. */
   readonly text: string;
   readonly layer: "kernel" | "all";
@@ -18,7 +18,7 @@ export interface Mistake {
   readonly seeds: number;
   /** Which checker must speak, where others would for another reason. */
   readonly checker?: string;
-  /** What must be there for the mistake to be made at all. */
+  /** What must be there for the bug to be made at all. */
   readonly turn?: (dials: Dials) => Dials;
 }
 
@@ -195,8 +195,8 @@ const frozenMinorities = (dials: Dials): Dials => ({
   faultWeights: { ...NO_FAULTS, partition: 1, "resource-dies": 4, "agents-fail": 2 },
 });
 
-/** All mistakes. */
-export const PLANTED: Readonly<Record<InjectedBug, Mistake>> = {
+/** All bugs. */
+export const INJECTED_BUGS: Readonly<Record<InjectedBug, BugScenario>> = {
   "ack-before-persist": { ...kernel, text: "a member says that it has stored a change when it has only received it" },
   "ack-by-coordinator-alone": { ...kernel, text: "a change counts as stored when the coordinator has it" },
   "adopt-not-persisted": { ...kernel, text: "a log is taken over under a primary number that never reaches the disk" },
@@ -349,7 +349,7 @@ export const PLANTED: Readonly<Record<InjectedBug, Mistake>> = {
   },
 };
 
-/** Whether there is a mistake of that name. */
-export function isPlanted(name: string): name is InjectedBug {
-  return name in PLANTED;
+/** Whether there is a bug of that name. */
+export function isInjectableBug(name: string): name is InjectedBug {
+  return name in INJECTED_BUGS;
 }

@@ -38,7 +38,7 @@ export interface RunOptions {
   /** Turns some dials by hand, after they were drawn. */
   readonly turn?: (dials: Dials) => Dials;
   /** A mistake in the product, which the checkers are to find. */
-  readonly planted?: InjectedBug | undefined;
+  readonly injectedBug?: InjectedBug | undefined;
   /** Of the checkers, this one alone: in a world in which others have to speak. */
   readonly checker?: string;
   /** The real codecs between the nodes; see wire.ts. */
@@ -79,7 +79,7 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
   trace.line(0, "", `dials ${JSON.stringify(dials)}`);
   const world = new World(random, dials, options.layer, trace, options);
   const faults = new Faults(world, random.fork("faults"));
-  const enough = (): boolean => world.violations.length >= (options.planted === undefined ? MAX_VIOLATIONS : 1);
+  const enough = (): boolean => world.violations.length >= (options.injectedBug === undefined ? MAX_VIOLATIONS : 1);
 
   for (const node of world.members) node.switchPower("on", "at the beginning");
   everySecond(world);

@@ -22,14 +22,14 @@ export class StoreDisk implements Disk {
   readonly faults: DiskFaults;
   readonly #queue: EventQueue;
   readonly #files: SimulatedFiles;
-  readonly #planted: InjectedBug | undefined;
+  readonly #injectedBug: InjectedBug | undefined;
   #store: Store | undefined;
   #life = 0;
   #openings = 0;
 
-  constructor(queue: EventQueue, random: Random, dials: DiskDials, planted: InjectedBug | undefined) {
+  constructor(queue: EventQueue, random: Random, dials: DiskDials, injectedBug: InjectedBug | undefined) {
     this.#queue = queue;
-    this.#planted = planted;
+    this.#injectedBug = injectedBug;
     this.faults = new DiskFaults(queue, random, dials);
     this.#files = new SimulatedFiles(random, {
       nowMs: () => queue.nowMs,
@@ -52,7 +52,12 @@ export class StoreDisk implements Disk {
       if (isCurrent()) this.open(founding, done);
     };
     const timers = { after: (delayMs: number, call: () => void) => this.#after(delayMs, call) };
-    openStore(DIRECTORY, { files: this.#files, rotateBytes: ROTATE_BYTES, planted: this.#planted, timers }).then(
+    openStore(DIRECTORY, {
+      files: this.#files,
+      rotateBytes: ROTATE_BYTES,
+      injectedBug: this.#injectedBug,
+      timers,
+    }).then(
       (store) => {
         if (!isCurrent()) return;
         this.#store = store;

@@ -4,7 +4,7 @@ import type { InjectedBug } from "../../runtime/kernel/planted-fault.ts";
 import type { Dials } from "./dials.ts";
 import { allLayers } from "./layers/all.ts";
 import { kernelLayer } from "./layers/kernel.ts";
-import { PLANTED } from "./planted.ts";
+import { INJECTED_BUGS } from "./planted.ts";
 import { runSeed } from "./run.ts";
 import { PLAIN_SETUP, type Setup } from "./setups.ts";
 import { Wire } from "./wire.ts";
@@ -18,7 +18,7 @@ export interface Task {
   readonly codec: boolean;
   readonly setup: Partial<Setup>;
   readonly small: boolean;
-  readonly planted: InjectedBug | undefined;
+  readonly injectedBug: InjectedBug | undefined;
   /** The world of that bug, without the bug. */
   readonly isControl?: boolean;
   /** Put in the place of what the seed has drawn. */
@@ -26,26 +26,26 @@ export interface Task {
 }
 
 /** The task that looks for an injected bug, in the worlds that its row describes. */
-export function taskFor(planted: InjectedBug, seed: number): Task {
-  const { nodes, minutes, layer, setup } = PLANTED[planted];
-  return { seed, nodes, minutes, layer, codec: false, setup: { ...PLAIN_SETUP, ...setup }, small: false, planted };
+export function taskFor(injectedBug: InjectedBug, seed: number): Task {
+  const { nodes, minutes, layer, setup } = INJECTED_BUGS[injectedBug];
+  return { seed, nodes, minutes, layer, codec: false, setup: { ...PLAIN_SETUP, ...setup }, small: false, injectedBug };
 }
 
 /** Runs one task in this process. */
 export async function runTask(task: Task, print?: (line: string) => void) {
-  const { seed, nodes, minutes, layer, codec, setup, small, planted, dials } = task;
-  const mistake = planted === undefined ? undefined : PLANTED[planted];
+  const { seed, nodes, minutes, layer, codec, setup, small, injectedBug, dials } = task;
+  const bug = injectedBug === undefined ? undefined : INJECTED_BUGS[injectedBug];
   const begin = performance.now();
   const result = await runSeed({
     seed,
     minutes,
     layer: layer === "kernel" ? kernelLayer : allLayers,
-    planted: task.isControl === true ? undefined : planted,
+    injectedBug: task.isControl === true ? undefined : injectedBug,
     setup,
     small,
-    turn: (drawn) => ({ ...(mistake?.turn?.(drawn) ?? drawn), ...dials }),
-    ordinary: mistake !== undefined,
-    ...(mistake?.checker === undefined ? {} : { checker: mistake.checker }),
+    turn: (drawn) => ({ ...(bug?.turn?.(drawn) ?? drawn), ...dials }),
+    ordinary: bug !== undefined,
+    ...(bug?.checker === undefined ? {} : { checker: bug.checker }),
     ...(nodes === undefined ? {} : { nodes }),
     ...(codec ? { wire: new Wire() } : {}),
     ...(print === undefined ? {} : { print }),

@@ -58,7 +58,7 @@ export class World implements Facts {
   /** Set when everything is to go through the real codecs. */
   readonly wire: Wire | undefined;
   /** A mistake in the product, on every node. */
-  readonly planted: InjectedBug | undefined;
+  readonly injectedBug: InjectedBug | undefined;
   /** By id, from 1. With services there is one more than the cluster has at first. */
   readonly nodes: readonly Computer[];
   /** Those in the newest committed roster. */
@@ -94,12 +94,12 @@ export class World implements Facts {
     trace: Trace,
     options: {
       readonly wire?: Wire | undefined;
-      readonly planted?: InjectedBug | undefined;
+      readonly injectedBug?: InjectedBug | undefined;
       readonly checker?: string | undefined;
     },
   ) {
-    const { wire, planted, checker: only } = options;
-    this.planted = planted;
+    const { wire, injectedBug, checker: only } = options;
+    this.injectedBug = injectedBug;
     this.random = random;
     this.dials = dials;
     this.trace = trace;

@@ -36,7 +36,7 @@ export class Arbitration {
 
   /** Requests the vote once. A later call only applies the operator's override. */
   request({ register, number, intact, adopted, startOverride }: VoteRequest): void {
-    const { self, view, outlet, planted, nowMs } = this.#deps;
+    const { self, view, outlet, injectedBug, nowMs } = this.#deps;
     if (this.#claim !== undefined) {
       if (startOverride) this.#claim.force();
       return;
@@ -51,7 +51,7 @@ export class Arbitration {
       number,
       intact,
       adopted,
-      planted,
+      injectedBug,
       call: outlet.callArbiter,
     };
     this.#claim = new ArbiterClaim(parts, startOverride, nowMs());

@@ -97,10 +97,10 @@ export class ArbiterClaim {
   }
 
   #isMisreadByBug({ outcome }: ArbiterOutcome): boolean {
-    const { planted } = this.#deps;
+    const { injectedBug } = this.#deps;
     return (
-      (outcome === "timeout" && isBugInjected({ planted }, "arbiter-timeout-taken-as-granted")) ||
-      (outcome === "conflict" && isBugInjected({ planted }, "arbiter-conflict-ignored"))
+      (outcome === "timeout" && isBugInjected({ injectedBug }, "arbiter-timeout-taken-as-granted")) ||
+      (outcome === "conflict" && isBugInjected({ injectedBug }, "arbiter-conflict-ignored"))
     );
   }
 

@@ -301,7 +301,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   }
 
   #situation(view: View, { takesPeers }: HostState): DecisionInput {
-    const { quorum, workingCib, planted } = this.#config;
+    const { quorum, workingCib, injectedBug } = this.#config;
     const { twoNode, expectedVotes } = quorum(this.#cib);
     const members = view.members.map(({ id }) => id);
     const files = new Map([...this.#files].filter(([id]) => members.includes(id)).sort(([a], [b]) => a - b));
@@ -316,7 +316,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       takesPeers,
       isKeyOverdue: this.#nowMs >= (this.#learnUntilMs ?? Number.POSITIVE_INFINITY),
       nameOf: (id) => this.#nameOf(id),
-      planted,
+      injectedBug,
     };
   }
 

@@ -28,7 +28,7 @@ export const allLayers: Layer = {
       nodes: computer.settings.votes.nodes,
       kernel: kernelConfig(world, computer),
       voters: wantedVoters(computer.settings.votes, world.dials.arbiter && { cluster: "sim" }),
-      planted: world.planted,
+      injectedBug: world.injectedBug,
       schedule,
       plansAside: () => world.dials.planAsideMs !== undefined,
       gatherMonitors: world.dials.gatherMonitors,

@@ -26,10 +26,10 @@ export const kernelLayer: Layer = {
 };
 
 /** How every kernel is set up: as in production, with what the node's file says. */
-export function kernelConfig({ planted }: World, computer: Computer): Omit<KernelConfig, "self"> {
-  const settings = { ...computer.settings.votes, planted };
+export function kernelConfig({ injectedBug }: World, computer: Computer): Omit<KernelConfig, "self"> {
+  const settings = { ...computer.settings.votes, injectedBug };
   return {
-    planted,
+    injectedBug,
     quorum: (cib) => quorumUnder(cib, settings),
     hash: quickHex,
     validateConfiguration: createJudge(settings),

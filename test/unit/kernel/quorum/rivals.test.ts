@@ -30,9 +30,9 @@ function verdictOf(config: QuorumConfig, view: View) {
 }
 
 /** Whether n2 still counts as safe after the nodes in `silent` have not answered for the whole watchdog timeout. */
-function isHeld(config: QuorumConfig, view: View, silent: readonly NodeId[], planted?: InjectedBug): boolean {
+function isHeld(config: QuorumConfig, view: View, silent: readonly NodeId[], injectedBug?: InjectedBug): boolean {
   const own = { self: SELF, name: "n2", incarnation: 1, nodes: config.nodes, runId: "run", detectionTimeoutMs: 1_000 };
-  const watchdogs = new Watchdogs({ ...own, quorum: () => config, planted }, CIB);
+  const watchdogs = new Watchdogs({ ...own, quorum: () => config, injectedBug }, CIB);
   const standing = { ...verdictOf(config, view), view, coordinator: 1, established: true, primaryNumber: 1 };
   const order = watchdogs.step({ type: "standing", standing }, 0).find((effect) => effect.type === "watchdog");
   assert.ok(order?.terms !== undefined);
@@ -75,7 +75,7 @@ function* settings(): Iterable<QuorumConfig> {
 }
 
 /** Every partition in which the others have quorum and n2 stays fed. */
-function violations(planted?: InjectedBug): string[] {
+function violations(injectedBug?: InjectedBug): string[] {
   const found: string[] = [];
   for (const config of settings()) {
     const all = config.nodes.map(({ id }) => id);
@@ -84,7 +84,7 @@ function violations(planted?: InjectedBug): string[] {
     for (const [together, apart] of engines(all.length)) {
       for (const others of subsets.filter((set) => set.length > 0)) {
         if (!verdictOf(config, viewOf(others, apart)).quorate) continue;
-        if (isHeld(config, viewOf(all, together), others, planted))
+        if (isHeld(config, viewOf(all, together), others, injectedBug))
           found.push(JSON.stringify({ ...config, nodes: all.length, together, apart, others }));
       }
     }
