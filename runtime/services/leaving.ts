@@ -37,7 +37,7 @@ export interface NodeExit {
 
 export interface ShutdownDeps {
   readonly kernel: Pick<Router["kernel"], "cib" | "standing">;
-  readonly controller: Pick<Router["controller"], "letsGo">;
+  readonly controller: Pick<Router["controller"], "mayLeave">;
   readonly executor: Pick<Router["executor"], "active" | "inFlight">;
   readonly alerts: Pick<Router["alerts"], "busy">;
   readonly watchdogs: Pick<Router["watchdogs"], "wouldStrand">;

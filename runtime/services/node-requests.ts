@@ -11,7 +11,7 @@ import type { Router } from "./parts.ts";
 
 export const MAX_PENDING_REQUESTS = 1024;
 
-type RequestRouter = Pick<Router, "kernel" | "attributes" | "hand">;
+type RequestRouter = Pick<Router, "kernel" | "attributes" | "post">;
 
 export class NodeRequests {
   readonly #config: Pick<NodeMachineConfig, "self" | "nodes">;

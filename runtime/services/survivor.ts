@@ -33,12 +33,12 @@ export interface FenceReactionConfig {
 
 export class FenceReaction {
   readonly #config: FenceReactionConfig;
-  readonly #router: Pick<Router, "kernel" | "executor" | "hand" | "ownState">;
+  readonly #router: Pick<Router, "kernel" | "executor" | "post" | "ownState">;
   #untilMs: number | undefined;
   #why = "";
   #isCutOff = false;
 
-  constructor(config: FenceReactionConfig, router: Pick<Router, "kernel" | "executor" | "hand" | "ownState">) {
+  constructor(config: FenceReactionConfig, router: Pick<Router, "kernel" | "executor" | "post" | "ownState">) {
     this.#config = config;
     this.#router = router;
   }

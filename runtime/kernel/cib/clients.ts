@@ -15,7 +15,7 @@ interface OpenRequest {
   readonly request: ChangeRequest;
   readonly deadlineMs: number;
   readonly thisViewOnly: boolean;
-  markSent: boolean;
+  sent: boolean;
   sentInPrimary: boolean;
 }
 
@@ -49,7 +49,7 @@ export class PendingChanges {
       );
     }
     const deadlineMs = nowMs + this.#timeoutMs;
-    this.#open.set(request.id, { request, deadlineMs, thisViewOnly, markSent: false, sentInPrimary: false });
+    this.#open.set(request.id, { request, deadlineMs, thisViewOnly, sent: false, sentInPrimary: false });
     return undefined;
   }
 
@@ -57,7 +57,7 @@ export class PendingChanges {
   sendAll(primary: boolean): ChangeRequest[] {
     const requests: ChangeRequest[] = [];
     for (const open of this.#open.values()) {
-      open.markSent = true;
+      open.sent = true;
       open.sentInPrimary ||= primary;
       requests.push(open.request);
     }
@@ -78,7 +78,7 @@ export class PendingChanges {
   markSent(id: string, primary: boolean): void {
     const open = this.#open.get(id);
     if (open === undefined) return;
-    open.markSent = true;
+    open.sent = true;
     open.sentInPrimary ||= primary;
   }
 
@@ -114,7 +114,7 @@ export class PendingChanges {
   }
 
   #abort(id: string, open: OpenRequest, cause: string): KernelEffect {
-    if (!open.markSent) {
+    if (!open.sent) {
       return refuse(id, "unavailable", `${cause} Nothing was changed. Try again when the cluster has formed.`);
     }
     const reason = `${cause} The change may or may not have been made. Ask again with the same id: it is not made twice.`;

@@ -64,7 +64,7 @@ function firstContradiction(list: NodeList, others: readonly NodeList[]): Omit<N
   return undefined;
 }
 
-function contradiction(one: NodeList, other: NodeList): Pick<NodeListConflict, "says" | "theirs"> | undefined {
+function contradiction(one: NodeList, other: NodeList): Pick<NodeListConflict, "entry" | "theirs"> | undefined {
   for (const entry of one.nodes) {
     const theirs = other.nodes.find(
       (node) => !isSame(node, entry) && (node.id === entry.id || node.name === entry.name),

@@ -106,7 +106,7 @@ export function announcementOf({ target, causeIncarnation: incarnation, cause, r
 
 export function newFence(
   { target, action, timeoutMs, byHand }: FenceOrder,
-  known: Pick<Fence, "ways" | "cause" | "causeLife" | "requested" | "isForAbsence" | "startedMs" | "epochMs">,
+  known: Pick<Fence, "levels" | "cause" | "causeIncarnation" | "requested" | "isForAbsence" | "startedMs" | "epochMs">,
 ): Fence {
   return {
     ...known,

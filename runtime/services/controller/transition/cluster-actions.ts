@@ -15,7 +15,7 @@ import { metaOf } from "./operations.ts";
 export function clusterAction(
   action: GraphAction,
   node: ConfiguredNode | undefined,
-  context: Pick<ControllerContext, "writer" | "tell">,
+  context: Pick<ControllerContext, "writer" | "report">,
 ): void {
   const { writer } = context;
   const nodeId = node === undefined ? (action.nodeId ?? "") : `${node.id}`;

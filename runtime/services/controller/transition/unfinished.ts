@@ -26,7 +26,7 @@ export class AbortedTransitions {
   }
 
   get candidates(): readonly { readonly run: TransitionRun; readonly action: GraphAction }[] {
-    return [...this.#runs.values()].flatMap((run) => [...run.candidates()].map((action) => ({ walk: run, action })));
+    return [...this.#runs.values()].flatMap((run) => [...run.candidates()].map((action) => ({ run, action })));
   }
 
   clear(): void {
