@@ -25,26 +25,24 @@ import { EarlyMessages } from "./cib/early.ts";
 import type { Element } from "./cib/element.ts";
 import { Formation, type FormationResult, undecided } from "./cib/formation.ts";
 import { DurableLog, snapshotOf } from "./cib/log.ts";
-import { type Outlet, Replication, type ReplicationDeps } from "./cib/replication.ts";
+import { type Outlet, Replication } from "./cib/replication.ts";
 import { composeCib, durableDocument, statusOf, versionOf } from "./cib/version.ts";
-import { earliest, type Machine } from "./machine.ts";
+import type { Kernel, KernelConfig, KernelInitial } from "./contract.ts";
+import { earliest } from "./machine.ts";
 import { type ChainPosition, compareViewIds, coordinatorOf, type NodeId, type View } from "./membership/view.ts";
 import type {
   ChangeOutcome,
   ChangeRequest,
   CibVersion,
-  CompletedRequest,
   KernelEffect,
   KernelInput,
   KernelMessage,
-  LogEntry,
-  LogPosition,
   LogSnapshot,
-  PastChange,
   Standing,
 } from "./messages.ts";
-import { isBugInjected, type Plantable } from "./planted-fault.ts";
-import type { QuorumConfig } from "./quorum/terms.ts";
+import { isBugInjected } from "./planted-fault.ts";
+
+export type { Kernel, KernelConfig, KernelInitial } from "./contract.ts";
 
 /** The default of the setting `persistTimeoutMs`. */
 const PERSIST_TIMEOUT_MS = 2000;
@@ -54,50 +52,6 @@ const REQUEST_TIMEOUT_MS = 10_000;
 const FALL_BEHIND_AGAIN_MS = 60_000;
 /** Loop guard for the messages that a node sends itself in one step. */
 const MAX_LOOPBACK_MESSAGES = 100_000;
-
-export interface KernelConfig extends Plantable {
-  readonly self: NodeId;
-  /** Derives the quorum settings from a CIB and the host's configuration, and from nothing else. */
-  readonly quorum: (cib: Element) => QuorumConfig;
-  /** A collision-resistant hexadecimal hash (SHA-256 in production). */
-  readonly hash: (text: string) => string;
-  /** Returns all problems of a new CIB. `previous` shares its unchanged subtrees. */
-  readonly validateConfiguration: ReplicationDeps["validate"];
-  readonly guard?: ReplicationDeps["guard"];
-  /** Merges a member's own node state into the recorded one, for members from the coordinator's previous view. Default: keep the recorded one. */
-  readonly mergeNodeState?: (recorded: Element, own: Element) => Element;
-  /** A slower disk counts as failed, and the node exits. Default 2,000. */
-  readonly persistTimeoutMs?: number;
-  /** A member whose main thread hangs stops its heartbeats after this time. */
-  readonly mainSilenceMs?: number;
-  /** A change still pending after this time is answered "unknown", or refused if it was never sent. Default 10,000. */
-  readonly requestTimeoutMs?: number;
-}
-
-/** State recovered from the store. `cib` is the empty CIB if the store is empty or damaged. */
-export interface KernelInitial {
-  readonly cib: Element;
-  readonly position: LogPosition;
-  /** Oldest first. */
-  readonly recentRequests: readonly CompletedRequest[];
-  /** The retained log entries, for catching up other nodes. */
-  readonly entries: readonly LogEntry[];
-  /** Oldest first. */
-  readonly history: readonly PastChange[];
-}
-
-export interface Kernel extends Machine<KernelInput, KernelEffect> {
-  /** The committed CIB. */
-  readonly cib: Element;
-  /** Undefined before the first view. */
-  readonly standing: Standing | undefined;
-  /** Count of messages dropped as stale, from non-members, or over a limit. */
-  readonly dropped: number;
-  /** Initial value for the membership worker; updates come as the effect `chain`. */
-  readonly chain: ChainPosition;
-  /** A snapshot of the persisted log. */
-  readonly stored: LogSnapshot;
-}
 
 /** The kernel is idle until its first view. */
 export function createKernel(config: KernelConfig, initial: KernelInitial): Kernel {

@@ -5,7 +5,7 @@
 import { readable } from "../kernel/cib/content.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
-import { earliest, type Machine } from "../kernel/machine.ts";
+import { earliest } from "../kernel/machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { LogSnapshot, Standing } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
@@ -22,6 +22,7 @@ import { type NodeExit, Shutdown, STOPPED_TOGETHER_MS } from "./leaving.ts";
 import type { AgentRequest, Message, NodeEffect, NodeInput, ServiceMessage } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { failingEvent, quorumEvent, type UntimedEvent, viewEvents } from "./node-events.ts";
+import type { NodeMachine, OperationInFlight } from "./node-machine.ts";
 import { NodeRequests } from "./node-requests.ts";
 import { Router } from "./parts.ts";
 import { RemoteCalls } from "./remote-calls.ts";
@@ -29,43 +30,13 @@ import { SharedRecords } from "./shared-records.ts";
 import { FenceReaction } from "./survivor.ts";
 import { watchdogCallOf } from "./watchdog/watchdogs.ts";
 
+export type { NodeMachine, OperationInFlight } from "./node-machine.ts";
+
 /** EX_CONFIG of sysexits.h. */
 const CONFIG_EXIT = 78;
 
 /** Time to deliver a failing node's last message. It delays the fence by as much. */
 const LINGER_MS = 250;
-
-/** An operation in progress, for `status`. */
-export interface OperationInFlight {
-  /** "start of web on n2" */
-  readonly what: string;
-  readonly sinceMs: number;
-}
-
-export interface NodeMachine extends Machine<NodeInput, NodeEffect> {
-  /** The committed CIB. */
-  readonly cib: Element;
-  readonly standing: Standing | undefined;
-  /** A snapshot of the persisted log. */
-  readonly stored: LogSnapshot;
-  /** Initial value for the network thread; updates come as the effect `chain`. */
-  readonly chain: ChainPosition;
-  /** Undefined unless this node is the coordinator and has a transition in progress. */
-  readonly transition: TransitionStatus | undefined;
-  /** Local operations, and those that it awaits as coordinator; oldest first. */
-  readonly inFlight: readonly OperationInFlight[];
-  /** So many operations are pending that the latency of a single one does not matter. */
-  readonly isCrowded: boolean;
-  /** Messages about failing alert recipients. */
-  readonly alertProblems: readonly string[];
-  /** Messages about distrusted devices, nodes that must reboot, and this node's watchdog. */
-  readonly fencingProblems: readonly string[];
-  /** Oldest first. */
-  readonly fencingHistory: readonly FenceRecord[];
-  readonly arbiter: ArbiterStatus | undefined;
-  /** This node's uncommitted attribute value: null if removed, undefined if nothing is pending. */
-  pendingAttribute(name: string): string | null | undefined;
-}
 
 export function createNode(config: NodeMachineConfig, initial: KernelInitial): NodeMachine {
   return new ClusterNode(config, initial);

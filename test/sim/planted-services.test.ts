@@ -1,4 +1,4 @@
-// Bugs in the services are found: see find-planted.ts.
+// Bugs in the services are found: see find-bugs.ts.
 
 import { describe } from "node:test";
 import { testBugsOf } from "./find-planted.ts";

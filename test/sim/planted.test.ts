@@ -1,4 +1,4 @@
-// Bugs in kernel and store are found (see find-planted.ts), and nothing but the simulator can inject one.
+// Bugs in kernel and store are found (see find-bugs.ts), and nothing but the simulator can inject one.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";

@@ -2,6 +2,7 @@
 
 import { isBugInjected, type Plantable } from "../planted-fault.ts";
 import { combineVotes } from "../quorum/backend-votes.ts";
+import { isAcceptable } from "./acceptance.ts";
 import {
   type AcceptedProposal,
   type Agreement,
@@ -10,14 +11,13 @@ import {
   type OwnProposal,
   sameMembers,
 } from "./agreement.ts";
-import { compareCliques } from "./clique.ts";
 import type { Accept, Datagram, Install, MemberRef, Propose, Refuse } from "./datagram.ts";
 import { type DepartureMap, learnDeparture, listDepartures } from "./departures.ts";
 import { Exclusions } from "./patience.ts";
 import type { Peer } from "./peers.ts";
 import { isOneQuorum, type RingReport } from "./ring.ts";
 import type { PeerTable, ReachableChange } from "./surroundings.ts";
-import { planGrowth, planShrink, type ShrinkPlan, seniorityRank } from "./targets.ts";
+import { planGrowth, planShrink, type ShrinkPlan } from "./targets.ts";
 import type { ChainPosition, Incarnation, NodeId, View, ViewMember } from "./view.ts";
 
 /** Bounds of the retransmission interval, which is a quarter of the heartbeat interval. */
@@ -292,46 +292,11 @@ export class Negotiation {
     );
     for (const held of best) {
       const superseded = held.id.number <= this.#agreement.promised;
-      if (!superseded && this.#isAcceptable(held)) this.#accept(held, nowMs);
+      if (!superseded && isAcceptable(held, this.#agreement.own, this.#shrink, this.#table)) this.#accept(held, nowMs);
       else if (superseded || nowMs - held.sinceMs >= this.exclusions.holdLimitMs) this.#refuse(held.id);
       else continue;
       this.#agreement.drop(held);
     }
-  }
-
-  #isAcceptable(held: HeldProposal): boolean {
-    const table = this.#table;
-    const { self, incarnation } = this.#config;
-    for (const member of held.members) {
-      const fits =
-        member.id === self ? member.incarnation === incarnation : table.isReachable(member.id, member.incarnation);
-      if (!fits) return false;
-    }
-    const ids = held.members.map(({ id }) => id);
-    const own = this.#agreement.own;
-    if (
-      own !== undefined &&
-      compareCliques(
-        ids,
-        own.members.map(({ id }) => id),
-      ) < 0
-    )
-      return false;
-    const proposed = new Set(ids);
-    if (table.view.members.every(({ id }) => proposed.has(id))) return true;
-    // The proposal drops members, either to join a larger view or because they failed.
-    if (!ids.every((id) => table.memberOf.has(id))) {
-      return this.#shrink.kind === "none" && ids.length > table.view.members.length;
-    }
-    if (this.#shrink.kind !== "target") return false;
-    const wanted = this.#shrink.members;
-    return (
-      compareCliques(
-        ids,
-        wanted.map(({ id }) => id),
-        seniorityRank(table.view),
-      ) >= 0
-    );
   }
 
   #accept(held: HeldProposal, nowMs: number): void {

@@ -17,14 +17,8 @@ import { Callers } from "./callers.ts";
 import { FenceCauses } from "./causes.ts";
 import type { FencerConfig, FencerEffect, FencerInput } from "./contract.ts";
 import { isStorageLevel } from "./cutting.ts";
-import {
-  deviceActionLimit,
-  deviceAttempts,
-  deviceDelayMs,
-  deviceTimeoutMs,
-  type FenceDevice,
-  readDevices,
-} from "./devices.ts";
+import { blockingUsers, type DeviceUser, queueOf } from "./device-queue.ts";
+import { deviceAttempts, deviceDelayMs, deviceTimeoutMs, type FenceDevice, readDevices } from "./devices.ts";
 import { requestTermination } from "./ending.ts";
 import { announcementOf, type Fence, formatProgress, levelOf, longest, newFence, recordOf, taskOf } from "./fence.ts";
 import { raceDelayMs } from "./head-start.ts";
@@ -36,15 +30,12 @@ import { FenceRecords } from "./records.ts";
 import { POLL_FIRST_MS, Switching, type SwitchResult } from "./switching.ts";
 import type { FenceOrder, FenceRecord } from "./terms.ts";
 import { DeviceTrust } from "./trust.ts";
-import { joins, queueOf, type UsableLevels, usableLevels } from "./ways.ts";
+import { joins, type UsableLevels, usableLevels } from "./ways.ts";
 
 export type { FencerConfig, FencerEffect, FencerInput } from "./contract.ts";
 export type { FenceAction, FenceRecord } from "./terms.ts";
 
 export const MAX_FENCES = 256;
-
-/** A fence or a power-on. */
-type DeviceUser = { switching?: Switching | undefined; phase?: Fence["phase"] };
 
 export class Fencer implements Machine<FencerInput, FencerEffect> {
   readonly trust = new DeviceTrust();
@@ -187,7 +178,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
         else if (wakeMs !== undefined && wakeMs <= this.#nowMs) this.#waitEnded(fence);
       }
       for (const fence of queueOf(this.#fences.values())) this.#startLate(fence);
-      this.#powerOns.start((device) => this.#blockingUsers(device, "on").length === 0, this.#nowMs);
+      this.#powerOns.start((device) => blockingUsers(this.#users, device, "on").length === 0, this.#nowMs);
     } while (this.#users.some(({ switching }) => switching?.result !== undefined));
   }
 
@@ -287,23 +278,12 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     }
   }
 
-  /** The users that exhaust the device's pcmk_action_limit, if they do. */
-  #blockingUsers(device: FenceDevice, want: "off" | "on"): readonly DeviceUser[] {
-    // Each node unfences itself, with its own agent.
-    const isShared = (wanted: "off" | "on"): boolean => !device.cutsOff || wanted === "off";
-    const users = this.#users.filter(({ switching }) => {
-      const order = switching?.result === undefined ? switching?.order : undefined;
-      return order?.device.id === device.id && isShared(order.want);
-    });
-    return isShared(want) && users.length >= deviceActionLimit(device) ? users : [];
-  }
-
   /** Starts the next device, if it has capacity. */
   #startDevice(fence: Fence): void {
     const { target, want, action } = fence;
     const device = taskOf(fence)?.device;
     if (device === undefined || this.#powerOns.isEnding(target)) return;
-    const blockers = this.#blockingUsers(device, want);
+    const blockers = blockingUsers(this.#users, device, want);
     // A power-off preempts a power-on.
     const yielding =
       want === "off"

@@ -1,9 +1,8 @@
-// Selects the fencing levels that are usable now, and orders and merges fence requests.
+// Selects the fencing levels that are usable now, and merges fence requests.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { agentRefusal } from "../../model/fence-agents.ts";
-import { compareText } from "../../model/values/text.ts";
 import { unfencingTasks } from "./cutting.ts";
 import { canFence, deviceOn, type FenceAction, type FenceDevice } from "./devices.ts";
 import { type Fence, waysFor } from "./fence.ts";
@@ -45,12 +44,6 @@ export function usableLevels(
 
 function withPower(level: readonly Task[]): readonly Task[] {
   return level.filter(({ device }) => !device.cutsOff);
-}
-
-/** The fences that wait for a device, power-offs first. */
-export function queueOf(fences: Iterable<Fence>): readonly Fence[] {
-  const queued = [...fences].filter(({ phase }) => phase === "queue");
-  return queued.sort((one, other) => compareText(one.want, other.want));
 }
 
 /** Merges a request into the running fence, if that satisfies it. A power-on never satisfies "off" or "reboot". */

@@ -177,7 +177,7 @@ test("a node that was let go in maintenance, and sees that it has ended, stays u
   const leaves = (cib: Element) => {
     const parts = {
       kernel: { cib, standing },
-      controller: { letsGo: () => false },
+      controller: { mayLeave: () => false },
       executor: { active: ["web"], inFlight: [] },
       alerts: { busy: false },
       watchdogs: { wouldStrand: false },

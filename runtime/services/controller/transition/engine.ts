@@ -7,22 +7,21 @@ import { earliest } from "../../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
 import type { NodeIncarnation } from "../../../kernel/messages.ts";
 import { isBugInjected } from "../../../kernel/planted-fault.ts";
-import { isFailure, isFoundActive } from "../../executor/history.ts";
-import { isSurvivedReload } from "../../executor/run.ts";
+import { isFailure } from "../../executor/history.ts";
 import type { FenceRecord } from "../../fencer/fencer.ts";
 import type { Operation, OperationResult } from "../../messages.ts";
-import { operationKey as keyOf, parseTransitionKey } from "../../scheduler/state/operation-key.ts";
+import { operationKey as keyOf } from "../../scheduler/state/operation-key.ts";
 import type { GraphAction, TransitionGraph } from "../../transition.ts";
 import { type ControllerContext, nodeName, nodeNamed } from "../effects.ts";
 import { fenceActionOf, fenceOrderOf } from "../fencing/fence-order.ts";
 import { FenceRetries } from "../fencing/fence-retries.ts";
 import { formatLeftover, nodeWithLeftover } from "../maintenance/left-running.ts";
-import { formatAction, formatReplanReason, formatResult } from "../messages.ts";
+import { formatAction, formatReplanReason } from "../messages.ts";
 import { Related } from "../planning/related.ts";
 import { knowsOperation, lastCallId } from "../status/history.ts";
 import type { ConfiguredNode } from "../status/node-states.ts";
 import { RecordedResults } from "../status/recorded-results.ts";
-import { cancelEdits, failureEdits, forgetPendingEdits, forgetResourceEdits, historyEdits } from "../status/results.ts";
+import { cancelEdits, forgetPendingEdits, forgetResourceEdits } from "../status/results.ts";
 import { clusterAction } from "./cluster-actions.ts";
 import { OperationRetries } from "./operation-retries.ts";
 import { OperationSync } from "./operation-sync.ts";
@@ -31,6 +30,7 @@ import { inheritedOperation, lateResult, type PendingOperation, PendingOperation
 import { Probes } from "./probes.ts";
 import { TransitionRun } from "./run.ts";
 import { AbortedTransitions, PreNotifications } from "./unfinished.ts";
+import { writeResult } from "./write-result.ts";
 
 /** Allowed only in a primary view. */
 const ACTIVATING = new Set(["start", "promote", "migrate_to", "migrate_from"]);
@@ -390,36 +390,15 @@ export class TransitionEngine {
     this.#settle(result, pending, failed, context);
   }
 
-  /** Writes the result to the status. Returns true for a failure that changes the plan. */
   #record(
     result: OperationResult,
     pending: PendingOperation | undefined,
     context: ControllerContext,
     onCommit: (() => void) | undefined,
   ): boolean {
-    const { writer, config } = context;
-    const node = { id: result.node, name: nodeName(config, result.node) };
-    const ignored = pending?.operation.meta["on_fail"] === "ignore" || result.operation.action === "notify";
-    const failed = isFailure(result) && !ignored;
     const isProbed = result.operation.action === "monitor" && result.operation.intervalMs === 0;
     if (isFailure(result) && !isProbed) this.#operationRetries.failed(result, context.nowMs);
-    const history = historyEdits(writer.working, node, result, config.digest);
-    const failure = failureEdits(writer.working, result, this.#offsets, {
-      ignored,
-      // Resent after a view change, or requested by an earlier coordinator.
-      inherited:
-        pending === undefined || parseTransitionKey(result.operation.transitionKey)?.coordinator !== config.runId,
-      nowEpochSeconds: Math.floor(context.epochMs / 1000),
-    });
-    writer.report([...history, ...failure], onCommit);
-    const text = formatResult(result, node.name, failed);
-    const { action, resource } = result.operation;
-    const isBad = (failed && !isFoundActive(result)) || isSurvivedReload(result);
-    const code = isBad ? `${action}-failed` : `${action}-done`;
-    const severity = isBad && !isProbed ? "warning" : "info";
-    const about = { node: node.name, resource: resource.id, durationMs: result.execTimeMs };
-    if (text !== undefined) context.report({ kind: "operation", code, text, severity, ...about });
-    return failed;
+    return writeResult(result, pending, this.#offsets, context, onCommit);
   }
 
   #settle(

@@ -1,0 +1,60 @@
+import type { Element } from "./cib/element.ts";
+import type { ReplicationDeps } from "./cib/replication.ts";
+import type { Machine } from "./machine.ts";
+import type { ChainPosition, NodeId } from "./membership/view.ts";
+import type {
+  CompletedRequest,
+  KernelEffect,
+  KernelInput,
+  LogEntry,
+  LogPosition,
+  LogSnapshot,
+  PastChange,
+  Standing,
+} from "./messages.ts";
+import type { Plantable } from "./planted-fault.ts";
+import type { QuorumConfig } from "./quorum/terms.ts";
+
+export interface KernelConfig extends Plantable {
+  readonly self: NodeId;
+  /** Derives the quorum settings from a CIB and the host's configuration, and from nothing else. */
+  readonly quorum: (cib: Element) => QuorumConfig;
+  /** A collision-resistant hexadecimal hash (SHA-256 in production). */
+  readonly hash: (text: string) => string;
+  /** Returns all problems of a new CIB. `previous` shares its unchanged subtrees. */
+  readonly validateConfiguration: ReplicationDeps["validate"];
+  readonly guard?: ReplicationDeps["guard"];
+  /** Merges a member's own node state into the recorded one, for members from the coordinator's previous view. Default: keep the recorded one. */
+  readonly mergeNodeState?: (recorded: Element, own: Element) => Element;
+  /** A slower disk counts as failed, and the node exits. Default 2,000. */
+  readonly persistTimeoutMs?: number;
+  /** A member whose main thread hangs stops its heartbeats after this time. */
+  readonly mainSilenceMs?: number;
+  /** A change still pending after this time is answered "unknown", or refused if it was never sent. Default 10,000. */
+  readonly requestTimeoutMs?: number;
+}
+
+/** State recovered from the store. `cib` is the empty CIB if the store is empty or damaged. */
+export interface KernelInitial {
+  readonly cib: Element;
+  readonly position: LogPosition;
+  /** Oldest first. */
+  readonly recentRequests: readonly CompletedRequest[];
+  /** The retained log entries, for catching up other nodes. */
+  readonly entries: readonly LogEntry[];
+  /** Oldest first. */
+  readonly history: readonly PastChange[];
+}
+
+export interface Kernel extends Machine<KernelInput, KernelEffect> {
+  /** The committed CIB. */
+  readonly cib: Element;
+  /** Undefined before the first view. */
+  readonly standing: Standing | undefined;
+  /** Count of messages dropped as stale, from non-members, or over a limit. */
+  readonly dropped: number;
+  /** Initial value for the membership worker; updates come as the effect `chain`. */
+  readonly chain: ChainPosition;
+  /** A snapshot of the persisted log. */
+  readonly stored: LogSnapshot;
+}

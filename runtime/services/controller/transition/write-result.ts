@@ -1,0 +1,42 @@
+// Writes an operation result to the status section and the log.
+
+import { isFailure, isFoundActive } from "../../executor/history.ts";
+import { isSurvivedReload } from "../../executor/run.ts";
+import type { OperationResult } from "../../messages.ts";
+import { parseTransitionKey } from "../../scheduler/state/operation-key.ts";
+import { type ControllerContext, nodeName } from "../effects.ts";
+import { formatResult } from "../messages.ts";
+import { type FailureOffsets, failureEdits, historyEdits } from "../status/results.ts";
+import type { PendingOperation } from "./pending-operations.ts";
+
+/** Returns true for a failure that changes the plan. */
+export function writeResult(
+  result: OperationResult,
+  pending: PendingOperation | undefined,
+  offsets: FailureOffsets,
+  context: ControllerContext,
+  onCommit: (() => void) | undefined,
+): boolean {
+  const { writer, config } = context;
+  const node = { id: result.node, name: nodeName(config, result.node) };
+  const ignored = pending?.operation.meta["on_fail"] === "ignore" || result.operation.action === "notify";
+  const failed = isFailure(result) && !ignored;
+  const isProbed = result.operation.action === "monitor" && result.operation.intervalMs === 0;
+  const history = historyEdits(writer.working, node, result, config.digest);
+  const failure = failureEdits(writer.working, result, offsets, {
+    ignored,
+    // Resent after a view change, or requested by an earlier coordinator.
+    inherited:
+      pending === undefined || parseTransitionKey(result.operation.transitionKey)?.coordinator !== config.runId,
+    nowEpochSeconds: Math.floor(context.epochMs / 1000),
+  });
+  writer.report([...history, ...failure], onCommit);
+  const text = formatResult(result, node.name, failed);
+  const { action, resource } = result.operation;
+  const isBad = (failed && !isFoundActive(result)) || isSurvivedReload(result);
+  const code = isBad ? `${action}-failed` : `${action}-done`;
+  const severity = isBad && !isProbed ? "warning" : "info";
+  const about = { node: node.name, resource: resource.id, durationMs: result.execTimeMs };
+  if (text !== undefined) context.report({ kind: "operation", code, text, severity, ...about });
+  return failed;
+}

@@ -1,0 +1,42 @@
+// Interface of the node state machine (node.ts), as its host and the control API see it.
+
+import type { Element } from "../kernel/cib/element.ts";
+import type { Machine } from "../kernel/machine.ts";
+import type { ChainPosition } from "../kernel/membership/view.ts";
+import type { LogSnapshot, Standing } from "../kernel/messages.ts";
+import type { ArbiterStatus } from "./arbiter/arbiter-watch.ts";
+import type { TransitionStatus } from "./controller/transition/moves.ts";
+import type { FenceRecord } from "./fencer/terms.ts";
+import type { NodeEffect, NodeInput } from "./messages.ts";
+
+/** An operation in progress, for `status`. */
+export interface OperationInFlight {
+  /** "start of web on n2" */
+  readonly what: string;
+  readonly sinceMs: number;
+}
+
+export interface NodeMachine extends Machine<NodeInput, NodeEffect> {
+  /** The committed CIB. */
+  readonly cib: Element;
+  readonly standing: Standing | undefined;
+  /** A snapshot of the persisted log. */
+  readonly stored: LogSnapshot;
+  /** Initial value for the network thread; updates come as the effect `chain`. */
+  readonly chain: ChainPosition;
+  /** Undefined unless this node is the coordinator and has a transition in progress. */
+  readonly transition: TransitionStatus | undefined;
+  /** Local operations, and those that it awaits as coordinator; oldest first. */
+  readonly inFlight: readonly OperationInFlight[];
+  /** So many operations are pending that the latency of a single one does not matter. */
+  readonly isCrowded: boolean;
+  /** Messages about failing alert recipients. */
+  readonly alertProblems: readonly string[];
+  /** Messages about distrusted devices, nodes that must reboot, and this node's watchdog. */
+  readonly fencingProblems: readonly string[];
+  /** Oldest first. */
+  readonly fencingHistory: readonly FenceRecord[];
+  readonly arbiter: ArbiterStatus | undefined;
+  /** This node's uncommitted attribute value: null if removed, undefined if nothing is pending. */
+  pendingAttribute(name: string): string | null | undefined;
+}
