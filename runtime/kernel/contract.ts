@@ -1,3 +1,5 @@
+// Configuration, initial state and interface of the replication kernel (kernel.ts).
+
 import type { Element } from "./cib/element.ts";
 import type { ReplicationDeps } from "./cib/replication.ts";
 import type { Machine } from "./machine.ts";

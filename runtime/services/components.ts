@@ -33,10 +33,10 @@ export class Components {
   readonly arbiter: ArbiterMonitor;
   readonly watchdogs: Watchdogs;
   readonly roster: RosterService;
-  protected readonly config: NodeMachineConfig;
-  protected readonly rules: RuleClock;
+  readonly config: NodeMachineConfig;
+  readonly rules: RuleClock;
   /** The component that awaits each change, by request id. Other changes were requested from outside. */
-  protected readonly requesters = new Map<string, Requester>();
+  readonly requesters = new Map<string, Requester>();
   readonly #name: string;
   #lastCallId: number;
 
