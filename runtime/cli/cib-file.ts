@@ -1,7 +1,6 @@
 // Reads and validates CIBs from files and standard input.
 
 import { foreignFile } from "../compat/foreign.ts";
-import { isTar } from "../compat/tar.ts";
 import { readText, TextError } from "../compat/text.ts";
 import { parseXml, XmlError } from "../compat/xml.ts";
 import { type Element, element } from "../kernel/cib/element.ts";
@@ -9,6 +8,8 @@ import { type Problem, problemText, validateCib } from "../model/validate.ts";
 import { readFileBounded, TooLargeError } from "../os/bounded-read.ts";
 import { errorText, invalidData, refused, systemCode } from "../os/errors.ts";
 import type { CliIo } from "./io.ts";
+
+const TAR_MAGIC_OFFSET = 257;
 
 /** Twice the limit of a CIB, which leaves room for indentation and comments. */
 export const MAX_CIB_FILE_BYTES = 64 * 1024 * 1024;
@@ -29,7 +30,7 @@ export async function readCibFile(io: CliIo, file: string): Promise<Element> {
 
 export async function readCibDocument(io: CliIo, file: string): Promise<CibDocument> {
   const read = decode(await readInput(io, file), file);
-  const text = isTar(read) ? await cibInReport(read, file) : read;
+  const text = read.startsWith("ustar", TAR_MAGIC_OFFSET) ? await cibInReport(read, file) : read;
   const root = parse(text, file);
   if (root.name === "configuration") return { cib: element("cib", {}, [root]), text };
   if (root.name === "cib") return { cib: root, text };

@@ -69,14 +69,19 @@ function copyTemplate(source: string, target: string, name: string): void {
  * Creates the project in `directory`/`name` and returns that path.
  * @throws SystoleError `request-invalid` (kind, name, template) or `directory-unwritable`
  */
-export function createProject(kind: string, name: string, directory: string, template = MINIMAL_TEMPLATE): string {
+export async function createProject(
+  kind: string,
+  name: string,
+  directory: string,
+  template = MINIMAL_TEMPLATE,
+): Promise<string> {
   const target = resolve(directory, name);
   const source = templateDirectory(kind, template);
   checkTarget(name, target);
   try {
     copyTemplate(source, target, name);
     writeSettings(target, name, kind !== "cluster");
-    vendorRelease(target);
+    await vendorRelease(target);
     linkPackages(target);
   } catch (error) {
     if (existsSync(target)) rmSync(target, { recursive: true, force: true });

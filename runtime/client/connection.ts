@@ -31,8 +31,6 @@ const DEFAULT_HELLO_TIMEOUT_MS = 5_000;
 
 const GROUP_WRITE = 0o020;
 
-export type ApiClient = Connection;
-
 /** A connection to one node: its control socket, or anything else that answers the control API. */
 export interface Connection {
   /** The identity and release of the node. */

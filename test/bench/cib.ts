@@ -9,7 +9,7 @@ import { performance } from "node:perf_hooks";
 import { DemoCluster } from "../../runtime/cli/demo/cluster.ts";
 import { settledCoordinator } from "../../runtime/cli/demo/operator.ts";
 import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
-import { type ApiClient, connectApi } from "../../runtime/client/connection.ts";
+import { type Connection, connectApi } from "../../runtime/client/connection.ts";
 import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../runtime/kernel/messages.ts";
@@ -47,7 +47,7 @@ function configurationText(resources: number): string {
 }
 
 /** One change, answered. */
-async function changeOnce(client: ApiClient, edit: CibEdit): Promise<void> {
+async function changeOnce(client: Connection, edit: CibEdit): Promise<void> {
   const change = { id: randomUUID(), edits: [edit], who: "bench", why: "bench" };
   const outcome = await client.call("cib-change", changeParams(client.hello, change, true));
   if (outcome.outcome !== "done") throw new Error(`a change was not done: ${JSON.stringify(outcome)}`);
@@ -60,7 +60,7 @@ function noteEdit(writer: number, value: number): CibEdit {
 }
 
 /** Milliseconds of each change of one writer that waits for each answer. */
-async function sequential(client: ApiClient, count: number): Promise<number[]> {
+async function sequential(client: Connection, count: number): Promise<number[]> {
   const took: number[] = [];
   for (let value = 0; value < count; value += 1) {
     const began = performance.now();
@@ -71,7 +71,7 @@ async function sequential(client: ApiClient, count: number): Promise<number[]> {
 }
 
 /** Changes a second of many writers, spread over the nodes. */
-export async function changesPerSecond(clients: readonly ApiClient[], seconds: number): Promise<number> {
+export async function changesPerSecond(clients: readonly Connection[], seconds: number): Promise<number> {
   const began = performance.now();
   const end = began + seconds * 1000;
   let done = 0;
@@ -103,7 +103,7 @@ interface Row {
 }
 
 /** Starts three nodes with that configuration; returns connections, that to the coordinator first. */
-async function begin(cluster: DemoCluster, configuration: Element): Promise<ApiClient[]> {
+async function begin(cluster: DemoCluster, configuration: Element): Promise<Connection[]> {
   const watch = new ClusterWatch(cluster.nodes);
   try {
     for (const node of cluster.nodes) cluster.start(node);
@@ -123,7 +123,7 @@ async function begin(cluster: DemoCluster, configuration: Element): Promise<ApiC
   }
 }
 
-async function measureRound(cluster: DemoCluster, clients: readonly ApiClient[], options: Options): Promise<Row> {
+async function measureRound(cluster: DemoCluster, clients: readonly Connection[], options: Options): Promise<Row> {
   const [first] = clients;
   if (first === undefined) throw new Error("There is no node.");
   const began = await processorMs(cluster);
@@ -140,7 +140,7 @@ async function measure(resources: number, options: Options): Promise<void> {
   // A node that a busy machine keeps from speaking for a second is not what is looked for.
   const cluster = await DemoCluster.create({ program: PROGRAM, detectionTimeoutMs: PATIENCE_MS });
   const configuration = parseXml(configurationText(resources));
-  let clients: ApiClient[] = [];
+  let clients: Connection[] = [];
   try {
     clients = await begin(cluster, configuration);
     const about = `${resources} resources, ${(formatXml(configuration).length / 1e6).toFixed(2)} MB`;

@@ -4,7 +4,7 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
-import type { ApiClient } from "../../runtime/client/connection.ts";
+import type { Connection } from "../../runtime/client/connection.ts";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import type { ClusterStatus } from "../../runtime/model/status/schema.ts";
@@ -32,7 +32,7 @@ const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "clu
  * The longest time that the node needed for a small answer, until it is over. Three nodes share the cores here, so the most that its main thread has
  * computed before such an answer stands beside it.
  */
-async function longestAway(client: ApiClient, over: AbortSignal): Promise<string> {
+async function longestAway(client: Connection, over: AbortSignal): Promise<string> {
   const { pid } = client.hello;
   let [longestMs, busyMs] = [0, 0];
   while (!over.aborted) {
@@ -53,7 +53,7 @@ interface Phase {
 }
 
 /** The figures of a phase, in words. */
-async function follow(client: ApiClient, phase: Phase, resources: number, limitMs: number): Promise<string> {
+async function follow(client: Connection, phase: Phase, resources: number, limitMs: number): Promise<string> {
   const over = new AbortController();
   const beganMs = performance.now();
   const acted = phase.act();

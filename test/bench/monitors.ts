@@ -9,7 +9,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import { type ApiClient, connectApi } from "../../runtime/client/connection.ts";
+import { type Connection, connectApi } from "../../runtime/client/connection.ts";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
@@ -73,7 +73,7 @@ function configurationText({ intervalMs, count }: Watch): string {
   return `<configuration><crm_config><cluster_property_set id="options"><nvpair id="options-1" name="stonith-enabled" value="false"/></cluster_property_set></crm_config><nodes><node id="1" uname="n1"/></nodes><resources>${resources.join("")}</resources><constraints/></configuration>`;
 }
 
-async function configure(client: ApiClient, watch: Watch): Promise<void> {
+async function configure(client: Connection, watch: Watch): Promise<void> {
   const edits = [{ edit: "replace-configuration" as const, element: parseXml(configurationText(watch)) }];
   const outcome = await client.call("cib-change", { change: { id: randomUUID(), edits, who: "bench", why: "bench" } });
   if (outcome.outcome !== "done") throw new Error(`The configuration was not taken: ${JSON.stringify(outcome)}`);

@@ -1,13 +1,13 @@
 // A cluster of real nodes for the time of one measurement.
 
-import { type ApiClient, connectApi } from "../../runtime/client/connection.ts";
+import { type Connection, connectApi } from "../../runtime/client/connection.ts";
 import { setScheduling } from "../../runtime/os/native.ts";
 import { Field, type FieldNode, type FieldOptions, WAIT_MS } from "../process/field.ts";
 
 /** A node, and a connection to it. */
 export interface Member {
   readonly node: FieldNode;
-  readonly client: ApiClient;
+  readonly client: Connection;
 }
 
 /** Above that of nodes. */

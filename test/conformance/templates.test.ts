@@ -44,7 +44,7 @@ const ALL = PROJECT_KINDS.flatMap((kind) =>
   })),
 );
 
-test("each template can be chosen", () => {
+test("each template can be chosen", async () => {
   assert.deepEqual(ALL.map(({ directory }) => directory).sort(), readdirSync(TEMPLATES).sort());
 });
 
@@ -52,9 +52,9 @@ for (const { kind, template, directory } of ALL) {
   describe(`a project of templates/${directory}`, () => {
     const name = `my-${directory}`;
     const project = join(folder, name);
-    before(() => void createProject(kind, name, folder, template));
+    before(() => createProject(kind, name, folder, template));
 
-    test("bears its name everywhere", () => {
+    test("bears its name everywhere", async () => {
       const tested = readdirSync(join(TEMPLATES, directory)).find((file) => file.endsWith(".test.ts")) ?? "";
       for (const file of [`${name}.ts`, `${name}.test.ts`, "README.md", "package.json"]) {
         const text = readFileSync(join(project, file), "utf8");
@@ -63,7 +63,7 @@ for (const { kind, template, directory } of ALL) {
       }
     });
 
-    test("passes its own test", () => {
+    test("passes its own test", async () => {
       const printed = passes(project, "test");
       assert.match(printed, kind === "cluster" ? /when n1 dies, the shop is back/ : new RegExp(`\\w ${name}$`, "m"));
       assert.match(printed, /fail 0/);
@@ -121,8 +121,8 @@ const FAILS = [
   'import { Redis } from "ioredis"; new Redis().stream.noSuchMember;',
 ];
 
-test("the types of a plugin's files are those of the sandbox", () => {
-  const project = createProject("resource-agent", "typed", folder);
+test("the types of a plugin's files are those of the sandbox", async () => {
+  const project = await createProject("resource-agent", "typed", folder);
   symlinkSync(join(TEMPLATES, "../node_modules/ioredis"), join(project, "node_modules/ioredis"));
   writeFileSync(join(project, "works.ts"), WORKS.join("\n"));
   writeFileSync(join(project, "fails.ts"), FAILS.join("\n"));
@@ -133,8 +133,8 @@ test("the types of a plugin's files are those of the sandbox", () => {
   assert.deepEqual([...new Set(flagged)], FAILS, printed);
 });
 
-test("a project carries Systole, and names neither a registry's package of that name nor a path of this machine", () => {
-  const project = createProject("alert", "carried", folder);
+test("a project carries Systole, and names neither a registry's package of that name nor a path of this machine", async () => {
+  const project = await createProject("alert", "carried", folder);
   const spec = manifestOf(project).devDependencies["systole"] ?? "";
   assert.match(spec, /^file:vendor\/[^/]+\.tgz$/);
   const listed = execFileSync("tar", ["-tzf", join(project, spec.slice("file:".length))], { encoding: "utf8" });
@@ -144,36 +144,36 @@ test("a project carries Systole, and names neither a registry's package of that 
     assert.doesNotMatch(readFileSync(join(project, file), "utf8"), /\.\.\/|["':]\/\w/, file);
 });
 
-test("vendoring again replaces the project's copy of Systole, and nothing else", () => {
+test("vendoring again replaces the project's copy of Systole, and nothing else", async () => {
   const project = join(folder, "older");
   mkdirSync(join(project, "vendor"), { recursive: true });
   for (const file of ["systole-0.0.1-0123abcd.tgz", "other.tgz"]) writeFileSync(join(project, "vendor", file), "");
   const dependencies = { pg: "8", systole: "file:vendor/systole-0.0.1-0123abcd.tgz" };
   writeFileSync(join(project, "package.json"), JSON.stringify({ name: "older", dependencies }));
-  const path = vendorRelease(project);
+  const path = await vendorRelease(project);
   assert.deepEqual(manifestOf(project), { name: "older", dependencies: { pg: "8", systole: `file:${path}` } });
-  assert.equal(vendorRelease(project), path);
+  assert.equal(await vendorRelease(project), path);
   assert.deepEqual(readdirSync(join(project, "vendor")).sort(), ["other.tgz", basename(path)]);
-  assert.throws(() => vendorRelease(join(project, "vendor")), { code: "not-found" });
+  await assert.rejects(vendorRelease(join(project, "vendor")), { code: "not-found" });
 });
 
-test("a wrong kind, a wrong name and a folder with something in it are refused, and nothing is written", () => {
+test("a wrong kind, a wrong name and a folder with something in it are refused, and nothing is written", async () => {
   const count = readdirSync(folder).length;
-  assert.throws(() => createProject("agent", "x", folder), {
+  await assert.rejects(createProject("agent", "x", folder), {
     code: "request-invalid",
     message: /choose one of resource-agent/,
   });
   for (const template of ["none", "../cluster", ""])
-    assert.throws(() => createProject("alert", "x", folder, template), { code: "request-invalid" });
+    await assert.rejects(createProject("alert", "x", folder, template), { code: "request-invalid" });
   for (const name of ["", "Upper", "../up", "a--b", "-a", "a b", "a".repeat(41)]) {
-    assert.throws(() => createProject("transport", name, folder), {
+    await assert.rejects(createProject("transport", name, folder), {
       code: "request-invalid",
       message: /cannot be a plugin's name/,
     });
   }
   mkdirSync(join(folder, "taken"));
   writeFileSync(join(folder, "taken", "precious"), "data");
-  assert.throws(() => createProject("transport", "taken", folder), {
+  await assert.rejects(createProject("transport", "taken", folder), {
     code: "directory-unwritable",
     message: /not empty/,
   });

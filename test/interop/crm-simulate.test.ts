@@ -12,7 +12,7 @@ import { DemoCluster } from "../../runtime/cli/demo/cluster.ts";
 import { demoConfiguration } from "../../runtime/cli/demo/cluster-xml.ts";
 import { change, configurationOf, settledCoordinator, settledWeb } from "../../runtime/cli/demo/operator.ts";
 import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
-import type { ApiClient } from "../../runtime/client/connection.ts";
+import type { Connection } from "../../runtime/client/connection.ts";
 import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
 import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts";
 import { findProcesses, signalProcess } from "../../runtime/os/processes/find.ts";
@@ -56,7 +56,7 @@ function pacemakerPlans(cib: Element, directory: string): { actions: string[]; t
 }
 
 /** The CIB at a moment at which Systole itself wants nothing done. */
-async function atRest(client: ApiClient): Promise<{ readonly element: Element }> {
+async function atRest(client: Connection): Promise<{ readonly element: Element }> {
   return await eventually(async () => {
     const queried = await client.call("cib-query", {});
     const plan = schedule(queried.element, { nowEpochSeconds: Math.floor(Date.now() / 1000), md5Hex });

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
-import { type ApiClient, connectApi } from "../../runtime/client/connection.ts";
+import { type Connection, connectApi } from "../../runtime/client/connection.ts";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
 import type { StatusReport } from "../../runtime/protocol/control/schema.ts";
 import { eventually } from "../eventually.ts";
@@ -59,7 +59,7 @@ export class TestNode {
   }
 
   /** Connects as soon as the control socket is there. */
-  async connect(): Promise<ApiClient> {
+  async connect(): Promise<Connection> {
     const ended = this.#ended?.then(({ code, stderr }) => {
       throw new Error(`node ${this.name} ended with ${code}: ${stderr}`);
     });
@@ -119,7 +119,7 @@ async function freePorts(count: number): Promise<number[]> {
 
 /** Resolves to the first status of this node that is as wanted. */
 export async function statusWhen(
-  client: ApiClient,
+  client: Connection,
   wanted: (status: StatusReport) => boolean,
   what: string,
 ): Promise<StatusReport> {

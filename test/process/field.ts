@@ -12,7 +12,7 @@ import { performance } from "node:perf_hooks";
 import { fileURLToPath } from "node:url";
 import { change, runsOn } from "../../runtime/cli/demo/operator.ts";
 import { ClusterWatch, type NodeReport } from "../../runtime/cli/demo/watch.ts";
-import type { ApiClient } from "../../runtime/client/connection.ts";
+import type { Connection } from "../../runtime/client/connection.ts";
 import { statusOfReport } from "../../runtime/client/status-of-report.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import type { ClusterStatus } from "../../runtime/model/status/schema.ts";
@@ -213,7 +213,7 @@ export class Field {
   }
 
   /** The connection to a node that answers. */
-  client(node: FieldNode): ApiClient {
+  client(node: FieldNode): Connection {
     const client = this.watch.client(node.name);
     if (client === undefined) throw new Error(`${node.name} does not answer\n${this.log(node)}`);
     return client;

@@ -56,8 +56,8 @@ async function shell(cwd: string, script: string): Promise<string> {
 }
 
 /** A new project, and the blocks of commands in its README. */
-function readme(kind: string, name: string, template?: string) {
-  const project = createProject(kind, name, directory, template);
+async function readme(kind: string, name: string, template?: string) {
+  const project = await createProject(kind, name, directory, template);
   const text = readFileSync(join(project, "README.md"), "utf8");
   return { project, blocks: [...text.matchAll(/^```sh\n(.*?)^```/gms)].map(([, block = ""]) => block) };
 }
@@ -67,7 +67,7 @@ for (const [template, skip] of [
   ["command", missing("redis-server")],
 ] as const) {
   test(`the ${template} resource agent runs alone and in the cluster`, { skip }, async () => {
-    const { project, blocks } = readme("resource-agent", template, template);
+    const { project, blocks } = await readme("resource-agent", template, template);
     const printed = await shell(project, blocks.join(""));
     assert.match(printed, /^stop: ok/m);
     assert.match(printed, / mine .* Started n\d/);
@@ -77,7 +77,7 @@ for (const [template, skip] of [
 test("the promotable agent keeps a write through a switchover and a crash", {
   skip: missing("redis-server"),
 }, async () => {
-  const { project, blocks } = readme("resource-agent", "replicated", "promotable");
+  const { project, blocks } = await readme("resource-agent", "replicated", "promotable");
   const [create = "", moveAndDelete = ""] = blocks;
   const [move = "", remove = ""] = moveAndDelete.split("\n");
   const first = 20_000 + (process.pid % 10_000);
@@ -107,7 +107,7 @@ test("the promotable agent keeps a write through a switchover and a crash", {
 });
 
 test("the REST fence device reads the power from its mock", async (t) => {
-  const { project, blocks } = readme("fence-device", "provider", "rest");
+  const { project, blocks } = await readme("fence-device", "provider", "rest");
   const mock = spawn(process.execPath, ["--import", "tsx", "provider.mock.ts", "0"], { cwd: project });
   t.after(() => mock.kill());
   const [url = ""] = /http:\S+/.exec(String(await once(mock.stdout, "data"))) ?? [];

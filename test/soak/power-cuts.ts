@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { setTimeout as wait } from "node:timers/promises";
-import { type ApiClient, connectApi } from "../../runtime/client/connection.ts";
+import { type Connection, connectApi } from "../../runtime/client/connection.ts";
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import { foundingCib } from "../../runtime/kernel/cib/version.ts";
 import { createKernel, type Kernel } from "../../runtime/kernel/kernel.ts";
@@ -191,7 +191,7 @@ function counters(element: Element): Set<number> {
   return new Set([...own, ...element.children.flatMap((child) => [...counters(child)])]);
 }
 
-async function connected(socket: string, child: ChildProcess): Promise<ApiClient> {
+async function connected(socket: string, child: ChildProcess): Promise<Connection> {
   const deadline = performance.now() + START_MS;
   while (performance.now() < deadline) {
     try {
@@ -205,7 +205,7 @@ async function connected(socket: string, child: ChildProcess): Promise<ApiClient
   throw new Error(`the node did not answer within ${START_MS} ms`);
 }
 
-async function inPrimaryView(client: ApiClient, child: ChildProcess): Promise<void> {
+async function inPrimaryView(client: Connection, child: ChildProcess): Promise<void> {
   const deadline = performance.now() + START_MS;
   for (;;) {
     const { standing } = await client.call("status", {});

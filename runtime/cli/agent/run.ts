@@ -5,6 +5,7 @@ import { randomUUID } from "node:crypto";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { PLUGIN_ERRORS } from "../../../sdk/errors.ts";
+import { orPluginFailure } from "../../client/plugins/bundle.ts";
 import { given } from "../../kernel/objects.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import { nowMs } from "../../os/clock.ts";
@@ -22,7 +23,7 @@ import type { AgentCall, AgentOutcome, RequestVerb } from "../../services/calls.
 import { type Ending, endingOf, OCF_NOT_RUNNING, OCF_OK, OCF_RUNNING_PROMOTED } from "../../services/executor/ocf.ts";
 import { agentCall, DEFAULT_OPERATION_TIMEOUT_MS } from "../../services/executor/run.ts";
 import type { Operation } from "../../services/messages.ts";
-import { orPluginFailure, sourceForDebugger, sourceOfPlugin } from "../commands/plugin/file.ts";
+import { sourceForDebugger, sourceOfPlugin } from "../commands/plugin/file.ts";
 import type { CliIo } from "../io.ts";
 import { printDebuggerAddress, withoutTimeouts } from "./debugger.ts";
 import { notificationMeta } from "./notification.ts";

@@ -44,7 +44,7 @@ export function newCommand(io: CliIo): Command {
     .action(async (kind: string, name: string, { directory, template, from, json }: NewOptions) => {
       const path =
         from === undefined
-          ? createProject(kind, name, directory, template)
+          ? await createProject(kind, name, directory, template)
           : await (await import("../from-ocf/work.ts")).createFromOcf(kind, name, directory, from);
       warnOfMissingTypes(io);
       if (json) io.out(`${JSON.stringify({ ok: true, path })}\n`);
@@ -58,8 +58,8 @@ export function vendorCommand(io: CliIo): Command {
     "cd my-agent && systole vendor && npm install",
   ])
     .argument("[project]", "the directory with its package.json", ".")
-    .action((project: string, { json }: { readonly json?: true }) => {
-      const path = resolve(project, vendorRelease(resolve(project)));
+    .action(async (project: string, { json }: { readonly json?: true }) => {
+      const path = resolve(project, await vendorRelease(resolve(project)));
       warnOfMissingTypes(io);
       if (json) io.out(`${JSON.stringify({ ok: true, path })}\n`);
       else io.out(`The project now depends on ${path}. Run "npm install" in it, and commit the changes.\n`);

@@ -1,7 +1,7 @@
 // Completes names from the running cluster: resources, nodes, agents and their parameters. An unreachable node yields no names and no error.
 
 import { type Agent, agentOf, findAgent, findDevice } from "../../client/agents.ts";
-import type { ApiClient } from "../../client/connection.ts";
+import type { Connection } from "../../client/connection.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { VERBS } from "../../model/constraint-words.ts";
 import { OPERATION_NAMES } from "../../model/edits/operation-words.ts";
@@ -44,7 +44,7 @@ export async function namesFor(
   }
 }
 
-async function queryNames(client: ApiClient, what: string, at: CompletionContext): Promise<readonly string[]> {
+async function queryNames(client: Connection, what: string, at: CompletionContext): Promise<readonly string[]> {
   if (what === "agent" || what === "type" || what === "plugin") {
     const { plugins } = await client.call("plugin-list", {}, { timeoutMs: COMPLETION_TIMEOUT_MS });
     const kind = { agent: "resource-agent", type: "fence-device", plugin: undefined }[what];
@@ -90,14 +90,14 @@ function nodesOf(cib: Element): string[] {
 }
 
 /** `name=` for each parameter that is not given yet. */
-async function pairNames(client: ApiClient, cib: Element, at: CompletionContext): Promise<string[]> {
+async function pairNames(client: Connection, cib: Element, at: CompletionContext): Promise<string[]> {
   const agent = await agentInContext(client, cib, at);
   const names = (agent?.parameters ?? []).map(({ name }) => `${name}=`);
   return names.filter((name) => !at.given.some((pair) => pair.startsWith(name)));
 }
 
 async function agentInContext(
-  client: ApiClient,
+  client: Connection,
   cib: Element,
   { command, args }: CompletionContext,
 ): Promise<Agent | undefined> {

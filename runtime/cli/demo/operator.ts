@@ -1,7 +1,7 @@
 // The demo's operator actions: configures the cluster, moves the web server, and checks that everything runs.
 
 import { randomUUID } from "node:crypto";
-import type { ApiClient } from "../../client/connection.ts";
+import type { Connection } from "../../client/connection.ts";
 import { statusOfReport } from "../../client/status-of-report.ts";
 import { parseXml } from "../../compat/xml.ts";
 import { coordinatorOf } from "../../kernel/membership/view.ts";
@@ -30,13 +30,13 @@ export function configurationOf(cluster: DemoCluster): DemoSettings {
   };
 }
 
-export async function configure(cluster: DemoCluster, client: ApiClient): Promise<void> {
+export async function configure(cluster: DemoCluster, client: Connection): Promise<void> {
   const element = parseXml(demoConfiguration(configurationOf(cluster)));
   await change(client, [{ edit: "replace-configuration", element }], "give the demonstration its resources");
 }
 
 /** Moves the web server to a node; undefined clears the move. */
-export async function placeWeb(client: ApiClient, node: string | undefined): Promise<void> {
+export async function placeWeb(client: Connection, node: string | undefined): Promise<void> {
   const { element } = await client.call("cib-query", {}, { timeoutMs: CHANGE_TIMEOUT_MS });
   const edits = node === undefined ? clearEdits(element, "web") : moveEdits(element, "web", { to: node });
   if ("refused" in edits) throw new SystoleError("not-found", edits.refused);
@@ -44,7 +44,7 @@ export async function placeWeb(client: ApiClient, node: string | undefined): Pro
 }
 
 /** Makes a change without the agent check, and waits until it is acknowledged. */
-export async function change(client: ApiClient, edits: readonly CibEdit[], why: string): Promise<void> {
+export async function change(client: Connection, edits: readonly CibEdit[], why: string): Promise<void> {
   const request = { id: randomUUID(), edits: [...edits], who: WHO, why };
   const outcome = await client.call("cib-change", changeParams(client.hello, request, true), {
     timeoutMs: CHANGE_TIMEOUT_MS,

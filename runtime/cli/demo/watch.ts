@@ -1,7 +1,7 @@
 // Monitors the demo cluster through the control sockets of all nodes, and reconnects to a node that restarts.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { type ApiClient, connectApi } from "../../client/connection.ts";
+import { type Connection, connectApi } from "../../client/connection.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
@@ -23,7 +23,7 @@ export interface NodeReport {
 
 /** The connection to one node, which is reopened whenever the node returns. */
 class NodeWatch {
-  client: ApiClient | undefined;
+  client: Connection | undefined;
   report: StatusReport | undefined;
   readonly node: DemoNode;
   readonly #changed: () => void;
@@ -111,7 +111,7 @@ export class ClusterWatch {
   }
 
   /** Undefined while the node is unreachable. */
-  client(name: string): ApiClient | undefined {
+  client(name: string): Connection | undefined {
     return this.#nodes.find(({ node }) => node.name === name)?.client;
   }
 

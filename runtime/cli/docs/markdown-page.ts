@@ -2,7 +2,7 @@
 
 import { isFlag } from "../../plugin-host/capabilities/grants.ts";
 import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
-import { PERMISSION_MEANINGS } from "../commands/plugin/trust-text.ts";
+import { PERMISSION_MEANINGS } from "../commands/plugin/format-review.ts";
 import { printable } from "../render/text.ts";
 import { exampleUse } from "./use.ts";
 

@@ -1,5 +1,7 @@
 // Implements `systole explain` and `resource why`: reads a CIB, runs the scheduler with explanations, and prints the report.
 
+import { explanationLines, reportOn } from "../../client/explain.ts";
+import { queryReport } from "../../client/session.ts";
 import { statusOfReport } from "../../client/status-of-report.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -7,33 +9,22 @@ import { makePatchset } from "../../kernel/cib/patchset.ts";
 import type { Patchset } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import { findAnyNode } from "../../model/edits/plan.ts";
-import { didYouMean } from "../../model/nearest.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { parseInstant } from "../../model/values/iso8601.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
-import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { executionDate } from "../../services/scheduler/cluster.ts";
 import type { NodeView } from "../../services/scheduler/explain/node-view.ts";
 import type { Effect } from "../../services/scheduler/explain/remedies/effects.ts";
-import type { ChangeReport, Planned } from "../../services/scheduler/explain/remedies/searches.ts";
+import type { ChangeReport } from "../../services/scheduler/explain/remedies/searches.ts";
 import type { SmallestChange } from "../../services/scheduler/explain/remedies/smallest-change.ts";
-import {
-  type ExplainReport,
-  explainReport,
-  type InstanceReport,
-  type NodeReport,
-  type ReportRequest,
-} from "../../services/scheduler/explain/report.ts";
-import { type ReportLine, reportLines } from "../../services/scheduler/explain/words.ts";
+import type { ExplainReport, InstanceReport, NodeReport } from "../../services/scheduler/explain/report.ts";
+import type { ReportLine } from "../../services/scheduler/explain/words.ts";
 import type { ActionExplanation } from "../../services/scheduler/result.ts";
-import { schedule } from "../../services/scheduler/schedule.ts";
 import { readCibFile, refuseInvalid } from "../cib-file.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { wrap } from "../render/text.ts";
 import { type SessionOptions, withClient } from "../session.ts";
-import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
-import { liveNotes } from "./live-notes.ts";
 
 export interface ExplainOptions extends SessionOptions {
   readonly live?: true;
@@ -49,7 +40,7 @@ interface Subject {
 }
 
 export async function readLive(io: CliIo, options: SessionOptions): Promise<Required<Subject>> {
-  const report = await withClient(io, options, (client) => client.call("status", {}, { timeoutMs: QUERY_TIMEOUT_MS }));
+  const report = await withClient(io, options, queryReport);
   return { cib: report.cib, status: statusOfReport(report) };
 }
 
@@ -89,14 +80,14 @@ export async function explain(io: CliIo, file: string | undefined, options: Expl
   }
   const report = reportOn(cib, nowEpochSeconds, given({ resource: options.resource, node: options.node }));
   if (options.json) io.out(`${JSON.stringify(asData(cib, report))}\n`);
-  else print(io, linesOf(subject, report));
+  else print(io, explanationLines(report, subject.status));
 }
 
 /** `systole resource why`: the short explanation of a resource in the running cluster. */
 export async function explainResource(io: CliIo, options: SessionOptions, resource: string): Promise<void> {
   const subject = await readLive(io, options);
   const report = reportOn(subject.cib, Math.floor(Date.now() / 1000), { resource, brief: true });
-  const lines = linesOf(subject, report);
+  const lines = explanationLines(report, subject.status);
   if (!options.json) return print(io, lines);
   const placements = report.instances.map(({ resource: instance, node, role, activeOn, because }) => {
     const causes = because.map(({ code, text }) => ({ code, text }));
@@ -104,52 +95,6 @@ export async function explainResource(io: CliIo, options: SessionOptions, resour
   });
   const because = lines.flatMap(({ text }) => (text === "" ? [] : [text.replace(/^- /, "")]));
   io.out(`${JSON.stringify({ resource, placements, because })}\n`);
-}
-
-/** The output of `systole resource why`. */
-export function whyLines(cib: Element, status: ClusterStatus, resource: string): string[] {
-  const report = reportOn(cib, Math.floor(Date.now() / 1000), { resource, brief: true });
-  return linesOf({ cib, status }, report).flatMap(({ depth, text }) =>
-    text === "" ? [] : [`${"  ".repeat(depth)}${text}`],
-  );
-}
-
-export function reportOn(
-  cib: Element,
-  nowEpochSeconds: number,
-  request: Omit<ReportRequest, keyof Planned>,
-): ExplainReport {
-  const report = explainReport({
-    cib,
-    schedule: (document, overrides) =>
-      schedule(document, {
-        nowEpochSeconds,
-        md5Hex,
-        timeZoneOffsetMinutes: localZone,
-        secretsRemoved: true,
-        ...overrides,
-      }),
-    ...request,
-  });
-  if (report === undefined) throw unknownResource(cib, request.resource ?? "");
-  return report;
-}
-
-function unknownResource(cib: Element, id: string): SystoleError {
-  const ids: string[] = [];
-  const collect = (element: Element): void => {
-    const own = element.attributes["id"];
-    if (["primitive", "group", "clone", "bundle"].includes(element.name) && own !== undefined) ids.push(own);
-    for (const child of element.children) collect(child);
-  };
-  collect(cib);
-  return refused("not-found", `There is no resource "${id}".${didYouMean(id, ids)}`);
-}
-
-function linesOf({ status }: Subject, report: ExplainReport): ReportLine[] {
-  const lines = reportLines(report);
-  const notes = status === undefined ? [] : liveNotes(status, report);
-  return notes.length === 0 ? lines : [...lines, { depth: 0, text: "" }, ...notes.map((text) => ({ depth: 0, text }))];
 }
 
 function print(io: CliIo, lines: readonly ReportLine[]): void {

@@ -70,7 +70,7 @@ export async function createFromOcf(
     root,
     metadata: await metadataOf(reference, path, root),
   };
-  const target = createProject(kind, name, directory);
+  const target = await createProject(kind, name, directory);
   writeFileSync(join(target, `${name}.ts`), agentText(name, origin));
   writeFileSync(join(target, `${name}.test.ts`), testText(name, origin));
   writeFileSync(join(target, "README.md"), readmeText(name, origin));

@@ -4,11 +4,12 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { gzipSync } from "node:zlib";
+import { packTar, type TarEntry } from "modern-tar";
 import { SYSTOLE_VERSION } from "../../kernel/release.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { errorText, SystoleError } from "../../os/errors.ts";
 import { jsonText, RELEASE_ROOT, readManifest } from "./release.ts";
-import { type TarFile, tarball } from "./tar.ts";
 
 const DIRECTORIES = ["dist", "templates", "docs"];
 /** Source maps, man pages, the build stamp and the internal documentation. */
@@ -18,7 +19,13 @@ const BUILD_MEMBERS = ["scripts", "files", "directories", "bundleDependencies"];
 const DEPENDENCY_MEMBERS = ["devDependencies", "dependencies", "optionalDependencies"] as const;
 const VENDORED = /^file:(vendor\/systole-[\w.+-]+-[0-9a-f]{8}\.tgz)$/;
 
-function releaseFiles(): TarFile[] {
+/** A fixed time, so that the same files give the same archive. */
+function tarEntry(path: string, body: Uint8Array, isExecutable = false): TarEntry {
+  const mode = isExecutable ? 0o755 : 0o644;
+  return { header: { name: `package/${path}`, size: body.length, mode, mtime: new Date(0) }, body };
+}
+
+function releaseFiles(): TarEntry[] {
   const manifest = Object.entries(readManifest(RELEASE_ROOT)).filter(([member]) => !BUILD_MEMBERS.includes(member));
   const paths = DIRECTORIES.filter((directory) => existsSync(join(RELEASE_ROOT, directory))).flatMap((directory) =>
     readdirSync(join(RELEASE_ROOT, directory), { recursive: true, encoding: "utf8" }).map((path) =>
@@ -29,21 +36,21 @@ function releaseFiles(): TarFile[] {
     const file = join(RELEASE_ROOT, path);
     const stat = statSync(file);
     if (!stat.isFile() || LEFT_OUT.test(path)) return [];
-    return { path: `package/${path}`, bytes: readFileSync(file), isExecutable: (stat.mode & 0o100) !== 0 };
+    return tarEntry(path, readFileSync(file), (stat.mode & 0o100) !== 0);
   });
   const bytes = Buffer.from(jsonText(Object.fromEntries(manifest)));
-  return [{ path: "package/package.json", bytes, isExecutable: false }, ...files];
+  return [tarEntry("package.json", bytes), ...files];
 }
 
 /**
  * Makes the project depend on a copy of this release, and removes the copy that it had. Returns the path of the copy within the project.
  * Throws SystoleError: `not-found` or `request-invalid` (package.json), `directory-unwritable`.
  */
-export function vendorRelease(project: string): string {
+export async function vendorRelease(project: string): Promise<string> {
   const manifest = readManifest(project);
   const member = DEPENDENCY_MEMBERS.find((one) => manifest[one]?.["systole"] !== undefined) ?? "devDependencies";
   const previous = VENDORED.exec(manifest[member]?.["systole"] ?? "")?.[1];
-  const bytes = tarball(releaseFiles());
+  const bytes = gzipSync(await packTar(releaseFiles()));
   // npm does not notice new contents under the same file name.
   const path = `vendor/systole-${SYSTOLE_VERSION}-${createHash("sha256").update(bytes).digest("hex").slice(0, 8)}.tgz`;
   try {

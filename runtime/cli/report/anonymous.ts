@@ -1,7 +1,7 @@
 // Anonymises a report: replaces cluster, node and host names and IP addresses, consistently across its files.
 
 import { isIP } from "node:net";
-import type { ArchivedFile } from "../../compat/tar.ts";
+import type { ArchivedFile } from "./files.ts";
 
 /** Candidates only: timestamps look like IPv6 addresses, so `isIP` decides. */
 const ADDRESS = /(?<![\d.])(?:\d{1,3}\.){3}\d{1,3}(?!\.?\d)|(?<![\w:.])[\da-f]*(?::[\da-f]*){2,7}(?![\w:])/gi;

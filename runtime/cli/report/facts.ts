@@ -1,12 +1,12 @@
 // The redacted data of a report, from a running node or from the disk of a stopped one.
 
+import type { NodeFinding } from "../../client/diagnostics/doctor.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { PastChange } from "../../kernel/messages.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { AccountFile } from "../../protocol/peer/node-report.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
-import type { Located } from "../commands/doctor/handlers.ts";
 import { describeChanges } from "../render/changes.ts";
 import type { RenderOptions } from "../render/text.ts";
 
@@ -30,7 +30,7 @@ export interface ReportData {
   /** Oldest first. */
   readonly history: readonly DescribedChange[];
   readonly events: readonly ClusterEvent[];
-  readonly findings: readonly Located[];
+  readonly findings: readonly NodeFinding[];
   readonly nodes: readonly { readonly node: string; readonly files: readonly AccountFile[] }[];
   /** Nodes that did not respond. */
   readonly silent: readonly string[];

@@ -1,7 +1,6 @@
 // Renders the files of a report archive.
 
 import { statusOfReport } from "../../client/status-of-report.ts";
-import type { ArchivedFile } from "../../compat/tar.ts";
 import { formatXml } from "../../compat/xml.ts";
 import { SYSTOLE_VERSION } from "../../kernel/release.ts";
 import { formatInstant } from "../../model/values/iso8601.ts";
@@ -11,6 +10,11 @@ import { findingLines } from "../commands/doctor/handlers.ts";
 import { lineOf } from "../commands/events/handlers.ts";
 import { renderStatus } from "../render/status.ts";
 import { PLAIN, type ReportData, type ReportTime } from "./facts.ts";
+
+export interface ArchivedFile {
+  readonly path: string;
+  readonly text: string;
+}
 
 /** `systole explain` and `systole simulate` read this file of a report. */
 export const REPORT_CIB = "cib.xml";

@@ -1,12 +1,12 @@
 // Collects a report from a running cluster. The connection is made read-only first, so the node redacts every response.
 
-import type { ApiClient } from "../../client/connection.ts";
+import type { Connection } from "../../client/connection.ts";
+import { healthFindings } from "../../client/diagnostics/doctor.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { HISTORY_CHANGES } from "../../kernel/cib/history.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
-import { findingsOf } from "../commands/doctor/handlers.ts";
 import { describeHistory, type ReportData, type ReportTime } from "./facts.ts";
 
 /** Nodes respond within 30 s, or not at all. */
@@ -14,7 +14,7 @@ const TIMEOUT_MS = 60_000;
 /** Bounds the paging: a cluster in constant trouble has endless events. */
 const MAX_EVENT_PAGES = 20;
 
-export async function collectFromCluster(client: ApiClient, time: ReportTime): Promise<ReportData> {
+export async function collectFromCluster(client: Connection, time: ReportTime): Promise<ReportData> {
   const wait = { timeoutMs: TIMEOUT_MS };
   await client.call("look-only", {}, wait);
   const [status, { nodes }, { changes }, checkup, past] = await Promise.all([
@@ -36,14 +36,14 @@ export async function collectFromCluster(client: ApiClient, time: ReportTime): P
     status,
     history: await describeHistory(changes, (number) => documentAt(client, number)),
     events: past.events,
-    findings: findingsOf(status, checkup.nodes),
+    findings: healthFindings(status, checkup.nodes),
     nodes: given,
     silent,
   };
 }
 
 /** Undefined if the history no longer has it. */
-async function documentAt(client: ApiClient, number: number): Promise<Element | undefined> {
+async function documentAt(client: Connection, number: number): Promise<Element | undefined> {
   try {
     return (await client.call("cib-document", { number }, { timeoutMs: TIMEOUT_MS })).element;
   } catch (error) {
@@ -54,7 +54,7 @@ async function documentAt(client: ApiClient, number: number): Promise<Element | 
 
 /** Pages backwards through the events, because a response holds only the latest MAX_EVENTS. */
 async function eventsOf(
-  client: ApiClient,
+  client: Connection,
   { sinceEpochMs, untilEpochMs }: ReportTime,
 ): Promise<{ readonly events: readonly ClusterEvent[]; readonly silent: ReadonlySet<string> }> {
   let events: readonly ClusterEvent[] = [];

@@ -2,6 +2,7 @@
 
 import { join } from "node:path";
 import { documentAt, historyOf } from "../../api/history.ts";
+import { checkHealthOffline } from "../../client/diagnostics/doctor.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { HISTORY_CHANGES } from "../../kernel/cib/history.ts";
 import { snapshotOf } from "../../kernel/cib/log.ts";
@@ -19,7 +20,6 @@ import { bundledManifest } from "../../plugin-host/catalogue/bundled.ts";
 import { type AgentSources, secretNames, shownArbiter } from "../../plugin-host/catalogue/secret-names.ts";
 import { OcfAgents } from "../../plugin-host/classes/installed-ocf-agents.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
-import { findingsWithoutNode } from "../commands/doctor/handlers.ts";
 import { describeHistory, type ReportData, type ReportTime } from "./facts.ts";
 
 /** The package's unit. A node without a log file logs to its journal. */
@@ -57,7 +57,7 @@ export async function collectFromDisk(file: string, why: Error, time: ReportTime
     cib: await redactor.shown(cib),
     history: await describeHistory(history, at),
     events,
-    findings: await findingsWithoutNode(why, file),
+    findings: await checkHealthOffline(why, file),
     nodes: [{ node: config.self.name, files: await accountOf(about) }],
     silent: config.nodes.map(({ name }) => name).filter((name) => name !== config.self.name),
   };

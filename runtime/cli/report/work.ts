@@ -2,7 +2,7 @@
 
 import { writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
-import { packTar } from "../../compat/tar.ts";
+import { packTar } from "modern-tar";
 import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 import { isDown } from "../commands/doctor/handlers.ts";
 import { timeOf } from "../commands/events/handlers.ts";
@@ -34,7 +34,12 @@ export async function writeReport(io: CliIo, file: string | undefined, options: 
   const files = reportFiles(data, time, directory);
   const shown = options.anonymous ? anonymize(files, namesIn(data)) : files;
   const path = file ?? `${directory}.tar.gz`;
-  write(path, gzipSync(packTar(shown, Math.floor(takenEpochMs / 1000))));
+  const mtime = new Date(takenEpochMs);
+  const entries = shown.map(({ path: name, text: body }) => ({
+    header: { name, size: Buffer.byteLength(body), mode: OWNER_ONLY_MODE, mtime },
+    body,
+  }));
+  write(path, gzipSync(await packTar(entries)));
   const nodes = data.nodes.map(({ node }) => node);
   const text = `${path} has a report of ${nodes.join(", ")}. Its secrets are replaced by ******. Review it before you share it.`;
   const missing = `Warning: no answer from ${silent.join(", ")}. Run "systole report" there, too.`;

@@ -1,11 +1,11 @@
 // Queries the event history. The connected node collects it from all members.
 
 import { given } from "../../kernel/objects.ts";
+import { primitiveIds } from "../../model/cib/resources.ts";
 import { findAnyNode, findResource } from "../../model/edits/plan.ts";
 import { orThrow } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
-import { primitiveIds } from "../../services/scheduler/explain/remedies/goal.ts";
 import type { Connection } from "../connection.ts";
 import { queryCib } from "../session.ts";
 

@@ -3,13 +3,20 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
-import { baseId, type ConfiguredResource, isResource, primitivesOf, readResource } from "../../model/cib/resources.ts";
+import {
+  baseId,
+  type ConfiguredResource,
+  isResource,
+  primitiveIds,
+  primitivesOf,
+  readResource,
+} from "../../model/cib/resources.ts";
 import { findResource } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/status/history.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
-import { byPrimitive, type PrimitivePlan, primitiveIds } from "../../services/scheduler/explain/remedies/goal.ts";
+import { byPrimitive, type PrimitivePlan } from "../../services/scheduler/explain/remedies/goal.ts";
 import type { InstanceExplanation, Schedule } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 import { stripInstance } from "../../services/scheduler/state/tree.ts";

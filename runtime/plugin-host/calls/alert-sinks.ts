@@ -31,8 +31,8 @@ interface ValidInstance {
 const TRANSIENT_CODES = new Set(["", "generic", "plugin-missing", "plugin-excess"]);
 
 /** A defect of the plugin is permanent. A failure of its process or of the delivery may be transient. */
-function failure(error: unknown): AlertOutcome {
-  const reason = oneLine(errorText(error));
+function failure(error: unknown, instance?: Instance): AlertOutcome {
+  const reason = oneLine(instance?.redact(errorText(error)) ?? errorText(error));
   const code = error instanceof PluginError || error instanceof GuestFailure || isAgentError(error) ? error.code : "";
   const isTransient = TRANSIENT_CODES.has(code) || (error instanceof PluginError && error.isTransient);
   return isTransient ? { outcome: "error", reason } : { outcome: "refused", reason };
@@ -89,8 +89,7 @@ export class AlertCalls {
       const response = await resident.call("deliver", [alert], 1, instance.caller(lifetime, endsMs));
       return notDelivered(response, instance) ?? { outcome: "done" };
     } catch (error) {
-      const failed = failure(error);
-      return "reason" in failed ? { ...failed, reason: instance.redact(failed.reason) } : failed;
+      return failure(error, instance);
     }
   }
 

@@ -52,8 +52,9 @@ export class ArbiterCalls {
       const wanted = { text, ...given({ expectedTag }) };
       return replaceOutcome(await resident.call("replace", [wanted], 1, caller));
     } catch (error) {
-      const reason = oneLine(errorText(error));
-      return { outcome: "error", reason: instance?.redact(reason) ?? reason };
+      // Redacted first: a secret that is cut in two would no longer be recognised.
+      const reason = errorText(error);
+      return { outcome: "error", reason: oneLine(instance?.redact(reason) ?? reason) };
     }
   }
 }

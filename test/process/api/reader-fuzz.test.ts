@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { ROLES } from "../../../runtime/api/access.ts";
-import { type ApiClient, connectApi } from "../../../runtime/client/connection.ts";
+import { type Connection, connectApi } from "../../../runtime/client/connection.ts";
 import { SystoleError } from "../../../runtime/os/errors.ts";
 import { isMethod, isParams } from "../../../runtime/protocol/control/request-line.ts";
 import { API, type ApiMethod } from "../../../runtime/protocol/control/schema.ts";
@@ -18,7 +18,7 @@ const METHODS = Object.keys(API).filter(isMethod);
 const REFUSALS = ["not-found", "request-too-large"];
 
 /** "done", or the code of the refusal. */
-async function outcome(client: ApiClient, method: ApiMethod, params: unknown): Promise<string> {
+async function outcome(client: Connection, method: ApiMethod, params: unknown): Promise<string> {
   if (!isParams(method, params)) return "invalid";
   try {
     await client.call(method, params, { timeoutMs: WAIT_MS });

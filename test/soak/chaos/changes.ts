@@ -3,7 +3,7 @@
 // for it, or a later one. It reads on the node that has just acknowledged a change of its own, so there is no excuse for an old answer.
 
 import { setTimeout as wait } from "node:timers/promises";
-import { type ApiClient, connectApi } from "../../../runtime/client/connection.ts";
+import { type Connection, connectApi } from "../../../runtime/client/connection.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
 import { SystoleError } from "../../../runtime/os/errors.ts";
@@ -61,7 +61,7 @@ export class Writer {
   readonly name: string;
   readonly #options: WriterOptions;
   #number = 0;
-  #client: ApiClient | undefined;
+  #client: Connection | undefined;
   #stopped = false;
   /** Which machine is asked: counts on with each failure. */
   #turn = 0;
@@ -121,7 +121,7 @@ export class Writer {
     }
   }
 
-  async #connected(): Promise<ApiClient> {
+  async #connected(): Promise<Connection> {
     const { machines } = this.#options;
     const machine = machines[this.#turn % machines.length];
     this.#client ??= await connectApi(machine?.socketPath ?? "", { timeoutMs: ANSWER_MS });
@@ -135,7 +135,7 @@ export class Writer {
   }
 
   /** All that was acknowledged before has to be in the configuration of the node that has just acknowledged a change. */
-  async #look(client: ApiClient, before: ReadonlyMap<string, number>): Promise<void> {
+  async #look(client: Connection, before: ReadonlyMap<string, number>): Promise<void> {
     const { ledger, onLoss } = this.#options;
     const { element } = await client.call("cib-query", { section: "configuration" }, { timeoutMs: ANSWER_MS });
     const missing = ledger.missing(element, before);

@@ -10,7 +10,7 @@ import { createInterface } from "node:readline";
 import { type TestContext, test } from "node:test";
 import { ClientLevel } from "../../../runtime/api/client-level.ts";
 import { RELEASED_PUSHES, RELEASED_RESPONSES } from "../../../runtime/api/released.ts";
-import { type ApiClient, connectApi } from "../../../runtime/client/connection.ts";
+import { type Connection, connectApi } from "../../../runtime/client/connection.ts";
 import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import { isMethod } from "../../../runtime/protocol/control/request-line.ts";
 import { API, type Push, pushSchema } from "../../../runtime/protocol/control/schema.ts";
@@ -87,7 +87,7 @@ async function otherNode(t: TestContext, hello: object, lines: (id: number) => r
     });
   }).listen(join(directory, "s"));
   await once(server, "listening");
-  const client: ApiClient = await connectApi(join(directory, "s"));
+  const client: Connection = await connectApi(join(directory, "s"));
   t.after(() => {
     client.close();
     server.close();

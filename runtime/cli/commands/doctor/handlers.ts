@@ -28,9 +28,3 @@ export function findingLines({ node, text, command }: NodeFinding): string[] {
 export function isDown(error: unknown): error is Error {
   return hasCode(error, "not-running");
 }
-
-export {
-  checkHealthOffline as findingsWithoutNode,
-  healthFindings as findingsOf,
-  type NodeFinding as Located,
-} from "../../../client/diagnostics/doctor.ts";

@@ -17,8 +17,6 @@ import { openPackage } from "../../../plugin-host/package/source.ts";
 import { trustedSource } from "../../../plugin-host/package/trusted.ts";
 import { describeInSandbox } from "../../../plugin-host/sandbox/describe.ts";
 
-export { orPluginFailure };
-
 /** `name` is derived from the file name, because the manifest has not been read yet. */
 export interface PluginModule {
   readonly name: string;

@@ -8,8 +8,6 @@ import type { GraphAction } from "../../../transition.ts";
 import type { Placement, Schedule } from "../../result.ts";
 import { stripInstance } from "../../state/tree.ts";
 
-export { primitiveIds };
-
 /** The resource runs on a node, is promoted there, or is absent from it. */
 export type Goal = "runs" | "promoted" | "absent";
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { reportOn } from "../../../../../../runtime/cli/explain/explain.ts";
+import { reportOn } from "../../../../../../runtime/client/explain.ts";
 import { reportLines } from "../../../../../../runtime/services/scheduler/explain/words.ts";
 import { cibFromLines } from "../../../../../golden/scheduler/cib-text.ts";
 

@@ -1,3 +1,0 @@
-// Moved.
-
-export { PERMISSION_MEANINGS } from "./format-review.ts";

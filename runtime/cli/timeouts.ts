@@ -1,3 +1,0 @@
-// Forwards to client/ until the remaining commands import from there.
-
-export * from "../client/timeouts.ts";
