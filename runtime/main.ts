@@ -11,7 +11,7 @@ import { openMetricsServer } from "./api/metrics-server.ts";
 import { type NodeApiDeps, nodeApi } from "./api/node-api.ts";
 import { Placements } from "./api/placement-reasons.ts";
 import { type ApiServerOptions, openApiServer } from "./api/server.ts";
-import { foundingCib } from "./kernel/cib/version.ts";
+import { emptyCib } from "./kernel/cib/version.ts";
 import type { Incarnation } from "./kernel/membership/view.ts";
 import { given } from "./kernel/objects.ts";
 import { FEATURE_LEVEL, SYSTOLE_VERSION } from "./kernel/release.ts";
@@ -25,17 +25,17 @@ import { freeMiB, watchDiskSpace } from "./node/diagnostics/disk-space.ts";
 import { watchForeignManagers } from "./node/diagnostics/foreign-cluster-manager.ts";
 import { examine } from "./node/diagnostics/health-check.ts";
 import { KnownSecrets } from "./node/diagnostics/known-secrets.ts";
-import { accountOf } from "./node/diagnostics/node-report.ts";
+import { collectNodeReport } from "./node/diagnostics/node-report.ts";
 import { Redactor } from "./node/diagnostics/redactor.ts";
 import { EventHistory } from "./node/events/event-history.ts";
 import { refuseBeforeReset } from "./node/fencing/watchdog-device.ts";
 import { type NetworkLink, startNetworkThread } from "./node/network/worker-link.ts";
-import { pulseStart } from "./node/network/worker-settings.ts";
+import { networkStart } from "./node/network/worker-settings.ts";
 import { type NodeEnd, NodeHost } from "./node/node-host.ts";
 import { sha256Hex } from "./node/planner/digests.ts";
 import { Planner } from "./node/planner/planner.ts";
 import { timedSchedule } from "./node/planner/plans.ts";
-import { STORE_FOLDER } from "./node/store/backup.ts";
+import { STORE_DIRECTORY } from "./node/store/backup.ts";
 import { openStore, type StoreInitial } from "./node/store/store.ts";
 import { SystemdStatus } from "./node/systemd-status.ts";
 import { machineBootId } from "./os/boot-id.ts";
@@ -44,13 +44,13 @@ import { type Log, logFailedRequest, openLog } from "./os/log.ts";
 import { md5Hex } from "./os/md5.ts";
 import { nativeProblem } from "./os/native.ts";
 import { takeServiceManager } from "./os/sd-notify.ts";
-import { takeStateDirectory } from "./os/state-directory.ts";
+import { lockStateDirectory } from "./os/state-directory.ts";
 import { findGroups } from "./os/system-names.ts";
 import { localZone, momentNow } from "./os/time-zone.ts";
 import { type Audit, openAudit } from "./plugin-host/capabilities/audit.ts";
 import { createPluginHost } from "./plugin-host/host.ts";
 import type { ClusterView } from "./plugin-host/types.ts";
-import { createJudge, quorumUnder, wantedVoters } from "./services/judgement.ts";
+import { createValidator, quorumUnder, wantedVoters } from "./services/judgement.ts";
 import { createNode, type NodeMachine } from "./services/node.ts";
 
 export interface RunningNode {
@@ -99,7 +99,7 @@ function createMachine(config: NodeConfig, start: NodeStart, initial: StoreIniti
       kernel: {
         quorum: (cib) => quorumUnder(cib, config.quorum, momentNow()),
         hash: sha256Hex,
-        validateConfiguration: createJudge(config.quorum, momentNow),
+        validateConfiguration: createValidator(config.quorum, momentNow),
         persistTimeoutMs: config.persistTimeoutMs,
         mainSilenceMs: config.mainSilenceMs,
       },
@@ -116,7 +116,7 @@ function createMachine(config: NodeConfig, start: NodeStart, initial: StoreIniti
       timeZoneOffsetMinutes: localZone,
       gatherMonitors: config.gatherMonitors,
     },
-    { ...initial, cib: initial.cib ?? foundingCib() },
+    { ...initial, cib: initial.cib ?? emptyCib() },
   );
 }
 
@@ -138,7 +138,7 @@ export async function startNode(config: NodeConfig): Promise<RunningNode> {
   const keys = new KeyFiles(config.keyFile);
   // Fail on a missing key before touching anything.
   keys.read();
-  const directory = takeStateDirectory(config.stateDirectory, startedEpochMs);
+  const directory = lockStateDirectory(config.stateDirectory, startedEpochMs);
   const closers: Closers = [() => directory.release()];
   const close = async (): Promise<void> => {
     for (const closer of closers.splice(0).reverse()) await closer();
@@ -246,18 +246,18 @@ async function assemble(
   closers: Closers,
 ): Promise<Pick<RunningNode, "shutdown" | "ended" | "reopenFiles">> {
   const { self, nodes, mainSilenceMs, stateDirectory } = config;
-  const store = await openStore(join(stateDirectory, STORE_FOLDER));
+  const store = await openStore(join(stateDirectory, STORE_DIRECTORY));
   closers.push(() => store.close());
   for (const { code, text } of store.initial.notes) log.write("warn", text, { code });
   const planner = new Planner((text) => log.write("warn", text, { code: "planner" }));
   closers.push(() => void planner.stopThread());
   const machine = createMachine(config, start, store.initial, planner);
-  secrets.follow(machine);
+  secrets.track(machine);
   const logForeignManager = (level: "warn" | "error", text: string) =>
     log.write(level, text, { code: "other-cluster" });
   closers.push(watchForeignManagers(() => machine.cib, logForeignManager));
   const network = await startNetworkThread(
-    pulseStart(config, keys.read(), start.incarnation, FEATURE_LEVEL, machine.chain),
+    networkStart(config, keys.read(), start.incarnation, FEATURE_LEVEL, machine.chain),
   );
   closers.push(() => network.close());
   const audit = openConfiguredAudit(config, log, closers);
@@ -296,7 +296,7 @@ async function assemble(
     redact: (text) => secrets.redact(text),
     checkHealth: (cib) => examine(config, cib),
     nodeReport: (cib, plans) =>
-      accountOf({ config, plugins, discretion: redactor, cib, plans, version: SYSTOLE_VERSION }),
+      collectNodeReport({ config, plugins, discretion: redactor, cib, plans, version: SYSTOLE_VERSION }),
     settings,
   });
   const { startedEpochMs, incarnation } = start;

@@ -4,7 +4,7 @@ import { resolve } from "node:path";
 import type { RunningNode } from "./main.ts";
 import { isDelegated } from "./node/diagnostics/own-unit.ts";
 import { EXIT, errorText } from "./os/errors.ts";
-import { clearExitReason, leaveLastWords } from "./os/exit-reason.ts";
+import { clearExitReason, saveExitReason } from "./os/exit-reason.ts";
 import { exitImmediately, releaseFreeMemory } from "./os/native.ts";
 import { adoptOrphans } from "./os/orphans.ts";
 import { killNodeProcesses } from "./os/processes/forced-end.ts";
@@ -43,7 +43,7 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   setInterval(releaseFreeMemory, RELEASE_MEMORY_INTERVAL_MS).unref();
   const { code, text, withServices } = await node.ended;
   node.log.write(code === EXIT.ok ? "info" : "error", text, { code: "ended", exit: code });
-  if (code === EXIT.config) leaveLastWords(config.socket, text);
+  if (code === EXIT.config) saveExitReason(config.socket, text);
   if (withServices) await killNodeProcesses(config.stateDirectory);
   // A failed node must not linger: its peers rely on its silence.
   if (code === EXIT.ok) await closeInTime(node);

@@ -46,7 +46,7 @@ function readReport(result: object, problems: string[]): ReportContent {
 }
 
 /** Returns undefined for an invalid result. */
-export function readMonitorAnswer(result: unknown): MonitorResult | undefined {
+export function parseMonitorResult(result: unknown): MonitorResult | undefined {
   if (result === "stopped") return { state: result };
   if (result === "running" || result === "promoted") return { state: result, problems: [] };
   if (typeof result !== "object" || result === null) return undefined;

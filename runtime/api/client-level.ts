@@ -7,7 +7,7 @@
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { turns } from "../os/turns.ts";
+import { concurrencyLimit } from "../os/turns.ts";
 import { API_LIMITS } from "../protocol/control/schema.ts";
 import { narrow, variantOf } from "../protocol/control/shape.ts";
 import { RELEASED_PUSHES, RELEASED_RESPONSES, TOLERANT_LEVEL } from "./released.ts";
@@ -58,7 +58,7 @@ export class ClientLevel {
 }
 
 /** A process can make the read of its command line hang. One at a time leaves the other I/O threads to the store. */
-const oneAtATime = turns(1);
+const oneAtATime = concurrencyLimit(1);
 let waiting = 0;
 
 /** Whether that process runs the `systole` command. True when that cannot be found out, since every client can read level 1. */

@@ -1,11 +1,11 @@
 // Corrects the no-quorum advice when the peers are evidently running with another key, as after this node's removal and a key change.
 // The usual advice, to continue without them, would be wrong then.
 
-import type { Standing } from "../kernel/messages.ts";
+import type { QuorumState } from "../kernel/messages.ts";
 import type { PeerReport } from "../node/network/worker-protocol.ts";
 
 /** Replaces the reason if a peer has recently sent datagrams with another key, and none that could be decrypted. */
-export function withDroppedPeers(standing: Standing, peers: readonly PeerReport[]): Standing {
+export function withDroppedPeers(standing: QuorumState, peers: readonly PeerReport[]): QuorumState {
   const running = peers.filter(
     ({ received, dropped, lastDrop }) => received === 0 && "wrong-key" in dropped && lastDrop,
   );

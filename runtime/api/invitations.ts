@@ -17,8 +17,8 @@ import {
   formatToken,
   JOIN_IDENTITY,
   JOIN_TLS,
-  type JoinAnswer,
-  type JoinWish,
+  type JoinRequest,
+  type JoinResponse,
   joinRequestSchema,
   MAX_JOIN_CHARACTERS,
   SECRET_BYTES,
@@ -119,7 +119,7 @@ export class Invitations {
   }
 
   /** Never rejects. */
-  async #respond(line: string, from: string, invitation: Invitation): Promise<JoinAnswer> {
+  async #respond(line: string, from: string, invitation: Invitation): Promise<JoinResponse> {
     try {
       const request: unknown = JSON.parse(line);
       if (!isJoinRequest.Check(request))
@@ -130,7 +130,7 @@ export class Invitations {
     }
   }
 
-  async #admit({ node, links }: JoinWish, from: string, invitation: Invitation): Promise<JoinAnswer> {
+  async #admit({ node, links }: JoinRequest, from: string, invitation: Invitation): Promise<JoinResponse> {
     const { config } = this.#deps;
     const wanted = config.self.links.length;
     const given = links.length === 0 && wanted === 1 ? [{ address: from }] : links;

@@ -25,7 +25,7 @@ const NEW_SUFFIX = ".new";
  * Opens the socket for its owner and the members of `groups`. `warn` reports anything that still keeps them out.
  * @throws SystoleError `already-running` (another process listens there), `socket-path`, `directory-permission`, `disk-full`.
  */
-export async function listenFor(
+export async function listenForGroups(
   groups: readonly Group[],
   at: { readonly server: Server; readonly path: string; readonly warn: (text: string) => void },
 ): Promise<void> {

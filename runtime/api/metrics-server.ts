@@ -8,7 +8,7 @@ import { nowMs } from "../os/clock.ts";
 import { errorText } from "../os/errors.ts";
 import type { Log } from "../os/log.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
-import { metricsText } from "./metrics.ts";
+import { formatMetrics } from "./metrics.ts";
 
 const PATH = "/metrics";
 const MAX_CLIENTS = 64;
@@ -31,7 +31,7 @@ export function openMetricsServer({ at, report, statistics, log }: MetricsServer
   let last: { readonly madeMs: number; readonly text: Promise<string> } | undefined;
   const read = (): Promise<string> => {
     if (last === undefined || nowMs() - last.madeMs > CACHE_MS)
-      last = { madeMs: nowMs(), text: Promise.resolve(report()).then((status) => metricsText(status, statistics)) };
+      last = { madeMs: nowMs(), text: Promise.resolve(report()).then((status) => formatMetrics(status, statistics)) };
     return last.text;
   };
   const awaitingResponse = new WeakSet<Socket>();

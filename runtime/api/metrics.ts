@@ -22,7 +22,7 @@ interface Metric {
   readonly samples: readonly Sample[];
 }
 
-export async function metricsText(report: StatusReport, statistics = new Statistics()): Promise<string> {
+export async function formatMetrics(report: StatusReport, statistics = new Statistics()): Promise<string> {
   statistics.addFences(report.fencingHistory, report.node.startedEpochMs);
   const status = await runInSlices(stepsOfReport(report));
   return [

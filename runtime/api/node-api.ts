@@ -114,7 +114,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
 function readHandlers(deps: NodeApiDeps) {
   const { host, config, redactor } = deps;
   const visibleCib = async (cib: Element, { role }: Caller): Promise<Element> =>
-    role === "change" ? cib : await redactor.shown(cib);
+    role === "change" ? cib : await redactor.redactCib(cib);
   const redacted = async <Result extends object>(response: Result, { role }: Caller): Promise<Result> =>
     role === "change" ? response : withRedactedTexts(response, await redactor.textRedactor(host.cib));
   const statusReport = async (caller: Caller): Promise<StatusReport> => {
@@ -127,7 +127,7 @@ function readHandlers(deps: NodeApiDeps) {
     "cib-query": async ({ section }, caller) => queryCib(await visibleCib(host.cib, caller), section),
     "cib-history": async ({ limit }, { role }) => {
       const response = { changes: historyOf(host, limit) };
-      return role === "change" ? response : withRedactedTexts(response, await redactor.pastCleaner(host.cib));
+      return role === "change" ? response : withRedactedTexts(response, await redactor.historyRedactor(host.cib));
     },
     "cib-document": async ({ number }, caller) => {
       const { version, element } = documentAt(host, number);
@@ -138,14 +138,14 @@ function readHandlers(deps: NodeApiDeps) {
       ...given({ standing: host.standing }),
     }),
     events: async (query, { role }) => {
-      const redact = role === "change" ? undefined : await redactor.pastCleaner(host.cib);
+      const redact = role === "change" ? undefined : await redactor.historyRedactor(host.cib);
       const found = await collectEvents(host.rpc, query);
       // An older node searches its unredacted texts, so filter again after redaction.
       const { events } = redact === undefined ? found : withRedactedTexts(found, redact);
       return { events: events.filter(eventFilter(query)), silent: found.silent.map((id) => nameOf(config, id)) };
     },
     accounts: async () => {
-      const [all, redact] = await Promise.all([host.rpc.callAll("account", {}), redactor.pastCleaner(host.cib)]);
+      const [all, redact] = await Promise.all([host.rpc.callAll("account", {}), redactor.historyRedactor(host.cib)]);
       const nodes = [];
       for (const { from, result } of all) {
         await nextTurn();

@@ -7,7 +7,7 @@ import { didYouMean } from "../model/nearest.ts";
 import { Planner } from "../node/planner/planner.ts";
 import { epochMs, nowMs } from "../os/clock.ts";
 import { errorText, SystoleError } from "../os/errors.ts";
-import { turns } from "../os/turns.ts";
+import { concurrencyLimit } from "../os/turns.ts";
 import type { ApiResult } from "../protocol/control/schema.ts";
 import type { Placement } from "../services/scheduler/result.ts";
 
@@ -17,7 +17,7 @@ const IDLE_MS = 10_000;
 /** Uses its own planner thread, so that a failover plan never waits behind a query. */
 export class Placements {
   readonly #planner: Planner;
-  readonly #inTurn = turns(1);
+  readonly #inTurn = concurrencyLimit(1);
   #pauseUntilMs = 0;
   #idle: NodeJS.Timeout | undefined;
 

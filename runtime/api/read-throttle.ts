@@ -2,7 +2,7 @@
 
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { SystoleError } from "../os/errors.ts";
-import { turns } from "../os/turns.ts";
+import { concurrencyLimit } from "../os/turns.ts";
 import { API_LIMITS, type ApiMethod } from "../protocol/control/schema.ts";
 
 /** By method, so that requests that wait for a device or a peer do not hold up `status`. */
@@ -16,8 +16,8 @@ const SHORT_STEP_MS = 5;
 const LONGEST_PAUSE_MS = 1_000;
 
 export class ReadThrottle {
-  readonly #steps = turns(1);
-  readonly #methods = new Map<ApiMethod, ReturnType<typeof turns>>();
+  readonly #steps = concurrencyLimit(1);
+  readonly #methods = new Map<ApiMethod, ReturnType<typeof concurrencyLimit>>();
   #heldBytes = 0;
   #held = 0;
 
@@ -36,7 +36,7 @@ export class ReadThrottle {
 
   /** Starts a handler within the concurrency limit of its method. */
   run<Result>(method: ApiMethod, handler: () => Result | Promise<Result>): Promise<Result> {
-    const inTurn = this.#methods.get(method) ?? turns(RUNNING_PER_METHOD);
+    const inTurn = this.#methods.get(method) ?? concurrencyLimit(RUNNING_PER_METHOD);
     this.#methods.set(method, inTurn);
     return inTurn(() => this.step(handler));
   }

@@ -1,8 +1,8 @@
 // Redacts the files of a node report once more, because nodes of older releases send some text unredacted.
 
-import type { AccountFile } from "../protocol/peer/node-report.ts";
+import type { NodeReportFile } from "../protocol/peer/node-report.ts";
 
 /** In structured files, redacts only the exit reasons: a password that equals a name must not damage them. */
-export function redactedFile({ name, text }: AccountFile, redact: (text: string) => string): AccountFile {
+export function redactedFile({ name, text }: NodeReportFile, redact: (text: string) => string): NodeReportFile {
   return { name, text: name === "log.txt" ? redact(text) : text.replace(/(?<= exit-reason=")[^"]*/g, redact) };
 }

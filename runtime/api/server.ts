@@ -7,7 +7,7 @@ import { FEATURE_LEVEL } from "../kernel/release.ts";
 import { didYouMean } from "../model/nearest.ts";
 import type { EventListener, EventLog } from "../node/events/event-log.ts";
 import { type ErrorCode, SystoleError } from "../os/errors.ts";
-import { turns } from "../os/turns.ts";
+import { concurrencyLimit } from "../os/turns.ts";
 import { LineReader, writeLine } from "../protocol/control/lines.ts";
 import { isMethod, parseRequest, type RequestLine, validateParams } from "../protocol/control/request-line.ts";
 import {
@@ -26,7 +26,7 @@ import { type Access, authorize, type Caller, identifyCaller, OWNER, peerCredent
 import { auditedObjects, auditedOutcome, type CallRecord } from "./call-record.ts";
 import { ClientLevel, runsCommand } from "./client-level.ts";
 import { ClientSlots, type SlotHolder } from "./client-slots.ts";
-import { listenFor } from "./listen.ts";
+import { listenForGroups } from "./listen.ts";
 import { checkValueLimit, ReadThrottle } from "./read-throttle.ts";
 
 /** These concern the connection, so the server handles them itself. */
@@ -86,7 +86,7 @@ export async function openApiServer(options: ApiServerOptions): Promise<ApiServe
     else client.sendHello();
   });
   const groups = [access.readOnly, access.change].filter((group) => group !== undefined);
-  await listenFor(groups, { server, path, warn });
+  await listenForGroups(groups, { server, path, warn });
   return {
     async close() {
       rmSync(options.path, { force: true });
@@ -112,8 +112,8 @@ class Client implements EventListener, SlotHolder {
   readonly #slots: ClientSlots<Client>;
   readonly #throttle: ReadThrottle;
   readonly #level: ClientLevel;
-  readonly #receiving = turns(1);
-  readonly #sending = turns(1);
+  readonly #receiving = concurrencyLimit(1);
+  readonly #sending = concurrencyLimit(1);
   #onDrain: () => void = () => {};
   #inFlight = 0;
   #dropped = 0;

@@ -2,8 +2,8 @@
 
 import { randomUUID } from "node:crypto";
 import { recordedWho } from "../client/caller.ts";
-import { EXIT, type ToolWish } from "../compat/tools/tool.ts";
-import { answerTool } from "../compat/tools/tools.ts";
+import { EXIT, type ToolEffect } from "../compat/tools/tool.ts";
+import { runTool } from "../compat/tools/tools.ts";
 import type { NodeConfig } from "../node/config/config.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { epochMs } from "../os/clock.ts";
@@ -30,7 +30,7 @@ export async function runClusterTool(
     resource: resource === undefined ? undefined : fromHex(resource),
   };
   const members = new Set(standing?.view.members.map(({ id }) => id));
-  const { code, out, err, wish } = answerTool(question, {
+  const { code, out, err, wish } = runTool(question, {
     cib: host.cib,
     self: config.self.name,
     nodes: config.nodes.map(({ id, name: node }) => ({ id, name: node, member: members.has(id) })),
@@ -46,7 +46,7 @@ export async function runClusterTool(
 
 /** Returns the reason for a failure, or undefined. */
 async function applyToolRequest(
-  wish: ToolWish,
+  wish: ToolEffect,
   agent: string,
   { host, config }: ToolDeps,
 ): Promise<string | undefined> {

@@ -59,11 +59,11 @@ export function offerForce(command: Command): void {
   command.setOptionValue("forceFlag", "--force");
 }
 
-export const WAIT_FOR_REST = "wait for the result; exit code 1 if it fails";
+export const WAIT_HELP = "wait for the result; exit code 1 if it fails";
 
 /** A change that waits for its result only with --wait. */
 export function waitVerb(name: string, description: string, examples: readonly string[]): Command {
-  return planVerb(name, description, examples).option("--wait", WAIT_FOR_REST);
+  return planVerb(name, description, examples).option("--wait", WAIT_HELP);
 }
 
 /** Commands that wait by default also accept --wait, so users need not remember which ones do. */
@@ -72,7 +72,7 @@ export function acceptWait(command: Command): void {
 }
 
 /** A group of subcommands. */
-export function family(name: string, description: string, members: readonly Command[]): Command {
+export function commandGroup(name: string, description: string, members: readonly Command[]): Command {
   const command = new Command(name).description(description);
   for (const member of members) command.addCommand(member);
   return command;

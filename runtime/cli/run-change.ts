@@ -1,7 +1,7 @@
 // Runs a change of the client library for a command: --plan, --yes, --wait and --json.
 
 import type { Change } from "../client/change/change.ts";
-import { interruptionText } from "../client/change/downtime.ts";
+import { formatInterruption } from "../client/change/downtime.ts";
 import type { Applied, ApplyOptions, Impact, Plan, Preview } from "../client/change/types.ts";
 import { isVeto } from "../client/change/veto.ts";
 import type { Session } from "../client/session.ts";
@@ -58,7 +58,7 @@ export function applyOptions(io: CliIo, { reason, yes, json, forceSwitchover }: 
 
 async function confirmImpact(io: CliIo, { actions, interruptions }: Impact): Promise<boolean> {
   const { plannedLines } = await import("../compat/simulate/report.ts");
-  const lines = ["This interrupts services:", ...plannedLines(actions), ...interruptions.map(interruptionText)];
+  const lines = ["This interrupts services:", ...plannedLines(actions), ...interruptions.map(formatInterruption)];
   io.err(`${lines.join("\n")}\n`);
   return askYes(io, "Go on?");
 }
@@ -120,7 +120,7 @@ export async function renderPreview(io: CliIo, preview: Preview) {
   const { diff, before, actions, alreadyPlanned, interruptions } = preview;
   const changes = describeChanges(diff, childNamed(before, "configuration"), renderOptions(io));
   return {
-    lines: [...changes.lines, ...(await planLines(preview)), ...interruptions.map(interruptionText)],
+    lines: [...changes.lines, ...(await planLines(preview)), ...interruptions.map(formatInterruption)],
     data: { changes: changes.plain, actions, alreadyPlanned },
   };
 }

@@ -13,7 +13,7 @@ export interface SelectionFlags {
 }
 
 /** `node` is the help text of --node. */
-export function selecting(command: Command, node = "only what runs on this node"): Command {
+export function withSelectionFlags(command: Command, node = "only what runs on this node"): Command {
   return command
     .argument("[resource...]", "ids, also with * for any letters (quote them: 'web*')")
     .option("--all", "all resources but fence devices")

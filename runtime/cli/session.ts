@@ -3,11 +3,11 @@
 import { connectApi } from "../client/connection.ts";
 import { createSession, type Session } from "../client/session.ts";
 import { hasCode, SystoleError } from "../os/errors.ts";
-import { lastWords } from "../os/exit-reason.ts";
+import { readExitReason } from "../os/exit-reason.ts";
 import { withFlagHint } from "./flag-hints.ts";
 import type { CliIo } from "./io.ts";
 import { socketPath } from "./options.ts";
-import { whoAsks } from "./who-asks.ts";
+import { callerOf } from "./who-asks.ts";
 
 /** The flags of every command that talks to a node. */
 export interface SessionOptions {
@@ -35,12 +35,12 @@ export async function withClient<T>(
   const path = socketPath(io, options);
   const connection = await connectApi(path).catch((error: unknown) => {
     // If the last node refused to start or crashed, its reason is what the user needs.
-    const reason = hasCode(error, "not-running") ? lastWords(path) : undefined;
+    const reason = hasCode(error, "not-running") ? readExitReason(path) : undefined;
     if (reason === undefined) throw error;
     throw new SystoleError("not-running", `No node is running here. The last one ended with: ${reason}`);
   });
   try {
-    return await work(createSession(connection, whoAsks(io)));
+    return await work(createSession(connection, callerOf(io)));
   } catch (error) {
     throw withFlagHint(error);
   } finally {

@@ -5,7 +5,7 @@ import { thisUser } from "../client/caller.ts";
 import type { CliIo } from "./io.ts";
 
 /** `user@host`. Under sudo, the user who invoked it. */
-export function whoAsks(io: CliIo): string {
+export function callerOf(io: CliIo): string {
   const caller = io.env["SUDO_USER"];
   return caller ? `${caller}@${hostname()}` : thisUser();
 }

@@ -2,7 +2,7 @@
 
 import type { Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";
-import { agentNamed, deviceNamed } from "../model/agent-names.ts";
+import { parseAgentName, parseFenceAgentName } from "../model/agent-names.ts";
 import type { CloneMeta } from "../model/clone-needs.ts";
 import { nearest } from "../model/nearest.ts";
 import { referenceOf } from "../model/plugin-kinds.ts";
@@ -28,7 +28,7 @@ export interface Agent {
 
 /** With `force`, also accepts an agent that is not installed yet. */
 export async function findAgent(connection: Connection, agentName: string, force = false): Promise<Agent> {
-  const attributes = agentNamed(agentName);
+  const attributes = parseAgentName(agentName);
   const { class: kind, provider, type = "" } = attributes;
   if (kind !== "ocf") return { reference: agentName, attributes, timeouts: SERVICE_TIMEOUTS };
   const isForeign = provider !== "systole";
@@ -46,7 +46,7 @@ export async function findAgent(connection: Connection, agentName: string, force
 
 /** Takes `pdu`, `fence_ipmilan` or `watchdog`. With `force`, also accepts a device that is not installed yet. */
 export async function findDevice(connection: Connection, agentName: string, force = false): Promise<Agent> {
-  const attributes = deviceNamed(agentName);
+  const attributes = parseFenceAgentName(agentName);
   const { type = "" } = attributes;
   const isPlugin = type.startsWith(PLUGIN_PREFIX);
   const found = { reference: `stonith:${type}`, attributes };

@@ -1,7 +1,7 @@
 // Argument types that several operations share.
 
 import type { Element } from "../kernel/cib/element.ts";
-import { type Selection, selectResources, wholes } from "../model/edits/selection.ts";
+import { outermostResources, type Selection, selectResources } from "../model/edits/selection.ts";
 import { orThrow, SystoleError } from "../os/errors.ts";
 
 /** Names and values. In an update, an empty value deletes the name. */
@@ -27,5 +27,5 @@ export function isEmpty({ ids, all, node, type, tag }: Selection): boolean {
 
 /** The outermost selected resources. A selection by node changes as resources move, so an operation with several steps resolves it once. */
 export function resolveSelector(cib: Element, selector: Selector): readonly string[] {
-  return wholes(cib, orThrow(selectResources(cib, toSelection(selector))));
+  return outermostResources(cib, orThrow(selectResources(cib, toSelection(selector))));
 }

@@ -10,7 +10,7 @@ import { QUERY_TIMEOUT_MS } from "./timeouts.ts";
 const FIRST_LEVEL = 1;
 
 /** The names of the members with feature level 1. */
-export function firstReleaseMembers(connection: Connection): Promise<string[]> {
+export function levelOneMembers(connection: Connection): Promise<string[]> {
   return membersBelow(connection, FIRST_LEVEL + 1);
 }
 
@@ -30,10 +30,10 @@ export function refuseOlderNodes(names: readonly string[], what: string, remedy:
 }
 
 /** Feature level 1 cannot check a configuration, and runs only plugins: no OCF, LSB or systemd resource and no `fence_*` agent. */
-export function problemsOnFirstRelease(each: Element, node: string): Problem[] {
+export function problemsAtLevelOne(each: Element, node: string): Problem[] {
   const { id = "", class: agentClass, provider, type = "" } = each.attributes;
   if (each.name !== "primitive" && each.name !== "template")
-    return each.children.flatMap((child) => problemsOnFirstRelease(child, node));
+    return each.children.flatMap((child) => problemsAtLevelOne(child, node));
   const isPlugin = provider === "systole" || (type.startsWith("systole:") && type !== WATCHDOG);
   if (agentClass === undefined || isPlugin) return [];
   const text = `${node} runs an older release of Systole, which cannot run ${agentClass}:${type}. Upgrade and restart the node first.`;

@@ -1,15 +1,15 @@
 // Reads, sets and describes cluster properties, and the defaults for resources and operations.
 
 import { clusterProperties, propertyEdits } from "../model/edits/cluster.ts";
-import { type DefaultsOf, defaultEdits, defaultsThatAreSet } from "../model/edits/meta.ts";
+import { configuredDefaults, type DefaultsOf, defaultEdits } from "../model/edits/meta.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { KEY_PROPERTY, ROSTER_PROPERTY } from "../model/records/roster.ts";
 import { RECORD_PREFIX } from "../model/records/safety-state.ts";
 import {
-  OPERATION_META_WORDS,
-  type OptionWords,
-  PROPERTY_WORDS,
-  RESOURCE_META_WORDS,
+  OPERATION_META_DESCRIPTIONS,
+  type OptionDescription,
+  PROPERTY_DESCRIPTIONS,
+  RESOURCE_META_DESCRIPTIONS,
 } from "../model/validate/option-words.ts";
 import { CLUSTER_PROPERTIES, OPERATION_META, RESOURCE_META } from "../model/validate/options.ts";
 import type { ValueKind } from "../model/validate/values.ts";
@@ -35,7 +35,7 @@ export function setProperty(session: Session, name: string, value: string | unde
 }
 
 export async function getDefaults(connection: Connection, of: DefaultsOf): Promise<Record<string, string>> {
-  return defaultsThatAreSet((await queryCib(connection)).cib, of);
+  return configuredDefaults((await queryCib(connection)).cib, of);
 }
 
 /** An undefined value deletes the default. `force` accepts an unknown name. */
@@ -52,13 +52,13 @@ export function setDefault(
 interface Schema {
   readonly what: string;
   readonly kinds: Readonly<Record<string, ValueKind>>;
-  readonly words: Readonly<Record<string, OptionWords>>;
+  readonly words: Readonly<Record<string, OptionDescription>>;
 }
 
-const PROPERTIES: Schema = { what: "property", kinds: CLUSTER_PROPERTIES, words: PROPERTY_WORDS };
+const PROPERTIES: Schema = { what: "property", kinds: CLUSTER_PROPERTIES, words: PROPERTY_DESCRIPTIONS };
 const DEFAULTS: Readonly<Record<DefaultsOf, Schema>> = {
-  resources: { what: "meta attribute", kinds: RESOURCE_META, words: RESOURCE_META_WORDS },
-  operations: { what: "meta attribute", kinds: OPERATION_META, words: OPERATION_META_WORDS },
+  resources: { what: "meta attribute", kinds: RESOURCE_META, words: RESOURCE_META_DESCRIPTIONS },
+  operations: { what: "meta attribute", kinds: OPERATION_META, words: OPERATION_META_DESCRIPTIONS },
 };
 
 /** The options that have an effect, with their values, defaults and descriptions. */

@@ -4,7 +4,7 @@ import { given } from "../kernel/objects.ts";
 import { momentAt } from "../model/cib/moment.ts";
 import type { ClusterStatus, InFlight, PluginsStatus, StatusEvent, TransitionStatus } from "../model/status/schema.ts";
 import { type StatusExtras, statusSteps } from "../model/status.ts";
-import { atOnce, type Steps } from "../model/steps.ts";
+import { runToCompletion, type Steps } from "../model/steps.ts";
 import { localZone } from "../os/time-zone.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
 import { sharedPlugs, unfenceableNodes } from "../services/fence-coverage.ts";
@@ -15,7 +15,7 @@ const LOST_LINK_MS = 5_000;
 
 /** The report has no events: they come from `subscribe`. */
 export function statusOfReport(report: StatusReport, events: readonly StatusEvent[] = []): ClusterStatus {
-  return atOnce(stepsOfReport(report, events));
+  return runToCompletion(stepsOfReport(report, events));
 }
 
 /** Incremental, so that a node can compute it without blocking. */

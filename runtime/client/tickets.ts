@@ -1,6 +1,6 @@
 // Lists, grants and revokes the tickets of multi-site clusters.
 
-import { type TicketWish, ticketEdits, ticketsOf } from "../model/edits/ticket.ts";
+import { type TicketAction, ticketEdits, ticketsOf } from "../model/edits/ticket.ts";
 import { Change } from "./change/change.ts";
 import type { Connection } from "./connection.ts";
 import { queryCib, type Session } from "./session.ts";
@@ -10,7 +10,7 @@ export async function listTickets(connection: Connection) {
 }
 
 /** Before a grant, the caller must know that no other site has the ticket: its services would run twice. */
-export function changeTicket(session: Session, name: string, action: TicketWish): Change {
+export function changeTicket(session: Session, name: string, action: TicketAction): Change {
   const epochSeconds = Math.floor(Date.now() / 1000);
   return new Change(session, { edit: (cib) => ticketEdits(cib, name, action, epochSeconds) });
 }

@@ -5,7 +5,7 @@
 
 import { SaxesParser } from "saxes";
 import { commentElement, commentText } from "../kernel/cib/comment.ts";
-import { readable } from "../kernel/cib/content.ts";
+import { sanitizeValue } from "../kernel/cib/content.ts";
 import type { Element } from "../kernel/cib/element.ts";
 
 export type XmlErrorCode = "xml-malformed" | "xml-doctype" | "xml-too-deep" | "xml-too-large" | "xml-reserved-name";
@@ -128,7 +128,7 @@ function write(node: Element, indent: string | undefined, margin: string, parts:
   const comment = commentText(node);
   if (comment !== undefined) {
     // A comment must not contain two hyphens.
-    parts.push(margin, "<!--", readable(comment).replaceAll("--", "- -").replace(/-$/, "- "), "-->", end);
+    parts.push(margin, "<!--", sanitizeValue(comment).replaceAll("--", "- -").replace(/-$/, "- "), "-->", end);
     return;
   }
   parts.push(margin, "<", node.name);
@@ -159,7 +159,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
 
 /** Also escapes line ends and tabs, so that they survive parsing, and replaces non-XML characters, which older releases let into a CIB. */
 export function escapeXml(value: string): string {
-  const fit = readable(value);
+  const fit = sanitizeValue(value);
   if (!NEEDS_ESCAPE.test(fit)) return fit;
   return fit.replace(/[&<>"\t\n\r]/g, (character) => ESCAPES[character] ?? character);
 }

@@ -12,12 +12,12 @@ import type {
   LogPosition,
   LogSnapshot,
   PastChange,
-  Standing,
+  QuorumState,
 } from "./messages.ts";
-import type { Plantable } from "./planted-fault.ts";
+import type { BugInjection } from "./planted-fault.ts";
 import type { QuorumConfig } from "./quorum/terms.ts";
 
-export interface KernelConfig extends Plantable {
+export interface KernelConfig extends BugInjection {
   readonly self: NodeId;
   /** Derives the quorum settings from a CIB and the host's configuration, and from nothing else. */
   readonly quorum: (cib: Element) => QuorumConfig;
@@ -52,7 +52,7 @@ export interface Kernel extends Machine<KernelInput, KernelEffect> {
   /** The committed CIB. */
   readonly cib: Element;
   /** Undefined before the first view. */
-  readonly standing: Standing | undefined;
+  readonly standing: QuorumState | undefined;
   /** Count of messages dropped as stale, from non-members, or over a limit. */
   readonly dropped: number;
   /** Initial value for the membership worker; updates come as the effect `chain`. */

@@ -23,7 +23,7 @@ import { PendingChanges, sanitizeRequest } from "./cib/clients.ts";
 import { createDigest } from "./cib/digest.ts";
 import { EarlyMessages } from "./cib/early.ts";
 import type { Element } from "./cib/element.ts";
-import { Formation, type FormationResult, undecided } from "./cib/formation.ts";
+import { Formation, type FormationResult, initialQuorumState } from "./cib/formation.ts";
 import { DurableLog, snapshotOf } from "./cib/log.ts";
 import { type Outlet, Replication } from "./cib/replication.ts";
 import { composeCib, durableDocument, statusOf, versionOf } from "./cib/version.ts";
@@ -38,7 +38,7 @@ import type {
   KernelInput,
   KernelMessage,
   LogSnapshot,
-  Standing,
+  QuorumState,
 } from "./messages.ts";
 import { isBugInjected } from "./planted-fault.ts";
 
@@ -60,7 +60,7 @@ export function createKernel(config: KernelConfig, initial: KernelInitial): Kern
 
 class NodeKernel implements Kernel {
   dropped = 0;
-  standing: Standing | undefined;
+  standing: QuorumState | undefined;
   chain: ChainPosition;
   readonly #config: KernelConfig;
   readonly #persistTimeoutMs: number;
@@ -248,7 +248,7 @@ class NodeKernel implements Kernel {
       adopted: (primaryNumber) => this.#adopted(view, primaryNumber),
       established: (result) => this.#established(view, result),
     });
-    this.#emit({ type: "standing", standing: undecided(view, this.#coordinator) });
+    this.#emit({ type: "standing", standing: initialQuorumState(view, this.#coordinator) });
     for (const effect of this.#pendingChanges.viewChanged()) this.#emit(effect);
     this.#formation.start();
     for (const { from, message } of this.#early.take(view.id)) this.#receive(from, message);

@@ -228,7 +228,7 @@ export type KernelMessage =
  * The quorum state: equal on all members once established. Until then `quorate` and `primary` are false because they are unknown, not because quorum is
  * lost.
  */
-export interface Standing {
+export interface QuorumState {
   readonly view: View;
   readonly coordinator: NodeId;
   readonly quorate: boolean;
@@ -299,7 +299,7 @@ export type KernelEffect =
       readonly cib: Element;
       readonly changed: { readonly configuration: boolean; readonly status: boolean };
     }
-  | { readonly type: "standing"; readonly standing: Standing }
+  | { readonly type: "standing"; readonly standing: QuorumState }
   | { readonly type: "answer"; readonly requestId: string; readonly outcome: ChangeOutcome }
   | { readonly type: "chain"; readonly chain: ChainPosition }
   /** The outcome returns as an input with the same id. */

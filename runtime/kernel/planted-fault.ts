@@ -50,11 +50,11 @@ export type InjectedBug =
   | "watchdog-ignores-backend-quorum"
   | "watchdog-not-awaited";
 
-export interface Plantable {
+export interface BugInjection {
   /** Set only by the simulator. */
   readonly injectedBug?: InjectedBug | undefined;
 }
 
-export function isBugInjected(config: Plantable, bug: InjectedBug): boolean {
+export function isBugInjected(config: BugInjection, bug: InjectedBug): boolean {
   return config.injectedBug === bug;
 }

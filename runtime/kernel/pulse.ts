@@ -13,14 +13,14 @@ import type { MembershipConfig, MembershipInput } from "./membership/terms.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "./membership/view.ts";
 import type { Liveness } from "./membership/watch.ts";
 import { type LeaseEffect, WatchdogLease } from "./watchdog/keeper.ts";
-import type { LeaseStatus, SlotReading, WatchdogTerms } from "./watchdog/terms.ts";
+import type { LeaseStatus, SbdSlotReading, WatchdogTerms } from "./watchdog/terms.ts";
 
-export interface PulseConfig extends MembershipConfig {
+export interface WorkerConfig extends MembershipConfig {
   /** Maximum payload of a fragment. */
   readonly fragmentBytes: number;
 }
 
-export type PulseInput =
+export type WorkerInput =
   | Tick
   | { readonly type: "datagram"; readonly from: NodeId; readonly link: number; readonly datagram: Datagram }
   /** The backend's ring or quorum has changed. */
@@ -41,11 +41,11 @@ export type PulseInput =
   | { readonly type: "confirm"; readonly id: number }
   /** The watchdog is armed with this timeout, to be fed under these terms. */
   | { readonly type: "watchdog"; readonly terms: WatchdogTerms; readonly timeoutMs: number }
-  | ({ readonly type: "slot" } & SlotReading)
+  | ({ readonly type: "slot" } & SbdSlotReading)
   /** All resources have stopped: flush the channel and leave. Answered by `gone`. */
   | { readonly type: "leave" };
 
-export type PulseEffect =
+export type WorkerEffect =
   | { readonly type: "send"; readonly to: NodeId; readonly link: number; readonly datagram: Datagram }
   /** Messages delivered after this come from members of this view. */
   | { readonly type: "view"; readonly view: View; readonly lastHeardMs: Readonly<Record<string, number>> }
@@ -62,7 +62,7 @@ export type PulseEffect =
   | { readonly type: "gone" };
 
 /** The first step installs a singleton view. */
-export function createPulse(config: PulseConfig): Machine<PulseInput, PulseEffect> {
+export function createMembershipWorker(config: WorkerConfig): Machine<WorkerInput, WorkerEffect> {
   assert(config.links >= 1, "membership needs at least one link");
   assert(config.fragmentBytes >= 1, "a fragment must hold at least one byte");
   assert(
@@ -72,7 +72,7 @@ export function createPulse(config: PulseConfig): Machine<PulseInput, PulseEffec
   return new MembershipWorker(config);
 }
 
-class MembershipWorker implements Machine<PulseInput, PulseEffect> {
+class MembershipWorker implements Machine<WorkerInput, WorkerEffect> {
   readonly #membership: Membership;
   readonly #channel: Channel;
   readonly #lease: WatchdogLease;
@@ -88,7 +88,7 @@ class MembershipWorker implements Machine<PulseInput, PulseEffect> {
   #workedMs: number | undefined;
   #lostMs = 0;
 
-  constructor(config: PulseConfig) {
+  constructor(config: WorkerConfig) {
     this.#longestPauseMs = 2 * config.heartbeatIntervalMs;
     this.#links = config.links;
     this.#membership = new Membership(config);
@@ -100,8 +100,8 @@ class MembershipWorker implements Machine<PulseInput, PulseEffect> {
     });
   }
 
-  step(input: PulseInput, nowMs: number): PulseEffect[] {
-    const out: PulseEffect[] = [];
+  step(input: WorkerInput, nowMs: number): WorkerEffect[] {
+    const out: WorkerEffect[] = [];
     // Membership sees the time first, so that a paused node knows that it is in doubt before it sends. After a hang, an input from the main thread may overtake
     // `alive`, so it counts as one: if it were dropped, the others would wait forever.
     const fromMain = input.type === "submit" || input.type === "confirm" || input.type === "leave";
@@ -121,7 +121,7 @@ class MembershipWorker implements Machine<PulseInput, PulseEffect> {
     return out;
   }
 
-  #deliver(input: PulseInput, out: PulseEffect[], nowMs: number): void {
+  #deliver(input: WorkerInput, out: WorkerEffect[], nowMs: number): void {
     if (input.type === "submit") this.#stepChannel(input, out, nowMs);
     else if (input.type === "datagram" && !this.#membership.inDoubt) {
       const { from, datagram } = input;
@@ -138,7 +138,7 @@ class MembershipWorker implements Machine<PulseInput, PulseEffect> {
   }
 
   /** A coordinator's last entries record that its resources have stopped. If the leave overtook them, the others would fence it. */
-  #leaveWhenDrained(out: PulseEffect[], nowMs: number): void {
+  #leaveWhenDrained(out: WorkerEffect[], nowMs: number): void {
     if (this.#leaveByMs === undefined || (nowMs < this.#leaveByMs && this.#channel.deadlineMs() !== undefined)) return;
     this.#leaveByMs = undefined;
     this.#silent = this.#gone;
@@ -157,7 +157,7 @@ class MembershipWorker implements Machine<PulseInput, PulseEffect> {
   }
 
   /** Also runs while the main thread hangs, so that the lease expires. */
-  #stepLease(input: PulseInput, out: PulseEffect[], nowMs: number): void {
+  #stepLease(input: WorkerInput, out: WorkerEffect[], nowMs: number): void {
     if (this.#gone) return;
     const context = { view: this.#membership.view, mute: this.#silent || this.#membership.inDoubt };
     const emit = (effects: readonly LeaseEffect[]): void => {
@@ -188,7 +188,7 @@ class MembershipWorker implements Machine<PulseInput, PulseEffect> {
     return deadlineMs === undefined ? undefined : deadlineMs + this.#lostMs + ROUNDING_MS;
   }
 
-  #stepMembership(input: MembershipInput, out: PulseEffect[], nowMs: number): void {
+  #stepMembership(input: MembershipInput, out: WorkerEffect[], nowMs: number): void {
     for (const effect of this.#membership.step(input, nowMs)) {
       out.push(effect);
       if (effect.type === "view") this.#stepChannel({ type: "view", view: effect.view }, out, nowMs);
@@ -199,12 +199,12 @@ class MembershipWorker implements Machine<PulseInput, PulseEffect> {
     }
   }
 
-  #send(to: NodeId, datagram: Datagram, everywhere: boolean, out: PulseEffect[]): void {
+  #send(to: NodeId, datagram: Datagram, everywhere: boolean, out: WorkerEffect[]): void {
     if (!everywhere) out.push({ type: "send", to, link: this.#membership.linkTo(to), datagram });
     else for (let link = 0; link < this.#links; link += 1) out.push({ type: "send", to, link, datagram });
   }
 
-  #stepChannel(input: ChannelInput, out: PulseEffect[], nowMs: number): void {
+  #stepChannel(input: ChannelInput, out: WorkerEffect[], nowMs: number): void {
     for (const effect of this.#channel.step(input, nowMs - this.#lostMs)) {
       switch (effect.type) {
         case "send":

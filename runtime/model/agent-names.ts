@@ -19,7 +19,7 @@ export function serviceNameProblem({ class: kind, type }: Partial<AgentAttribute
 }
 
 /** Parses a resource agent name: `nginx`, `ocf:heartbeat:IPaddr2`, `systemd:postfix`. */
-export function agentNamed(text: string): AgentAttributes {
+export function parseAgentName(text: string): AgentAttributes {
   const [, kind, service] = SYSTEM_SERVICE.exec(text) ?? [];
   if (kind !== undefined && service !== undefined) return { class: kind, type: service };
   const [, provider = "systole", type = text.replace(/^(ocf:)?systole:/, "")] = FOREIGN_OCF.exec(text) ?? [];
@@ -27,7 +27,7 @@ export function agentNamed(text: string): AgentAttributes {
 }
 
 /** Parses a fence agent name: `pdu`, `fence_ipmilan`, `watchdog`. */
-export function deviceNamed(text: string): AgentAttributes {
+export function parseFenceAgentName(text: string): AgentAttributes {
   const name = text.replace(/^(stonith:)?(systole:)?/, "");
   return { class: "stonith", type: isFenceAgent(name) ? name : `systole:${name}` };
 }
@@ -38,7 +38,7 @@ export function shortName({ class: kind, provider, type = "" }: AgentAttributes)
     kind === "stonith" || provider === "systole"
       ? type.replace(/^systole:/, "")
       : [kind, provider, type].filter((part) => part !== undefined).join(":");
-  const parsed = kind === "stonith" ? deviceNamed(name) : agentNamed(name);
+  const parsed = kind === "stonith" ? parseFenceAgentName(name) : parseAgentName(name);
   const isSame = parsed["class"] === kind && parsed["provider"] === provider && parsed["type"] === type;
   return isSame && name !== "" ? name : undefined;
 }

@@ -3,7 +3,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { type Edge, orderGraph, type Vertex } from "./order-graph.ts";
-import { eachInSteps, ITEMS_A_STEP, type Steps } from "./steps.ts";
+import { eachInSteps, ITEMS_PER_STEP, type Steps } from "./steps.ts";
 
 export interface OrderCycle {
   /** The last ordering in the cycle. */
@@ -41,7 +41,7 @@ function* componentsOf(edges: readonly Edge[]): Steps<ReadonlyMap<Vertex, Vertex
       if (above !== undefined) above.low = Math.min(above.low, top.low);
       if (top.low === top.index)
         for (const member of open.splice(open.lastIndexOf(top.vertex))) components.set(member, top.vertex);
-      if (top.index % ITEMS_A_STEP === 0) yield;
+      if (top.index % ITEMS_PER_STEP === 0) yield;
     }
   }
   return components;

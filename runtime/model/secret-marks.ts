@@ -31,17 +31,17 @@ function matchAt(pattern: RegExp, text: string, at: number): RegExpExecArray | n
 }
 
 /** Redacts a configured value. A quoted password may span lines. */
-export function valueWithoutMarked(value: string): string {
+export function redactPasswordsInValue(value: string): string {
   return masked(masked(value, logins), markedValues);
 }
 
 /** Redacts a message or log line by line, so that an unclosed quote masks only its own line. */
 export function redactPasswords(text: string): string {
-  return text.split("\n").map(valueWithoutMarked).join("\n");
+  return text.split("\n").map(redactPasswordsInValue).join("\n");
 }
 
 /** The passwords embedded in a value, both as written and as a program receives them. */
-export function markedIn(value: string): string[] {
+export function embeddedPasswords(value: string): string[] {
   const found = [...logins(value), ...markedValues(masked(value, logins)), ...markedValues(value)];
   return [...new Set(found.flatMap(({ readings }) => readings))].filter((one) => one !== "" && !one.includes(REDACTED));
 }

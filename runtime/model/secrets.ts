@@ -6,7 +6,7 @@
 import { childNamed, type Element, withAttributes, withChildren } from "../kernel/cib/element.ts";
 import { baseId, primitiveIds } from "./cib/resources.ts";
 import { mapChildren } from "./cib/sections.ts";
-import { markedIn, REDACTED, redactPasswords, valueWithoutMarked } from "./secret-marks.ts";
+import { embeddedPasswords, REDACTED, redactPasswords, redactPasswordsInValue } from "./secret-marks.ts";
 
 export { REDACTED as BLOT, redactPasswords as withoutMarked };
 
@@ -20,7 +20,7 @@ const TRUTH = /^(?:true|false|none)$/i;
 /** Webhooks carry their key in the path. */
 const ADDRESS = /^(\w+:\/\/)(?:[^\s/@]*@)?([^\s/?#]+)[/?#](.+)$/;
 
-export function soundsSecret(name: string): boolean {
+export function isSecretName(name: string): boolean {
   return NAME.test(name);
 }
 
@@ -30,33 +30,33 @@ export function isDistinctive(secret: string): boolean {
 }
 
 function isSecret(name: string, value: string, names: ReadonlySet<string>): boolean {
-  return value !== "" && !REFERENCE.test(value) && (names.has(name) || soundsSecret(name));
+  return value !== "" && !REFERENCE.test(value) && (names.has(name) || isSecretName(name));
 }
 
 /** The passwords embedded in a value, and the value itself if it is secret. `names`: the parameters that agents declare secret. */
 export function secretsInParameter(name: string, value: string, names: ReadonlySet<string>): string[] {
-  return isSecret(name, value, names) ? [value, ...markedIn(value)] : markedIn(value);
+  return isSecret(name, value, names) ? [value, ...embeddedPasswords(value)] : embeddedPasswords(value);
 }
 
 /** The password and the path of an alert recipient's URL. */
 export function secretsInRecipient(value: string): string[] {
   const path = ADDRESS.exec(value)?.[3];
-  return [...markedIn(value), ...(path === undefined ? [] : [path])];
+  return [...embeddedPasswords(value), ...(path === undefined ? [] : [path])];
 }
 
 /** Redacts CIBs that share one configuration. Read-only clients poll, so results are cached. */
-export interface Blotter {
+export interface CibRedactor {
   /** The secrets removed from the configuration. */
   readonly secrets: readonly string[];
   readonly shown: (cib: Element) => Element;
 }
 
 /** `names`: the parameters that agents declare secret. `cleanText` redacts exit reasons. */
-export function createBlotter(
+export function createCibRedactor(
   configuration: Element,
   names: ReadonlySet<string>,
   cleanText = redactPasswords,
-): Blotter {
+): CibRedactor {
   const found = new Set<string>();
   const redacted = withoutValues(configuration, names, found);
   const changed = changedResources(configuration, redacted);
@@ -79,7 +79,7 @@ const ABOVE_HISTORIES: ReadonlySet<string> = new Set(["cib", "status", "node_sta
 /** Adds the removed secrets to `found`. Among nvpairs, only instance attributes can be secret. */
 function withoutValues(top: Element, names: ReadonlySet<string>, found: Set<string>): Element {
   const value = (name: string, text: string): string => {
-    if (!isSecret(name, text, names)) return valueWithoutMarked(text);
+    if (!isSecret(name, text, names)) return redactPasswordsInValue(text);
     found.add(text);
     return REDACTED;
   };
@@ -90,7 +90,7 @@ function withoutValues(top: Element, names: ReadonlySet<string>, found: Set<stri
     const kept = withChildren(each, children);
     const { value: text, name = "" } = each.attributes;
     if (text === undefined || (each.name === "nvpair" ? !isParameter : each.name !== "recipient")) return kept;
-    const clean = each.name === "recipient" ? valueWithoutMarked(text) : value(name, text);
+    const clean = each.name === "recipient" ? redactPasswordsInValue(text) : value(name, text);
     const shown = inAlerts ? clean.replace(ADDRESS, keepHost) : clean;
     return shown === text ? kept : withAttributes(kept, { value: shown });
   };

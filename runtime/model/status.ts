@@ -2,7 +2,7 @@
 // CLI, in the API and in tests.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
-import type { Standing } from "../kernel/messages.ts";
+import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { configurationAt } from "./cib/configuration.ts";
 import { lastWritten, momentAt } from "./cib/moment.ts";
@@ -31,7 +31,7 @@ import type {
 } from "./status/schema.ts";
 import { withUnprobed } from "./status/unprobed.ts";
 import { ineffectiveSettings } from "./status/without-effect.ts";
-import { atOnce, eachInSteps, type Steps } from "./steps.ts";
+import { eachInSteps, runToCompletion, type Steps } from "./steps.ts";
 import type { ZoneOffset } from "./values/iso8601.ts";
 import { INFINITY, parseScore } from "./values/score.ts";
 import { isTrue } from "./values/text.ts";
@@ -61,14 +61,14 @@ export interface StatusExtras {
 }
 
 /** Without a quorum state (for a file, say), quorum is taken from the CIB. */
-export function clusterStatus(cib: Element, quorumState?: Standing, extras: StatusExtras = {}): ClusterStatus {
-  return atOnce(statusSteps(cib, quorumState, extras));
+export function clusterStatus(cib: Element, quorumState?: QuorumState, extras: StatusExtras = {}): ClusterStatus {
+  return runToCompletion(statusSteps(cib, quorumState, extras));
 }
 
 /** The interruptible form: the first status of thousands of resources takes long. */
 export function* statusSteps(
   cib: Element,
-  quorumState: Standing | undefined,
+  quorumState: QuorumState | undefined,
   extras: StatusExtras,
 ): Steps<ClusterStatus> {
   const ineffective = yield* ineffectiveSettings(childNamed(cib, "configuration") ?? cib);
@@ -211,7 +211,7 @@ function withUncleanMarks(
 
 function coordinatorName(
   cib: Element,
-  quorumState: Standing | undefined,
+  quorumState: QuorumState | undefined,
   nodes: readonly NodeFacts[],
 ): string | undefined {
   const id = quorumState === undefined ? cib.attributes["dc-uuid"] : `${quorumState.coordinator}`;
@@ -220,7 +220,7 @@ function coordinatorName(
 
 function quorumStatus(
   cib: Element,
-  quorumState: Standing | undefined,
+  quorumState: QuorumState | undefined,
   nodes: readonly NodeFacts[],
   acceptsLoss: boolean,
 ): ClusterStatus["quorum"] {

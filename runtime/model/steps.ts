@@ -4,9 +4,9 @@
 export type Steps<Result> = Generator<void, Result, void>;
 
 /** Resources, histories or processes per step: a few milliseconds at most. */
-export const ITEMS_A_STEP = 200;
+export const ITEMS_PER_STEP = 200;
 
-export function atOnce<Result>(steps: Steps<Result>): Result {
+export function runToCompletion<Result>(steps: Steps<Result>): Result {
   for (;;) {
     const step = steps.next();
     if (step.done) return step.value;
@@ -18,6 +18,6 @@ export function* eachInSteps<Item>(items: Iterable<Item>, work: (item: Item) => 
   for (const item of items) {
     work(item);
     count += 1;
-    if (count % ITEMS_A_STEP === 0) yield;
+    if (count % ITEMS_PER_STEP === 0) yield;
   }
 }

@@ -80,7 +80,7 @@ export function isSamePromise(one: WatchdogPromise | undefined, other: WatchdogP
 export const OWN_REQUEST = ":watchdog:";
 
 /** Explains that a node cannot be fenced by its watchdog. */
-export function unarmedWords(name: string): string {
+export function formatUnarmed(name: string): string {
   return `${name} has no watchdog that would reset it, or had none when it was last here. "systole status" on ${name} says why.`;
 }
 

@@ -4,7 +4,7 @@
 import { BugError } from "../kernel/assert.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
-import type { ChangeOutcome, ChangeRequest, LogSnapshot, Standing } from "../kernel/messages.ts";
+import type { ChangeOutcome, ChangeRequest, LogSnapshot, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { epochMs, runClock, SuspendDetector } from "../os/clock.ts";
 import { EXIT, errorText, SystoleError, systemCode } from "../os/errors.ts";
@@ -24,7 +24,7 @@ import type {
   CoordinatorRequest,
   NodeEffect,
   NodeInput,
-  PlanWish,
+  PlanRequest,
   RequestOutcome,
 } from "../services/messages.ts";
 import type { NodeMachine, OperationInFlight } from "../services/node.ts";
@@ -163,7 +163,7 @@ export class NodeHost {
     return this.#deps.machine.cib;
   }
 
-  get standing(): Standing | undefined {
+  get standing(): QuorumState | undefined {
     return this.#deps.machine.standing;
   }
 
@@ -360,7 +360,7 @@ export class NodeHost {
     return outcome;
   }
 
-  async #planned({ id, cib, nowEpochSeconds }: PlanWish): Promise<NodeInput> {
+  async #planned({ id, cib, nowEpochSeconds }: PlanRequest): Promise<NodeInput> {
     return { type: "planned", id, plan: await this.#deps.planner.plan(cib, nowEpochSeconds) };
   }
 

@@ -1,6 +1,6 @@
 // Notifies systemd of the node's readiness, status, reloads and shutdown, and feeds its watchdog.
 
-import type { Standing } from "../kernel/messages.ts";
+import type { QuorumState } from "../kernel/messages.ts";
 import type { ServiceManager } from "../os/sd-notify.ts";
 import type { EventLog } from "./events/event-log.ts";
 
@@ -11,7 +11,7 @@ const RETRY_INTERVAL_MS = 5_000;
 const KEEPALIVES_PER_PERIOD = 4;
 
 export interface ReportedNode {
-  readonly standing: Standing | undefined;
+  readonly standing: QuorumState | undefined;
   readonly stopping: boolean;
   readonly events: Pick<EventLog, "listen">;
 }

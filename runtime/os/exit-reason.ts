@@ -9,7 +9,7 @@ function fileBeside(socket: string): string {
 }
 
 /** Do not call after a disk failure: the write could block the exit, and the peers rely on this node's silence. */
-export function leaveLastWords(socket: string, text: string): void {
+export function saveExitReason(socket: string, text: string): void {
   try {
     writeFileSync(fileBeside(socket), text.slice(0, MAX_CHARACTERS), { mode: 0o600 });
   } catch {
@@ -22,7 +22,7 @@ export function clearExitReason(socket: string): void {
 }
 
 /** Undefined if there is none, or it is unreadable. */
-export function lastWords(socket: string): string | undefined {
+export function readExitReason(socket: string): string | undefined {
   try {
     return readFileSync(fileBeside(socket), "utf8").slice(0, MAX_CHARACTERS);
   } catch {

@@ -3,9 +3,9 @@
 export const DEFAULT_SOCKET = "/run/systole/control.sock";
 
 /** A node's configuration and key. */
-export const DEFAULT_FOLDER = "/etc/systole";
+export const DEFAULT_DIRECTORY = "/etc/systole";
 
 /** Each has one subdirectory of OCF agents for each provider. */
-export const AGENT_FOLDERS: readonly string[] = ["/usr/lib/ocf/resource.d"];
+export const AGENT_DIRECTORIES: readonly string[] = ["/usr/lib/ocf/resource.d"];
 
-export const FENCE_FOLDERS: readonly string[] = ["/usr/sbin"];
+export const FENCE_DIRECTORIES: readonly string[] = ["/usr/sbin"];

@@ -31,7 +31,7 @@ export interface StateDirectory {
  * Locks the directory and starts a new incarnation.
  * @throws SystoleError `already-running`, `other-cluster`, `directory-unwritable`, `directory-permission`, `disk-read-only`, `disk-full`.
  */
-export function takeStateDirectory(path: string, nowEpochMs: number): StateDirectory {
+export function lockStateDirectory(path: string, nowEpochMs: number): StateDirectory {
   try {
     mkdirSync(path, { recursive: true, mode: 0o700 });
     refuseOtherStack(path);

@@ -22,7 +22,7 @@ export async function runInSlices<Result>(steps: Steps<Result>, nowMs = () => pe
 }
 
 /** Returns a function that runs at most `count` tasks at a time, in order. */
-export function turns(count: number): <Result>(start: () => Promise<Result>) => Promise<Result> {
+export function concurrencyLimit(count: number): <Result>(start: () => Promise<Result>) => Promise<Result> {
   let free = count;
   const waiting: (() => void)[] = [];
   return async (start) => {

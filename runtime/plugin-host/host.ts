@@ -15,7 +15,7 @@ import { ArbiterCalls } from "./calls/arbiters.ts";
 import { Bmcs } from "./calls/bmcs.ts";
 import { createCalls, type Planners } from "./calls/calls.ts";
 import { planDeviceCall } from "./calls/devices.ts";
-import type { InstanceSurroundings } from "./calls/instance.ts";
+import type { InstanceDeps } from "./calls/instance.ts";
 import { ReportPublisher } from "./calls/report-publisher.ts";
 import { StartedResources, withStartParameters } from "./calls/started.ts";
 import { deferringStartup } from "./calls/startup.ts";
@@ -30,7 +30,7 @@ import type { PluginDescription } from "./catalogue/description.ts";
 import type { FenceAgentLookup } from "./catalogue/fence-agent-check.ts";
 import type { FoundPlugin } from "./catalogue/loader.ts";
 import { strayTimeout } from "./catalogue/manifest.ts";
-import { type AgentSources, secretNames, shownArbiter } from "./catalogue/secret-names.ts";
+import { type AgentSources, redactArbiter, secretNames } from "./catalogue/secret-names.ts";
 import { checkUse, type Lookup } from "./catalogue/use-check.ts";
 import { builtInClasses } from "./classes/built-in.ts";
 import type { FenceAgents } from "./classes/fence-agents.ts";
@@ -39,7 +39,7 @@ import { type AgentClass, ScriptAgents } from "./classes/script-agents.ts";
 import { DropIns } from "./drop-ins/drop-ins.ts";
 import { PluginError } from "./plugin-error.ts";
 import { NOBODY } from "./sandbox/program.ts";
-import { openResidents, type PluginPool } from "./sandbox/residents.ts";
+import { openPluginPool, type PluginPool } from "./sandbox/residents.ts";
 import type { AgreedPlugins } from "./trust/agreed.ts";
 import { OwnPlugins } from "./trust/own-plugins.ts";
 import { Probes } from "./trust/probes.ts";
@@ -109,7 +109,7 @@ export function openInstanceDeps(options: InstanceDepsOptions, directory: string
   const states = openStateStore(join(directory, "state"));
   const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment });
   const { audit } = options;
-  const deps: InstanceSurroundings = {
+  const deps: InstanceDeps = {
     nodeName,
     states,
     daemons,
@@ -129,7 +129,7 @@ export function openInstanceDeps(options: InstanceDepsOptions, directory: string
 const METADATA_TIMEOUT_MS = 10_000;
 
 /** Routes device calls to plugins or installed fence agents. */
-function openDevices(agents: FenceAgents, plugins: Pick<PluginPool, "load">, deps: InstanceSurroundings) {
+function openDevices(agents: FenceAgents, plugins: Pick<PluginPool, "load">, deps: InstanceDeps) {
   const bmcs = new Bmcs(plugins);
   const { childEnvironment } = deps;
   return {
@@ -143,11 +143,11 @@ function openDevices(agents: FenceAgents, plugins: Pick<PluginPool, "load">, dep
       withDeadline(METADATA_TIMEOUT_MS, (signal) => agents.cutsOff(type, { signal, childEnvironment })).catch(
         () => undefined,
       ),
-    agent: (type: string) => agents.installed.look(type, childEnvironment),
+    agent: (type: string) => agents.installed.lookup(type, childEnvironment),
   };
 }
 
-function openAlerts(options: PluginHostOptions, plugins: Pick<PluginPool, "load">, deps: InstanceSurroundings) {
+function openAlerts(options: PluginHostOptions, plugins: Pick<PluginPool, "load">, deps: InstanceDeps) {
   const { alertFolders: directories = [], version = "", sandbox } = options;
   return new AlertCalls(plugins, deps, { directories, version, nobody: sandbox.uid ?? NOBODY });
 }
@@ -156,7 +156,7 @@ function openAlerts(options: PluginHostOptions, plugins: Pick<PluginPool, "load"
 function agentPlanner(
   plugins: Pick<PluginPool, "load">,
   classes: Readonly<Record<string, AgentClass>>,
-  deps: InstanceSurroundings,
+  deps: InstanceDeps,
   onPlugin: (call: AgentCall) => void,
 ): Planners["resource-agent"] {
   const started = new StartedResources(deps.states);
@@ -193,13 +193,13 @@ async function hintFor(reference: string, plugins: Pick<PluginPool, "all">): Pro
   return didYouMean(name, names);
 }
 
-function openPool(options: PluginHostOptions, directory: string): ReturnType<typeof openResidents> {
+function openPool(options: PluginHostOptions, directory: string): ReturnType<typeof openPluginPool> {
   const { plugins, trustedPlugins, pluginsBase, sandbox: policy, apis, log, onEvent } = options;
-  return openResidents({
+  return openPluginPool({
     plugins,
     pluginsBase,
     bundleFolder: join(directory, "bundles"),
-    folder: join(directory, "empty"),
+    directory: join(directory, "empty"),
     policy,
     ...given({ apis, trustedPlugins }),
     log,
@@ -233,11 +233,7 @@ function withRecorder(options: PluginHostOptions): {
 }
 
 /** Adds tracing and report publishing, which real calls have and update tests do not. */
-function withTracing(
-  deps: InstanceSurroundings,
-  recorder: CallRecorder,
-  reports: ReportPublisher,
-): InstanceSurroundings {
+function withTracing(deps: InstanceDeps, recorder: CallRecorder, reports: ReportPublisher): InstanceDeps {
   return {
     ...deps,
     onWish: (request) => recorder.addCapabilityCall(request),
@@ -271,7 +267,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const plugins = withAgreed(pool, agreed);
   const dropIns = openDropIns(options, directory, pool, agreed);
   const { resourceClasses, fenceAgents, installed } = builtInClasses(options, deps.childEnvironment);
-  const sources: AgentSources = { lookup: lookupIn(plugins), installed: (agent) => installed.look(agent) };
+  const sources: AgentSources = { lookup: lookupIn(plugins), installed: (agent) => installed.lookup(agent) };
   const alerts = openAlerts(options, plugins, deps);
   const devices = openDevices(fenceAgents, plugins, deps);
   const arbiter = new ArbiterCalls(options.arbiter, plugins, deps);
@@ -303,7 +299,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     hintFor: (name) => hintFor(name, plugins),
     check: (configuration) => checkUse(configuration, sources.lookup, sources.installed, devices.agent),
     secretNames: (configuration) => secretNames(configuration, sources),
-    shownArbiter: (setting) => shownArbiter(setting, sources),
+    shownArbiter: (setting) => redactArbiter(setting, sources),
     keepReady: (used) => plugins.keepReady([...used, ...named]),
     inFlight: () => calls.inFlight(),
     status: () => withDropIns(plugins.status(), dropIns.open()),

@@ -6,14 +6,14 @@ import { given } from "../kernel/objects.ts";
 import type { AgentCall, AgentOutcome } from "../services/calls.ts";
 import { AgentCalls } from "./calls/agents.ts";
 import { createCalls } from "./calls/calls.ts";
-import type { InstanceSurroundings } from "./calls/instance.ts";
+import type { InstanceDeps } from "./calls/instance.ts";
 import { StartedResources } from "./calls/started.ts";
-import type { PluginWish } from "./capabilities/call-trace.ts";
+import type { CapabilityCall } from "./capabilities/call-trace.ts";
 import type { PluginSource } from "./catalogue/loader.ts";
 import type { Manifest } from "./catalogue/manifest.ts";
 import { type InstanceDepsOptions, openInstanceDeps } from "./host.ts";
 import type { Debugging } from "./sandbox/debugging.ts";
-import { openResidents } from "./sandbox/residents.ts";
+import { openPluginPool } from "./sandbox/residents.ts";
 
 /** How long `close` waits for the agent to notice that its call is over. */
 const CLOSE_GRACE_MS = 200;
@@ -21,13 +21,13 @@ const CLOSE_GRACE_MS = 200;
 export interface StandaloneAgentOptions extends Omit<InstanceDepsOptions, "audit" | "childEnvironment"> {
   /** Holds the start records. */
   readonly stateDirectory: string;
-  readonly onWish: (request: PluginWish) => void;
-  readonly onReport: NonNullable<InstanceSurroundings["onReport"]>;
+  readonly onWish: (request: CapabilityCall) => void;
+  readonly onReport: NonNullable<InstanceDeps["onReport"]>;
   /** The process of the agent waits for a debugger. Its source must have `debugComments`. */
   readonly debugging?: Debugging;
 }
 
-export interface LoneAgent {
+export interface StandaloneAgent {
   readonly manifest: Manifest;
   /** Whether the resource was started or found here, and not stopped since. */
   mayRun(resource: string): boolean;
@@ -38,15 +38,18 @@ export interface LoneAgent {
 }
 
 /** Rejects with PluginError. */
-export async function openLoneAgent(source: PluginSource, options: StandaloneAgentOptions): Promise<LoneAgent> {
+export async function openStandaloneAgent(
+  source: PluginSource,
+  options: StandaloneAgentOptions,
+): Promise<StandaloneAgent> {
   const directory = join(options.stateDirectory, "plugins");
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const { deps, daemons } = openInstanceDeps({ ...options, childEnvironment: {} }, directory);
-  const pool = openResidents({
+  const pool = openPluginPool({
     plugins: [],
     pluginsBase: directory,
     bundleFolder: directory,
-    folder: join(directory, "empty"),
+    directory: join(directory, "empty"),
     policy: { requireSandbox: false },
     log: options.log,
     onEvent: options.onEvent,

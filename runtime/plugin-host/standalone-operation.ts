@@ -3,17 +3,17 @@
 import { setTimeout as wait } from "node:timers/promises";
 import { nowMs as hostNowMs } from "../os/clock.ts";
 import type { AgentCall, AgentOutcome } from "../services/calls.ts";
-import { type Ending, endingOf } from "../services/executor/ocf.ts";
-import { agentCall, Run } from "../services/executor/run.ts";
+import { type ExitStatus, exitStatusOf } from "../services/executor/ocf.ts";
+import { agentCall, OperationRun } from "../services/executor/run.ts";
 import type { Operation } from "../services/messages.ts";
 
-export async function carryOut(
+export async function runOperation(
   operation: Operation,
   wasPromoted: boolean,
   perform: (call: AgentCall) => Promise<AgentOutcome>,
   nowMs: () => number = hostNowMs,
-): Promise<Ending> {
-  const run = new Run(operation, wasPromoted, nowMs());
+): Promise<ExitStatus> {
+  const run = new OperationRun(operation, wasPromoted, nowMs());
   let calls = 0;
   let next = run.begin(undefined, nowMs());
   while (next.next !== "end") {
@@ -26,8 +26,8 @@ export async function carryOut(
     calls += 1;
     const outcome = await perform(agentCall(calls, operation, next.verb, next.timeoutMs));
     // The cluster ignores a failed notification or reload, but a user who runs the agent alone needs to see it.
-    if (next.verb === "notify" || next.verb === "reload") return endingOf(outcome, false);
+    if (next.verb === "notify" || next.verb === "reload") return exitStatusOf(outcome, false);
     next = run.outcome(outcome, nowMs());
   }
-  return next.ending;
+  return next.exit;
 }

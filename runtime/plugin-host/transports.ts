@@ -1,7 +1,7 @@
 // Opens a node's transport in the network thread. Bundled transports are trusted, but still use a `ctx`.
 
 import { join } from "node:path";
-import { createInstance, ownContext } from "./calls/instance.ts";
+import { createInstance, inProcessContextOf } from "./calls/instance.ts";
 import { openDaemons } from "./capabilities/daemons.ts";
 import { openLimits } from "./capabilities/limits.ts";
 import { openStateStore } from "./capabilities/state.ts";
@@ -46,7 +46,7 @@ export async function openTransport(options: OpenTransportOptions): Promise<Open
   const { self, peers } = options;
   const placeholders = { self: self.addresses, peers: peers.flatMap((peer) => peer.addresses) };
   const instance = createInstance(manifest, `transport-${options.name}`, options.parameters, deps, placeholders);
-  const context = ownContext(instance.caller(Lifetime.until(options.signal)));
+  const context = inProcessContextOf(instance.caller(Lifetime.until(options.signal)));
   const corosync = manifest.permissions.corosync === true ? { corosync: openCorosync(context.log.warn) } : {};
   const ctx = { ...context, ...corosync, self, peers };
   return { connection: await plugin.spec.open(options.sink, ctx), provides: plugin.spec.provides };

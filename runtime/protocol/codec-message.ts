@@ -34,7 +34,7 @@ export type WireMessage = Message | Pick<RpcMessage, "type">;
 const RPC_TYPES: ReadonlySet<string> = new Set(rpcMessageSchemas.map((schema) => schema.properties.type.const));
 
 /** Whether it is for the peer RPC rather than the node machine. */
-export function isHostMessage(message: WireMessage): message is Pick<RpcMessage, "type"> {
+export function isRpcMessage(message: WireMessage): message is Pick<RpcMessage, "type"> {
   return RPC_TYPES.has(message.type);
 }
 
@@ -69,7 +69,7 @@ export function createMessageCodec(): MessageCodec {
       return parts.map((part: unknown) => (part instanceof Uint8Array ? decode(part) : unusable("not-plain")));
     },
     encode(message, featureLevel = 1) {
-      const isJson = featureLevel >= LEVEL_OF_JSON && !isHostMessage(message);
+      const isJson = featureLevel >= LEVEL_OF_JSON && !isRpcMessage(message);
       if (last?.message !== message || last.isJson !== isJson)
         last = { message, isJson, bytes: (isJson ? asJson(message) : undefined) ?? codec.encode(message) };
       return last.bytes;
@@ -99,7 +99,7 @@ export function bundle(messages: readonly Uint8Array[]): Uint8Array {
 }
 
 /** Compresses a message or a bundle, if that makes it smaller. */
-export function packed(bytes: Uint8Array): Uint8Array {
+export function compress(bytes: Uint8Array): Uint8Array {
   if (bytes.length < MIN_COMPRESSED_BYTES || bytes.length > BOUNDS.maxBytes) return bytes;
   const short = encodeCbor(deflateRawSync(bytes, { level: constants.Z_BEST_SPEED }));
   return short.length < bytes.length ? short : bytes;

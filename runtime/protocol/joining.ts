@@ -36,13 +36,13 @@ export const joinRequestSchema = Type.Object(
 );
 
 /** The content of the new node's files, or a refusal. Open to additions. */
-export const joinAnswerSchema = Type.Union([
+export const joinResponseSchema = Type.Union([
   Type.Object({ cluster: Type.String(), key: Type.String({ pattern: "^[0-9a-f]{64}$" }), config: Type.String() }),
   Type.Object({ refused: Type.String() }),
 ]);
 
-export type JoinWish = Static<typeof joinRequestSchema>;
-export type JoinAnswer = Static<typeof joinAnswerSchema>;
+export type JoinRequest = Static<typeof joinRequestSchema>;
+export type JoinResponse = Static<typeof joinResponseSchema>;
 
 export interface Token {
   readonly address: string;

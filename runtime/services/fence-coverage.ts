@@ -10,7 +10,7 @@ import type { Steps } from "../model/steps.ts";
 import { promiseByName, WATCHDOG, watchdogUse } from "../model/watchdog.ts";
 import { mayCall } from "./fencer/callers.ts";
 import { type FenceDevice, readDevices, readLevels, readStoppedDevices, serves } from "./fencer/devices.ts";
-import { waysFor } from "./fencer/fence.ts";
+import { levelsFor } from "./fencer/fence.ts";
 
 /** Reason and remedy, by node name. */
 type Gaps = ReadonlyMap<string, string>;
@@ -47,14 +47,14 @@ function gapOf(cib: Element, moment: Moment, target: string, nodes: readonly str
     const unarmed = `${target} has no armed watchdog. "systole status" on ${target} says why.`;
     return watchdogUse(cib, moment)?.objection ?? (isArmed ? undefined : unarmed);
   };
-  const obstacles = waysFor(cib, target, covers, moment).map((level) =>
+  const obstacles = levelsFor(cib, target, covers, moment).map((level) =>
     level.map(({ device }) => obstacle(device)).find((text) => text !== undefined),
   );
   if (obstacles.length > 0) return obstacles.includes(undefined) ? undefined : obstacles[0];
   const inLevels = readLevels(cib, target, moment).flatMap(({ devices }) => devices);
   if (inLevels.length > 0) {
     const incomplete = `Each fencing level of ${target} has a device that is disabled or missing. Start the device, or correct the level.`;
-    return levelObjection(cib, target, inLevels, moment) ?? incomplete;
+    return validateLevel(cib, target, inLevels, moment) ?? incomplete;
   }
   const stopped = readStoppedDevices(cib, moment).find(covers)?.id;
   return stopped === undefined
@@ -75,16 +75,16 @@ export function sharedPlugs(cib: Element, moment: Moment, nodes: readonly string
       return levels.length === 0 || levels.some(({ devices }) => devices.includes(device.id));
     });
     if (served.length < 2) return [];
-    return [`The fence device ${device.id}: ${sharedPlugWords(argument.name, served.join(" and "))}`];
+    return [`The fence device ${device.id}: ${formatSharedPlug(argument.name, served.join(" and "))}`];
   });
 }
 
-export function sharedPlugWords(parameter: string, nodes: string): string {
+export function formatSharedPlug(parameter: string, nodes: string): string {
   return `${parameter} is set, so this device switches the same plug for ${nodes}: a fence can switch off the wrong machine, and the victim runs on. Remove ${parameter} and give each node its plug in pcmk_host_map, or name the one node in pcmk_host_list.`;
 }
 
 /** Why a level with these devices cannot fence the node, if so. */
-export function levelObjection(
+export function validateLevel(
   cib: Element,
   target: string,
   ids: readonly string[],

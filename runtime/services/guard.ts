@@ -8,10 +8,10 @@ import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.t
 import type { ProposedChange } from "../kernel/cib/replication.ts";
 import { elementAt } from "../kernel/cib/version.ts";
 import type { CibEdit, ConfigurationProblem } from "../kernel/messages.ts";
-import { isBugInjected, type Plantable } from "../kernel/planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../kernel/planted-fault.ts";
 import { lastWritten } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
-import { emptyLifeOf, holdOf } from "../model/records/cluster-stop.ts";
+import { cleanlyStoppedIncarnation, holdOf } from "../model/records/cluster-stop.ts";
 import { WATCHDOG_PROMISE } from "../model/records/node-records.ts";
 import { rosterOf } from "../model/records/roster.ts";
 import {
@@ -27,7 +27,7 @@ import { activeResources } from "./controller/status/history.ts";
 import { BOOT, type ConfiguredNode, DOWN, INCARNATION, isDown, missingNodes } from "./controller/status/node-states.ts";
 import { committedVoters } from "./controller/voters.ts";
 
-export interface GuardConfig extends Plantable {
+export interface GuardConfig extends BugInjection {
   readonly nodes: readonly ConfiguredNode[];
 }
 
@@ -105,7 +105,7 @@ function mayChangeState(config: GuardConfig, id: string, previous: Element, next
   if (before === after) return true;
   // Allows `cluster start` without a node that stopped with the cluster.
   if (before === undefined)
-    return emptyLifeOf(previous, id) !== undefined || isBugInjected(config, "unseen-node-taken-as-down");
+    return cleanlyStoppedIncarnation(previous, id) !== undefined || isBugInjected(config, "unseen-node-taken-as-down");
   // A member is probed again if its history is deleted; an absent node cannot be.
   const leftRunning = before.attributes["in_ccm"] === "true" ? [] : activeResources(previous, id);
   if (after === undefined) return isDown(before) && leftRunning.length === 0;

@@ -1,7 +1,7 @@
 // The components of a node by name, their inputs, and the node's interface to them (see router.ts).
 
 import type { NodeId } from "../kernel/membership/view.ts";
-import type { KernelInput, Standing } from "../kernel/messages.ts";
+import type { KernelInput, QuorumState } from "../kernel/messages.ts";
 import type { AlertsInput } from "./alerts/alerts.ts";
 import type { ArbiterMonitorInput } from "./arbiter/arbiter-watch.ts";
 import type { AttributesInput } from "./attributes/attributes.ts";
@@ -20,7 +20,7 @@ export interface RouterDeps {
   send(to: NodeId, message: ServiceMessage): void;
   respond(to: NodeId, requestId: string, outcome: RequestOutcome): void;
   report(event: UntimedEvent): void;
-  quorumChanged(standing: Standing): void;
+  quorumChanged(standing: QuorumState): void;
   deviceOutcome(id: number, outcome: DeviceOutcome): void;
   /** Terminates the node. */
   stepOut(code: string, text: string, farewell: boolean): void;

@@ -1,7 +1,7 @@
 // Derives the quorum settings from a CIB, and validates new configurations, for the kernel.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
-import type { ConfigurationProblem, Standing } from "../kernel/messages.ts";
+import type { ConfigurationProblem, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import type { QuorumConfig, QuorumNode } from "../kernel/quorum/terms.ts";
 import { evaluateQuorum, refuseImpossible, refuseLossy } from "../kernel/quorum/votes.ts";
@@ -43,7 +43,7 @@ export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastW
 }
 
 /** Refreshes the vote count for display: it dates from view formation, and a newly added node gets its vote later. */
-export function recounted(standing: Standing, cib: Element, settings: VoteSettings): Standing {
+export function recounted(standing: QuorumState, cib: Element, settings: VoteSettings): QuorumState {
   if (!standing.primary) return standing;
   // In a primary view, every member has the whole log.
   const whole = {
@@ -139,7 +139,7 @@ function hasFencing(cib: Element, moment: Moment): boolean {
 }
 
 /** Creates the validator for replacing `previous` by `next`. */
-export function createJudge(
+export function createValidator(
   settings: VoteSettings,
   now?: () => Moment,
 ): (next: Element, previous: Element) => ConfigurationProblem[] {

@@ -3,9 +3,9 @@
 import type { Element } from "../kernel/cib/element.ts";
 import { earliest } from "../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
-import { isBugInjected, type Plantable } from "../kernel/planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../kernel/planted-fault.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
-import { endsWithAll } from "../model/records/cluster-stop.ts";
+import { mustExit } from "../model/records/cluster-stop.ts";
 import { nodeState, transientAttribute } from "./attributes/edits.ts";
 import type { Scheduler } from "./controller/effects.ts";
 import { formatLeaving } from "./controller/messages.ts";
@@ -20,7 +20,7 @@ export const LAST_ALERTS_MS = 2_000;
 /** Shutdown requests within this time are planned together, so that services do not move to a node that stops a moment later. */
 export const STOPPED_TOGETHER_MS = 1000;
 
-export interface ShutdownConfig extends Plantable {
+export interface ShutdownConfig extends BugInjection {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   readonly schedule: Scheduler;
@@ -71,7 +71,7 @@ export class Shutdown {
   /** True if `systole cluster stop` requires this node to shut down, and it has not begun. */
   get isDue(): boolean {
     const { self, incarnation } = this.#config;
-    return this.#requestedMs === undefined && endsWithAll(this.#deps.kernel.cib, self, incarnation);
+    return this.#requestedMs === undefined && mustExit(this.#deps.kernel.cib, self, incarnation);
   }
 
   /** The coordinator clears the shutdown request of a node that it has lost, so a node that returns must repeat it. */
@@ -109,7 +109,7 @@ export class Shutdown {
     if (!isRequested) return undefined;
     const others = standing?.view.members.filter(({ id }) => id !== this.#config.self);
     const isCountedOn =
-      isAdmitted && others?.every(({ id, incarnation }) => endsWithAll(kernel.cib, id, incarnation)) !== true;
+      isAdmitted && others?.every(({ id, incarnation }) => mustExit(kernel.cib, id, incarnation)) !== true;
     if (standing?.primary === false && !isCountedOn && isIdle) {
       const text = `${this.#name} has no quorum, and no other node depends on it, so it stops at once`;
       return { code: 0, text, farewell: false };

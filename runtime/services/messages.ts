@@ -3,8 +3,8 @@
 import type { Element } from "../kernel/cib/element.ts";
 import type { Tick } from "../kernel/machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
-import type { ChangeOutcome, ChangeRequest, KernelMessage, Standing, StoreRecord } from "../kernel/messages.ts";
-import type { SlotOrder, WatchdogOrder, WatchdogReport } from "../kernel/watchdog/terms.ts";
+import type { ChangeOutcome, ChangeRequest, KernelMessage, QuorumState, StoreRecord } from "../kernel/messages.ts";
+import type { SbdSlotOrder, WatchdogOrder, WatchdogReport } from "../kernel/watchdog/terms.ts";
 import type {
   DeviceCall,
   DeviceOutcome,
@@ -179,7 +179,7 @@ export interface Plan extends Pick<Schedule, "graph" | "problems"> {
 }
 
 /** A request to the scheduler thread. */
-export interface PlanWish {
+export interface PlanRequest {
   readonly type: "plan";
   readonly id: number;
   readonly cib: Element;
@@ -242,17 +242,17 @@ export type NodeEffect =
   | PluginAbort
   | DevicesInUse
   | WatchdogOrder
-  | SlotOrder
+  | SbdSlotOrder
   | RosterHostEffect
   | { readonly type: "change-answer"; readonly requestId: string; readonly outcome: ChangeOutcome }
   | { readonly type: "request-answer"; readonly requestId: string; readonly outcome: RequestOutcome }
   /** For API clients and the live view. */
   | { readonly type: "cib"; readonly cib: Element }
-  | { readonly type: "standing"; readonly standing: Standing }
+  | { readonly type: "standing"; readonly standing: QuorumState }
   | { readonly type: "event"; readonly event: ClusterEvent }
   /** For the metrics. The same result may be repeated. */
   | { readonly type: "operation-result"; readonly result: OperationResult }
-  | PlanWish
+  | PlanRequest
   | DisturbingPlan
   /** Reboots the machine at once, because the others count it as off. */
   | { readonly type: "panic"; readonly text: string }

@@ -3,11 +3,11 @@
 import type { Element } from "../kernel/cib/element.ts";
 import type { KernelConfig } from "../kernel/kernel.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
-import type { Plantable } from "../kernel/planted-fault.ts";
+import type { BugInjection } from "../kernel/planted-fault.ts";
 import type { ZoneOffset } from "../model/values/iso8601.ts";
 import type { Scheduler, WantedVoters } from "./controller/effects.ts";
 
-export interface NodeMachineConfig extends Plantable {
+export interface NodeMachineConfig extends BugInjection {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   /** All configured nodes, including this one. Updated in place, between steps. */

@@ -1,7 +1,7 @@
 // Builds the events for view, quorum and fencing changes.
 
 import type { View } from "../kernel/membership/view.ts";
-import type { Standing } from "../kernel/messages.ts";
+import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { hasRunningMember } from "../kernel/quorum/effective.ts";
 import type { ClusterEvent } from "./messages.ts";
@@ -39,7 +39,7 @@ export function viewEvents(
 }
 
 export function quorumEvent(
-  standing: Standing,
+  standing: QuorumState,
   self: number,
   nodes: readonly { readonly id: number }[],
   nameOf: NameOf,

@@ -3,7 +3,7 @@
 import type { Element } from "../kernel/cib/element.ts";
 import type { Machine } from "../kernel/machine.ts";
 import type { ChainPosition } from "../kernel/membership/view.ts";
-import type { LogSnapshot, Standing } from "../kernel/messages.ts";
+import type { LogSnapshot, QuorumState } from "../kernel/messages.ts";
 import type { ArbiterStatus } from "./arbiter/arbiter-watch.ts";
 import type { TransitionStatus } from "./controller/transition/moves.ts";
 import type { FenceRecord } from "./fencer/terms.ts";
@@ -19,7 +19,7 @@ export interface OperationInFlight {
 export interface NodeMachine extends Machine<NodeInput, NodeEffect> {
   /** The committed CIB. */
   readonly cib: Element;
-  readonly standing: Standing | undefined;
+  readonly standing: QuorumState | undefined;
   /** A snapshot of the persisted log. */
   readonly stored: LogSnapshot;
   /** Initial value for the network thread; updates come as the effect `chain`. */

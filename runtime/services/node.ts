@@ -2,12 +2,12 @@
 //
 // Components exchange inputs within one step (router.ts), so no timer or host round trip lies between a result and the next request.
 
-import { readable } from "../kernel/cib/content.ts";
+import { sanitizeValue } from "../kernel/cib/content.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
 import { earliest } from "../kernel/machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
-import type { LogSnapshot, Standing } from "../kernel/messages.ts";
+import type { LogSnapshot, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { isBugInjected } from "../kernel/planted-fault.ts";
 import { momentAt } from "../model/cib/moment.ts";
@@ -113,7 +113,7 @@ class ClusterNode implements NodeMachine {
     return this.#router.kernel.cib;
   }
 
-  get standing(): Standing | undefined {
+  get standing(): QuorumState | undefined {
     return this.#router.kernel.standing;
   }
 
@@ -269,10 +269,10 @@ class ClusterNode implements NodeMachine {
 
   #setOwnAttribute(name: string, value: string | null, dampeningMs: number): void {
     // Agent output is sanitized rather than refused.
-    const sanitized = value === null ? null : readable(value);
+    const sanitized = value === null ? null : sanitizeValue(value);
     this.#router.post({
       part: "attributes",
-      input: { type: "own", name: readable(name), value: sanitized, dampeningMs },
+      input: { type: "own", name: sanitizeValue(name), value: sanitized, dampeningMs },
     });
   }
 
@@ -380,7 +380,7 @@ class ClusterNode implements NodeMachine {
     else this.#emit({ type: "send", to, message });
   }
 
-  #quorumChanged(standing: Standing): void {
+  #quorumChanged(standing: QuorumState): void {
     if (standing.established) {
       const { coordinator, primary } = standing;
       this.#report(quorumEvent(standing, this.#config.self, this.#config.nodes, (id) => this.#nameOf(id)));

@@ -4,7 +4,7 @@ import { assert } from "../kernel/assert.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
-import type { ChangeOutcome, KernelEffect, KernelInput, Standing } from "../kernel/messages.ts";
+import type { ChangeOutcome, KernelEffect, KernelInput, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { hasServices } from "../model/watchdog.ts";
 import type { AlertsEffect } from "./alerts/alerts.ts";
@@ -171,7 +171,7 @@ export class Router extends Components {
     }
   }
 
-  #setQuorumState(standing: Standing): void {
+  #setQuorumState(standing: QuorumState): void {
     for (const part of ["watchdogs", "controller", "alerts", "arbiter", "roster"] as const) {
       this.post({ part, input: { type: "standing", standing } });
     }
@@ -184,7 +184,7 @@ export class Router extends Components {
   }
 
   /** Tells the executor whether it may activate resources. */
-  #openGate({ established, primary }: Standing): void {
+  #openGate({ established, primary }: QuorumState): void {
     const allowed = this.watchdogs.gate(established ? primary : undefined);
     this.post({ part: "executor", input: { type: "activation", allowed } });
   }

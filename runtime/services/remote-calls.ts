@@ -4,7 +4,7 @@
 // incarnation are aborted when the next one joins.
 
 import type { Incarnation, NodeId, View, ViewMember } from "../kernel/membership/view.ts";
-import { isBugInjected, type Plantable } from "../kernel/planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../kernel/planted-fault.ts";
 import type { DeviceCall, DeviceOutcome } from "./calls.ts";
 import { FENCING_LEVEL } from "./fencer/terms.ts";
 import type { NodeEffect } from "./messages.ts";
@@ -19,7 +19,7 @@ interface Requester {
   readonly isOn?: boolean;
 }
 
-export interface RemoteCallsConfig extends Plantable {
+export interface RemoteCallsConfig extends BugInjection {
   readonly name: string;
   readonly nextCallId: () => number;
   readonly emit: (effect: NodeEffect) => void;

@@ -6,7 +6,7 @@
 import type { Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import { earliest } from "../kernel/machine.ts";
-import type { ChangeOutcome, ChangeRequest, CibVersion, Standing } from "../kernel/messages.ts";
+import type { ChangeOutcome, ChangeRequest, CibVersion, QuorumState } from "../kernel/messages.ts";
 import { baseId } from "../model/cib/resources.ts";
 import { sharedRecord, sharedRecordEdit } from "../model/records/shared-record.ts";
 import type { RecordReplacement, RequestOutcome } from "./messages.ts";
@@ -19,7 +19,7 @@ export const RECORD_DIFFERS = "record-differs";
 export interface SharedRecordsDeps {
   /** For the history. */
   readonly nodeName: string;
-  readonly kernel: { readonly cib: Element; readonly standing: Standing | undefined };
+  readonly kernel: { readonly cib: Element; readonly standing: QuorumState | undefined };
   readonly change: (request: ChangeRequest) => void;
   readonly respond: (requestId: string, outcome: RequestOutcome) => void;
 }

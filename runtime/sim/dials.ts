@@ -11,7 +11,7 @@ export interface NetworkOptions {
   readonly duplicateRate: number;
 }
 
-export interface DiskDials {
+export interface DiskOptions {
   readonly syncMs: number;
   /** Probability and mean duration of a slow sync. */
   readonly slowRate: number;

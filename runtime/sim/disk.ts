@@ -1,13 +1,13 @@
 // Simulated disk at the level of store records. Persisted records survive a crash; of an interrupted batch, any prefix may.
 // Some seeds run the real store on simulated files instead (test/sim/files.ts).
 
-import { NOTHING } from "../kernel/cib/choice.ts";
+import { EMPTY_POSITION } from "../kernel/cib/choice.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import { DurableLog } from "../kernel/cib/log.ts";
 import { applyPatchset } from "../kernel/cib/patchset.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
 import type { StoreRecord } from "../kernel/messages.ts";
-import type { DiskDials } from "./dials.ts";
+import type { DiskOptions } from "./dials.ts";
 import type { EventQueue } from "./queue.ts";
 import type { Random } from "./random.ts";
 
@@ -22,13 +22,13 @@ export type PersistResult =
 export class DiskFaults {
   readonly #queue: EventQueue;
   readonly #random: Random;
-  readonly #options: DiskDials;
+  readonly #options: DiskOptions;
   /** The errno with which all writes fail: ENOSPC, EIO, EROFS. */
   failure: string | undefined;
   /** Multiplies the duration of every sync. */
   slowness = 1;
 
-  constructor(queue: EventQueue, random: Random, options: DiskDials) {
+  constructor(queue: EventQueue, random: Random, options: DiskOptions) {
     this.#queue = queue;
     this.#random = random;
     this.#options = options;
@@ -62,7 +62,7 @@ interface Batch {
 export class RecordDisk implements Disk {
   readonly faults: DiskFaults;
   readonly #random: Random;
-  readonly #options: DiskDials;
+  readonly #options: DiskOptions;
   #records: StoreRecord[] = [];
   /** Caches the replayed prefix, so that the next start reads only newer records. */
   #read: { readonly log: DurableLog; count: number } | undefined;
@@ -75,7 +75,7 @@ export class RecordDisk implements Disk {
   readonly #report: (text: string) => void;
 
   /** `report` is called if the records do not form a log, which no disk fault can cause. */
-  constructor(queue: EventQueue, random: Random, options: DiskDials, report: (text: string) => void) {
+  constructor(queue: EventQueue, random: Random, options: DiskOptions, report: (text: string) => void) {
     this.#random = random;
     this.#options = options;
     this.#report = report;
@@ -163,7 +163,7 @@ export class RecordDisk implements Disk {
 
   #readRecords(initialCib: Element): DurableLog {
     const empty = this.#records.length === 0 && !this.#damaged;
-    const position = { ...NOTHING, empty };
+    const position = { ...EMPTY_POSITION, empty };
     const begin = { cib: initialCib, position, recentRequests: [], entries: [], history: [] };
     const read = this.#read ?? { log: new DurableLog(begin), count: 0 };
     const { log } = read;

@@ -13,7 +13,7 @@ export interface MessageCodec {
   unwrap(bytes: Uint8Array): Message;
 }
 
-export class Mailbag implements MessageCodec {
+export class HandleCodec implements MessageCodec {
   readonly #random: Random;
   readonly #messages = new Map<number, Message>();
   #next = 1;

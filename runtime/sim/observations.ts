@@ -3,7 +3,7 @@
 import type { Element } from "../kernel/cib/element.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Incarnation, NodeId, View } from "../kernel/membership/view.ts";
-import type { ChangeOutcome, ChangeRequest, Standing, StoreRecord } from "../kernel/messages.ts";
+import type { ChangeOutcome, ChangeRequest, QuorumState, StoreRecord } from "../kernel/messages.ts";
 import type { AgentCall, AgentOutcome, AlertCall, AlertOutcome, DeviceCall } from "../services/calls.ts";
 import type { Message } from "../services/messages.ts";
 
@@ -29,7 +29,7 @@ export interface ProcessFacts {
   readonly isAskedToStop?: boolean;
   /** As last reported. */
   readonly view: View | undefined;
-  readonly standing: Standing | undefined;
+  readonly standing: QuorumState | undefined;
   readonly cib: Element | undefined;
 }
 
@@ -44,7 +44,7 @@ export type Observation =
   | (Actor & { readonly seen: "ended"; readonly clean: boolean; readonly why: string })
   | { readonly seen: "power"; readonly node: NodeFacts; readonly power: "on" | "off"; readonly why: string }
   | (Actor & { readonly seen: "view"; readonly view: View })
-  | (Actor & { readonly seen: "standing"; readonly standing: Standing })
+  | (Actor & { readonly seen: "standing"; readonly standing: QuorumState })
   | (Actor & { readonly seen: "cib"; readonly cib: Element })
   /** A CIB in an established primary view; elsewhere it may never become valid. */
   | (Actor & { readonly seen: "committed"; readonly cib: Element })

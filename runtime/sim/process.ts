@@ -6,19 +6,19 @@ import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Datagram } from "../kernel/membership/datagram.ts";
 import type { BackendView } from "../kernel/membership/ring.ts";
 import type { Incarnation, NodeId, View } from "../kernel/membership/view.ts";
-import type { Standing } from "../kernel/messages.ts";
+import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
-import { createPulse, type PulseEffect, type PulseInput } from "../kernel/pulse.ts";
+import { createMembershipWorker, type WorkerEffect, type WorkerInput } from "../kernel/pulse.ts";
 import { FEATURE_LEVEL } from "../kernel/release.ts";
 import { RunClock } from "../kernel/run-clock.ts";
 import type { WatchdogOrder } from "../kernel/watchdog/terms.ts";
 import type { AgentCall, AlertCall, PluginCall, PluginCalls } from "../services/calls.ts";
-import type { Message, NodeEffect, NodeInput, PlanWish } from "../services/messages.ts";
+import type { Message, NodeEffect, NodeInput, PlanRequest } from "../services/messages.ts";
 import { NodeDriver } from "../services/node-driver.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
 import { md5Hex } from "./hashes.ts";
 import type { ProcessFacts } from "./observations.ts";
-import { baseName, type Home, type SimNode, type Surroundings } from "./surroundings.ts";
+import { baseName, type SimEnvironment, type SimMachine, type SimNode } from "./surroundings.ts";
 import { Thread } from "./thread.ts";
 import { timersOf } from "./timers.ts";
 
@@ -35,14 +35,14 @@ export class Process implements ProcessFacts {
   readonly networkThread: Thread;
   readonly mainThread: Thread;
   view: View | undefined;
-  standing: Standing | undefined;
+  standing: QuorumState | undefined;
   cib: Element | undefined;
   isAskedToStop = false;
   /** Crashes the process after this many more effects. */
   effectsUntilCrash: number | undefined;
-  readonly #environment: Surroundings;
-  readonly #computer: Home;
-  readonly #worker: Driver<PulseInput, PulseEffect>;
+  readonly #environment: SimEnvironment;
+  readonly #computer: SimMachine;
+  readonly #worker: Driver<WorkerInput, WorkerEffect>;
   readonly #main: NodeDriver;
   #stoppedAtMs: number | undefined;
   #runningSinceMs: number;
@@ -50,7 +50,7 @@ export class Process implements ProcessFacts {
   #isIdle = true;
   #readsSlot = false;
 
-  constructor(environment: Surroundings, computer: Home, incarnation: Incarnation, initial: KernelInitial) {
+  constructor(environment: SimEnvironment, computer: SimMachine, incarnation: Incarnation, initial: KernelInitial) {
     this.#environment = environment;
     this.#computer = computer;
     this.incarnation = incarnation;
@@ -58,11 +58,11 @@ export class Process implements ProcessFacts {
     const { dials, queue } = environment;
     this.networkThread = new Thread(queue, dials.threadDelayMs);
     this.mainThread = new Thread(queue, dials.threadDelayMs);
-    const brain = environment.makeBrain(computer, incarnation, initial);
+    const brain = environment.createNode(computer, incarnation, initial);
     this.brain = brain;
     const random = computer.random.fork(`timers-${incarnation}`);
     this.#worker = new Driver({
-      machine: createPulse({
+      machine: createMembershipWorker({
         self: computer.id,
         incarnation,
         featureLevel: dials.featureLevels?.[computer.id - 1] ?? FEATURE_LEVEL,
@@ -117,7 +117,7 @@ export class Process implements ProcessFacts {
   }
 
   receive(from: NodeId, link: number, datagram: Datagram): void {
-    const input: PulseInput = { type: "datagram", from, link, datagram };
+    const input: WorkerInput = { type: "datagram", from, link, datagram };
     if (this.networkThread.isFree) this.#worker.input(input);
     else this.networkThread.receive(() => this.#worker.input(input));
   }
@@ -187,8 +187,8 @@ export class Process implements ProcessFacts {
     throw new ProcessExited();
   }
 
-  #performWorkerEffect(effect: PulseEffect, atMs: number): void {
-    const { network, mailbag, wire } = this.#environment;
+  #performWorkerEffect(effect: WorkerEffect, atMs: number): void {
+    const { network, codec: mailbag, wire } = this.#environment;
     switch (effect.type) {
       case "send":
         network.send(this.#computer.id, effect.to, effect.link, wire?.datagram(effect.datagram) ?? effect.datagram);
@@ -333,7 +333,7 @@ export class Process implements ProcessFacts {
     if (!this.#leaving) this.#computer.processEnds(false, text);
   }
 
-  #plan({ id, cib, nowEpochSeconds }: PlanWish): void {
+  #plan({ id, cib, nowEpochSeconds }: PlanRequest): void {
     const { random } = this.#computer;
     const tookMs = random.exponential(this.#environment.dials.planAsideMs ?? 0);
     const plan = random.chance(FAILED_PLANS) ? undefined : { ...schedule(cib, { nowEpochSeconds, md5Hex }), tookMs };
@@ -426,11 +426,11 @@ export class Process implements ProcessFacts {
 
   #submit(to: NodeId, message: Message): void {
     this.#environment.observe({ seen: "send", node: this.#computer, incarnation: this.incarnation, to, message });
-    const bytes = this.#environment.mailbag.wrap(message);
+    const bytes = this.#environment.codec.wrap(message);
     this.networkThread.post(() => this.#worker.input({ type: "submit", to, bytes }));
   }
 
-  #persist(id: number, records: Parameters<Home["disk"]["persist"]>[0]): void {
+  #persist(id: number, records: Parameters<SimMachine["disk"]["persist"]>[0]): void {
     const by = { node: this.#computer, incarnation: this.incarnation };
     this.#environment.observe({ seen: "persisting", ...by, records });
     this.#computer.disk.persist(records, (result) => {

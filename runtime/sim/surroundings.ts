@@ -6,7 +6,7 @@ import type { Datagram } from "../kernel/membership/datagram.ts";
 import type { ChainPosition, Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, LogSnapshot } from "../kernel/messages.ts";
 import type { InjectedBug } from "../kernel/planted-fault.ts";
-import type { SlotOrder } from "../kernel/watchdog/terms.ts";
+import type { SbdSlotOrder } from "../kernel/watchdog/terms.ts";
 import type {
   AgentCall,
   AgentOutcome,
@@ -60,7 +60,7 @@ export interface SbdHost {
   /** Clears a message that was meant for an earlier incarnation. */
   clear(node: string, incarnation: Incarnation): void;
   read(node: string, respond: (isDoomed: boolean) => void): void;
-  write(by: string, order: SlotOrder, respond: (problem: string | undefined) => void): void;
+  write(by: string, order: SbdSlotOrder, respond: (problem: string | undefined) => void): void;
 }
 
 /** A machine's node list and keys. */
@@ -69,7 +69,7 @@ export interface SettingsHost {
   perform(order: RosterOrder): void;
 }
 
-export interface Home extends NodeFacts {
+export interface SimMachine extends NodeFacts {
   readonly random: Random;
   readonly clock: Clock;
   readonly disk: Disk;
@@ -83,12 +83,12 @@ export interface Home extends NodeFacts {
   processEnds(clean: boolean, why: string): void;
 }
 
-export interface Surroundings {
+export interface SimEnvironment {
   readonly queue: EventQueue;
   readonly dials: ProcessOptions & { readonly network: { readonly links: number }; readonly rings?: object };
   readonly nodes: readonly { readonly id: NodeId }[];
   readonly network: Network;
-  readonly mailbag: MessageCodec;
+  readonly codec: MessageCodec;
   /** Set to pass everything through the real codecs. */
   readonly wire: { readonly fragmentBytes: number; datagram(datagram: Datagram): Datagram } | undefined;
   readonly injectedBug?: InjectedBug | undefined;
@@ -107,8 +107,8 @@ export interface Surroundings {
         ): void;
       }
     | undefined;
-  makeBrain(computer: Home, incarnation: Incarnation, initial: KernelInitial): SimNode;
-  callDevice(by: Home, call: DeviceCall, respond: (outcome: DeviceOutcome) => void): void;
+  createNode(computer: SimMachine, incarnation: Incarnation, initial: KernelInitial): SimNode;
+  callDevice(by: SimMachine, call: DeviceCall, respond: (outcome: DeviceOutcome) => void): void;
   observe(observation: Observation): void;
   /** Adds a line to the trace. */
   note(who: string, text: string): void;

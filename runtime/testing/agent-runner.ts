@@ -1,7 +1,7 @@
 // Runs the resource agents of one simulated host against their fake worlds, and tracks the actual state of each service.
 
 import { AgentError, isAgentError } from "../../sdk/mod.ts";
-import { readMonitorAnswer } from "../../sdk/monitor-answer.ts";
+import { parseMonitorResult } from "../../sdk/monitor-answer.ts";
 import { createFakeWorld, type FakeWorld, type TruthfulService } from "../../sdk/testing/mod.ts";
 import { withFailedReload } from "../model/failed-reload.ts";
 import { reportAttribute, reportText } from "../model/records/resource-report.ts";
@@ -145,7 +145,7 @@ export class AgentRunner implements AgentHost {
 
   /** As on a node, a report lasts until the next monitor or stop. */
   #report(resource: string, verb: "monitor" | "stop", result: CallResult): void {
-    const read = verb === "monitor" && "answer" in result ? readMonitorAnswer(result.answer) : undefined;
+    const read = verb === "monitor" && "answer" in result ? parseMonitorResult(result.answer) : undefined;
     const own = read !== undefined && "report" in read ? read.report : undefined;
     const runs = read?.state === "running" || read?.state === "promoted";
     const failure = runs ? this.#install(resource).failedReload : undefined;
@@ -236,7 +236,7 @@ function outcomeOf({ verb, timeoutMs }: AgentCall, result: CallResult): AgentOut
   if (verb === "veto" && answer !== undefined) return { outcome: "error", code: "generic", reason: String(answer) };
   if (verb === "action") return { outcome: "done", reason: String(answer) };
   if (verb !== "monitor") return { outcome: "done" };
-  const read = readMonitorAnswer(answer);
+  const read = parseMonitorResult(answer);
   if (read === undefined) return { outcome: "unknown", reason: `monitor answered ${JSON.stringify(answer)}` };
   return read.state === "failed" ? { outcome: "state", ...read } : { outcome: "state", state: read.state };
 }

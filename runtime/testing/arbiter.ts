@@ -2,7 +2,7 @@
 
 import type { ArbiterCall, ArbiterOutcome } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
-import type { Surroundings } from "../sim/surroundings.ts";
+import type { SimEnvironment } from "../sim/surroundings.ts";
 import type { ClusterArbiter } from "./story.ts";
 import type { VirtualCalls } from "./virtual-call.ts";
 
@@ -10,7 +10,7 @@ export function pluginArbiter(
   calls: VirtualCalls,
   { arbiter, world }: ClusterArbiter,
   params: Readonly<Record<string, unknown>>,
-): NonNullable<Surroundings["arbiter"]> {
+): NonNullable<SimEnvironment["arbiter"]> {
   const { spec } = arbiter;
   const fake = world();
   const state = new Map<string, string>();

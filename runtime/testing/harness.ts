@@ -7,12 +7,12 @@ import type { ChangeOutcome } from "../kernel/messages.ts";
 import type { AgentVerb, DeviceCall, DeviceOutcome } from "../services/calls.ts";
 import { readDevices } from "../services/fencer/devices.ts";
 import type { NodeMachine } from "../services/node.ts";
-import { Mailbag } from "../sim/mailbag.ts";
+import { HandleCodec } from "../sim/mailbag.ts";
 import { Network } from "../sim/network.ts";
 import type { Observation } from "../sim/observations.ts";
 import { EventQueue } from "../sim/queue.ts";
 import { Random } from "../sim/random.ts";
-import type { Home, Surroundings } from "../sim/surroundings.ts";
+import type { SimEnvironment, SimMachine } from "../sim/surroundings.ts";
 import { AgentRunner, type InjectedFault } from "./agent-runner.ts";
 import { AlertRunner, type AlertRunnerDeps } from "./alert-runner.ts";
 import { pluginArbiter } from "./arbiter.ts";
@@ -39,19 +39,19 @@ const MAX_STEP_MS = 1_000;
 /** Kinds and codes of the cluster events that are copied to the log. */
 const LOGGED_EVENTS = new Set(["operation", "fence", "node-unclean"]);
 
-export class ClusterHarness implements Surroundings {
+export class ClusterHarness implements SimEnvironment {
   readonly queue = new EventQueue();
   readonly random: Random;
   readonly dials;
   readonly network: Network;
-  readonly mailbag: Mailbag;
+  readonly codec: HandleCodec;
   readonly wire = undefined;
-  readonly arbiter: Surroundings["arbiter"];
+  readonly arbiter: SimEnvironment["arbiter"];
   readonly names: readonly NamedNode[];
   readonly nodes: readonly SimulatedHost[];
   readonly calls: VirtualCalls;
   readonly requests = new PendingRequests(this.queue);
-  readonly operators: Surroundings["operators"] = {
+  readonly operators: SimEnvironment["operators"] = {
     answered: (id, outcome) => void this.changeOutcomes.set(id, outcome),
     requestAnswered: (id, outcome) => this.requests.resolve(id, outcome),
   };
@@ -65,7 +65,7 @@ export class ClusterHarness implements Surroundings {
   /** Time of the last log line or CIB change. */
   lastEventMs = 0;
   readonly #scenario: Scenario;
-  readonly #nodeMachines = new Map<Home, NodeMachine>();
+  readonly #nodeMachines = new Map<SimMachine, NodeMachine>();
   readonly #power: PowerHost;
 
   constructor(scenario: Scenario, parameters: PluginParameters) {
@@ -85,7 +85,7 @@ export class ClusterHarness implements Surroundings {
     this.names = names;
     const ids = this.names.map(({ id }) => id);
     this.network = new Network(this.queue, this.random.fork("network"), this.dials.network, ids);
-    this.mailbag = new Mailbag(this.random.fork("mailbag"));
+    this.codec = new HandleCodec(this.random.fork("mailbag"));
     this.calls = new VirtualCalls(this.queue, this.random.fork("calls"));
     this.arbiter = scenario.arbiter && pluginArbiter(this.calls, scenario.arbiter, parameters.arbiter);
     const createComponents = this.#componentFactory(parameters);
@@ -146,7 +146,7 @@ export class ClusterHarness implements Surroundings {
     return machine.life === undefined ? undefined : this.#nodeMachines.get(machine);
   }
 
-  makeBrain(home: Home, incarnation: Incarnation, initial: KernelInitial): NodeMachine {
+  createNode(home: SimMachine, incarnation: Incarnation, initial: KernelInitial): NodeMachine {
     const machine = this.nodes.find((node) => node === home);
     if (machine === undefined) throw new Error(`there is no computer ${home.name}`);
     const { detectionTimeoutMs } = this.dials;
@@ -157,7 +157,7 @@ export class ClusterHarness implements Surroundings {
     return nodeMachine;
   }
 
-  callDevice(_by: Home, call: DeviceCall, answer: (outcome: DeviceOutcome) => void): void {
+  callDevice(_by: SimMachine, call: DeviceCall, answer: (outcome: DeviceOutcome) => void): void {
     this.#power(call, answer);
   }
 

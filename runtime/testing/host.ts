@@ -3,12 +3,12 @@
 import type { Element } from "../kernel/cib/element.ts";
 import type { Incarnation } from "../kernel/membership/view.ts";
 import { Clock } from "../sim/clock.ts";
-import type { DiskDials } from "../sim/dials.ts";
+import type { DiskOptions } from "../sim/dials.ts";
 import { RecordDisk } from "../sim/disk.ts";
 import type { ResourceState } from "../sim/observations.ts";
 import { Process } from "../sim/process.ts";
 import type { Random } from "../sim/random.ts";
-import type { Home, Surroundings } from "../sim/surroundings.ts";
+import type { SimEnvironment, SimMachine } from "../sim/surroundings.ts";
 import { Watchdog } from "../sim/watchdog.ts";
 import type { AgentRunner } from "./agent-runner.ts";
 import type { AlertRunner } from "./alert-runner.ts";
@@ -24,7 +24,7 @@ export interface HostComponents {
   readonly hasWatchdog: boolean;
 }
 
-export class SimulatedHost implements Home {
+export class SimulatedHost implements SimMachine {
   readonly id: number;
   readonly name: string;
   readonly random: Random;
@@ -33,7 +33,7 @@ export class SimulatedHost implements Home {
   readonly agents: AgentRunner;
   readonly sinks: AlertRunner | undefined;
   readonly watchdog?: Watchdog;
-  readonly #harness: Surroundings;
+  readonly #harness: SimEnvironment;
   readonly #initialCib: Element;
   #power: "on" | "off" = "off";
   #process: Process | undefined;
@@ -43,10 +43,10 @@ export class SimulatedHost implements Home {
   boots = 0;
 
   constructor(
-    harness: Surroundings,
+    harness: SimEnvironment,
     node: { readonly id: number; readonly name: string },
     random: Random,
-    disk: DiskDials,
+    disk: DiskOptions,
     initialCib: Element,
     createComponents: (machine: SimulatedHost) => HostComponents,
   ) {

@@ -2,7 +2,7 @@
 
 import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Incarnation } from "../kernel/membership/view.ts";
-import { createJudge, quorumUnder, type VoteSettings, wantedVoters } from "../services/judgement.ts";
+import { createValidator, quorumUnder, type VoteSettings, wantedVoters } from "../services/judgement.ts";
 import { createNode, type NodeMachine } from "../services/node.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
 import { md5Hex, quickHex } from "../sim/hashes.ts";
@@ -44,7 +44,7 @@ export function createNodeMachine(
     kernel: {
       quorum: (cib: KernelInitial["cib"]) => quorumUnder(cib, settings),
       hash: quickHex,
-      validateConfiguration: createJudge(settings),
+      validateConfiguration: createValidator(settings),
     },
     voters: wantedVoters(settings, options.hasArbiter ? { cluster: "story" } : undefined),
     schedule,

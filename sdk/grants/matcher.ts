@@ -6,7 +6,7 @@
 import { posix } from "node:path";
 import type { Permissions } from "../permissions.ts";
 import type { GrantRequest, PathRequest } from "./requests.ts";
-import { ANY, normalizeArgument, normalizeUrlPath, plainHost, plainPath, toLiteral } from "./spellings.ts";
+import { ANY, normalizeArgument, normalizeHost, normalizePath, normalizeUrlPath, toLiteral } from "./spellings.ts";
 
 /** The parameters and the built-in placeholders. */
 type Values = Readonly<Record<string, unknown>>;
@@ -102,7 +102,7 @@ function urlMatches(expanded: string, url: URL): boolean {
   if (scheme.toLowerCase() !== url.protocol) return false;
   const port = /:(\d+|\uE000)$/.exec(authority);
   const host = port === null ? authority : authority.slice(0, port.index);
-  if (!globMatches(plainHost(host, true), plainHost(url.hostname, true), "/:")) return false;
+  if (!globMatches(normalizeHost(host, true), normalizeHost(url.hostname, true), "/:")) return false;
   const wanted = url.port === "" ? (DEFAULT_PORTS[url.protocol] ?? "") : url.port;
   if (!globMatches(port?.[1] ?? DEFAULT_PORTS[url.protocol] ?? "", wanted, "")) return false;
   const wantedPath = normalizeUrlPath(path);
@@ -128,7 +128,7 @@ function laxPath(path: string): string {
 function endpointMatches(expanded: string, host: string, port: string, protocol: "tcp" | "udp"): boolean {
   const match = /^(.*):([^:/]+)\/(tcp|udp)$/.exec(expanded);
   if (match === null || match[3] !== protocol) return false;
-  return globMatches(plainHost(match[1] ?? ""), plainHost(host), "") && globMatches(match[2] ?? "", port, "");
+  return globMatches(normalizeHost(match[1] ?? ""), normalizeHost(host), "") && globMatches(match[2] ?? "", port, "");
 }
 
 function netMatches(pattern: string, request: GrantRequest & { kind: "net" }, values: Values): boolean {
@@ -151,7 +151,9 @@ function segmentsOf(path: string): string[] {
 /** The expansions of a pattern that grant the request, cut to the depth of its path and without `/**`. */
 function matchingPaths(pattern: string, { path, scope }: PathRequest, values: Values): string[] {
   const everything = pattern.endsWith("/**");
-  const expansions = expand(everything ? pattern.slice(0, -3) : pattern, values).map((one) => one && plainPath(one));
+  const expansions = expand(everything ? pattern.slice(0, -3) : pattern, values).map(
+    (one) => one && normalizePath(one),
+  );
   const requested = segmentsOf(path);
   return expansions.flatMap((expanded) => {
     const granted = segmentsOf(expanded);
@@ -220,7 +222,7 @@ export function findGrant(
 }
 
 /** The longest prefix of a granted path that the manifest or a parameter names literally. */
-export function writtenOutPart(permissions: Permissions, request: PathRequest, values: Values): string {
+export function grantedLiteralPrefix(permissions: Permissions, request: PathRequest, values: Values): string {
   const found = (permissions[request.kind] ?? []).flatMap((pattern) => matchingPaths(pattern, request, values));
   return found.map(literalPrefix).reduce((longest, one) => (one.length > longest.length ? one : longest), "");
 }

@@ -3,8 +3,8 @@
 import { isIPv6 } from "node:net";
 import { AgentError } from "../errors.ts";
 import type { HeaderPairs, ProgramOptions, TlsOptions } from "../streams.ts";
-import { normalizeArgument, plainPath } from "./spellings.ts";
-import { steeringVariables } from "./steering.ts";
+import { normalizeArgument, normalizePath } from "./spellings.ts";
+import { codeLoadingVariables } from "./steering.ts";
 
 export type PathKind = "read" | "write" | "unix";
 
@@ -30,7 +30,7 @@ export type GrantRequest =
 
 /** Requests for the user of a program, and for environment variables that affect which code it runs. */
 export function programRequests({ env, user }: Pick<ProgramOptions, "env" | "user">): GrantRequest[] {
-  const variables = steeringVariables(env).map((variable): GrantRequest => ({ kind: "env", variable }));
+  const variables = codeLoadingVariables(env).map((variable): GrantRequest => ({ kind: "env", variable }));
   return user === undefined ? variables : [...variables, { kind: "user", user }];
 }
 
@@ -50,7 +50,7 @@ export function isFreeDirectory(directory: string, params: Readonly<Record<strin
 
 /** Normalizes a path. Throws AgentError unless it is absolute. */
 export function absolutePath(path: string): string {
-  if (path.startsWith("/") && !path.includes("\0")) return plainPath(path);
+  if (path.startsWith("/") && !path.includes("\0")) return normalizePath(path);
   throw new AgentError("arguments", `${path} is not an absolute path.`, { systemCode: "EINVAL" });
 }
 

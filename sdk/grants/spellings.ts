@@ -15,7 +15,7 @@ export function toLiteral(value: unknown, isAddress: boolean): string {
 }
 
 /** As files.ts opens it: without repeated slashes, `..` or a trailing slash. */
-export function plainPath(path: string): string {
+export function normalizePath(path: string): string {
   const plain = posix.normalize(path);
   return plain.length > 1 && plain.endsWith("/") ? plain.slice(0, -1) : plain;
 }
@@ -29,7 +29,7 @@ export function normalizeArgument(word: string): string {
 const PLAIN_HOST = /^[^\s/\\@?#:%[\]]+$/;
 
 /** Lower-case ASCII for names, the shortest form for addresses, and plain IPv4 for a mapped address. 127.1 is an address in a URL, and a name elsewhere. */
-export function plainHost(written: string, inUrl = false): string {
+export function normalizeHost(written: string, inUrl = false): string {
   const bare = written.replace(/^\[+|\]+$/g, "").toLowerCase();
   const [address = "", zone] = bare.split("%", 2);
   if (isIPv6(address)) {

@@ -65,7 +65,7 @@ const CODE_LOADING = new RegExp(
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 
 /** Returns the variables that need a permission, as `NAME=value`. */
-export function steeringVariables(env: Readonly<Record<string, string>> = {}): string[] {
+export function codeLoadingVariables(env: Readonly<Record<string, string>> = {}): string[] {
   return Object.entries(env)
     .filter(([name]) => CODE_LOADING.test(name) || !VARIABLE_NAME.test(name))
     .map(([name, value]) => `${name}=${value}`)

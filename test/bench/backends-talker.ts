@@ -4,7 +4,7 @@
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
-import type { FromPulse, PulseStart, ToPulse } from "../../runtime/node/network/worker-protocol.ts";
+import type { FromNetwork, NetworkStart, ToNetwork } from "../../runtime/node/network/worker-protocol.ts";
 
 /** As it is built, so that nothing has to be translated first. */
 const PULSE = fileURLToPath(new URL("../../dist/pulse.mjs", import.meta.url));
@@ -17,14 +17,14 @@ const ALIVE_MS = 200;
 
 /** From the parent. */
 export interface Talk {
-  readonly start: PulseStart;
+  readonly start: NetworkStart;
   readonly seconds: number;
 }
 
 process.on("disconnect", () => process.exit());
 const { start, seconds } = await new Promise<Talk>((resolve) => process.once("message", resolve));
 const pulse = new Worker(PULSE, { workerData: start, execArgv: [] });
-const tell = (message: ToPulse): void => pulse.postMessage(message);
+const tell = (message: ToNetwork): void => pulse.postMessage(message);
 setInterval(() => tell({ type: "alive" }), ALIVE_MS);
 
 const isSender = start.self.number === 1;
@@ -60,7 +60,7 @@ function take(from: NodeId): void {
   }
 }
 
-pulse.on("message", (message: FromPulse) => {
+pulse.on("message", (message: FromNetwork) => {
   if (message.type === "failed") throw new Error(message.message);
   if (message.type === "deliver") take(message.from);
   if (message.type !== "view" || message.view.members.length <= start.peers.length) return;

@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { loadConfig } from "../../runtime/node/config/config.ts";
 import { readKeyFile } from "../../runtime/node/config/key.ts";
-import { pulseStart } from "../../runtime/node/network/worker-settings.ts";
+import { networkStart } from "../../runtime/node/network/worker-settings.ts";
 import { CorosyncLab, corosyncMissing } from "../interop/corosync-lab.ts";
 import { Field, type FieldNode, processesOf } from "../process/field.ts";
 import type { Talk } from "./backends-talker.ts";
@@ -123,7 +123,7 @@ async function messages({ field, enter }: Bed): Promise<number> {
       cwd: fileURLToPath(new URL("../..", import.meta.url)),
     });
     const config = loadConfig(node.configPath);
-    const start = pulseStart(config, { key: readKeyFile(config.keyFile) }, Date.now(), FEATURE_LEVEL, NO_CHAIN);
+    const start = networkStart(config, { key: readKeyFile(config.keyFile) }, Date.now(), FEATURE_LEVEL, NO_CHAIN);
     const talk: Talk = { start, seconds: TALK_SECONDS };
     talker.send(talk);
     return talker;

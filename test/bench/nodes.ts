@@ -8,9 +8,9 @@ import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import type { KernelMessage } from "../../runtime/kernel/messages.ts";
 import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
-import { SEAL_BYTES } from "../../runtime/node/network/encryption.ts";
+import { ENCRYPTION_OVERHEAD_BYTES } from "../../runtime/node/network/encryption.ts";
 import { createDatagramCodec } from "../../runtime/protocol/codec-datagram.ts";
-import { bundle, createMessageCodec, packed } from "../../runtime/protocol/codec-message.ts";
+import { bundle, compress, createMessageCodec } from "../../runtime/protocol/codec-message.ts";
 import { configuration, type Field } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
 import { PulseNet } from "../sim/pulse-net.ts";
@@ -69,7 +69,7 @@ function simulate(nodes: number): string {
   let bytes = 0;
   net.filter = (_from, _to, _link, datagram) => {
     const lives = 1 + (datagram.type === "heartbeat" ? datagram.heard.length : 0);
-    bytes += codec.encode(datagram).length + lives * INCARNATION_BYTES + SEAL_BYTES + HEADER_BYTES;
+    bytes += codec.encode(datagram).length + lives * INCARNATION_BYTES + ENCRYPTION_OVERHEAD_BYTES + HEADER_BYTES;
     return true;
   };
   net.run(1_000);
@@ -103,7 +103,7 @@ function simulateChanges(nodes: number): string {
   const codec = createMessageCodec();
   let bytes = 0;
   for (const messages of said.values())
-    bytes += packed(bundle(messages.map((message) => codec.encode(message, FEATURE_LEVEL)))).length;
+    bytes += compress(bundle(messages.map((message) => codec.encode(message, FEATURE_LEVEL)))).length;
   return `${rate.toFixed(0)} changes/s of ${(bytes / done / 1e3).toFixed(1)} kB each, without headers`;
 }
 

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import dummy from "../../plugins/agents/dummy.ts";
 import { PLUGIN_KINDS } from "../../runtime/model/plugin-kinds.ts";
-import { createInstance, ownContext } from "../../runtime/plugin-host/calls/instance.ts";
+import { createInstance, inProcessContextOf } from "../../runtime/plugin-host/calls/instance.ts";
 import { openDaemons } from "../../runtime/plugin-host/capabilities/daemons.ts";
 import { openLimits } from "../../runtime/plugin-host/capabilities/limits.ts";
 import { openStateStore } from "../../runtime/plugin-host/capabilities/state.ts";
@@ -21,7 +21,7 @@ import { summarize } from "../../runtime/plugin-host/catalogue/summary.ts";
 import { Lifetime } from "../../runtime/plugin-host/lifetime.ts";
 import { describeInSandbox } from "../../runtime/plugin-host/sandbox/describe.ts";
 import { findDeno, guestProgram, NOBODY } from "../../runtime/plugin-host/sandbox/program.ts";
-import { Resident } from "../../runtime/plugin-host/sandbox/resident.ts";
+import { PluginProcess } from "../../runtime/plugin-host/sandbox/resident.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { family, ranMs } from "./processes.ts";
@@ -104,11 +104,11 @@ async function startIn(
   folder: string,
   deno: string | undefined,
   wall: boolean,
-): Promise<{ readonly resident: Resident; readonly readyMs: number }> {
+): Promise<{ readonly resident: PluginProcess; readonly readyMs: number }> {
   const quiet = (): void => undefined;
-  const resident = new Resident(source.shown, source.text, {
+  const resident = new PluginProcess(source.shown, source.text, {
     program: (heapMiB) => guestProgram(deno, { uid: NOBODY, gid: NOBODY, heapMiB, wall }),
-    folder,
+    directory: folder,
     startTurn: (start) => start(),
     log: quiet,
     onEnded: quiet,
@@ -198,7 +198,8 @@ export async function benchSandbox(options: readonly string[]): Promise<void> {
     process.stdout.write("in this process, trusted (how transports run)\n");
     await measure(
       {
-        monitor: (resource) => dummy.spec.monitor(inProcess(ownContext(instanceOf(resource).caller(new Lifetime())))),
+        monitor: (resource) =>
+          dummy.spec.monitor(inProcess(inProcessContextOf(instanceOf(resource).caller(new Lifetime())))),
       },
       seconds,
     );
@@ -209,7 +210,7 @@ export async function benchSandbox(options: readonly string[]): Promise<void> {
 }
 
 /** The host's context with the type that this agent wants. */
-function inProcess(context: ReturnType<typeof ownContext>) {
+function inProcess(context: ReturnType<typeof inProcessContextOf>) {
   const { daemon } = context;
   if (daemon === undefined) throw new Error("The agent dummy declares a daemon.");
   return { ...context, daemon, params: { delay: 0 } };

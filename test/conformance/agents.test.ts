@@ -12,7 +12,7 @@ import nginx from "../../plugins/agents/nginx.ts";
 import ping from "../../plugins/agents/ping.ts";
 import processAgent from "../../plugins/agents/process.ts";
 import systemdUnit from "../../plugins/agents/systemd-unit.ts";
-import { readMonitorAnswer } from "../../sdk/monitor-answer.ts";
+import { parseMonitorResult } from "../../sdk/monitor-answer.ts";
 import { fakeSystemctl, reachable } from "./agent-fakes.ts";
 import { fakeIp } from "./ip-fake.ts";
 import { mountWorld } from "./mount-fake.ts";
@@ -184,6 +184,6 @@ test("systemd-unit does not leave a start waiting for a unit that was active onl
   await assert.rejects(systemdUnit.spec.start(failingAfter(0)), /has failed \(exit-code\)/);
   const context = failingAfter(1);
   await systemdUnit.spec.start(context);
-  const answer = readMonitorAnswer(await systemdUnit.spec.monitor(context));
+  const answer = parseMonitorResult(await systemdUnit.spec.monitor(context));
   assert.equal(answer?.state === "failed" && answer.final, true);
 });

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { metricsText } from "../../runtime/api/metrics.ts";
+import { formatMetrics } from "../../runtime/api/metrics.ts";
 import { connectApi } from "../../runtime/client/connection.ts";
 import { FakeNode } from "../unit/cli/fake-node.ts";
 import { readPage } from "./pages.ts";
@@ -12,7 +12,7 @@ test("each metric stands on the page", async (t) => {
   t.after(() => node.stop());
   const client = await connectApi(node.socket);
   t.after(() => client.close());
-  const text = await metricsText(await client.call("status", {}));
+  const text = await formatMetrics(await client.call("status", {}));
   const named = [...text.matchAll(/^# TYPE (\w+) /gm)].map(([, name]) => name);
   const onPage = [...readPage("docs/metrics.md").text.matchAll(/^\| `(\w+)` \|/gm)].map(([, name]) => name);
   assert.ok(named.length > 10);

@@ -1,10 +1,10 @@
 // Writes docs/options.md from the options that the program knows.
 
 import {
-  OPERATION_META_WORDS,
-  type OptionWords,
-  PROPERTY_WORDS,
-  RESOURCE_META_WORDS,
+  OPERATION_META_DESCRIPTIONS,
+  type OptionDescription,
+  PROPERTY_DESCRIPTIONS,
+  RESOURCE_META_DESCRIPTIONS,
 } from "../../runtime/model/validate/option-words.ts";
 import { CLUSTER_PROPERTIES, OPERATION_META, RESOURCE_META } from "../../runtime/model/validate/options.ts";
 import type { ValueKind } from "../../runtime/model/validate/values.ts";
@@ -24,7 +24,7 @@ These options apply to the whole cluster, for resources or for operations. They 
 function section(
   [title, text]: readonly [title: string, text: string],
   kinds: Readonly<Record<string, ValueKind>>,
-  words: Readonly<Record<string, OptionWords>>,
+  words: Readonly<Record<string, OptionDescription>>,
 ): string {
   const all = Object.entries(words);
   const rows = all.flatMap(([name, { text: meaning, without }]) => {
@@ -46,14 +46,14 @@ function section(
 /** The page as it is to be. */
 export function optionsPage(): string {
   const sections = [
-    section(["Cluster", "Set them with `systole property set NAME VALUE`."], CLUSTER_PROPERTIES, PROPERTY_WORDS),
+    section(["Cluster", "Set them with `systole property set NAME VALUE`."], CLUSTER_PROPERTIES, PROPERTY_DESCRIPTIONS),
     section(
       [
         "Resources",
         "Set them with `systole resource update ID --meta NAME=VALUE`, or for all with `systole defaults set NAME VALUE`.",
       ],
       RESOURCE_META,
-      RESOURCE_META_WORDS,
+      RESOURCE_META_DESCRIPTIONS,
     ),
     section(
       [
@@ -61,7 +61,7 @@ export function optionsPage(): string {
         "Set them in the `<op>` of a resource, or for all with `systole defaults set NAME VALUE --operations`.",
       ],
       OPERATION_META,
-      OPERATION_META_WORDS,
+      OPERATION_META_DESCRIPTIONS,
     ),
   ];
   return `${[OPENING, ...sections].join("\n\n")}\n`;

@@ -7,9 +7,9 @@ import { test } from "node:test";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { propertiesOf } from "../../runtime/model/cib/properties.ts";
 import {
-  OPERATION_META_WORDS,
-  PROPERTY_WORDS,
-  RESOURCE_META_WORDS,
+  OPERATION_META_DESCRIPTIONS,
+  PROPERTY_DESCRIPTIONS,
+  RESOURCE_META_DESCRIPTIONS,
 } from "../../runtime/model/validate/option-words.ts";
 import { CLUSTER_PROPERTIES, OPERATION_META, RESOURCE_META } from "../../runtime/model/validate/options.ts";
 import { optionsPage } from "./options-page.ts";
@@ -33,7 +33,7 @@ function read(name: string, value: string): unknown {
 
 test("a default on the page changes nothing, and another value does", () => {
   const nothing = read("unknown", "x");
-  for (const [name, { without }] of Object.entries(PROPERTY_WORDS)) {
+  for (const [name, { without }] of Object.entries(PROPERTY_DESCRIPTIONS)) {
     if (without !== undefined) assert.deepEqual(read(name, without), nothing, name);
   }
   for (const [name, value] of [
@@ -48,9 +48,9 @@ test("a default on the page changes nothing, and another value does", () => {
 
 test("defaults are allowed values, and other names lead to an option with a meaning", () => {
   const all = [
-    [PROPERTY_WORDS, CLUSTER_PROPERTIES],
-    [RESOURCE_META_WORDS, RESOURCE_META],
-    [OPERATION_META_WORDS, OPERATION_META],
+    [PROPERTY_DESCRIPTIONS, CLUSTER_PROPERTIES],
+    [RESOURCE_META_DESCRIPTIONS, RESOURCE_META],
+    [OPERATION_META_DESCRIPTIONS, OPERATION_META],
   ] as const;
   for (const [words, kinds] of all) {
     const texts = new Map(Object.entries(words).map(([name, { text }]) => [name, text]));

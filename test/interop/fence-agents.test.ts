@@ -17,7 +17,7 @@ const TOOLS = ["fence_ack_manual", "fence_virtd"];
 
 const skip = !existsSync(`${DIRECTORY}/fence_ipmilan`) && "missing: fence agents (Debian: fence-agents)";
 const agents = new InstalledFenceAgents([DIRECTORY]);
-const lookup = (type: string) => agents.look(type);
+const lookup = (type: string) => agents.lookup(type);
 
 async function codes(type: string, parameters: Readonly<Record<string, string>>): Promise<string[]> {
   const settings = `<instance_attributes id="p">${pairs("p", { ...parameters, pcmk_host_list: "n1" })}</instance_attributes>`;

@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { endingOf } from "../../runtime/services/executor/ocf.ts";
+import { exitStatusOf } from "../../runtime/services/executor/ocf.ts";
 import { readPage } from "../docs/pages.ts";
 import { AgentsAtWork } from "./agent-at-work.ts";
 
@@ -56,7 +56,7 @@ function bundled(t: TestContext, pair: Pair): Stage["resource"] {
   return (parameters, id = "resource") => {
     const { call } = agents.resource(pair.ours, parameters, id);
     return async (verb) => {
-      const word = wordOf(endingOf(await call(verb), false).rc);
+      const word = wordOf(exitStatusOf(await call(verb), false).rc);
       // So the host answers the stop of what it never started.
       return verb === "stop" && word === "stopped" ? "ok" : word;
     };

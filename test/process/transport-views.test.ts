@@ -10,7 +10,7 @@ import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import type { View } from "../../runtime/kernel/membership/view.ts";
-import type { FromPulse, PulseNode, PulseStart, ToPulse } from "../../runtime/node/network/worker-protocol.ts";
+import type { FromNetwork, NetworkNode, NetworkStart, ToNetwork } from "../../runtime/node/network/worker-protocol.ts";
 
 const PULSE = new URL("../../dist/pulse.mjs", import.meta.url);
 const TRANSPORT = fileURLToPath(new URL("../conformance/ring-transport.ts", import.meta.url));
@@ -19,9 +19,9 @@ const folder = mkdtempSync(join(tmpdir(), "systole-views-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
 /** Nodes at ports that were free a moment ago. */
-async function makeNodes(names: readonly string[]): Promise<PulseNode[]> {
+async function makeNodes(names: readonly string[]): Promise<NetworkNode[]> {
   const sockets = names.map(() => createSocket("udp4"));
-  const nodes: PulseNode[] = [];
+  const nodes: NetworkNode[] = [];
   for (const [index, socket] of sockets.entries()) {
     socket.bind(0, "127.0.0.1");
     await once(socket, "listening");
@@ -31,8 +31,8 @@ async function makeNodes(names: readonly string[]): Promise<PulseNode[]> {
   return nodes;
 }
 
-function startPulse(self: PulseNode, nodes: readonly PulseNode[]): Worker {
-  const start: PulseStart = {
+function startPulse(self: NetworkNode, nodes: readonly NetworkNode[]): Worker {
+  const start: NetworkStart = {
     cluster: "views",
     key: new Uint8Array(32).fill(7),
     self,
@@ -55,7 +55,7 @@ function startPulse(self: PulseNode, nodes: readonly PulseNode[]): Worker {
 function quorateView(pulse: Worker, size: number): Promise<View> {
   return new Promise((resolve, reject) => {
     pulse.on("error", reject);
-    pulse.on("message", (message: FromPulse) => {
+    pulse.on("message", (message: FromNetwork) => {
       if (message.type === "failed") reject(new Error(message.message));
       if (message.type !== "view") return;
       const { members, backendQuorate } = message.view;
@@ -69,7 +69,7 @@ test("the pulse takes the views of a transport, with its word on the quorum", { 
   const pulses = nodes.slice(0, 2).map((node) => startPulse(node, nodes));
   const [first, second] = await Promise.all(pulses.map((pulse) => quorateView(pulse, 2)));
   assert.deepEqual(first, second);
-  const close: ToPulse = { type: "close" };
+  const close: ToNetwork = { type: "close" };
   for (const pulse of pulses) pulse.postMessage(close);
   await Promise.all(pulses.map((pulse) => once(pulse, "exit")));
 });

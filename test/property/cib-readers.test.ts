@@ -14,7 +14,7 @@ import { watchdogUse } from "../../runtime/model/watchdog.ts";
 import { md5Hex } from "../../runtime/os/md5.ts";
 import { deviceOn, readDevices, readLevels } from "../../runtime/services/fencer/devices.ts";
 import { quorumUnder } from "../../runtime/services/judgement.ts";
-import { readCluster } from "../../runtime/services/scheduler/cluster.ts";
+import { unpackCluster } from "../../runtime/services/scheduler/cluster.ts";
 import { parametersOf } from "../../runtime/services/scheduler/state/attributes.ts";
 import { runs } from "../runs.ts";
 
@@ -141,7 +141,7 @@ const flat = (resources: readonly ResourceStatus[]): ResourceStatus[] =>
 
 function assertAgreement(cib: Element, moment: Moment): void {
   const { nowEpochSeconds, zoneMinutes } = moment;
-  const scheduler = readCluster(cib, { nowEpochSeconds, timeZoneOffsetMinutes: zoneMinutes, md5Hex });
+  const scheduler = unpackCluster(cib, { nowEpochSeconds, timeZoneOffsetMinutes: zoneMinutes, md5Hex });
   const { fencingEnabled, maintenance, clusterName, watchdogTimeoutMs } = scheduler.properties;
   const status = clusterStatus(cib, undefined, { epochMs: nowEpochSeconds * 1000, zoneMinutes });
   assert.deepEqual(

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { packMessage } from "../../plugins/comms/corosync/message.ts";
 import type { Datagram } from "../../runtime/kernel/membership/datagram.ts";
-import { Seal } from "../../runtime/node/network/encryption.ts";
+import { DatagramCipher } from "../../runtime/node/network/encryption.ts";
 import { createDatagramCodec } from "../../runtime/protocol/codec-datagram.ts";
 import { Random } from "../../runtime/sim/random.ts";
 import { mutated } from "../conformance/mutated.ts";
@@ -39,8 +39,8 @@ const DATAGRAMS: readonly Datagram[] = [
 ];
 const PLAIN = DATAGRAMS.map((datagram) => codec.encode(datagram));
 
-const sealOf = (self: number, incarnation: number): Seal =>
-  new Seal({
+const sealOf = (self: number, incarnation: number): DatagramCipher =>
+  new DatagramCipher({
     key: new Uint8Array(32),
     cluster: "field",
     self,
@@ -54,7 +54,7 @@ function strange(numbers: Uint32Array, random: Random): Uint32Array {
   return numbers.map((number) => (random.chance(0.8) ? number : random.integer(0, 2 ** 32 - 1)));
 }
 
-function damaged(one: Heard, random: Random, peer: Seal): Heard {
+function damaged(one: Heard, random: Random, peer: DatagramCipher): Heard {
   if (one.what === "members") {
     const [all, left, joined] = one.lists;
     return { ...one, lists: [strange(all, random), strange(left, random), strange(joined, random)] };
@@ -64,7 +64,7 @@ function damaged(one: Heard, random: Random, peer: Seal): Heard {
   const node = random.chance(0.9) ? 2 : random.integer(0, 2 ** 32 - 1);
   if (random.chance(0.25)) return { ...one, node, bytes: mutated(one.bytes, random) };
   const inner = random.chance(2 / 3)
-    ? peer.seal(1, mutated(random.pick(PLAIN), random))
+    ? peer.encrypt(1, mutated(random.pick(PLAIN), random))
     : mutated(one.bytes.subarray(12), random);
   return { ...one, node, bytes: packMessage(1, inner) };
 }
@@ -75,7 +75,7 @@ test(`${RUNS} broken messages stop nobody, each is counted, and none is kept`, a
   const outcomes = new Map<string, number>();
   const count = (outcome: string): void => void outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
   const listener = await listen((_, bytes) => {
-    const opened = self.open(bytes, 2);
+    const opened = self.decrypt(bytes, 2);
     if (typeof opened === "string") count(opened);
     else {
       const decoded = codec.decode(opened.bytes);

@@ -1,7 +1,7 @@
 // What makes one seed's world differ from another's: how large, how fast, how bad. Each dial is drawn from the seed, many
 // of them from nothing at all to far worse than life, because bugs hide where two bad things meet.
 
-import type { DiskDials, NetworkOptions, ProcessOptions } from "../../runtime/sim/dials.ts";
+import type { DiskOptions, NetworkOptions, ProcessOptions } from "../../runtime/sim/dials.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import { type ArbiterDials, drawArbiter } from "./arbiter.ts";
 import { drawRings, fewestWithDevice, type RingDials } from "./rings.ts";
@@ -116,7 +116,7 @@ export interface Dials extends ProcessOptions {
   readonly calm: boolean;
   readonly nodes: number;
   readonly network: NetworkOptions;
-  readonly disk: DiskDials;
+  readonly disk: DiskOptions;
   readonly agents: AgentDials;
   readonly devices: DeviceDials;
   /** Absent: the cluster has none. */

@@ -7,7 +7,12 @@
 import type { Machine } from "../../runtime/kernel/machine.ts";
 import type { Datagram } from "../../runtime/kernel/membership/datagram.ts";
 import type { View } from "../../runtime/kernel/membership/view.ts";
-import { createPulse, type PulseConfig, type PulseEffect, type PulseInput } from "../../runtime/kernel/pulse.ts";
+import {
+  createMembershipWorker,
+  type WorkerConfig,
+  type WorkerEffect,
+  type WorkerInput,
+} from "../../runtime/kernel/pulse.ts";
 import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { EventQueue } from "../../runtime/sim/queue.ts";
 import { Random } from "../../runtime/sim/random.ts";
@@ -38,16 +43,16 @@ export interface PulseNetOptions {
 export interface NetEvent {
   readonly atMs: number;
   readonly node: number;
-  readonly effect: Exclude<PulseEffect, { type: "send" }>;
+  readonly effect: Exclude<WorkerEffect, { type: "send" }>;
 }
 
 interface NetNode {
   readonly id: number;
   incarnation: number;
-  pulse: Machine<PulseInput, PulseEffect> | undefined;
+  pulse: Machine<WorkerInput, WorkerEffect> | undefined;
   paused: boolean;
   /** What arrived while it was paused. */
-  waiting: PulseInput[];
+  waiting: WorkerInput[];
   wakeAtMs: number;
   view: View | undefined;
   viewNumber: number;
@@ -97,7 +102,7 @@ export class PulseNet {
   }
 
   /** The settings of a node's pulse. */
-  config(id: number, incarnation: number): PulseConfig {
+  config(id: number, incarnation: number): WorkerConfig {
     return {
       self: id,
       incarnation,
@@ -116,7 +121,7 @@ export class PulseNet {
   start(id: number): void {
     const node = this.#node(id);
     node.incarnation += 1;
-    node.pulse = createPulse(this.config(id, node.incarnation));
+    node.pulse = createMembershipWorker(this.config(id, node.incarnation));
     node.paused = false;
     node.waiting = [];
     node.view = undefined;
@@ -182,7 +187,7 @@ export class PulseNet {
   }
 
   /** Gives one input to a node now. */
-  input(id: number, input: PulseInput): void {
+  input(id: number, input: WorkerInput): void {
     const node = this.#node(id);
     if (node.pulse === undefined) return;
     if (node.paused) {

@@ -1,7 +1,7 @@
 // The shared disk on which nodes tell one another to be reset. It is slow, and sometimes one node or all cannot reach it.
 
 import type { Incarnation } from "../../runtime/kernel/membership/view.ts";
-import type { SlotOrder } from "../../runtime/kernel/watchdog/terms.ts";
+import type { SbdSlotOrder } from "../../runtime/kernel/watchdog/terms.ts";
 import type { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 
@@ -46,7 +46,7 @@ export class Slots {
     });
   }
 
-  write(by: string, { node, incarnation = 0 }: SlotOrder, answer: (problem: string | undefined) => void): void {
+  write(by: string, { node, incarnation = 0 }: SbdSlotOrder, answer: (problem: string | undefined) => void): void {
     this.#queue.after(this.#random.exponential(LATENCY_MS), () => {
       const reaches = this.#reaches(by);
       if (reaches) this.#doomed.set(node, incarnation);

@@ -7,7 +7,7 @@ import type { StoreRecord } from "../../runtime/kernel/messages.ts";
 import type { InjectedBug } from "../../runtime/kernel/planted-fault.ts";
 import { openStore, type Store } from "../../runtime/node/store/store.ts";
 import { SystoleError } from "../../runtime/os/errors.ts";
-import type { DiskDials } from "../../runtime/sim/dials.ts";
+import type { DiskOptions } from "../../runtime/sim/dials.ts";
 import { type Disk, DiskFaults, type PersistResult } from "../../runtime/sim/disk.ts";
 import type { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
@@ -27,7 +27,7 @@ export class StoreDisk implements Disk {
   #life = 0;
   #openings = 0;
 
-  constructor(queue: EventQueue, random: Random, dials: DiskDials, injectedBug: InjectedBug | undefined) {
+  constructor(queue: EventQueue, random: Random, dials: DiskOptions, injectedBug: InjectedBug | undefined) {
     this.#queue = queue;
     this.#injectedBug = injectedBug;
     this.faults = new DiskFaults(queue, random, dials);

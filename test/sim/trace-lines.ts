@@ -1,7 +1,7 @@
 // Observations in words, one line each, for people who read a trace. What is too frequent to read has no line.
 
 import type { View } from "../../runtime/kernel/membership/view.ts";
-import type { Standing } from "../../runtime/kernel/messages.ts";
+import type { QuorumState } from "../../runtime/kernel/messages.ts";
 import type { Observation } from "./observations.ts";
 
 /** A line of the trace. */
@@ -19,7 +19,7 @@ export function viewText(view: View): string {
   return `${view.id.number}/${view.id.proposer} {${members}}${gone === "" ? "" : ` (${gone})`}`;
 }
 
-function standingText(standing: Standing): string {
+function standingText(standing: QuorumState): string {
   const { view, primary, quorate, established, coordinator, primaryNumber, votes, expectedVotes } = standing;
   const words = [
     established ? "established" : "forming",

@@ -4,7 +4,7 @@
 import type { Datagram } from "../../runtime/kernel/membership/datagram.ts";
 import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { createDatagramCodec } from "../../runtime/protocol/codec-datagram.ts";
-import { createMessageCodec, isHostMessage } from "../../runtime/protocol/codec-message.ts";
+import { createMessageCodec, isRpcMessage } from "../../runtime/protocol/codec-message.ts";
 import type { Message } from "../../runtime/services/messages.ts";
 import type { MessageCodec } from "../../runtime/sim/mailbag.ts";
 
@@ -31,7 +31,7 @@ export class Wire implements MessageCodec {
   unwrap(bytes: Uint8Array): Message {
     const decoded = this.#messages.decode(bytes);
     if ("rejection" in decoded) throw new Error(`the codec refuses a message: ${decoded.rejection.text}`);
-    if (isHostMessage(decoded.value)) throw new Error("there are no plugin hosts in a simulation");
+    if (isRpcMessage(decoded.value)) throw new Error("there are no plugin hosts in a simulation");
     return decoded.value;
   }
 }

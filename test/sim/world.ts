@@ -9,7 +9,7 @@ import { entryOf, votesOf } from "../../runtime/model/node-list.ts";
 import { type Roster, rosterOf } from "../../runtime/model/records/roster.ts";
 import type { DeviceCall, DeviceOutcome } from "../../runtime/services/calls.ts";
 import { committedVoters } from "../../runtime/services/controller/voters.ts";
-import { Mailbag, type MessageCodec } from "../../runtime/sim/mailbag.ts";
+import { HandleCodec, type MessageCodec } from "../../runtime/sim/mailbag.ts";
 import { Network } from "../../runtime/sim/network.ts";
 import { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
@@ -110,7 +110,7 @@ export class World implements Facts {
     const ids = Array.from({ length: dials.nodes + (this.hasServices ? 1 : 0) }, (_, index) => index + 1);
     this.network = new Network(this.queue, random.fork("network"), dials.network, ids);
     this.wire = wire;
-    this.mailbag = wire ?? new Mailbag(random.fork("mailbag"));
+    this.mailbag = wire ?? new HandleCodec(random.fork("mailbag"));
     this.nodes = ids.map((id) => new Computer(this, id, `n${id}`));
     this.members = this.nodes.slice(0, dials.nodes);
     this.fewestVoters = dials.nodes;

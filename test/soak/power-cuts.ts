@@ -12,11 +12,11 @@ import { performance } from "node:perf_hooks";
 import { setTimeout as wait } from "node:timers/promises";
 import { type Connection, connectApi } from "../../runtime/client/connection.ts";
 import type { Element } from "../../runtime/kernel/cib/element.ts";
-import { foundingCib } from "../../runtime/kernel/cib/version.ts";
+import { emptyCib } from "../../runtime/kernel/cib/version.ts";
 import { createKernel, type Kernel } from "../../runtime/kernel/kernel.ts";
 import type { CibEdit, KernelInput } from "../../runtime/kernel/messages.ts";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
-import { STORE_FOLDER } from "../../runtime/node/store/backup.ts";
+import { STORE_DIRECTORY } from "../../runtime/node/store/backup.ts";
 import { openStore } from "../../runtime/node/store/store.ts";
 import { SystoleError } from "../../runtime/os/errors.ts";
 import { seeded, sha256 } from "../unit/kernel/cluster.ts";
@@ -72,7 +72,7 @@ class Life {
       acceptLoss: false,
     };
     const config = { self: 1, quorum: () => quorum, hash: sha256, validateConfiguration: () => [] };
-    this.kernel = createKernel(config, { ...store.initial, cib: store.initial.cib ?? foundingCib() });
+    this.kernel = createKernel(config, { ...store.initial, cib: store.initial.cib ?? emptyCib() });
     this.answered = answered;
     this.persist = (records) => store.persist(records);
   }
@@ -126,7 +126,7 @@ export async function cutsOf(seed: number): Promise<readonly Cut[]> {
  */
 async function startOn(directory: string, program: string, port: number, cut: Cut): Promise<string | undefined> {
   const stateDirectory = mkdtempSync(join(directory, "state-"));
-  cut.disk.writeTo(join(stateDirectory, STORE_FOLDER));
+  cut.disk.writeTo(join(stateDirectory, STORE_DIRECTORY));
   try {
     for (let tries = 1; ; tries += 1) {
       const problem = await startOnce(directory, stateDirectory, program, port, cut);

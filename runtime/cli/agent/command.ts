@@ -2,7 +2,7 @@
 
 import { Argument, type Command, Option } from "commander";
 import type { CliIo } from "../io.ts";
-import { family, verb } from "../options.ts";
+import { commandGroup, verb } from "../options.ts";
 import type { RunFlags } from "./run.ts";
 
 /** `validate` only checks the parameters. */
@@ -20,7 +20,7 @@ const VERBS = [
 ] as const;
 
 export function agentCommand(io: CliIo): Command {
-  return family("agent", "try a resource agent on this machine, without a cluster", [
+  return commandGroup("agent", "try a resource agent on this machine, without a cluster", [
     verb("run", "run one operation of an agent as the cluster would, and show everything that the agent does", [
       "systole agent run start ./my-agent --params port=6379",
       "systole agent run monitor ./my-agent",

@@ -3,10 +3,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { ocfResultText } from "../../model/cib/ocf-codes.ts";
 import type { Report as MonitorReport } from "../../model/records/resource-report.ts";
-import { type PluginWish, written } from "../../plugin-host/capabilities/call-trace.ts";
+import { type CapabilityCall, formatValue } from "../../plugin-host/capabilities/call-trace.ts";
 import type { PluginEvent, PluginLogLine } from "../../plugin-host/types.ts";
 import type { AgentOutcome } from "../../services/calls.ts";
-import type { Ending } from "../../services/executor/ocf.ts";
+import type { ExitStatus } from "../../services/executor/ocf.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { line, type RenderOptions, type Span, span } from "../render/text.ts";
 
@@ -28,7 +28,7 @@ interface Call {
   outcome?: AgentOutcome;
   /** Only for a monitor. */
   report?: MonitorReport;
-  readonly wishes: PluginWish[];
+  readonly wishes: CapabilityCall[];
   /** The number of following calls with the same result. */
   repeated?: number;
 }
@@ -66,16 +66,16 @@ export class TracePrinter {
     this.#print([span(verb, "bold")]);
   }
 
-  capabilityCall(traced: PluginWish): void {
+  capabilityCall(traced: CapabilityCall): void {
     this.#calls.at(-1)?.wishes.push(traced);
     const { name, args, tookMs, failure, result, cutOff } = traced;
     const time = span(`${tookMs.toFixed(0)} ms  `.padStart(TIME_COLUMNS + 2), "dim");
-    this.#print([time, span(`${name}(${args.map(written).join(", ")})`)]);
+    this.#print([time, span(`${name}(${args.map(formatValue).join(", ")})`)]);
     const indent = span(" ".repeat(TIME_COLUMNS + 2));
     if (cutOff) this.#print([indent, span("aborted, because its call returned without awaiting it", "dim")]);
     else if (failure !== undefined)
       this.#print([indent, span(`${failure.denied ? "denied" : "failed"}: ${failure.text}`, "bad")]);
-    else if (result !== undefined && result !== null) this.#print([indent, span(`= ${written(result)}`, "dim")]);
+    else if (result !== undefined && result !== null) this.#print([indent, span(`= ${formatValue(result)}`, "dim")]);
   }
 
   log({ level, text, plugin, resource }: PluginLogLine): void {
@@ -96,7 +96,7 @@ export class TracePrinter {
     const call = this.#calls.at(-1);
     if (call === undefined || report === undefined) return;
     call.report = report;
-    this.#print([span(`  reports ${written(report)}`, report.degraded === undefined ? "dim" : "warn")]);
+    this.#print([span(`  reports ${formatValue(report)}`, report.degraded === undefined ? "dim" : "warn")]);
   }
 
   outcome(outcome: AgentOutcome): void {
@@ -119,7 +119,7 @@ export class TracePrinter {
   }
 
   /** Returns the exit code. */
-  end(verb: string, { rc, status, reason }: Ending): number {
+  end(verb: string, { rc, status, reason }: ExitStatus): number {
     if (this.#asJson) {
       const document = { verb, ...this.#heading, exitCode: rc, status, reason, calls: this.#calls, log: this.#log };
       this.#io.out(`${JSON.stringify(document)}\n`);

@@ -10,17 +10,23 @@ import { given } from "../../kernel/objects.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import { nowMs } from "../../os/clock.ts";
 import { invalidData, SystoleError } from "../../os/errors.ts";
-import { takeStateDirectory } from "../../os/state-directory.ts";
+import { lockStateDirectory } from "../../os/state-directory.ts";
 import type { PluginSource } from "../../plugin-host/catalogue/loader.ts";
 import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
 import { missingParameters, readParameters } from "../../plugin-host/catalogue/parameters.ts";
 import { PluginError } from "../../plugin-host/plugin-error.ts";
 import type { Debugging } from "../../plugin-host/sandbox/debugging.ts";
 import { describeInSandbox } from "../../plugin-host/sandbox/describe.ts";
-import { type LoneAgent, openLoneAgent } from "../../plugin-host/standalone-agent.ts";
-import { carryOut } from "../../plugin-host/standalone-operation.ts";
+import { openStandaloneAgent, type StandaloneAgent } from "../../plugin-host/standalone-agent.ts";
+import { runOperation } from "../../plugin-host/standalone-operation.ts";
 import type { AgentCall, AgentOutcome, RequestVerb } from "../../services/calls.ts";
-import { type Ending, endingOf, OCF_NOT_RUNNING, OCF_OK, OCF_RUNNING_PROMOTED } from "../../services/executor/ocf.ts";
+import {
+  type ExitStatus,
+  exitStatusOf,
+  OCF_NOT_RUNNING,
+  OCF_OK,
+  OCF_RUNNING_PROMOTED,
+} from "../../services/executor/ocf.ts";
 import { agentCall, DEFAULT_OPERATION_TIMEOUT_MS } from "../../services/executor/run.ts";
 import type { Operation } from "../../services/messages.ts";
 import { sourceForDebugger, sourceOfPlugin } from "../commands/plugin/file.ts";
@@ -89,10 +95,10 @@ export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: s
       const paced = flags.inspect ? withoutTimeouts(perform) : { perform, nowMs };
       if (verb === "veto" || verb === "action") {
         const call = { ...agentCall(1, operation, verb, operation.timeoutMs), meta: requestMeta(agent, verb, flags) };
-        return report.end(verb, endingOf(await paced.perform(call), false));
+        return report.end(verb, exitStatusOf(await paced.perform(call), false));
       }
       const wasPromoted = cluster.roleOf(resource) === "promoted";
-      const ending = await carryOut(operation, wasPromoted, paced.perform, paced.nowMs);
+      const ending = await runOperation(operation, wasPromoted, paced.perform, paced.nowMs);
       return report.end(verb, recordRole(cluster, operation, ending));
     } finally {
       await agent.close();
@@ -115,7 +121,7 @@ function parseParameters(written: readonly string[]): Record<string, string> {
 /** Two concurrent commands would overwrite each other's state. */
 function lockDirectory(directory: string): { release(): void } {
   try {
-    return takeStateDirectory(directory, Date.now());
+    return lockStateDirectory(directory, Date.now());
   } catch (error) {
     if (error instanceof SystoleError && error.code === "already-running")
       throw new SystoleError(
@@ -134,8 +140,8 @@ interface AgentDeps {
   readonly debugging?: Debugging;
 }
 
-async function start(source: PluginSource, { report, cluster, ...where }: AgentDeps): Promise<LoneAgent> {
-  const opening = openLoneAgent(source, {
+async function start(source: PluginSource, { report, cluster, ...where }: AgentDeps): Promise<StandaloneAgent> {
+  const opening = openStandaloneAgent(source, {
     ...where,
     cluster,
     log: (line) => report.log(line),
@@ -165,7 +171,7 @@ async function validate(
   source: PluginSource,
   parameters: Readonly<Record<string, string>>,
   resource: string | undefined,
-): Promise<Ending> {
+): Promise<ExitStatus> {
   const { manifest } = await orPluginFailure(describeInSandbox(source));
   requireResourceAgent(manifest);
   try {
@@ -183,7 +189,11 @@ async function validate(
  * The host performs a stop or demotion even with invalid parameters, because something may be running. Without stored state, the agent would get no
  * parameters.
  */
-function endWithoutParameters(agent: LoneAgent, operation: Operation, cluster: SimulatedCluster): Ending | undefined {
+function endWithoutParameters(
+  agent: StandaloneAgent,
+  operation: Operation,
+  cluster: SimulatedCluster,
+): ExitStatus | undefined {
   const { action, parameters, resource } = operation;
   if ((action !== "stop" && action !== "demote") || agent.mayRun(resource.id)) return undefined;
   const names = Object.keys(parameters);
@@ -196,7 +206,7 @@ function endWithoutParameters(agent: LoneAgent, operation: Operation, cluster: S
   return { rc: NOT_CONFIGURED, status: "done", reason };
 }
 
-function timeoutOf({ manifest }: LoneAgent, verb: string, { timeout }: RunFlags): number {
+function timeoutOf({ manifest }: StandaloneAgent, verb: string, { timeout }: RunFlags): number {
   const requested = timeout ?? manifest.timeouts[verb];
   if (requested === undefined) return DEFAULT_OPERATION_TIMEOUT_MS;
   const timeoutMs = parseMilliseconds(requested) ?? 0;
@@ -205,7 +215,7 @@ function timeoutOf({ manifest }: LoneAgent, verb: string, { timeout }: RunFlags)
 }
 
 function operationOf(
-  agent: LoneAgent,
+  agent: StandaloneAgent,
   verb: string,
   resource: string,
   parameters: Readonly<Record<string, string>>,
@@ -227,7 +237,7 @@ function operationOf(
   };
 }
 
-function requestMeta({ manifest }: LoneAgent, verb: RequestVerb, { name, on }: RunFlags): AgentCall["meta"] {
+function requestMeta({ manifest }: StandaloneAgent, verb: RequestVerb, { name, on }: RunFlags): AgentCall["meta"] {
   if (verb === "veto") return given({ target: on, preview: "true" });
   const names = (manifest.actions ?? []).map((action) => action.name);
   if (name !== undefined && names.includes(name)) return { action: name };
@@ -236,7 +246,11 @@ function requestMeta({ manifest }: LoneAgent, verb: RequestVerb, { name, on }: R
 }
 
 /** Records the observed role for the other instances. */
-function recordRole(cluster: SimulatedCluster, { action, resource: { id } }: Operation, ending: Ending): Ending {
+function recordRole(
+  cluster: SimulatedCluster,
+  { action, resource: { id } }: Operation,
+  ending: ExitStatus,
+): ExitStatus {
   const { rc } = ending;
   if (action === "stop" && rc === OCF_OK) cluster.setStopped(id);
   else if (action === "promote" && rc === OCF_OK) cluster.setRole(id, "promoted");

@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
-import { family, nodeVerb, verb } from "../options.ts";
+import { commandGroup, nodeVerb, verb } from "../options.ts";
 import type { SessionOptions } from "../session.ts";
 import type { RestoreFlags } from "./backup/handlers.ts";
 
@@ -48,7 +48,7 @@ export function backupCommands(io: CliIo): Command[] {
 }
 
 export function keyCommand(io: CliIo): Command {
-  return family("key", "cluster keys, which authenticate and encrypt the traffic between nodes", [
+  return commandGroup("key", "cluster keys, which authenticate and encrypt the traffic between nodes", [
     verb("new", "create a new key in a file that only its owner may read; copy it to every node", [
       "systole key new /etc/systole/cluster.key",
     ])

@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
-import { changeVerb, family, forceSwitchover, nodeVerb, WAIT_FOR_REST } from "../options.ts";
+import { changeVerb, commandGroup, forceSwitchover, nodeVerb, WAIT_HELP } from "../options.ts";
 import type { SessionOptions } from "../session.ts";
 import type { ApplyFlags } from "./handlers.ts";
 
@@ -19,7 +19,7 @@ export function configCommand(io: CliIo): Command {
     "after",
     "\nExit status: 0 if the cluster matches the file, 2 if it differs, any other on an error.",
   );
-  return family("config", "the whole configuration as a TypeScript file", [
+  return commandGroup("config", "the whole configuration as a TypeScript file", [
     nodeVerb("export", "print the configuration of the cluster as a TypeScript file", [
       "systole config export > cluster.ts",
     ]).action(async (options: SessionOptions) => (await handlers()).printFile(io, options, "export")),
@@ -31,7 +31,7 @@ export function configCommand(io: CliIo): Command {
     ])
       .argument("<file>", FILE)
       .option("--yes", "do not ask")
-      .option("--wait", WAIT_FOR_REST)
+      .option("--wait", WAIT_HELP)
       .option("--force", "also when agents cannot run it")
       .addOption(forceSwitchover())
       .action(async (file: string, options: ApplyFlags) => (await handlers()).applyConfiguration(io, options, file)),

@@ -5,7 +5,7 @@ import { isFlag } from "../../plugin-host/capabilities/grants.ts";
 import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
 import { PERMISSION_MEANINGS } from "../commands/plugin/format-review.ts";
 import { entry, section, text } from "./roff.ts";
-import { exampleUse } from "./use.ts";
+import { exampleXml } from "./use.ts";
 
 /** Named like the pages of OCF agents: `ocf_systole_my-agent`. */
 export function manPageName({ reference, name }: PluginDescription): string {
@@ -15,7 +15,7 @@ export function manPageName({ reference, name }: PluginDescription): string {
 export function manPage(plugin: PluginDescription): string {
   const { name, summary, kind, reference, parameters, permissions, timeouts, verbs } = plugin;
   const page = manPageName(plugin);
-  const use = exampleUse(plugin);
+  const use = exampleXml(plugin);
   const allowed = Object.entries(permissions).flatMap(([permission, patterns]) =>
     entry(permission, PERMISSION_MEANINGS[permission] ?? "", isFlag(permission) ? "" : patterns.join(", ")),
   );

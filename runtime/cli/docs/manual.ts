@@ -4,10 +4,10 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import {
-  OPERATION_META_WORDS,
-  type OptionWords,
-  PROPERTY_WORDS,
-  RESOURCE_META_WORDS,
+  OPERATION_META_DESCRIPTIONS,
+  type OptionDescription,
+  PROPERTY_DESCRIPTIONS,
+  RESOURCE_META_DESCRIPTIONS,
 } from "../../model/validate/option-words.ts";
 import { processIo } from "../io.ts";
 import { createProgram } from "../program.ts";
@@ -52,7 +52,7 @@ function configurationPage(): string {
 }
 
 function optionsPage(): string {
-  const part = (title: string, words: Readonly<Record<string, OptionWords>>): string[] =>
+  const part = (title: string, words: Readonly<Record<string, OptionDescription>>): string[] =>
     section(
       title,
       Object.entries(words).flatMap(([name, { text: meaning, without }]) =>
@@ -63,9 +63,9 @@ function optionsPage(): string {
     "systole-options",
     "options of a cluster, its resources and their operations",
     [
-      ...part("CLUSTER", PROPERTY_WORDS),
-      ...part("RESOURCES", RESOURCE_META_WORDS),
-      ...part("OPERATIONS", OPERATION_META_WORDS),
+      ...part("CLUSTER", PROPERTY_DESCRIPTIONS),
+      ...part("RESOURCES", RESOURCE_META_DESCRIPTIONS),
+      ...part("OPERATIONS", OPERATION_META_DESCRIPTIONS),
       ...section("SEE ALSO", [text("systole-property(1), systole-defaults(1)")]),
     ],
     "7",

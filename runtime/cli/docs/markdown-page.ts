@@ -4,7 +4,7 @@ import { isFlag } from "../../plugin-host/capabilities/grants.ts";
 import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
 import { PERMISSION_MEANINGS } from "../commands/plugin/format-review.ts";
 import { printable } from "../render/text.ts";
-import { exampleUse } from "./use.ts";
+import { exampleXml } from "./use.ts";
 
 function cell(text: string): string {
   return printable(text).replace(/[\\|<*_`]/g, "\\$&");
@@ -23,7 +23,7 @@ function table(heading: string, columns: readonly string[], rows: readonly (read
 
 export function markdownPage(plugin: PluginDescription): string {
   const { name, summary, kind, reference, parameters, permissions, timeouts, verbs } = plugin;
-  const use = exampleUse(plugin);
+  const use = exampleXml(plugin);
   const allowed = Object.entries(permissions).flatMap(([permission, patterns]) =>
     patterns.map((pattern) => [
       code(permission),

@@ -19,7 +19,7 @@ function parameterLines({ name: plugin, parameters }: PluginDescription, element
 }
 
 /** Empty for a plugin that is configured in the node's file instead of the CIB. */
-export function exampleUse(plugin: PluginDescription): readonly string[] {
+export function exampleXml(plugin: PluginDescription): readonly string[] {
   const { kind, name, reference, verbs, timeouts } = plugin;
   if (kind === "alert")
     return [`<alert id="${name}" path="${reference}">`, ...parameterLines(plugin, "instance_attributes"), "</alert>"];

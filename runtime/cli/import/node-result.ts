@@ -1,7 +1,7 @@
 // The last stage of a corosync.conf or ha.cf import: identifies the local node, renders the file, and lists the next steps.
 
 import { dirname, join } from "node:path";
-import { nodeFileText } from "../../node/config/node-file.ts";
+import { formatNodeFile } from "../../node/config/node-file.ts";
 import type { Finding, Imported } from "./findings.ts";
 import type { LocalHost } from "./machine.ts";
 import { type ImportRequest, type Member, ownName } from "./members.ts";
@@ -31,7 +31,7 @@ export function finishNodeFile(found: FoundCluster): Imported {
   const own = found.gaps.length > 0 || members.length === 0 ? undefined : ownName(request.node, members, local);
   const gaps = own !== undefined && "gap" in own ? [own.gap] : [...found.gaps];
   if (own === undefined || "gap" in own) return { findings, gaps, content: "", summary: "", steps: [] };
-  const content = nodeFileText({
+  const content = formatNodeFile({
     cluster,
     node: own.name,
     nodes: members,

@@ -9,17 +9,17 @@ import {
   eventTone,
   failedOperationTexts,
   failureText,
-  fencingWords,
+  formatFencing,
+  formatQuorum,
   inFlightText,
-  type Look,
   leftBehindText,
   moveText,
-  nodeLook,
-  quorumWords,
+  nodeLabel,
   resourceKind,
-  resourceLook,
+  resourceLabel,
+  type StatusLabel,
+  type StyledText,
   transitionText,
-  type Words,
 } from "../../model/status/words.ts";
 import { columns, line, type RenderOptions, type Span, span, wrap } from "./text.ts";
 
@@ -31,14 +31,14 @@ const MAX_FAILURES = 12;
 const MAX_FENCINGS = 5;
 const MAX_ATTRIBUTES = 10;
 
-type Glyphs = Readonly<Record<Look["sign"], string>>;
+type Glyphs = Readonly<Record<StatusLabel["sign"], string>>;
 
 const UNICODE: Glyphs = { good: "●", idle: "○", bad: "✖", busy: "◐", open: "▾" };
 const ASCII: Glyphs = { good: "*", idle: "-", bad: "X", busy: "~", open: "+" };
 
 /** Each line fits `options.width`. `isFull` adds all node attributes, and the full reason for a missing quorum. */
 export function renderStatus(status: ClusterStatus, options: RenderOptions, isFull = false): string[] {
-  const wrapped = ({ text, tone }: Words) => wrap(text, "  ", options, tone);
+  const wrapped = ({ text, tone }: StyledText) => wrap(text, "  ", options, tone);
   const warning = (text: string) => wrap(text, "  ", options, "warn");
   return [
     headline(status, options),
@@ -59,7 +59,7 @@ export function renderStatus(status: ClusterStatus, options: RenderOptions, isFu
       options,
       status.leftBehind.map((one) => leftBehindText(one, status.epochMs)).flatMap(warning),
     ),
-    ...section("Fencing", options, status.fencingHistory.slice(-MAX_FENCINGS).map(fencingWords).flatMap(wrapped)),
+    ...section("Fencing", options, status.fencingHistory.slice(-MAX_FENCINGS).map(formatFencing).flatMap(wrapped)),
     ...section("Under way", options, renderInFlight(status, options)),
     ...section("Plugins", options, pluginNotes(status).flatMap(wrapped)),
     ...section("Problems", options, status.problems.flatMap(warning)),
@@ -69,16 +69,16 @@ export function renderStatus(status: ClusterStatus, options: RenderOptions, isFu
 }
 
 /** Notes on the full-trust plugins and drop-ins of the local node. */
-function pluginNotes({ plugins, localNode = "this node" }: ClusterStatus): Words[] {
+function pluginNotes({ plugins, localNode = "this node" }: ClusterStatus): StyledText[] {
   const { fullTrust = [], dropIns = [] } = plugins ?? {};
   return [
     ...fullTrust.map(
-      (plugin): Words => ({
+      (plugin): StyledText => ({
         text: `${plugin} has full trust on ${localNode}: it runs outside the sandbox.`,
         tone: "plain",
       }),
     ),
-    ...dropIns.map(({ text }): Words => ({ text, tone: "warn" })),
+    ...dropIns.map(({ text }): StyledText => ({ text, tone: "warn" })),
   ];
 }
 
@@ -91,13 +91,13 @@ function section(title: string, options: RenderOptions, lines: readonly string[]
   return lines.length === 0 ? [] : ["", heading(title, options), ...lines];
 }
 
-function glyph(sign: Look["sign"], options: RenderOptions): string {
+function glyph(sign: StatusLabel["sign"], options: RenderOptions): string {
   return (options.unicode ? UNICODE : ASCII)[sign];
 }
 
 function headline(status: ClusterStatus, options: RenderOptions): string {
   const separator = span(options.unicode ? "  ·  " : "  |  ", "dim");
-  const { text, tone } = quorumWords(status);
+  const { text, tone } = formatQuorum(status);
   const parts = [
     span(status.cluster === "" ? "Cluster" : `Cluster ${status.cluster}`, "bold"),
     separator,
@@ -110,7 +110,7 @@ function headline(status: ClusterStatus, options: RenderOptions): string {
 
 function renderNodes(status: ClusterStatus, options: RenderOptions): string[] {
   const rows = status.nodes.map((node): Span[] => {
-    const { sign, text, tone, nameTone } = nodeLook(node);
+    const { sign, text, tone, nameTone } = nodeLabel(node);
     const running = node.leftRunning === undefined ? node.running : 0;
     return [
       span(`  ${glyph(sign, options)} ${node.name}`, nameTone),
@@ -156,7 +156,7 @@ interface ResourceRow {
 }
 
 function resourceRows(resource: ResourceStatus, depth: number, options: RenderOptions): ResourceRow[] {
-  const { sign, text, tone, nameTone } = resourceLook(resource);
+  const { sign, text, tone, nameTone } = resourceLabel(resource);
   const name = `${"  ".repeat(depth)}${glyph(sign, options)} ${resource.id}`;
   const reports = resource.activities
     .flatMap((activity) => instanceText(activity) ?? [])

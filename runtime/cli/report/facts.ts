@@ -5,7 +5,7 @@ import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { PastChange } from "../../kernel/messages.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
-import type { AccountFile } from "../../protocol/peer/node-report.ts";
+import type { NodeReportFile } from "../../protocol/peer/node-report.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import { describeChanges } from "../render/changes.ts";
 import type { RenderOptions } from "../render/text.ts";
@@ -31,7 +31,7 @@ export interface ReportData {
   readonly history: readonly DescribedChange[];
   readonly events: readonly ClusterEvent[];
   readonly findings: readonly NodeFinding[];
-  readonly nodes: readonly { readonly node: string; readonly files: readonly AccountFile[] }[];
+  readonly nodes: readonly { readonly node: string; readonly files: readonly NodeReportFile[] }[];
   /** Nodes that did not respond. */
   readonly silent: readonly string[];
 }

@@ -9,15 +9,15 @@ import { snapshotOf } from "../../kernel/cib/log.ts";
 import { SYSTOLE_VERSION } from "../../kernel/release.ts";
 import { loadConfig } from "../../node/config/config.ts";
 import { KnownSecrets } from "../../node/diagnostics/known-secrets.ts";
-import { accountOf } from "../../node/diagnostics/node-report.ts";
+import { collectNodeReport } from "../../node/diagnostics/node-report.ts";
 import { Redactor } from "../../node/diagnostics/redactor.ts";
 import { findEvents } from "../../node/events/event-history.ts";
-import { STORE_FOLDER } from "../../node/store/backup.ts";
+import { STORE_DIRECTORY } from "../../node/store/backup.ts";
 import { realFiles } from "../../node/store/files.ts";
 import { recover } from "../../node/store/recover.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { bundledManifest } from "../../plugin-host/catalogue/bundled.ts";
-import { type AgentSources, secretNames, shownArbiter } from "../../plugin-host/catalogue/secret-names.ts";
+import { type AgentSources, redactArbiter, secretNames } from "../../plugin-host/catalogue/secret-names.ts";
 import { OcfAgents } from "../../plugin-host/classes/installed-ocf-agents.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import { describeHistory, type ReportData, type ReportTime } from "./facts.ts";
@@ -32,33 +32,33 @@ const UNIT = "systole.service";
 export async function collectFromDisk(file: string, why: Error, time: ReportTime): Promise<ReportData> {
   const config = loadConfig(file);
   const installed = new OcfAgents(config.agentFolders, {});
-  const sources: AgentSources = { lookup: bundledManifest, installed: (agent) => installed.look(agent) };
-  const stored = snapshotOf((await recover(join(config.stateDirectory, STORE_FOLDER), realFiles)).log);
+  const sources: AgentSources = { lookup: bundledManifest, installed: (agent) => installed.lookup(agent) };
+  const stored = snapshotOf((await recover(join(config.stateDirectory, STORE_DIRECTORY), realFiles)).log);
   const { cib } = stored;
   const secrets = new KnownSecrets();
-  secrets.follow({ cib, stored });
+  secrets.track({ cib, stored });
   const redactor = new Redactor({ secretNames: (configuration) => secretNames(configuration, sources) }, secrets);
-  const clean = await redactor.pastCleaner(cib);
+  const clean = await redactor.historyRedactor(cib);
   const history = historyOf({ stored, cib }, HISTORY_CHANGES).map((one) => ({ ...one, why: clean(one.why) }));
   const at = async (number: number): Promise<Element | undefined> => {
     try {
-      return await redactor.shown(documentAt({ stored, cib }, number).element);
+      return await redactor.redactCib(documentAt({ stored, cib }, number).element);
     } catch (error) {
       if (error instanceof SystoleError && error.code === "not-found") return undefined;
       throw error;
     }
   };
   const events = await findEvents(config.stateDirectory, { ...time, limit: MAX_EVENTS }, clean);
-  const plugins = { shownArbiter: (setting: Parameters<typeof shownArbiter>[0]) => shownArbiter(setting, sources) };
+  const plugins = { shownArbiter: (setting: Parameters<typeof redactArbiter>[0]) => redactArbiter(setting, sources) };
   const about = { config, plugins, discretion: redactor, cib, plans: [], version: SYSTOLE_VERSION, unit: UNIT };
   return {
     cluster: config.cluster,
     takenEpochMs: Date.now(),
-    cib: await redactor.shown(cib),
+    cib: await redactor.redactCib(cib),
     history: await describeHistory(history, at),
     events,
     findings: await checkHealthOffline(why, file),
-    nodes: [{ node: config.self.name, files: await accountOf(about) }],
+    nodes: [{ node: config.self.name, files: await collectNodeReport(about) }],
     silent: config.nodes.map(({ name }) => name).filter((name) => name !== config.self.name),
   };
 }

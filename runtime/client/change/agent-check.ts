@@ -8,7 +8,7 @@ import { type Problem, problemText } from "../../model/validate.ts";
 import { hasCode, invalidData } from "../../os/errors.ts";
 import { isBlocking } from "../../protocol/control/change-check.ts";
 import type { Connection } from "../connection.ts";
-import { problemsOnFirstRelease } from "../older-nodes.ts";
+import { problemsAtLevelOne } from "../older-nodes.ts";
 import type { Check } from "./change.ts";
 
 /** The node has to start the plugins that are not running yet. */
@@ -83,7 +83,7 @@ async function problemsOf(connection: Connection, configuration: Element): Promi
   try {
     return (await connection.call("cib-check", { configuration }, { timeoutMs: CHECK_TIMEOUT_MS })).problems;
   } catch (error) {
-    if (hasCode(error, "node-too-old")) return problemsOnFirstRelease(configuration, connection.hello.node);
+    if (hasCode(error, "node-too-old")) return problemsAtLevelOne(configuration, connection.hello.node);
     throw error;
   }
 }

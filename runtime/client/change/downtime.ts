@@ -48,7 +48,7 @@ function median(values: readonly number[]): number | undefined {
 }
 
 /** "web: about 3 s of downtime (estimate)." */
-export function interruptionText({ resource, durationMs }: Interruption): string {
+export function formatInterruption({ resource, durationMs }: Interruption): string {
   const time = durationMs < 1000 ? "less than 1 s" : `about ${Math.round(durationMs / 1000)} s`;
   return `${resource}: ${time} of downtime (estimate).`;
 }

@@ -11,8 +11,8 @@ import { quorumProblemsOfFile } from "../../model/two-nodes.ts";
 import { type Problem, Problems } from "../../model/validate/problem.ts";
 import { foundNamed, surveyConfiguration } from "../../model/validate/structure.ts";
 import { validateCib } from "../../model/validate.ts";
-import { ALERT_FOLDERS } from "../../node/config/config.ts";
-import { AGENT_FOLDERS, FENCE_FOLDERS } from "../../os/paths.ts";
+import { ALERT_DIRECTORIES } from "../../node/config/config.ts";
+import { AGENT_DIRECTORIES, FENCE_DIRECTORIES } from "../../os/paths.ts";
 import { bundledManifest } from "../../plugin-host/catalogue/bundled.ts";
 import { needsPacemaker } from "../../plugin-host/catalogue/replacements.ts";
 import { checkUse } from "../../plugin-host/catalogue/use-check.ts";
@@ -37,7 +37,7 @@ function hasUnit(name: string, exists: Exists): boolean {
 }
 
 function missingService(agentClass: string, type: string, exists: Exists): string | undefined {
-  const hasSystemd = exists(SYSTEM_PATHS.systemdMark);
+  const hasSystemd = exists(SYSTEM_PATHS.runtimeDirectory);
   const script = join(SYSTEM_PATHS.initScripts, type);
   if (agentClass === "systemd" || (agentClass === "service" && hasSystemd)) {
     // Without systemd, this machine is not one of the nodes.
@@ -58,17 +58,17 @@ function missingProgram(attributes: Element["attributes"], exists: Exists): stri
   if (
     agentClass !== "stonith" ||
     !isFenceAgent(type) ||
-    FENCE_FOLDERS.some((directory) => exists(join(directory, type)))
+    FENCE_DIRECTORIES.some((directory) => exists(join(directory, type)))
   )
     return undefined;
-  return `The fence agent ${type} cannot run here: it is not in ${FENCE_FOLDERS.join(", ")}. Install it on each node.`;
+  return `The fence agent ${type} cannot run here: it is not in ${FENCE_DIRECTORIES.join(", ")}. Install it on each node.`;
 }
 
 function unusableAlert(alert: Element, exists: Exists): string | undefined {
   const { path = "" } = alert.attributes;
   if (path === "" || KINDS.alert.usedBy(alert) !== undefined) return undefined;
-  if (!ALERT_FOLDERS.some((directory) => normalize(path).startsWith(`${directory}/`)))
-    return `The alert program ${path} runs only if "alertFolders" in each node's configuration has its directory. The default is ${ALERT_FOLDERS.join(", ")}.`;
+  if (!ALERT_DIRECTORIES.some((directory) => normalize(path).startsWith(`${directory}/`)))
+    return `The alert program ${path} runs only if "alertFolders" in each node's configuration has its directory. The default is ${ALERT_DIRECTORIES.join(", ")}.`;
   return exists(path)
     ? undefined
     : `The alert program ${path} cannot run here: this machine does not have it. Install it on each node.`;
@@ -98,14 +98,14 @@ export async function verifyCib(cib: Element): Promise<Problem[]> {
 /** Problems with the bundled plugins and with the agents of this machine. */
 async function unusable(cib: Element): Promise<readonly Problem[]> {
   const configuration = childNamed(cib, "configuration");
-  const installed = new OcfAgents(AGENT_FOLDERS, {});
-  const fenceAgents = new InstalledFenceAgents(FENCE_FOLDERS);
+  const installed = new OcfAgents(AGENT_DIRECTORIES, {});
+  const fenceAgents = new InstalledFenceAgents(FENCE_DIRECTORIES);
   return configuration === undefined
     ? []
     : await checkUse(
         configuration,
         bundledManifest,
-        (agent) => installed.look(agent),
-        (type) => fenceAgents.look(type),
+        (agent) => installed.lookup(agent),
+        (type) => fenceAgents.lookup(type),
       );
 }

@@ -6,9 +6,9 @@ import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 import {
   JOIN_IDENTITY,
   JOIN_TLS,
-  type JoinAnswer,
-  type JoinWish,
-  joinAnswerSchema,
+  type JoinRequest,
+  type JoinResponse,
+  joinResponseSchema,
   MAX_JOIN_CHARACTERS,
   type Token,
 } from "../../protocol/joining.ts";
@@ -16,13 +16,16 @@ import {
 /** All nodes rewrite their configuration files before the response is sent. */
 const TIMEOUT_MS = 90_000;
 
-const responseValidator = Compile(joinAnswerSchema);
+const responseValidator = Compile(joinResponseSchema);
 
 /**
  * Returns the cluster's name, key and configuration.
  * @throws SystoleError when the node cannot be reached, does not know the token, or refuses.
  */
-export async function requestJoin(token: Token, request: JoinWish): Promise<Exclude<JoinAnswer, { refused: string }>> {
+export async function requestJoin(
+  token: Token,
+  request: JoinRequest,
+): Promise<Exclude<JoinResponse, { refused: string }>> {
   const { address, port } = token;
   const text = await exchange(token, `${JSON.stringify(request)}\n`).catch((error: unknown) => {
     throw new SystoleError("no-answer", formatFailure(error, `${address} port ${port}`));

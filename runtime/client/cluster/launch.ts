@@ -5,7 +5,7 @@ import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { NodeConfig } from "../../node/config/config.ts";
 import { SystoleError } from "../../os/errors.ts";
-import { DEFAULT_FOLDER } from "../../os/paths.ts";
+import { DEFAULT_DIRECTORY } from "../../os/paths.ts";
 import { poll } from "../../os/poll.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import { thisUser } from "../caller.ts";
@@ -79,7 +79,7 @@ async function awaitQuorum(session: Session): Promise<number> {
 
 async function startProcess(config: NodeConfig, command: Command, who: string) {
   const logFile = join(config.baseDirectory, "node.log");
-  const hasUnit = config.file === join(DEFAULT_FOLDER, "node.json") && existsSync("/run/systemd/system");
+  const hasUnit = config.file === join(DEFAULT_DIRECTORY, "node.json") && existsSync("/run/systemd/system");
   const byUnit = hasUnit && spawnSync("systemctl", ["enable", "--now", "systole"], { stdio: "ignore" }).status === 0;
   const exited = byUnit ? undefined : spawnDetached([...command, "node", config.file], logFile);
   const connection = await poll(() => connectApi(config.socket).catch(() => undefined), {

@@ -7,11 +7,11 @@ import { dirname, join, resolve } from "node:path";
 import { NAME } from "../../model/node-list.ts";
 import { type NodeConfig, parseConfig, parseConfigFile } from "../../node/config/config.ts";
 import { newKey, writeKeyFile } from "../../node/config/key.ts";
-import { nodeFileText } from "../../node/config/node-file.ts";
+import { formatNodeFile } from "../../node/config/node-file.ts";
 import { checkConfiguredPlugins } from "../../node/config/plugin-check.ts";
-import { STORE_FOLDER } from "../../node/store/backup.ts";
+import { STORE_DIRECTORY } from "../../node/store/backup.ts";
 import { errorText, refused, SystoleError } from "../../os/errors.ts";
-import { DEFAULT_FOLDER } from "../../os/paths.ts";
+import { DEFAULT_DIRECTORY } from "../../os/paths.ts";
 import { readToken } from "../../protocol/joining.ts";
 import { requestJoin } from "./join-request.ts";
 import { inherit, refuseClusterWide, type Setting, withSettings } from "./settings.ts";
@@ -46,7 +46,7 @@ function checkedName(name: string, remedy: string): string {
 
 /** Refuses if an earlier cluster has left files behind: its key or state must not leak into the new one. */
 function newConfigPath(options: MachineOptions): string {
-  const directory = resolve(options.directory ?? DEFAULT_FOLDER);
+  const directory = resolve(options.directory ?? DEFAULT_DIRECTORY);
   const file = join(directory, "node.json");
   const chosen = options.settings?.findLast(({ path }) => path[0] === "stateDirectory")?.value;
   const data = resolve(directory, typeof chosen === "string" ? chosen : pathsOf(options).stateDirectory);
@@ -57,7 +57,7 @@ function newConfigPath(options: MachineOptions): string {
       `${file} exists already: this machine belongs to a cluster. Nothing was changed. ${remedy}.`,
     );
   }
-  const left = [join(directory, KEY), join(data, STORE_FOLDER)].filter((path) => existsSync(path));
+  const left = [join(directory, KEY), join(data, STORE_DIRECTORY)].filter((path) => existsSync(path));
   if (left.length === 0) return file;
   const text = `An earlier cluster, or an attempt that was interrupted, has left ${left.join(" and ")} here. Nothing was changed. Delete this first.`;
   throw refused("file-exists", text);
@@ -120,8 +120,8 @@ function writeFiles(file: string, text: string, key: Uint8Array): NodeConfig {
 }
 
 /** The default directory uses the system paths for state and socket; any other directory is self-contained. */
-function pathsOf({ directory = DEFAULT_FOLDER }: MachineOptions) {
-  return resolve(directory) === DEFAULT_FOLDER
+function pathsOf({ directory = DEFAULT_DIRECTORY }: MachineOptions) {
+  return resolve(directory) === DEFAULT_DIRECTORY
     ? { keyFile: KEY, stateDirectory: "/var/lib/systole" }
     : { keyFile: KEY, stateDirectory: "state", socket: "control.sock" };
 }
@@ -132,7 +132,7 @@ export async function initCluster(cluster: string, options: MachineOptions = {})
   const file = newConfigPath(options);
   const node = nameOf(options);
   const nodes = [{ id: 1, name: node, links: ownLinks(options) }];
-  const text = nodeFileText(withSettings({ cluster, node, nodes, ...pathsOf(options) }, options.settings ?? []));
+  const text = formatNodeFile(withSettings({ cluster, node, nodes, ...pathsOf(options) }, options.settings ?? []));
   const planned = parseConfig(text, file);
   if (planned.arbiter !== undefined) await checkConfiguredPlugins(planned);
   return writeFiles(file, text, newKey());
@@ -155,7 +155,7 @@ export async function joinCluster(
   try {
     const { content, omitted } = inherit(parseConfigFile(response.config, file), pathsOf(options), settings);
     return {
-      config: writeFiles(file, nodeFileText(content), Buffer.from(response.key, "hex")),
+      config: writeFiles(file, formatNodeFile(content), Buffer.from(response.key, "hex")),
       notes: omitted.map((what) => `Not copied from the inviting node: ${what}. If needed here, set it in ${file}.`),
     };
   } catch (error) {

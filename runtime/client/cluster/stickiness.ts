@@ -1,7 +1,7 @@
 // Default resource stickiness. Without it, the scheduler rebalances healthy services whenever a node returns or a resource moves.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { defaultEdits, defaultsThatAreSet } from "../../model/edits/meta.ts";
+import { configuredDefaults, defaultEdits } from "../../model/edits/meta.ts";
 import { Change } from "../change/change.ts";
 import type { Session } from "../session.ts";
 
@@ -16,7 +16,7 @@ export async function setInitialStickiness(session: Session): Promise<void> {
 export function mayRebalance(cib: Element): boolean {
   const resources = childNamed(childNamed(cib, "configuration"), "resources")?.children ?? [];
   const movable = resources.filter(({ name }) => name === "primitive" || name === "group");
-  return !movable.every(isSticky) && defaultsThatAreSet(cib, "resources")[STICKINESS] === undefined;
+  return !movable.every(isSticky) && configuredDefaults(cib, "resources")[STICKINESS] === undefined;
 }
 
 function isSticky({ attributes, children }: Element): boolean {

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-import { endNodesEdits, holdEdits } from "../../model/edits/standstill.ts";
+import { exitNodesEdits, holdEdits } from "../../model/edits/standstill.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import { byPrimitive } from "../../services/scheduler/explain/remedies/goal.ts";
@@ -12,7 +12,7 @@ import { Change } from "../change/change.ts";
 import { scheduleNow } from "../change/plan.ts";
 import type { ApplyOptions } from "../change/types.ts";
 import { isLeftOn, type LeftRunning, leftRunning, leftRunningText } from "../left-running.ts";
-import { firstReleaseMembers, refuseOlderNodes } from "../older-nodes.ts";
+import { levelOneMembers, refuseOlderNodes } from "../older-nodes.ts";
 import { readStatus } from "../read-status.ts";
 import { queryCib, type Session } from "../session.ts";
 import { isRunning } from "../wait/snapshot.ts";
@@ -49,7 +49,7 @@ export async function stopCluster(session: Session, options: StopOptions = {}): 
       "With --keep-nodes no node comes back, so --start-again would start nothing. Leave out one of the two.";
     throw new SystoleError("usage", `${text} Nothing was changed.`);
   }
-  refuseOlderNodes(await firstReleaseMembers(session), "stop the whole cluster", "Upgrade all nodes first.");
+  refuseOlderNodes(await levelOneMembers(session), "stop the whole cluster", "Upgrade all nodes first.");
   const { cib } = await queryCib(session);
   const left = leftRunning(cib);
   refuseUnmanaged(left, options);
@@ -146,7 +146,7 @@ function refuseBlocked(cib: Element, resources: readonly ResourceStatus[], left:
 /** Resolves with the names of the online nodes once the connected node has exited. */
 async function stopNodes(session: Session, options: ApplyOptions): Promise<readonly string[]> {
   const { nodes } = await readStatus(session);
-  await new Change(session, { edit: endNodesEdits }).apply(options);
+  await new Change(session, { edit: exitNodesEdits }).apply(options);
   if ((await Promise.race([session.closed, sleep(EXIT_TIMEOUT_MS, undefined, { ref: false })])) === undefined)
     throw new SystoleError(
       "still-stopping",

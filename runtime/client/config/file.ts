@@ -4,7 +4,7 @@ import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { type Agents, configurationOf, shortDefaultWarnings } from "../../model/as-code/build.ts";
 import { describeConfiguration } from "../../model/as-code/describe.ts";
-import { FileFault, type Part } from "../../model/as-code/document.ts";
+import { ConfigFileError, type Part } from "../../model/as-code/document.ts";
 import { type LostSecret, withoutSecrets } from "../../model/as-code/kept-secrets.ts";
 import { fileText } from "../../model/as-code/text.ts";
 import { clusterProperties } from "../../model/edits/cluster.ts";
@@ -95,7 +95,7 @@ function wantedOf(
     if (lost.length === 0) return { configuration: childNamed(guarded, "configuration") ?? configuration, notes };
     throw lostSecrets(lost, file);
   } catch (error) {
-    if (!(error instanceof FileFault)) throw error;
+    if (!(error instanceof ConfigFileError)) throw error;
     throw invalidData("invalid", `${located(error.at) ?? file}: ${error.message}`);
   }
 }

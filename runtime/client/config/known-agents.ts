@@ -1,7 +1,7 @@
 // Looks up the metadata of the agents and fence devices that a configuration uses.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { type AgentAttributes, agentNamed, deviceNamed, shortName } from "../../model/agent-names.ts";
+import { type AgentAttributes, parseAgentName, parseFenceAgentName, shortName } from "../../model/agent-names.ts";
 import type { Agents, KnownAgent } from "../../model/as-code/build.ts";
 import type { Part } from "../../model/as-code/document.ts";
 import { withPasswordTypes } from "../../model/as-code/kept-secrets.ts";
@@ -13,7 +13,7 @@ export function agentsOfParts(parts: readonly Part[]): AgentAttributes[] {
     if (part.kind === "element") return agentsOfParts(part.children);
     if (part.kind === "alert") return [];
     if ("members" in part) return agentsOfParts(part.members);
-    return [part.kind === "resource" ? agentNamed(part.agent) : deviceNamed(part.agent)];
+    return [part.kind === "resource" ? parseAgentName(part.agent) : parseFenceAgentName(part.agent)];
   });
 }
 

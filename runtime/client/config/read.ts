@@ -2,7 +2,7 @@
 
 import { inflateSync } from "node:zlib";
 import { isRecord } from "../../kernel/objects.ts";
-import { type ClusterDocument, FileFault, readDocument } from "../../model/as-code/document.ts";
+import { type ClusterDocument, ConfigFileError, readDocument } from "../../model/as-code/document.ts";
 import { loadOnce } from "../../plugin-host/sandbox/load-once.ts";
 import { GuestFailure, GuestGone } from "../../plugin-host/sandbox/session.ts";
 import { type BundledConfiguration, bundleConfiguration, ConfigurationFault } from "./bundle.ts";
@@ -35,7 +35,7 @@ export async function readConfigurationFile(file: string): Promise<ReadConfigura
   try {
     return { document: readDocument(JSON.parse(textOf(spec, bundle))), located, notes };
   } catch (error) {
-    if (!(error instanceof FileFault)) throw error;
+    if (!(error instanceof ConfigFileError)) throw error;
     throw new ConfigurationFault(`${located(error.at) ?? file}: ${error.message}`);
   }
 }
@@ -48,5 +48,5 @@ function textOf(spec: unknown, { placeOf }: BundledConfiguration): string {
   const { problem, stack } = isRecord(spec) ? spec : {};
   const places = [...String(stack).matchAll(/:(\d+:\d+)\)?$/gm)].map(([, at = ""]) => at);
   const at = places.find((place) => placeOf(place) !== undefined);
-  throw new FileFault(String(problem ?? "it says nothing"), at);
+  throw new ConfigFileError(String(problem ?? "it says nothing"), at);
 }

@@ -3,13 +3,13 @@
 import { randomUUID } from "node:crypto";
 import { editNodeState, withTransientAttribute } from "../../compat/simulate/status-edit.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { foundingCib } from "../../kernel/cib/version.ts";
+import { emptyCib } from "../../kernel/cib/version.ts";
 import { refused } from "../../os/errors.ts";
 import type { PreviewOptions, WaitOptions } from "../change/types.ts";
 import { checkVetoes } from "../change/veto.ts";
 import { mayRebalance, STICKINESS } from "../cluster/stickiness.ts";
 import { leftRunning } from "../left-running.ts";
-import { firstReleaseMembers, refuseOlderNodes } from "../older-nodes.ts";
+import { levelOneMembers, refuseOlderNodes } from "../older-nodes.ts";
 import { queryCib, type Session } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { checkQuorumLoss } from "./quorum-loss.ts";
@@ -43,7 +43,7 @@ export async function stopNode(session: Session, options: StopNodeOptions = {}):
     async settled(waitOptions) {
       // The scheduler is large.
       const { awaitGoal } = await import("../wait/await-goal.ts");
-      const before = cib ?? foundingCib();
+      const before = cib ?? emptyCib();
       const goal = { kind: "shut-down", node, otherwise: `The request to stop ${node} stays in force.` } as const;
       return awaitGoal(session, { before, after: before }, goal, waitOptions);
     },
@@ -57,7 +57,7 @@ async function cibIfAvailable(session: Session): Promise<Element | undefined> {
 /** Sets maintenance as a transient attribute, so that it ends when the node returns. */
 async function unmanageServices(session: Session, { force = false, onProgress }: StopNodeOptions): Promise<void> {
   const { node } = session.hello;
-  const older = (await firstReleaseMembers(session)).filter((name) => name === node);
+  const older = (await levelOneMembers(session)).filter((name) => name === node);
   refuseOlderNodes(
     older,
     "stop while its services keep running",

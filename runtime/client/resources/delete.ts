@@ -3,7 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { findStatus } from "../../model/edits/move.ts";
 import { type EditResult, plan } from "../../model/edits/plan.ts";
-import { deleteEdits, wholeOf } from "../../model/edits/remove.ts";
+import { deleteEdits, deletionRoot } from "../../model/edits/remove.ts";
 import { stopEdits } from "../../model/edits/resource.ts";
 import { editEach } from "../../model/edits/selection.ts";
 import { clusterStatus } from "../../model/status.ts";
@@ -50,7 +50,7 @@ export async function deleteResources(
 /** Names the resources that `stopIfActive` has disabled, because they stay so. */
 function notDeletedText(before: Element, chosen: readonly string[]): string {
   const disabled = chosen.flatMap((id) => {
-    const [whole, stop] = [wholeOf(before, id), stopIfActive(before, id)];
+    const [whole, stop] = [deletionRoot(before, id), stopIfActive(before, id)];
     if ("refused" in whole || "refused" in stop || stop.edits.length === 0) return [];
     return [whole.element.attributes["id"] ?? id];
   });
@@ -59,7 +59,7 @@ function notDeletedText(before: Element, chosen: readonly string[]): string {
 }
 
 function stopIfActive(cib: Element, id: string): EditResult {
-  const whole = wholeOf(cib, id);
+  const whole = deletionRoot(cib, id);
   if ("refused" in whole) return whole;
   const own = whole.element.attributes["id"] ?? id;
   const status = findStatus(clusterStatus(cib).resources, own);

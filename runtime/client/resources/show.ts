@@ -6,13 +6,13 @@ import { parameterSets } from "../../model/cib/parameter-sets.ts";
 import { type ConfiguredResource, fenceDevicesOf, isResource, readResource } from "../../model/cib/resources.ts";
 import { refusedDevice } from "../../model/edits/fence-level.ts";
 import { findResource } from "../../model/edits/plan.ts";
-import { createBlotter, isDistinctive } from "../../model/secrets.ts";
+import { createCibRedactor, isDistinctive } from "../../model/secrets.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
 import { orThrow } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { redact } from "../../plugin-host/catalogue/redact.ts";
-import { readCluster } from "../../services/scheduler/cluster.ts";
+import { unpackCluster } from "../../services/scheduler/cluster.ts";
 import { agentsBelow, knownAgents } from "../config/known-agents.ts";
 import type { Connection } from "../connection.ts";
 import { withRedactedTexts } from "../redacted.ts";
@@ -28,12 +28,12 @@ export async function describeResources(
 ) {
   const report = await queryReport(connection);
   const names = await secretNames(connection, report.cib, chosen(report.cib, id, of));
-  const blotter = createBlotter(childNamed(report.cib, "configuration") ?? element("configuration"), names);
+  const blotter = createCibRedactor(childNamed(report.cib, "configuration") ?? element("configuration"), names);
   const cib = blotter.shown(report.cib);
   const secrets = blotter.secrets.filter(isDistinctive);
   const status = withRedactedTexts(statusOfReport(report), (text) => redact(text, secrets));
   const { nowEpochSeconds, zoneMinutes } = momentNow();
-  const cluster = readCluster(cib, {
+  const cluster = unpackCluster(cib, {
     nowEpochSeconds,
     timeZoneOffsetMinutes: zoneMinutes,
     md5Hex,

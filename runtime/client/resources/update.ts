@@ -6,7 +6,7 @@ import type { GroupPlace } from "../../model/edits/create.ts";
 import { metaEdits } from "../../model/edits/meta.ts";
 import { findStatus } from "../../model/edits/move.ts";
 import { findResource, plan } from "../../model/edits/plan.ts";
-import { cloneAround, cloneEdits, groupEdits, uncloneEdits, ungroupEdits } from "../../model/edits/structure.ts";
+import { cloneEdits, enclosingClone, groupEdits, uncloneEdits, ungroupEdits } from "../../model/edits/structure.ts";
 import { primitiveOf, type Update, updateEdits } from "../../model/edits/update.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { type Agent, agentOf, findAgent, findDevice, refusePromotion } from "../agents.ts";
@@ -83,7 +83,7 @@ async function cloneMetaOf(connection: Connection, id: string): Promise<CloneMet
 export function uncloneResource(session: Session, id: string): Change {
   const shrink = new Change(session, {
     edit: (cib) => {
-      const whole = cloneAround(cib, id);
+      const whole = enclosingClone(cib, id);
       const status = whole === undefined ? undefined : findStatus(clusterStatus(cib).resources, whole);
       if (whole === undefined || status === undefined || !isActive(status)) return plan([], "");
       return metaEdits(cib, whole, [["clone-max", "1"]]);

@@ -3,7 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { formatInstant, parseInstant, type ZoneOffset } from "../../model/values/iso8601.ts";
-import { executionDate, readCluster } from "../../services/scheduler/cluster.ts";
+import { executionDate, unpackCluster } from "../../services/scheduler/cluster.ts";
 import type { RecordedCluster } from "../../services/scheduler/explain/recorder.ts";
 import { exportSchedule, planCluster } from "../../services/scheduler/plan.ts";
 import type { PlannedAction, Schedule } from "../../services/scheduler/result.ts";
@@ -176,7 +176,7 @@ class Simulator {
   #read(cib: Element): RecordedCluster {
     const { options } = this;
     this.#printUnlessQuiet(...dateLine(cib, options.date));
-    const cluster = readCluster(cib, {
+    const cluster = unpackCluster(cib, {
       nowEpochSeconds: this.#momentOf(cib),
       timeZoneOffsetMinutes: options.timeZone ?? 0,
       md5Hex: options.md5Hex,

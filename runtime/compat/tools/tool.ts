@@ -27,7 +27,7 @@ export interface ToolFacts {
 }
 
 /** A side effect that must complete before the tool succeeds. */
-export type ToolWish =
+export type ToolEffect =
   | {
       readonly wish: "attribute";
       readonly node: string;
@@ -41,7 +41,7 @@ export interface ToolResult {
   readonly code: number;
   readonly out?: string;
   readonly err?: string;
-  readonly wish?: ToolWish;
+  readonly wish?: ToolEffect;
 }
 
 export type Tool = (invocation: ToolInvocation, facts: ToolFacts) => ToolResult;

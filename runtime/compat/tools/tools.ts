@@ -17,7 +17,7 @@ const TOOLS: Readonly<Record<string, Tool>> = {
   pacemakerd,
 };
 
-export function answerTool(invocation: ToolInvocation, facts: ToolFacts): ToolResult {
+export function runTool(invocation: ToolInvocation, facts: ToolFacts): ToolResult {
   const tool = Object.hasOwn(TOOLS, invocation.name) ? TOOLS[invocation.name] : undefined;
   return tool?.(invocation, facts) ?? fail(EXIT.usage, `Systole has no tool ${invocation.name}.`);
 }

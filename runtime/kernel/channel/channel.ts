@@ -7,11 +7,11 @@
 import type { Machine, Tick } from "../machine.ts";
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
-import type { Plantable } from "../planted-fault.ts";
+import type { BugInjection } from "../planted-fault.ts";
 import { Receiver } from "./receiver.ts";
 import { Sender } from "./sender.ts";
 
-export interface ChannelConfig extends Plantable {
+export interface ChannelConfig extends BugInjection {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   /** Maximum payload of a fragment. */

@@ -2,7 +2,7 @@
 
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
 import type { Incarnation } from "../membership/view.ts";
-import { isBugInjected, type Plantable } from "../planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../planted-fault.ts";
 
 /** Out-of-order fragments buffered; at least what a sender has in flight. */
 const MAX_OUT_OF_ORDER = 128;
@@ -27,7 +27,7 @@ export class Receiver {
   /** Complete messages, in order. The channel drains them once their sender is a member. */
   ready: Uint8Array[] = [];
   #readyBytes = 0;
-  readonly #config: Plantable;
+  readonly #config: BugInjection;
   #upTo = 0;
   readonly #outOfOrder = new Map<number, Fragment>();
   #fragments: Uint8Array[] = [];
@@ -35,7 +35,7 @@ export class Receiver {
   #unacknowledged = 0;
   #acknowledgeAtMs: number | undefined;
 
-  constructor(from: Incarnation, stream: number, config: Plantable) {
+  constructor(from: Incarnation, stream: number, config: BugInjection) {
     this.#config = config;
     this.from = from;
     this.stream = stream;

@@ -2,12 +2,12 @@
 
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome } from "../messages.ts";
-import type { Plantable } from "../planted-fault.ts";
+import type { BugInjection } from "../planted-fault.ts";
 import { ArbiterClaim } from "../quorum/claim.ts";
 import type { ArbiterVote } from "../quorum/terms.ts";
 import type { Outlet } from "./replication.ts";
 
-export interface ArbitrationDeps extends Plantable {
+export interface ArbitrationDeps extends BugInjection {
   readonly self: NodeId;
   readonly view: View;
   readonly outlet: Outlet;

@@ -2,7 +2,7 @@
 
 import { compareViewIds, type NodeId, type View } from "../membership/view.ts";
 import type { KernelMessage, LogPosition, NodeIncarnation } from "../messages.ts";
-import { isBugInjected, type Plantable } from "../planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../planted-fault.ts";
 import type { ArbiterVote, QuorumConfig, QuorumVerdict } from "../quorum/terms.ts";
 import { evaluateQuorum } from "../quorum/votes.ts";
 import { sanitizeElement } from "./content.ts";
@@ -15,7 +15,7 @@ export type MemberState = Extract<KernelMessage, { type: "state" }>;
 export type MemberStates = ReadonlyMap<NodeId, MemberState>;
 
 /** The position of an empty log, which fetches everything. */
-export const NOTHING: LogPosition = {
+export const EMPTY_POSITION: LogPosition = {
   primaryNumber: 0,
   index: 0,
   adoptedPrimary: 0,
@@ -33,7 +33,7 @@ function byNode(states: MemberStates): [NodeId, MemberState][] {
 export function holderOfBestLog(coordinator: NodeId, states: MemberStates): NodeId {
   let best = coordinator;
   for (const [id, { position }] of byNode(states)) {
-    const held = states.get(best)?.position ?? NOTHING;
+    const held = states.get(best)?.position ?? EMPTY_POSITION;
     const order = Number(position.intact) - Number(held.intact) || compareLogs(position, held);
     if (order > 0) best = id;
   }
@@ -71,7 +71,7 @@ export function mergedStatus(
   status: Element,
   coordinator: NodeId,
   states: MemberStates,
-  deps: Plantable & {
+  deps: BugInjection & {
     readonly digestOf: (element: Element) => string;
     readonly mergeNodeState: (recorded: Element, own: Element) => Element;
   },
@@ -132,7 +132,7 @@ export function evaluateStates(
   const bootstrap = isBootstrap(config, view, states);
   const { fenced, startOverride } = learned;
   const members = view.members.map(({ id, incarnation }) => {
-    const { promisedPrimary, promisedMembers, intact, empty } = states.get(id)?.position ?? NOTHING;
+    const { promisedPrimary, promisedMembers, intact, empty } = states.get(id)?.position ?? EMPTY_POSITION;
     const trusted = intact || bootstrap || startOverride;
     return { id, incarnation, promisedPrimary, promisedMembers, intact: trusted, empty, fenced, startOverride };
   });

@@ -41,7 +41,7 @@ export function validateValue(what: string, text: string): string | undefined {
 }
 
 /** Strips colours and replaces other invalid characters with U+FFFD. */
-export function readable(text: string): string {
+export function sanitizeValue(text: string): string {
   const short = text.length <= MAX_VALUE_CHARACTERS ? text : `${text.slice(0, MAX_VALUE_CHARACTERS - 1)}…`;
   const clean = INVALID_CHARACTER.test(short) ? short.replace(COLOUR, "").replace(INVALID_CHARACTERS, "\ufffd") : short;
   return clean === PROTOTYPE ? `(${PROTOTYPE})` : clean;
@@ -51,8 +51,8 @@ const MAX_MESSAGE_CHARACTERS = 16_384;
 
 /** Sanitizes and truncates the who, why or reason of a change. */
 export function sanitizeMessage(text: string): string {
-  const clean = readable(text.slice(0, MAX_MESSAGE_CHARACTERS));
-  return clean.length < MAX_MESSAGE_CHARACTERS ? clean : `${readable(text.slice(0, MAX_MESSAGE_CHARACTERS - 1))}…`;
+  const clean = sanitizeValue(text.slice(0, MAX_MESSAGE_CHARACTERS));
+  return clean.length < MAX_MESSAGE_CHARACTERS ? clean : `${sanitizeValue(text.slice(0, MAX_MESSAGE_CHARACTERS - 1))}…`;
 }
 
 /** Returns the same object if it is valid already. */
@@ -69,9 +69,9 @@ export function sanitizeAttributes<Value extends string | null>(
   let clean: Record<string, Value | string> | undefined;
   for (const name in attributes) {
     const value = attributes[name];
-    if (typeof value !== "string" || readable(value) === value) continue;
+    if (typeof value !== "string" || sanitizeValue(value) === value) continue;
     clean ??= { ...attributes };
-    clean[name] = readable(value);
+    clean[name] = sanitizeValue(value);
   }
   return clean ?? attributes;
 }

@@ -5,7 +5,7 @@
 
 import type { CibChange, CibPath } from "../messages.ts";
 import { type Element, sameAttributes, sameElements, sameKey } from "./element.ts";
-import { placeOf } from "./places.ts";
+import { indexOfChild } from "./places.ts";
 import { stepOf } from "./version.ts";
 
 /** The roots must have the same name. */
@@ -138,7 +138,7 @@ function distinct(changed: readonly Element[], all: readonly Element[]): boolean
 }
 
 function isUnique({ name, attributes: { id } }: Element, all: readonly Element[]): boolean {
-  return placeOf(all, name, id, placeOf(all, name, id) + 1) < 0;
+  return indexOfChild(all, name, id, indexOfChild(all, name, id) + 1) < 0;
 }
 
 function keyOf(child: Element): string {

@@ -3,9 +3,9 @@
 import type { CibEdit, CibPath } from "../messages.ts";
 import {
   MAX_ATTRIBUTES,
-  readable,
   sanitizeAttributes,
   sanitizeElement,
+  sanitizeValue,
   validateAttributes,
   validateDepth,
   validateElement,
@@ -13,7 +13,7 @@ import {
   validateValue,
 } from "./content.ts";
 import { childWith, type Element, element, withAttributes } from "./element.ts";
-import { placeOf, spliceChildren } from "./places.ts";
+import { indexOfChild, spliceChildren } from "./places.ts";
 import { elementAt, formatPath, isDurablePath } from "./version.ts";
 
 /** `cib` is the same object if nothing changed. */
@@ -84,7 +84,7 @@ function sanitizeEdit(edit: CibEdit): CibEdit {
 }
 
 function sanitizePath(path: CibPath): CibPath {
-  return path.map((step) => (step.id === undefined ? step : { ...step, id: readable(step.id) }));
+  return path.map((step) => (step.id === undefined ? step : { ...step, id: sanitizeValue(step.id) }));
 }
 
 /** Deletions are not validated: they must name their target as it is. */
@@ -194,7 +194,7 @@ function changeAt(
 ): Element | undefined {
   const step = path[depth];
   if (step === undefined) return change(target);
-  const at = placeOf(target.children, step.name, step.id);
+  const at = indexOfChild(target.children, step.name, step.id);
   const child = target.children[at];
   if (child === undefined && !create) return target;
   const next = changeAt(child ?? element(step.name, { id: step.id }), path, create, change, depth + 1);
@@ -204,7 +204,7 @@ function changeAt(
 }
 
 function putChild(parent: Element, child: Element): Element {
-  return withChildAt(parent, placeOf(parent.children, child.name, child.attributes["id"]), child);
+  return withChildAt(parent, indexOfChild(parent.children, child.name, child.attributes["id"]), child);
 }
 
 /** An index of -1 appends. */

@@ -2,7 +2,7 @@
 //
 // A change copies only the path from the root, so a snapshot is a reference and comparisons skip shared subtrees.
 
-import { placeOf } from "./places.ts";
+import { indexOfChild } from "./places.ts";
 
 export interface Element {
   readonly name: string;
@@ -37,7 +37,7 @@ export function childNamed(parent: Element | undefined, name: string, id?: strin
 
 /** Like `childNamed`, but an undefined id matches only a child without an id. */
 export function childWith({ children }: Element, name: string, id: string | undefined): Element | undefined {
-  const at = placeOf(children, name, id);
+  const at = indexOfChild(children, name, id);
   return at < 0 ? undefined : children[at];
 }
 

@@ -7,13 +7,13 @@
 
 import { assert } from "../assert.ts";
 import type { NodeId, View } from "../membership/view.ts";
-import type { ArbiterOutcome, KernelMessage, Standing } from "../messages.ts";
+import type { ArbiterOutcome, KernelMessage, QuorumState } from "../messages.ts";
 import { given } from "../objects.ts";
 import { isBugInjected } from "../planted-fault.ts";
 import { findConflicts, formatOwnConflict, formatPeerConflict } from "../quorum/names.ts";
 import type { QuorumNode, QuorumVerdict } from "../quorum/terms.ts";
 import { recordFenced } from "./carried.ts";
-import { evaluateStates, type MemberState, NOTHING, shareConfiguration } from "./choice.ts";
+import { EMPTY_POSITION, evaluateStates, type MemberState, shareConfiguration } from "./choice.ts";
 import { sanitizeElement } from "./content.ts";
 import { childNamed, type Element, withChildren } from "./element.ts";
 import { catchUpFor, extendLog, incarnationsOf, type LogState, type LogWrite } from "./log.ts";
@@ -240,7 +240,7 @@ export class Formation {
     outlet.emit({ type: "note", code: "log-mismatch", text: formatMismatch(this.#deps.self, cause) });
     this.#refetching = true;
     this.#heldOffer = offer;
-    outlet.send(this.#deps.coordinator, { type: "fetch", view: view.id, after: NOTHING, status: false });
+    outlet.send(this.#deps.coordinator, { type: "fetch", view: view.id, after: EMPTY_POSITION, status: false });
   }
 
   #refetched(message: MessageOf<"fetched">): void {
@@ -338,7 +338,7 @@ export class Formation {
 }
 
 /** The quorum state of a newly installed view. */
-export function undecided(view: View, coordinator: NodeId): Standing {
+export function initialQuorumState(view: View, coordinator: NodeId): QuorumState {
   return {
     view,
     coordinator,

@@ -5,11 +5,12 @@ import { assert } from "../assert.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome, KernelMessage } from "../messages.ts";
 import { given } from "../objects.ts";
-import { isBugInjected, type Plantable } from "../planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../planted-fault.ts";
 import type { QuorumConfig, QuorumVerdict } from "../quorum/terms.ts";
 import { Arbitration } from "./arbitration.ts";
 import type { CarriedState } from "./carried.ts";
 import {
+  EMPTY_POSITION,
   evaluateStates,
   holderOfBestLog,
   holderOfNewestStatus,
@@ -17,7 +18,6 @@ import {
   type MemberStates,
   membersNeedingFullState,
   mergedStatus,
-  NOTHING,
   nextNumUpdates,
   shareConfiguration,
   statusForAll,
@@ -30,7 +30,7 @@ import { statusOf, versionOf } from "./version.ts";
 type MessageOf<Type extends KernelMessage["type"]> = Extract<KernelMessage, { type: Type }>;
 export type Offer = MessageOf<"catch-up">;
 
-export interface OfferingDeps extends Plantable {
+export interface OfferingDeps extends BugInjection {
   readonly self: NodeId;
   readonly view: View;
   readonly log: DurableLog;
@@ -103,7 +103,7 @@ export class Offering {
           node: from,
           text: formatMismatch(from, extended),
         });
-        this.#deps.outlet.send(from, { type: "fetch", view: this.#deps.view.id, after: NOTHING, status: false });
+        this.#deps.outlet.send(from, { type: "fetch", view: this.#deps.view.id, after: EMPTY_POSITION, status: false });
         return;
       }
       candidate.log = extended.log;

@@ -7,7 +7,7 @@ import type { CibChange, Patchset, PathStep } from "../messages.ts";
 import { diffAttributes, diffElements } from "./diff.ts";
 import type { Element } from "./element.ts";
 import { withAttributes } from "./element.ts";
-import { placeOf, spliceChildren } from "./places.ts";
+import { indexOfChild, spliceChildren } from "./places.ts";
 import { compareVersions, formatPath, formatVersion, isDurablePath, versionOf } from "./version.ts";
 
 export function makePatchset(before: Element, after: Element): Patchset {
@@ -174,12 +174,12 @@ function applyBelow({ children }: Element, node: PatchNode, path: LinkedPath | u
   const gone = new Set<number>();
   const placed: Placed[] = [];
   for (const { step, node: below } of node.below) {
-    const at = placeOf(children, step.name, step.id);
+    const at = indexOfChild(children, step.name, step.id);
     const child = children[at];
     const childPath = { step, above: path };
     if (child === undefined) return `${formatLinkedPath(childPath)} is not there.`;
     if (below.deleted) {
-      for (let one = at; one >= 0; one = placeOf(children, step.name, step.id, one + 1)) gone.add(one);
+      for (let one = at; one >= 0; one = indexOfChild(children, step.name, step.id, one + 1)) gone.add(one);
       continue;
     }
     const next = applyNode(child, below, childPath);
@@ -207,7 +207,7 @@ function place(
     const { id } = child.attributes;
     if (position <= last || position > staying.length + count)
       return `${formatLinkedPath(path)} cannot have ${child.name} ${id ?? ""} at place ${position}.`;
-    if (id !== undefined && placeOf(staying, child.name, id) >= 0)
+    if (id !== undefined && indexOfChild(staying, child.name, id) >= 0)
       return `${formatLinkedPath(path)} already has ${child.name} ${id}.`;
     last = position;
   }

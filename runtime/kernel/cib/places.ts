@@ -23,7 +23,7 @@ export const MANY_CHILDREN = 64;
 const tables = new WeakMap<readonly Child[], Table>();
 
 /** The index of the first child at or after `from` with this name and id, or -1. An undefined id matches a child without one. */
-export function placeOf(children: readonly Child[], name: string, id: Id, from = 0): number {
+export function indexOfChild(children: readonly Child[], name: string, id: Id, from = 0): number {
   let start = from;
   let end = children.length;
   if (end >= MANY_CHILDREN) {

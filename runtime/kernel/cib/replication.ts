@@ -19,7 +19,7 @@ import type {
   LogEntry,
 } from "../messages.ts";
 import { given } from "../objects.ts";
-import { isBugInjected, type Plantable } from "../planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../planted-fault.ts";
 import { withoutRecoveryAtStart } from "../quorum/recovery.ts";
 import { sanitizeMessage } from "./content.ts";
 import { diffElements } from "./diff.ts";
@@ -62,7 +62,7 @@ export interface ProposedChange {
   readonly next: Element;
 }
 
-export interface ReplicationDeps extends Plantable {
+export interface ReplicationDeps extends BugInjection {
   readonly self: NodeId;
   readonly view: View;
   readonly coordinator: NodeId;

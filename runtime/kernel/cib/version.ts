@@ -48,7 +48,7 @@ export function formatVersion(version: CibVersion): string {
 }
 
 /** The empty CIB of a new cluster. */
-export function foundingCib(): Element {
+export function emptyCib(): Element {
   const attributes = {
     crm_feature_set: FEATURE_SET,
     "validate-with": SCHEMA,

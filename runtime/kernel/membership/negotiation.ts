@@ -1,6 +1,6 @@
 // View agreement protocol: the lowest prospective member proposes; the others accept, refuse or hold the proposal. Lost datagrams are resent.
 
-import { isBugInjected, type Plantable } from "../planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../planted-fault.ts";
 import { combineVotes } from "../quorum/backend-votes.ts";
 import { isAcceptable } from "./acceptance.ts";
 import {
@@ -30,7 +30,7 @@ export interface NegotiationPort {
   readonly note: (code: string, text: string, node?: NodeId) => void;
 }
 
-export interface NegotiationConfig extends Plantable {
+export interface NegotiationConfig extends BugInjection {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   readonly featureLevel: number;

@@ -1,13 +1,13 @@
 // Configuration, inputs and effects of the membership state machine.
 
 import type { Tick } from "../machine.ts";
-import type { Plantable } from "../planted-fault.ts";
+import type { BugInjection } from "../planted-fault.ts";
 import type { Datagram } from "./datagram.ts";
 import type { BackendView } from "./ring.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "./view.ts";
 import type { Liveness } from "./watch.ts";
 
-export interface MembershipConfig extends Plantable {
+export interface MembershipConfig extends BugInjection {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   readonly featureLevel: number;

@@ -9,7 +9,7 @@
 // The full argument is in docs/internals/arbiter.md.
 
 import type { NodeId } from "../membership/view.ts";
-import { isBugInjected, type Plantable } from "../planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../planted-fault.ts";
 import { START_OVERRIDE_COMMAND } from "./recovery.ts";
 
 const MAX_REGISTER_CHARACTERS = 65_536;
@@ -33,7 +33,7 @@ export interface Lineage {
 }
 
 /** A partition with half of the votes. */
-export interface Half extends Plantable {
+export interface Half extends BugInjection {
   readonly register: string;
   /** Members with an intact store. */
   readonly intact: readonly NodeId[];

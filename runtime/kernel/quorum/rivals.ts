@@ -1,7 +1,7 @@
 // Computes the votes that another partition could gather without this node, for the watchdog lease.
 
 import type { NodeId } from "../membership/view.ts";
-import type { Standing } from "../messages.ts";
+import type { QuorumState } from "../messages.ts";
 import type { OtherPartition } from "../watchdog/terms.ts";
 import type { EffectiveQuorum } from "./effective.ts";
 
@@ -9,7 +9,7 @@ import type { EffectiveQuorum } from "./effective.ts";
 export function otherPartitionOf(
   quorum: EffectiveQuorum,
   self: NodeId,
-  quorumState: Standing | undefined,
+  quorumState: QuorumState | undefined,
 ): OtherPartition {
   const { nodeVotes: all, tieBreaker } = quorum;
   const acts = quorumState?.established === true && quorumState.primary;

@@ -1,7 +1,7 @@
 // Types for vote counting: configuration, member reports and the verdict.
 
 import type { Incarnation, NodeId } from "../membership/view.ts";
-import type { Plantable } from "../planted-fault.ts";
+import type { BugInjection } from "../planted-fault.ts";
 
 /** A configured node; it may have 0 votes. */
 export interface QuorumNode {
@@ -13,7 +13,7 @@ export interface QuorumNode {
 }
 
 /** Quorum options, named as in Corosync's votequorum. */
-export interface QuorumConfig extends Plantable {
+export interface QuorumConfig extends BugInjection {
   readonly nodes: readonly QuorumNode[];
   /** Defaults to the sum over `nodes`. Changes only through the log. */
   readonly expectedVotes?: number;

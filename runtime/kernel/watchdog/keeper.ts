@@ -8,8 +8,8 @@
 import { earliest } from "../machine.ts";
 import type { LeaseGrant, LeaseRequest } from "../membership/datagram.ts";
 import { compareViewIds, type Incarnation, type NodeId, type View, type ViewId } from "../membership/view.ts";
-import { isBugInjected, type Plantable } from "../planted-fault.ts";
-import { type LeaseStatus, leaseMs, type SlotReading, type WatchdogTerms } from "./terms.ts";
+import { type BugInjection, isBugInjected } from "../planted-fault.ts";
+import { type LeaseStatus, leaseMs, type SbdSlotReading, type WatchdogTerms } from "./terms.ts";
 
 /** Feedings per device timeout, and lease requests per lease. */
 const FEEDINGS_PER_TIMEOUT = 4;
@@ -26,7 +26,7 @@ export interface LeaseContext {
   readonly mute: boolean;
 }
 
-interface LeaseConfig extends Plantable {
+interface LeaseConfig extends BugInjection {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
 }
@@ -61,7 +61,7 @@ export class WatchdogLease {
     this.#resetRequested ||= terms.doomed;
   }
 
-  readSlot({ beganMs, isDoomed }: SlotReading): void {
+  readSlot({ beganMs, isDoomed }: SbdSlotReading): void {
     this.#resetRequested ||= isDoomed;
     if (!isDoomed) this.#slotMs = Math.max(this.#slotMs, beganMs);
   }

@@ -31,7 +31,7 @@ export interface WatchdogTerms {
 }
 
 /** The result of reading this node's SBD slot. */
-export interface SlotReading {
+export interface SbdSlotReading {
   readonly beganMs: number;
   readonly isDoomed: boolean;
 }
@@ -54,7 +54,7 @@ export interface WatchdogOrder {
 }
 
 /** Writes a reset message into a node's SBD slot. */
-export interface SlotOrder {
+export interface SbdSlotOrder {
   readonly type: "slot-write";
   readonly callId: number;
   readonly disk: string;

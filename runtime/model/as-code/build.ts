@@ -8,7 +8,7 @@ import {
   withAttributes,
   withChildren,
 } from "../../kernel/cib/element.ts";
-import { type AgentAttributes, agentNamed, deviceNamed } from "../agent-names.ts";
+import { type AgentAttributes, parseAgentName, parseFenceAgentName } from "../agent-names.ts";
 import type { CloneMeta } from "../clone-needs.ts";
 import {
   adviceOf,
@@ -27,7 +27,7 @@ import {
   type Alert,
   type ClusterDocument,
   type Collection,
-  FileFault,
+  ConfigFileError,
   type Part,
   type RawElement,
   type Service,
@@ -70,9 +70,12 @@ export function elementOf(part: Part, agents: Agents, around?: Collection["kind"
 function service(part: Service, agents: Agents, around: Collection["kind"] | undefined): Element {
   const { id, description, kind, monitor = MONITOR[kind], at } = part;
   if (part.operations !== undefined && (part.monitor ?? part.timeouts) !== undefined) {
-    throw new FileFault(`${kind} "${id}" has operations, and also monitor or timeouts: put them all in operations`, at);
+    throw new ConfigFileError(
+      `${kind} "${id}" has operations, and also monitor or timeouts: put them all in operations`,
+      at,
+    );
   }
-  const agent = kind === "resource" ? agentNamed(part.agent) : deviceNamed(part.agent);
+  const agent = kind === "resource" ? parseAgentName(part.agent) : parseFenceAgentName(part.agent);
   const clone = around === "clone" || around === "promotable" ? around : undefined;
   const { timeouts: advice, defaultTimeout = () => undefined } = agents(agent);
   const timeouts = { timeouts: part.timeouts ?? {}, advised: calledTimeouts(advice, clone) };
@@ -97,7 +100,8 @@ function operation(owner: string, given: Values): Element {
 
 function collection(part: Collection, agents: Agents): Element {
   const { id, description, kind, at } = part;
-  if (kind !== "group" && part.members.length !== 1) throw new FileFault(`${kind} "${id}" must have one member`, at);
+  if (kind !== "group" && part.members.length !== 1)
+    throw new ConfigFileError(`${kind} "${id}" must have one member`, at);
   const given = { ...(kind === "promotable" && { promotable: true }), ...part.meta };
   const needed = kind === "group" ? [] : neededMeta(part, agents).filter(([name]) => !Object.hasOwn(given, name));
   const meta = { ...given, ...Object.fromEntries(needed) };
@@ -127,7 +131,7 @@ function alert(part: Alert, agents: Agents): Element {
 function neededMeta(part: Part, agents: Agents): Pairs {
   if (part.kind === "element") return [];
   if ("members" in part) return part.members.flatMap((member) => neededMeta(member, agents));
-  return part.kind === "resource" ? Object.entries(agents(agentNamed(part.agent)).cloneMeta ?? {}) : [];
+  return part.kind === "resource" ? Object.entries(agents(parseAgentName(part.agent)).cloneMeta ?? {}) : [];
 }
 
 function inner(part: Part, agents: Agents, owner: string): Element {
@@ -157,7 +161,7 @@ function needsId(name: string, given: Readonly<Record<string, string>>): boolean
 function nodeElements({ nodes = {} }: ClusterDocument, cib: Element): Element[] {
   return Object.entries(nodes).map(([name, { attributes, utilization }]) => {
     const node = findNode(cib, name);
-    if ("refused" in node) throw new FileFault(`nodes: ${node.refused}`);
+    if ("refused" in node) throw new ConfigFileError(`nodes: ${node.refused}`);
     return element("node", { id: node.id, uname: node.name }, [
       ...pairSet("instance_attributes", `nodes-${node.id}`, pairsOf(attributes), generatedId),
       ...pairSet("utilization", `nodes-${node.id}-utilization`, pairsOf(utilization), generatedId),
@@ -168,7 +172,7 @@ function nodeElements({ nodes = {} }: ClusterDocument, cib: Element): Element[] 
 /** @throws ConfigFileError if the text is invalid, or names a resource or node that `cib` lacks */
 export function parseConstraintElement(given: string, cib: Element): Element {
   const found = constraintOf(cib, given);
-  if ("refused" in found) throw new FileFault(`constraint "${given}": ${found.refused}`);
+  if ("refused" in found) throw new ConfigFileError(`constraint "${given}": ${found.refused}`);
   return withGeneratedIds(found);
 }
 

@@ -22,7 +22,7 @@ import {
   type Alert,
   type ClusterDocument,
   type Collection,
-  FileFault,
+  ConfigFileError,
   type Part,
   type RawElement,
   type Service,
@@ -267,7 +267,7 @@ class Exporter {
         const made = reconcileElement(parseConstraintElement(sentence, cib), constraint, CONSTRAINTS);
         if (sameElement(made, constraint) && !this.#isReferenced(constraint)) return sentence;
       } catch (error) {
-        if (!(error instanceof FileFault)) throw error;
+        if (!(error instanceof ConfigFileError)) throw error;
       }
       return this.raw(constraint, CONSTRAINTS);
     };

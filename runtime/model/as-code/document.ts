@@ -8,7 +8,7 @@ import { ALERT_KINDS } from "../edits/alert.ts";
 import { didYouMean } from "../nearest.ts";
 
 /** `at` is the line and column in the evaluated module; the caller maps it to a source file. */
-export class FileFault extends Error {
+export class ConfigFileError extends Error {
   override readonly name = "FileFault";
   readonly at: string | undefined;
 
@@ -119,7 +119,7 @@ const NOT_A_CLUSTER = "The file exports no cluster. Write: export default cluste
 
 /** @throws ConfigFileError if the file's default export is not a valid cluster */
 export function readDocument(exported: unknown): ClusterDocument {
-  if (!isRecord(exported) || exported["kind"] !== "cluster") throw new FileFault(NOT_A_CLUSTER);
+  if (!isRecord(exported) || exported["kind"] !== "cluster") throw new ConfigFileError(NOT_A_CLUSTER);
   if (!checkCluster.Check(exported)) throw schemaError("cluster", exported, clusterSchema, checkCluster);
   const { resources = [], constraints = [], more = [], alerts, properties, defaults, nodes } = exported;
   return {
@@ -141,7 +141,7 @@ function readPart(part: unknown): Part {
   if (checkElement.Check(part)) return { ...part, children: part.children.map(readPart) };
   const kind = isRecord(part) ? part["kind"] : undefined;
   if (!isRecord(part) || typeof kind !== "string") {
-    throw new FileFault(`${JSON.stringify(part)?.slice(0, 80)} is not a resource or an element`);
+    throw new ConfigFileError(`${JSON.stringify(part)?.slice(0, 80)} is not a resource or an element`);
   }
   const subject = `${kind} "${String(part["id"] ?? part["name"])}"`;
   if (kind === "element") throw schemaError(subject, part, elementSchema, checkElement);
@@ -155,15 +155,15 @@ function schemaError(
   given: Readonly<Record<string, unknown>>,
   schema: Type.TObject,
   check: { Errors(value: unknown): readonly [boolean, readonly { instancePath: string; message: string }[]] },
-): FileFault {
+): ConfigFileError {
   const at = typeof given["at"] === "string" ? given["at"] : undefined;
   const known = Object.keys(schema.properties).filter((name) => !["kind", "at"].includes(name));
   const stray = Object.keys(given).find((name) => !Object.hasOwn(schema.properties, name));
   if (stray !== undefined) {
     const hint = didYouMean(stray, known) || ` There are ${known.join(", ")}.`;
-    return new FileFault(`${subject} has the unknown key "${stray}".${hint}`, at);
+    return new ConfigFileError(`${subject} has the unknown key "${stray}".${hint}`, at);
   }
   const [first] = check.Errors(given)[1];
   const where = (first?.instancePath ?? "").slice(1).replaceAll("/", ".");
-  return new FileFault(`${subject}: ${where === "" ? "it" : `"${where}"`} ${first?.message ?? "is wrong"}`, at);
+  return new ConfigFileError(`${subject}: ${where === "" ? "it" : `"${where}"`} ${first?.message ?? "is wrong"}`, at);
 }

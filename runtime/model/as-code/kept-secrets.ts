@@ -3,8 +3,8 @@
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
-import { markedIn } from "../secret-marks.ts";
-import { isDistinctive, secretsInRecipient, soundsSecret } from "../secrets.ts";
+import { embeddedPasswords } from "../secret-marks.ts";
+import { isDistinctive, isSecretName, secretsInRecipient } from "../secrets.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import { isGeneratedId } from "./settle.ts";
@@ -28,8 +28,10 @@ function secretsIn({ name: kind, attributes }: Element, parameters: Parameters, 
   const { name = "", value = "" } = attributes;
   if ((kind !== "nvpair" && kind !== "recipient") || value === "" || value.startsWith("secret:")) return [];
   const type = parameters?.find((one) => one.name === name)?.type;
-  if (type === undefined ? soundsSecret(name) : type === "secret") return [value];
-  return (inAlerts ? secretsInRecipient(value) : markedIn(value)).map((part) => (isDistinctive(part) ? part : value));
+  if (type === undefined ? isSecretName(name) : type === "secret") return [value];
+  return (inAlerts ? secretsInRecipient(value) : embeddedPasswords(value)).map((part) =>
+    isDistinctive(part) ? part : value,
+  );
 }
 
 /** Replaces each value that is or contains a secret with `secret:kept`, and returns those secrets too. */

@@ -7,7 +7,7 @@ import { readResource } from "../cib/resources.ts";
 import { commandLine } from "../command-line.ts";
 import { orderCycles } from "../order-cycles.ts";
 import { canBePromoted } from "../order-graph.ts";
-import { atOnce } from "../steps.ts";
+import { runToCompletion } from "../steps.ts";
 import { findAnyNode, type Refused, resourcePlaces } from "./plan.ts";
 
 /** The error if a constraint cannot be added in place of `replaced`. */
@@ -35,7 +35,9 @@ function unpromotable(cib: Element, { attributes }: Element): Refused | undefine
 function closedCycle(cib: Element, created: Element, replaced: Element | undefined): Refused | undefined {
   const configuration = childNamed(cib, "configuration") ?? cib;
   const others = childrenNamed(childNamed(configuration, "constraints"), "rsc_order").filter((one) => one !== replaced);
-  const cycle = atOnce(orderCycles(configuration, [...others, created])).find(({ order }) => order === created);
+  const cycle = runToCompletion(orderCycles(configuration, [...others, created])).find(
+    ({ order }) => order === created,
+  );
   return cycle && { refused: `This order would close a cycle: ${cycle.text} Nothing was changed.`, code: "circle" };
 }
 

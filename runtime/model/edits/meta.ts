@@ -60,7 +60,7 @@ export function metaEdits(
   return plan(edits, `${done.join(", ")}.`);
 }
 
-export function defaultsThatAreSet(cib: Element, of: DefaultsOf): Record<string, string> {
+export function configuredDefaults(cib: Element, of: DefaultsOf): Record<string, string> {
   return readOptions(defaultsTarget(cib, of));
 }
 

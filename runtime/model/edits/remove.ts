@@ -11,7 +11,7 @@ import { type EditResult, findResource, plan, type Refused, type ResourcePlace, 
 
 /** A resource with dependents is deleted only with `force`. */
 export function deleteEdits(cib: Element, id: string, force = false): EditResult {
-  const top = wholeOf(cib, id);
+  const top = deletionRoot(cib, id);
   if ("refused" in top) return top;
   const ids = new Set(idsIn(top.element));
   const constraints = fromConstraints(cib, ids);
@@ -34,7 +34,7 @@ export function deleteEdits(cib: Element, id: string, force = false): EditResult
 }
 
 /** The element to delete: the resource, or the enclosing clone or group if that would become empty. */
-export function wholeOf(cib: Element, id: string): ResourcePlace | Refused {
+export function deletionRoot(cib: Element, id: string): ResourcePlace | Refused {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
   let { element, path, parents } = place;

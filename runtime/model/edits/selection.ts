@@ -61,7 +61,7 @@ function parts(one: ResourceStatus): readonly ResourceStatus[] {
 }
 
 /** Drops the resources whose ancestor is also selected. */
-export function wholes(cib: Element, ids: readonly string[]): readonly string[] {
+export function outermostResources(cib: Element, ids: readonly string[]): readonly string[] {
   const places = resourcePlaces(cib);
   return ids.filter(
     (id) => !(places.get(id)?.parents ?? []).some(({ attributes }) => ids.includes(attributes["id"] ?? "")),

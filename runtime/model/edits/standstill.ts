@@ -6,7 +6,7 @@
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { CONSTRAINTS, CRM_CONFIG, configSection, configuredNode } from "../cib/sections.ts";
-import { emptyLifeOf, HOLD, holdOf, NOTES, noteOf, propertySets } from "../records/cluster-stop.ts";
+import { cleanlyStoppedIncarnation, HOLD, holdOf, NOTES, noteOf, propertySets } from "../records/cluster-stop.ts";
 import type { Activity, ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
 import { type EditResult, plan, stepTo } from "./plan.ts";
@@ -51,11 +51,11 @@ export function holdEdits(cib: Element, startsAgain: boolean): EditResult {
   const remembered = running
     .flatMap((resource) => placementConstraints(resource, online))
     .map((place): CibEdit => ({ edit: "put", parent: CONSTRAINTS, element: place }));
-  return plan([...kept, put, ...forgetPlaces(cib), ...remembered], "All services stop, in their order.");
+  return plan([...kept, put, ...clearPlacementEdits(cib), ...remembered], "All services stop, in their order.");
 }
 
 /** Tells the current incarnation of every member to exit. The request is in the configuration, which no member can miss. */
-export function endNodesEdits(cib: Element): EditResult {
+export function exitNodesEdits(cib: Element): EditResult {
   const note = (name: string, value: string): CibEdit => {
     const pair = { name: "nvpair", id: `${HOLD}-${name}` };
     const path = [...CRM_CONFIG, { name: "cluster_property_set", id: HOLD }, pair];
@@ -80,7 +80,7 @@ export function releaseEdits(cib: Element, without: readonly string[] = []): Edi
 
 /** Marks a node as down if it is unseen since the cluster stop: it left nothing running, and it and its fence device may have no power. */
 function awayEdits(cib: Element, id: string): CibEdit[] {
-  const incarnation = emptyLifeOf(cib, id);
+  const incarnation = cleanlyStoppedIncarnation(cib, id);
   const uname = configuredNode(cib, id)?.attributes["uname"];
   const isSeen = childNamed(childNamed(cib, "status"), "node_state", id) !== undefined;
   if (incarnation === undefined || uname === undefined || isSeen) return [];
@@ -89,7 +89,7 @@ function awayEdits(cib: Element, id: string): CibEdit[] {
   return [{ edit: "set", path: [{ name: "status" }, { name: "node_state", id }], attributes }];
 }
 
-export function forgetPlaces(cib: Element): CibEdit[] {
+export function clearPlacementEdits(cib: Element): CibEdit[] {
   const constraints = configSection(cib, "constraints");
   return childrenNamed(constraints, "rsc_location")
     .filter(({ attributes }) => attributes["id"]?.startsWith(PLACE))

@@ -19,7 +19,7 @@ import {
   resourcePlaces,
 } from "./plan.ts";
 import { constraintsOn, renameEdits } from "./references.ts";
-import { wholeOf } from "./remove.ts";
+import { deletionRoot } from "./remove.ts";
 
 /** Appends resources to a group in the given order, creating the group if needed. */
 export function groupEdits(cib: Element, group: GroupPlace, ids: readonly string[]): EditResult {
@@ -139,7 +139,7 @@ function promotionEdits(cib: Element, clone: Element, promotable: boolean): Edit
 }
 
 /** The id of the enclosing clone, or of the resource itself if it is a clone. */
-export function cloneAround(cib: Element, id: string): string | undefined {
+export function enclosingClone(cib: Element, id: string): string | undefined {
   const place = findResource(cib, id);
   if ("refused" in place) return undefined;
   return [place.element, ...place.parents].find(({ name }) => name === "clone" || name === "master")?.attributes["id"];
@@ -153,7 +153,7 @@ export function uncloneEdits(cib: Element, id: string): EditResult {
   if (clone === undefined) return { refused: `"${id}" is not cloned.`, code: "no-clone" };
   const inner = clone.children.find(({ name }) => name === "primitive" || name === "group");
   const whole = clone.attributes["id"] ?? "";
-  const around = wholeOf(cib, whole);
+  const around = deletionRoot(cib, whole);
   if (inner === undefined || "refused" in around) return { refused: `"${whole}" has nothing in it.`, code: "empty" };
   const own = inner.attributes["id"] ?? "";
   const edits: CibEdit[] = [

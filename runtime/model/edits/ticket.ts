@@ -51,16 +51,16 @@ function resourcesIn({ attributes, children }: Element): string[] {
   return [...(rsc === undefined ? [] : [rsc]), ...refs.map((ref) => ref.attributes["id"] ?? "")];
 }
 
-export type TicketWish = "grant" | "revoke" | "standby" | "activate";
+export type TicketAction = "grant" | "revoke" | "standby" | "activate";
 
-const DONE: Readonly<Record<TicketWish, readonly [done: string, already: string]>> = {
+const DONE: Readonly<Record<TicketAction, readonly [done: string, already: string]>> = {
   grant: ["is granted to this cluster: what needs it may run here", "is granted already"],
   revoke: ["is revoked: what needs it stops here", "is not granted"],
   standby: ["is in standby: what needs it stops here, although the ticket stays", "is in standby already"],
   activate: ["is no longer in standby: what needs it runs here while the ticket is granted", "is not in standby"],
 };
 
-export function ticketEdits(cib: Element, name: string, request: TicketWish, nowEpochSeconds: number): EditResult {
+export function ticketEdits(cib: Element, name: string, request: TicketAction, nowEpochSeconds: number): EditResult {
   const tickets = ticketsOf(cib);
   const ticket = tickets.find((one) => one.name === name);
   if (ticket === undefined) {

@@ -53,12 +53,12 @@ export function ranBefore(cib: Element): readonly string[] {
 }
 
 /** True if this incarnation must exit as part of the cluster stop. */
-export function endsWithAll(cib: Element, id: number, incarnation: number): boolean {
+export function mustExit(cib: Element, id: number, incarnation: number): boolean {
   return incarnationsIn(cib, "ending").some(([node, noted]) => node === id && noted === incarnation);
 }
 
 /** The node's incarnation, if it exited in the cluster stop with nothing left running. */
-export function emptyLifeOf(cib: Element, id: string): number | undefined {
+export function cleanlyStoppedIncarnation(cib: Element, id: string): number | undefined {
   return incarnationsIn(cib, "empty").find(([node]) => `${node}` === id)?.[1];
 }
 

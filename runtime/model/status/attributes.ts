@@ -1,8 +1,8 @@
 // Formats node attributes for the status: filtered, grouped by value, and redacted.
 
 import { oneLine } from "../one-line.ts";
-import { valueWithoutMarked } from "../secret-marks.ts";
-import { BLOT, soundsSecret } from "../secrets.ts";
+import { redactPasswordsInValue } from "../secret-marks.ts";
+import { BLOT, isSecretName } from "../secrets.ts";
 import type { NodeStatus } from "./schema.ts";
 
 /** The cluster's own state, which other parts of the status show. */
@@ -15,7 +15,7 @@ const MAX_NODES = 4;
 const MAX_VALUE_CHARACTERS = 40;
 
 function redacted(name: string, value: string): string {
-  return value !== "" && soundsSecret(name) && !PER_RESOURCE.test(name) ? BLOT : valueWithoutMarked(value);
+  return value !== "" && isSecretName(name) && !PER_RESOURCE.test(name) ? BLOT : redactPasswordsInValue(value);
 }
 
 export function withRedactedAttributes(node: NodeStatus): NodeStatus {

@@ -4,7 +4,7 @@
 
 import type { ClusterNode, RunningInstance } from "../../../sdk/context.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import type { Standing } from "../../kernel/messages.ts";
+import type { QuorumState } from "../../kernel/messages.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten, type Moment } from "../cib/moment.ts";
 import { propertiesIn } from "../cib/properties.ts";
@@ -15,7 +15,7 @@ import { type NodeFacts, readNodes } from "./nodes.ts";
 
 function membersOf(
   cib: Element,
-  quorumState: Standing | undefined,
+  quorumState: QuorumState | undefined,
   moment: Moment,
 ): { nodes: NodeFacts[]; fencing: boolean } {
   const configuration = configurationAt(cib, moment);
@@ -27,7 +27,7 @@ function membersOf(
 }
 
 /** All nodes, sorted by name. */
-export function clusterNodes(cib: Element, quorumState?: Standing, moment = lastWritten(cib)): ClusterNode[] {
+export function clusterNodes(cib: Element, quorumState?: QuorumState, moment = lastWritten(cib)): ClusterNode[] {
   return membersOf(cib, quorumState, moment).nodes.map(({ name, state, attributes }) => ({
     name,
     online: state === "online",
@@ -46,7 +46,7 @@ export function nodeAttribute(cib: Element, node: string, name: string, moment =
 export function runningInstances(
   cib: Element,
   resource: string,
-  quorumState?: Standing,
+  quorumState?: QuorumState,
   moment = lastWritten(cib),
 ): RunningInstance[] {
   const base = baseId(resource);

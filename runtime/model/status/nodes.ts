@@ -1,7 +1,7 @@
 // Derives each node's state from its recorded <node_state> and the current membership view.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import type { Standing } from "../../kernel/messages.ts";
+import type { QuorumState } from "../../kernel/messages.ts";
 import type { Configuration } from "../cib/configuration.ts";
 import { nodeAttributes } from "../cib/node-attributes.ts";
 import { propertiesIn } from "../cib/properties.ts";
@@ -26,7 +26,7 @@ export interface NodeFacts {
 }
 
 export interface NodeContext {
-  readonly quorumState: Standing | undefined;
+  readonly quorumState: QuorumState | undefined;
   readonly configuration: Configuration;
 }
 

@@ -3,7 +3,7 @@
 
 import { childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { filterChildren } from "../cib/sections.ts";
-import { ITEMS_A_STEP, type Steps } from "../steps.ts";
+import { ITEMS_PER_STEP, type Steps } from "../steps.ts";
 import { Problems } from "../validate/problem.ts";
 import { surveyConfiguration } from "../validate/structure.ts";
 import { checkIneffective } from "../validate/without-effect.ts";
@@ -25,8 +25,8 @@ export function* ineffectiveSettings(configuration: Element): Steps<readonly str
 
 function* withoutSound(section: Element): Steps<Element> {
   const unknown = section.children.filter((child) => !sound.has(child) && !sharesOperations(child));
-  for (let at = 0; at < unknown.length; at += ITEMS_A_STEP) {
-    const some = unknown.slice(at, at + ITEMS_A_STEP);
+  for (let at = 0; at < unknown.length; at += ITEMS_PER_STEP) {
+    const some = unknown.slice(at, at + ITEMS_PER_STEP);
     if (textsOf([withChildren(section, some)]).length === 0) for (const child of some) sound.add(child);
     yield;
   }

@@ -23,13 +23,13 @@ import type {
 /** Severity for display; `dim` is background information. */
 export type Tone = "good" | "warn" | "bad" | "dim" | "plain";
 
-export interface Words {
+export interface StyledText {
   readonly text: string;
   readonly tone: Tone;
 }
 
 /** The display of a node or resource: text, and the symbol before its name. */
-export interface Look extends Words {
+export interface StatusLabel extends StyledText {
   readonly sign: "good" | "idle" | "bad" | "busy" | "open";
   readonly nameTone: Tone;
 }
@@ -42,7 +42,7 @@ export function clockTime(epochMs: number): string {
 }
 
 /** "quorum (3 of 3 votes)" */
-export function quorumWords({ quorum }: ClusterStatus): Words {
+export function formatQuorum({ quorum }: ClusterStatus): StyledText {
   if (!quorum.established) return { text: "joining the cluster", tone: "warn" };
   const votes = `${quorum.votes} of ${quorum.expectedVotes} votes`;
   if (!quorum.quorate) return { text: `NO QUORUM (${votes})`, tone: "bad" };
@@ -56,9 +56,9 @@ export function quorumReason({ quorum: { reason, waitingFor }, localNode = "This
   return `${localNode} started and is waiting for ${waitingFor.join(", ")}. "systole status --full" has the details.`;
 }
 
-export function clusterRemarks(status: ClusterStatus, isFull = false): Words[] {
+export function clusterRemarks(status: ClusterStatus, isFull = false): StyledText[] {
   const { quorum, maintenance, fencing } = status;
-  const remarks: Words[] = [];
+  const remarks: StyledText[] = [];
   const add = (text: string, tone: Tone = "warn"): void => void remarks.push({ text, tone });
   if (!quorum.quorate || !quorum.primary || !quorum.established) add(isFull ? quorum.reason : quorumReason(status));
   if (maintenance) add("Maintenance mode: nothing is started, stopped or monitored.");
@@ -70,7 +70,7 @@ export function clusterRemarks(status: ClusterStatus, isFull = false): Words[] {
   return remarks;
 }
 
-function formatArbiter({ text, given, reachable, votes }: NonNullable<ClusterStatus["quorum"]["arbiter"]>): Words {
+function formatArbiter({ text, given, reachable, votes }: NonNullable<ClusterStatus["quorum"]["arbiter"]>): StyledText {
   const last =
     given === undefined ? "" : `; last given to ${given.nodes.join(", ")}, in primary view ${given.primaryNumber}`;
   const sentence = `${text.charAt(0).toUpperCase()}${text.slice(1)}${last}.`.replace(/\.\.$/, ".");
@@ -78,7 +78,7 @@ function formatArbiter({ text, given, reachable, votes }: NonNullable<ClusterSta
 }
 
 /** "online, coordinator, standby (this node)" */
-export function nodeLook(node: NodeStatus): Look {
+export function nodeLabel(node: NodeStatus): StatusLabel {
   if (node.leftRunning !== undefined)
     return { sign: "idle", tone: "warn", nameTone: "warn", text: leftRunningText(node.leftRunning) };
   const extras = [
@@ -88,7 +88,7 @@ export function nodeLook(node: NodeStatus): Look {
     node.kind === "member" ? "" : node.kind,
   ].filter((extra) => extra !== "");
   const because = node.reason === undefined ? "" : ` because ${node.reason}`;
-  const label = (sign: Look["sign"], tone: Tone, state: string): Look => ({
+  const label = (sign: StatusLabel["sign"], tone: Tone, state: string): StatusLabel => ({
     sign,
     tone,
     nameTone: tone,
@@ -115,7 +115,7 @@ export function leftRunningText({ resources, upgrade }: NonNullable<NodeStatus["
 }
 
 /** "Promoted node1; Unpromoted node2 node3 (unmanaged)". Excludes the members of a group or clone. */
-export function resourceLook(resource: ResourceStatus): Look {
+export function resourceLabel(resource: ResourceStatus): StatusLabel {
   const { activities, failed, disabled } = resource;
   const flags = resourceFlags(resource);
   if (resource.kind !== "primitive") {
@@ -232,7 +232,7 @@ const FENCED: Readonly<Record<string, string>> = {
 };
 
 /** "12:00:01 node3 was switched off (through p3, by node1, 812 ms)" */
-export function fencingWords(record: FencingRecord): Words {
+export function formatFencing(record: FencingRecord): StyledText {
   const action = FENCED[record.action] ?? `fenced (${record.action})`;
   const what = {
     pending: `${record.target} is being ${action}`,

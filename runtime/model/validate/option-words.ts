@@ -4,18 +4,19 @@
 
 import type { OperationMetaName, PropertyName, ResourceMetaName } from "./options.ts";
 
-export interface OptionWords {
+export interface OptionDescription {
   readonly text?: string;
   /** The default value. */
   readonly without?: string;
   readonly same?: string;
 }
 
-const option = (text: string, without?: string): OptionWords => (without === undefined ? { text } : { text, without });
-const aliasOf = (same: string): OptionWords => ({ same });
-const IGNORED: OptionWords = {};
+const option = (text: string, without?: string): OptionDescription =>
+  without === undefined ? { text } : { text, without };
+const aliasOf = (same: string): OptionDescription => ({ same });
+const IGNORED: OptionDescription = {};
 
-export const PROPERTY_WORDS: Readonly<Record<PropertyName, OptionWords>> = {
+export const PROPERTY_DESCRIPTIONS: Readonly<Record<PropertyName, OptionDescription>> = {
   "batch-limit": option("Maximum number of concurrent operations; 0: as many as the nodes can handle.", "0"),
   "cancel-removed-actions": option("Cancel monitors that are no longer configured.", "true"),
   "cluster-delay": option("Extra time for another node's response, beyond the operation's timeout.", "60s"),
@@ -102,7 +103,7 @@ export const PROPERTY_WORDS: Readonly<Record<PropertyName, OptionWords>> = {
   "transition-delay": IGNORED,
 };
 
-export const RESOURCE_META_WORDS: Readonly<Record<ResourceMetaName, OptionWords>> = {
+export const RESOURCE_META_DESCRIPTIONS: Readonly<Record<ResourceMetaName, OptionDescription>> = {
   "allow-migrate": option("Move it without a stop, if its agent can.", "false"),
   "allow-unhealthy-nodes": option("Allow it to run on unhealthy nodes.", "false"),
   "clone-max": option("For a clone: how many instances run. Without this, one for each node."),
@@ -144,7 +145,7 @@ export const RESOURCE_META_WORDS: Readonly<Record<ResourceMetaName, OptionWords>
   ),
 };
 
-export const OPERATION_META_WORDS: Readonly<Record<OperationMetaName, OptionWords>> = {
+export const OPERATION_META_DESCRIPTIONS: Readonly<Record<OperationMetaName, OptionDescription>> = {
   enabled: option("Whether the operation runs at all.", "true"),
   interval: option("How often it is repeated; 0: not at all.", "0"),
   "on-fail": option(

@@ -2,7 +2,7 @@
 
 import { serviceNameProblem } from "../agent-names.ts";
 import { cycleWarning, orderCycles } from "../order-cycles.ts";
-import { atOnce } from "../steps.ts";
+import { runToCompletion } from "../steps.ts";
 import { parseRange } from "../values/rule.ts";
 import { isTrue } from "../values/text.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
@@ -144,7 +144,7 @@ function checkOrderCycles(survey: Survey, problems: Problems): void {
   const [configuration] = foundNamed(survey, "configuration");
   if (configuration === undefined) return;
   const parent = { parent: configuration.place, name: "constraints", id: undefined };
-  for (const cycle of atOnce(orderCycles(configuration.element))) {
+  for (const cycle of runToCompletion(orderCycles(configuration.element))) {
     const place = { parent, name: "rsc_order", id: cycle.order.attributes["id"] };
     problems.add("warning", "order-cycle", place, cycleWarning(cycle));
   }
@@ -169,12 +169,7 @@ const EXPRESSIONS = ["rule", "expression", "date_expression", "rsc_expression", 
 function checkRule(found: Found, problems: Problems): void {
   const attributes = found.element.attributes;
   if (attributes["id-ref"] === undefined && !has(found, ...EXPRESSIONS)) {
-    problems.add(
-      "error",
-      "empty",
-      found.place,
-      "This rule has no expression. Add one, or delete the rule.",
-    );
+    problems.add("error", "empty", found.place, "This rule has no expression. Add one, or delete the rule.");
   }
   if (attributes["score"] !== undefined && attributes["score-attribute"] !== undefined) {
     problems.add("error", "incomplete", found.place, "Give score or score-attribute, not both.");

@@ -14,7 +14,7 @@ import { refuseImpossible, refuseLossy } from "../../kernel/quorum/votes.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { readFileBounded, TooLargeError } from "../../os/bounded-read.ts";
 import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
-import { AGENT_FOLDERS, DEFAULT_SOCKET, FENCE_FOLDERS } from "../../os/paths.ts";
+import { AGENT_DIRECTORIES, DEFAULT_SOCKET, FENCE_DIRECTORIES } from "../../os/paths.ts";
 import { readTrustedKey, type SignatureRules } from "../../plugin-host/trust/signature.ts";
 import type { ArbiterSetting } from "../../plugin-host/types.ts";
 import { type ConfigFile, configSchema } from "../../protocol/config-schema.ts";
@@ -27,7 +27,7 @@ const MAX_SOCKET_PATH_BYTES = 103;
 const MAX_CONFIG_BYTES = 1024 * 1024;
 
 /** Pacemaker's alert agents: the installed ones, and those that administrators add. */
-export const ALERT_FOLDERS = ["/usr/share/pacemaker/alerts", "/var/lib/pacemaker"];
+export const ALERT_DIRECTORIES = ["/usr/share/pacemaker/alerts", "/var/lib/pacemaker"];
 
 const DEFAULT_WATCHDOG = "/dev/watchdog";
 
@@ -300,9 +300,9 @@ function withDefaults(config: ConfigFile, text: string, file: string): NodeConfi
     plugins: config.plugins ?? [],
     trustedPlugins: config.trustedPlugins ?? [],
     dropInDirectory: absolute(config.dropInDirectory ?? "plugins.d"),
-    alertFolders: config.alertFolders?.map(absolute) ?? ALERT_FOLDERS,
-    fenceFolders: config.fenceFolders?.map(absolute) ?? FENCE_FOLDERS,
-    agentFolders: config.agentFolders?.map(absolute) ?? AGENT_FOLDERS,
+    alertFolders: config.alertFolders?.map(absolute) ?? ALERT_DIRECTORIES,
+    fenceFolders: config.fenceFolders?.map(absolute) ?? FENCE_DIRECTORIES,
+    agentFolders: config.agentFolders?.map(absolute) ?? AGENT_DIRECTORIES,
     watchdog: { ...config.watchdog, device: absolute(config.watchdog?.device ?? DEFAULT_WATCHDOG) },
     ...(config.audit === undefined ? {} : { audit: absolute(config.audit) }),
     access: { readOnly: access.readOnly ?? access.look ?? "systole", change: access.change ?? "systole-admin" },

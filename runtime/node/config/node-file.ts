@@ -15,7 +15,7 @@ function inlineJson(value: unknown): string {
 }
 
 /** The text of a new file: one line for each defined key and for each node. */
-export function nodeFileText(content: object): string {
+export function formatNodeFile(content: object): string {
   const lines = Object.entries(content)
     .filter(([, value]) => value !== undefined)
     .map(([key, value]) => {
@@ -42,7 +42,7 @@ export function withReleasedKeys(text: string, file: string): string {
   const { readOnly, ...access } = config.access ?? {};
   const { bubblewrap, ...sandbox } = config.sandbox ?? {};
   if (readOnly === undefined && bubblewrap === undefined) return text;
-  return nodeFileText({
+  return formatNodeFile({
     ...config,
     ...(readOnly !== undefined && { access: { ...access, look: readOnly } }),
     ...(bubblewrap !== undefined && { sandbox: { ...sandbox, wall: bubblewrap } }),

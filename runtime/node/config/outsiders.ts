@@ -4,7 +4,7 @@ import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
 import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
 import { LEVEL_OF_ROSTER } from "../../services/roster/contract.ts";
-import type { AnnounceOrder, FromPulse } from "../network/worker-protocol.ts";
+import type { AnnounceOrder, FromNetwork } from "../network/worker-protocol.ts";
 import { AnnouncementAssembler, splitAnnouncement } from "./announcements.ts";
 
 /** First feature level that accepts an announced list. */
@@ -19,7 +19,7 @@ export interface OutsidersDeps {
   readonly levelOf: (node: NodeId) => number | undefined;
   /** On all links. */
   readonly send: (to: NodeId, datagram: RosterDatagram) => void;
-  readonly report: (report: Extract<FromPulse, { type: "roster" }>) => void;
+  readonly report: (report: Extract<FromNetwork, { type: "roster" }>) => void;
 }
 
 export class Outsiders {

@@ -12,7 +12,7 @@ import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
 import { readParameters } from "../../plugin-host/catalogue/parameters.ts";
 import { resolveSecrets } from "../../plugin-host/catalogue/secret-references.ts";
 import { PluginError } from "../../plugin-host/plugin-error.ts";
-import { openResidents } from "../../plugin-host/sandbox/residents.ts";
+import { openPluginPool } from "../../plugin-host/sandbox/residents.ts";
 import { transportLoader } from "../../plugin-host/transports.ts";
 import type { NodeConfig } from "./config.ts";
 
@@ -40,11 +40,11 @@ export async function checkConfiguredPlugins(config: NodeConfig): Promise<readon
   const directory = await mkdtemp(join(tmpdir(), "systole-check-"));
   const { plugins, trustedPlugins, baseDirectory: pluginsBase, sandbox: policy, transport } = config;
   const sources = { plugins, trustedPlugins, pluginsBase };
-  const processes = openResidents({
+  const processes = openPluginPool({
     ...sources,
     policy,
     bundleFolder: join(directory, "bundles"),
-    folder: join(directory, "empty"),
+    directory: join(directory, "empty"),
     log: () => undefined,
     onEvent: () => undefined,
   });

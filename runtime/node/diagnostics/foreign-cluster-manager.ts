@@ -4,7 +4,7 @@
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { parseXml, XmlError } from "../../compat/xml.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { atOnce, eachInSteps, type Steps } from "../../model/steps.ts";
+import { eachInSteps, runToCompletion, type Steps } from "../../model/steps.ts";
 import type { Problem } from "../../model/validate.ts";
 import { SystoleError, systemCode } from "../../os/errors.ts";
 import { allPids, procText } from "../../os/processes/proc.ts";
@@ -85,7 +85,7 @@ function objectsOfPacemaker(text: string, { resolve }: MachineProbe): readonly s
 }
 
 export function findForeignManager(cib: Element, probe?: MachineProbe): ForeignManager | undefined {
-  return atOnce(searchForeignManager(cib, probe));
+  return runToCompletion(searchForeignManager(cib, probe));
 }
 
 function* searchForeignManager(cib: Element, probe: MachineProbe = thisMachine): Steps<ForeignManager | undefined> {

@@ -41,7 +41,7 @@ export class KnownSecrets {
   readonly #agents = new Map<string, { readonly agent: Element; readonly isPast: boolean }>();
 
   /** Starts tracking the secrets of this store. */
-  follow(store: SecretStore): void {
+  track(store: SecretStore): void {
     this.#store = store;
   }
 

@@ -5,12 +5,12 @@ import { arch, cpus, freemem, hostname, loadavg, release, totalmem, uptime } fro
 import { setImmediate as turn } from "node:timers/promises";
 import { formatXml } from "../../compat/xml.ts";
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
-import { BLOT, soundsSecret, withoutMarked } from "../../model/secrets.ts";
+import { BLOT, isSecretName, withoutMarked } from "../../model/secrets.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { runCommand } from "../../os/programs/run.ts";
 import type { PluginHost } from "../../plugin-host/types.ts";
-import type { AccountFile } from "../../protocol/peer/node-report.ts";
+import type { NodeReportFile } from "../../protocol/peer/node-report.ts";
 import type { DisturbingPlan } from "../../services/messages.ts";
 import type { NodeConfig } from "../config/config.ts";
 import { ownUnit } from "./own-unit.ts";
@@ -37,8 +37,8 @@ export interface NodeReportDeps {
 }
 
 /** Never rejects: a file that cannot be read says why instead. */
-export async function accountOf(source: NodeReportDeps): Promise<readonly AccountFile[]> {
-  const redact = await source.discretion.pastCleaner(source.cib);
+export async function collectNodeReport(source: NodeReportDeps): Promise<readonly NodeReportFile[]> {
+  const redact = await source.discretion.historyRedactor(source.cib);
   const log = await logOf(source).catch((error: unknown) => `The log cannot be read here: ${errorText(error)}\n`);
   return [
     { name: "machine.json", text: json(machineFacts(source.version)) },
@@ -74,7 +74,7 @@ async function redactedConfig({ config, plugins }: NodeReportDeps): Promise<obje
   const parameters = Object.fromEntries(
     Object.entries(transport.parameters).map(([name, value]) => [
       name,
-      soundsSecret(name) ? BLOT : redactedValue(value),
+      isSecretName(name) ? BLOT : redactedValue(value),
     ]),
   );
   return {
@@ -113,12 +113,12 @@ function tail(file: string): string {
 }
 
 /** The inputs of the latest plans, for `systole simulate`: newest first, up to the size limit. */
-async function plansOf({ plans, discretion: redactor }: NodeReportDeps): Promise<AccountFile[]> {
-  const files: AccountFile[] = [];
+async function plansOf({ plans, discretion: redactor }: NodeReportDeps): Promise<NodeReportFile[]> {
+  const files: NodeReportFile[] = [];
   let characters = 0;
   for (const { cib, epochMs } of [...plans].reverse()) {
     await turn();
-    const text = formatXml(atMoment(await redactor.shown(cib), epochMs), { indent: " " });
+    const text = formatXml(atMoment(await redactor.redactCib(cib), epochMs), { indent: " " });
     characters += text.length;
     if (characters > PLAN_CHARACTERS) break;
     files.push({ name: `plans/${new Date(epochMs).toISOString().replaceAll(":", "-")}.xml`, text });

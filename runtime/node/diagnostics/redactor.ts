@@ -1,7 +1,7 @@
 // Redacts the CIB and texts for read-only users and for reports. The CIB and its history keep the real values.
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
-import { type Blotter, createBlotter, isDistinctive } from "../../model/secrets.ts";
+import { type CibRedactor, createCibRedactor, isDistinctive } from "../../model/secrets.ts";
 import { redact } from "../../plugin-host/catalogue/redact.ts";
 import type { PluginHost } from "../../plugin-host/types.ts";
 import type { KnownSecrets } from "./known-secrets.ts";
@@ -9,7 +9,7 @@ import type { KnownSecrets } from "./known-secrets.ts";
 export type SecretSource = Pick<PluginHost, "secretNames">;
 
 interface Redaction {
-  readonly cibRedactor: Blotter;
+  readonly cibRedactor: CibRedactor;
   readonly redactText: (text: string) => string;
 }
 
@@ -26,7 +26,7 @@ export class Redactor {
     known.useSecretNames((configuration) => source.secretNames(configuration));
   }
 
-  async shown(cib: Element): Promise<Element> {
+  async redactCib(cib: Element): Promise<Element> {
     return (await this.#redactionOf(cib)).cibRedactor.shown(cib);
   }
 
@@ -36,7 +36,7 @@ export class Redactor {
   }
 
   /** The same for texts about the past, which may name resources that no longer exist. */
-  async pastCleaner(cib: Element): Promise<(text: string) => string> {
+  async historyRedactor(cib: Element): Promise<(text: string) => string> {
     await this.#known.learnPast();
     return await this.textRedactor(cib);
   }
@@ -47,7 +47,7 @@ export class Redactor {
     if (known !== undefined) return known;
     const redaction = this.#source.secretNames(configuration).then((names): Redaction => {
       const redactText = (text: string): string => this.#known.redact(redact(text, secrets));
-      const cibRedactor = createBlotter(configuration, names, redactText);
+      const cibRedactor = createCibRedactor(configuration, names, redactText);
       const secrets = cibRedactor.secrets.filter(isDistinctive);
       return { cibRedactor, redactText };
     });

@@ -4,7 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
-import { promiseByName, unarmedWords, WATCHDOG } from "../../model/watchdog.ts";
+import { formatUnarmed, promiseByName, WATCHDOG } from "../../model/watchdog.ts";
 import { runClock } from "../../os/clock.ts";
 import type { MachineIdentity } from "../../os/machine-identity.ts";
 import { momentNow } from "../../os/time-zone.ts";
@@ -13,7 +13,7 @@ import type { PluginHost } from "../../plugin-host/types.ts";
 import { POWER_CHECK_TIMEOUT_MS, type PowerReading } from "../../protocol/peer/power-status.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { canFence, deviceOn, type FenceDevice, targetName } from "../../services/fencer/devices.ts";
-import { waysFor } from "../../services/fencer/fence.ts";
+import { levelsFor } from "../../services/fencer/fence.ts";
 
 /** A quarter of the whole check, so that one dead BMC leaves time for the others. Fencing has its own timeouts. */
 const READING_TIMEOUT_MS = 10_000;
@@ -57,7 +57,9 @@ export class PowerCheck {
     for (const node of others) {
       const isUsable = (device: FenceDevice) =>
         canFence(deviceOn(device, self), node) && !device.bannedFrom.includes(self);
-      const devices = waysFor(cib(), node, isUsable, momentNow()).flatMap((level) => level.map(({ device }) => device));
+      const devices = levelsFor(cib(), node, isUsable, momentNow()).flatMap((level) =>
+        level.map(({ device }) => device),
+      );
       for (const device of new Set(devices))
         readings.push(await this.#readOne(deviceOn(device, self), node, untilMs - runClock.nowMs()));
     }
@@ -71,7 +73,7 @@ export class PowerCheck {
     // A watchdog cannot be tested from outside; the node's promise is in the CIB.
     if (type === WATCHDOG)
       return promiseByName(this.#options.cib(), node) === undefined
-        ? { ...about, problem: unarmedWords(node), tookMs: 0 }
+        ? { ...about, problem: formatUnarmed(node), tookMs: 0 }
         : { ...about, power: "on", tookMs: 0 };
     const startedMs = runClock.nowMs();
     const outcome = await this.#callDevice(device, node, "power", Math.min(leftMs, READING_TIMEOUT_MS));

@@ -9,7 +9,7 @@
 import { constants, statSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { SlotOrder } from "../../kernel/watchdog/terms.ts";
+import type { SbdSlotOrder } from "../../kernel/watchdog/terms.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
 
 const MAGIC = "SBD_SBD_";
@@ -162,7 +162,7 @@ async function alignedSector(file: FileHandle): Promise<Buffer> {
 
 /** Writes a reset request into a node's slot. Resolves with the reason if that failed. */
 export async function sendReset(
-  { disk: path, node, incarnation }: Omit<SlotOrder, "type" | "callId">,
+  { disk: path, node, incarnation }: Omit<SbdSlotOrder, "type" | "callId">,
   from: string,
 ): Promise<string | undefined> {
   let disk: SbdDisk | undefined;

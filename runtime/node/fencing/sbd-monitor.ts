@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Incarnation } from "../../kernel/membership/view.ts";
-import type { SlotReading } from "../../kernel/watchdog/terms.ts";
+import type { SbdSlotReading } from "../../kernel/watchdog/terms.ts";
 import { nowMs } from "../../os/clock.ts";
 import { errorText } from "../../os/errors.ts";
 import { SBD_MESSAGE, SbdDisk } from "./sbd-disk.ts";
@@ -14,7 +14,7 @@ export interface SbdMonitorOptions {
   readonly node: string;
   readonly incarnation: Incarnation;
   readonly intervalMs?: number;
-  readonly onReading: (reading: SlotReading) => void;
+  readonly onReading: (reading: SbdSlotReading) => void;
   /** The disk has become unreadable, or readable again. */
   readonly onProblem: (text: string) => void;
 }

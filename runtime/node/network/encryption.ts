@@ -16,7 +16,7 @@ import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 export const WIRE_VERSION = 1;
 
 /** Header and tag. */
-export const SEAL_BYTES = 60;
+export const ENCRYPTION_OVERHEAD_BYTES = 60;
 
 const HEADER_BYTES = 44;
 const TAG_BYTES = 16;
@@ -76,7 +76,7 @@ interface PeerSession {
 }
 
 /** Encrypts and decrypts the datagrams of one incarnation of a node. */
-export class Seal {
+export class DatagramCipher {
   readonly #options: CipherOptions;
   readonly #cluster: Buffer;
   readonly #session = randomBytes(SESSION_BYTES);
@@ -104,7 +104,7 @@ export class Seal {
     for (const [peer, state] of this.#sessions) state.keys = this.#deriveKeys(peer, state.session);
   }
 
-  seal(to: NodeId, plain: Uint8Array): Uint8Array {
+  encrypt(to: NodeId, plain: Uint8Array): Uint8Array {
     const { self, incarnation, featureLevel } = this.#options;
     this.#counter += 1;
     assert(this.#counter < MAX_COUNTER, "the counter of encrypted datagrams has run out");
@@ -129,7 +129,7 @@ export class Seal {
    * Returns the plaintext, or why the datagram is dropped. Never throws. `sender` is the node that owns the source address. Without that check, a node
    * configured with another's id would pass for its later incarnation, and the other would be fenced.
    */
-  open(encrypted: Uint8Array, sender?: NodeId): Decrypted | DecryptionFailure {
+  decrypt(encrypted: Uint8Array, sender?: NodeId): Decrypted | DecryptionFailure {
     const bytes = Buffer.from(encrypted.buffer, encrypted.byteOffset, encrypted.byteLength);
     const fault = this.#checkHeader(bytes);
     if (fault !== undefined) return fault;

@@ -11,7 +11,7 @@ import { createCodec, type Decoded } from "../../protocol/codec.ts";
 import { createDatagramCodec } from "../../protocol/codec-datagram.ts";
 import { count } from "../../protocol/peer/kernel.ts";
 import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
-import { type Decrypted, SEAL_BYTES } from "./encryption.ts";
+import { type Decrypted, ENCRYPTION_OVERHEAD_BYTES } from "./encryption.ts";
 
 /** The largest encrypted datagram: 1,280 less the headers of IPv6 (40) and UDP (8). */
 export const DATAGRAM_BYTES = 1_232;
@@ -53,7 +53,7 @@ export class DatagramParts {
 
   /** `maxBytes`: the largest encrypted datagram that the transport may get. */
   constructor(maxBytes: number) {
-    this.#plainBytes = maxBytes - SEAL_BYTES;
+    this.#plainBytes = maxBytes - ENCRYPTION_OVERHEAD_BYTES;
   }
 
   /** The plaintexts to send to a peer of this feature level (undefined: not known yet). */

@@ -2,7 +2,7 @@
 
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { Rejection } from "../../protocol/codec.ts";
-import { isHostMessage, type MessageCodec } from "../../protocol/codec-message.ts";
+import { isRpcMessage, type MessageCodec } from "../../protocol/codec-message.ts";
 import type { NodeInput } from "../../services/messages.ts";
 import type { NodeEvents } from "../events/node-events.ts";
 import type { PeerRpc } from "../rpc/peer-rpc.ts";
@@ -27,7 +27,7 @@ export class Inbox {
     const { codec, rpc, input, onBug } = this.#deps;
     for (const decoded of codec.decodeAll(bytes)) {
       if (!("value" in decoded)) this.#drop(from, decoded.rejection);
-      else if (isHostMessage(decoded.value)) rpc.receive(from, decoded.value).catch(onBug);
+      else if (isRpcMessage(decoded.value)) rpc.receive(from, decoded.value).catch(onBug);
       else input({ type: "message", from, incarnation, message: decoded.value });
     }
   }

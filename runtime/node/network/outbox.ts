@@ -5,9 +5,9 @@ import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import {
   bundle,
+  compress,
   LEVEL_OF_COMPRESSION,
   type MessageCodec,
-  packed,
   type WireMessage,
 } from "../../protocol/codec-message.ts";
 import type { NodeMachine } from "../../services/node.ts";
@@ -87,7 +87,7 @@ export class Outbox {
   #wrap(to: NodeId, parts: readonly Uint8Array[]): Uint8Array {
     const bytes = bundle(parts);
     if (this.#levelOf(to) < LEVEL_OF_COMPRESSION) return bytes;
-    const short = this.#packed.get(bytes) ?? packed(bytes);
+    const short = this.#packed.get(bytes) ?? compress(bytes);
     this.#packed.set(bytes, short);
     return short;
   }

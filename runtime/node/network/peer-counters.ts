@@ -3,7 +3,7 @@
 import type { Rejection } from "../../protocol/codec.ts";
 import { type DecryptionFailure, WIRE_VERSION } from "./encryption.ts";
 import { SilenceHistory } from "./silence-history.ts";
-import type { PulseNode, TransportReport } from "./worker-protocol.ts";
+import type { NetworkNode, TransportReport } from "./worker-protocol.ts";
 
 const REPORT_INTERVAL_MS = 60_000;
 /** A drop that has not recurred for this long is no longer shown. */
@@ -18,7 +18,7 @@ export interface DropNote {
 }
 
 interface Counters {
-  readonly node: PulseNode;
+  readonly node: NetworkNode;
   readonly receivedMs: (number | undefined)[];
   readonly silences: SilenceHistory;
   sent: number;
@@ -33,13 +33,13 @@ export class PeerCounters {
   readonly #cluster: string;
   #peers: ReadonlyMap<string, Counters> = new Map();
 
-  constructor(cluster: string, peers: readonly PulseNode[]) {
+  constructor(cluster: string, peers: readonly NetworkNode[]) {
     this.#cluster = cluster;
     this.setPeers(peers);
   }
 
   /** Unchanged peers keep their counters. */
-  setPeers(peers: readonly PulseNode[]): void {
+  setPeers(peers: readonly NetworkNode[]): void {
     this.#peers = new Map(
       peers.map((node) => {
         const known = this.#peers.get(node.id);
@@ -133,7 +133,7 @@ export class PeerCounters {
   }
 }
 
-function newCounters(node: PulseNode): Counters {
+function newCounters(node: NetworkNode): Counters {
   return {
     node,
     receivedMs: node.addresses.map(() => undefined),

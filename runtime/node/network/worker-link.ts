@@ -7,10 +7,10 @@ import { isErrorCode, SystoleError } from "../../os/errors.ts";
 import { startWorker } from "../../os/threads.ts";
 import type {
   AnnounceOrder,
-  FromPulse,
+  FromNetwork,
   NetworkSettings,
-  PulseStart,
-  ToPulse,
+  NetworkStart,
+  ToNetwork,
   TransportReport,
 } from "./worker-protocol.ts";
 
@@ -28,7 +28,7 @@ const NO_REPORT: TransportReport = { peers: [] };
 const CLOSE_TIMEOUT_MS = 1_000;
 
 /** The messages that concern the node host. */
-export type NetworkMessage = Exclude<FromPulse, { type: "ready" | "failed" | "report" | "settings" | "bug" }>;
+export type NetworkMessage = Exclude<FromNetwork, { type: "ready" | "failed" | "report" | "settings" | "bug" }>;
 
 /** After `died`, the process must exit. */
 export interface NetworkListener {
@@ -67,7 +67,7 @@ export interface NetworkLink {
 }
 
 /** @throws SystoleError when the transport cannot be opened (`port-used`, `other-cluster`, `address-missing`, …). */
-export async function startNetworkThread(start: PulseStart): Promise<NetworkLink> {
+export async function startNetworkThread(start: NetworkStart): Promise<NetworkLink> {
   const worker = startWorker("pulse", { workerData: start, resourceLimits: WORKER_MEMORY });
   const link = new Link(worker);
   try {
@@ -115,7 +115,7 @@ class Link implements NetworkLink {
 
   constructor(worker: Worker) {
     this.#worker = worker;
-    worker.on("message", (message: FromPulse) => this.#receive(message));
+    worker.on("message", (message: FromNetwork) => this.#receive(message));
     worker.on("error", (error) => this.#died(error instanceof Error ? (error.stack ?? error.message) : String(error)));
     worker.on("exit", (code) => this.#died(`The network thread exited with code ${code}.`));
   }
@@ -231,11 +231,11 @@ class Link implements NetworkLink {
     await waitForExit(this.#worker);
   }
 
-  #post(message: ToPulse): void {
+  #post(message: ToNetwork): void {
     if (!this.#closed) this.#worker.postMessage(message);
   }
 
-  #receive(message: FromPulse): void {
+  #receive(message: FromNetwork): void {
     if (this.#closed) return;
     switch (message.type) {
       case "ready":

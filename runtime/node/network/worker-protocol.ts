@@ -3,29 +3,29 @@
 
 import type { TransportPeer } from "../../../sdk/mod.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../../kernel/membership/view.ts";
-import type { PulseConfig } from "../../kernel/pulse.ts";
+import type { WorkerConfig } from "../../kernel/pulse.ts";
 import type { WatchdogOrder, WatchdogReport } from "../../kernel/watchdog/terms.ts";
 import type { PluginLogLine } from "../../plugin-host/types.ts";
 import type { RosterHostInput, RosterOrder } from "../../services/roster/contract.ts";
 import type { WatchdogSettings } from "../fencing/watchdog-device.ts";
 import type { ClusterKeys } from "./encryption.ts";
 
-export interface PulseNode extends TransportPeer {
+export interface NetworkNode extends TransportPeer {
   readonly number: NodeId;
 }
 
 /** The settings that may change at run time. */
 export interface NetworkSettings extends ClusterKeys {
-  readonly peers: readonly PulseNode[];
+  readonly peers: readonly NetworkNode[];
   /** Removed nodes. The transport still reaches them, so that one that restarts can be notified; membership ignores them. */
-  readonly removed?: readonly PulseNode[];
+  readonly removed?: readonly NetworkNode[];
 }
 
 /** The worker's start data. */
-export interface PulseStart extends NetworkSettings {
+export interface NetworkStart extends NetworkSettings {
   readonly cluster: string;
-  readonly self: PulseNode;
-  readonly timing: Pick<PulseConfig, "heartbeatIntervalMs" | "detectionTimeoutMs" | "mainSilenceMs">;
+  readonly self: NetworkNode;
+  readonly timing: Pick<WorkerConfig, "heartbeatIntervalMs" | "detectionTimeoutMs" | "mainSilenceMs">;
   readonly incarnation: Incarnation;
   readonly featureLevel: number;
   readonly chain: ChainPosition;
@@ -39,7 +39,7 @@ export interface PulseStart extends NetworkSettings {
 
 export type AnnounceOrder = Extract<RosterOrder, { order: "announce" }>;
 
-export type ToPulse =
+export type ToNetwork =
   | { readonly type: "alive" }
   | { readonly type: "submit"; readonly messages: readonly { readonly to: NodeId; readonly bytes: Uint8Array }[] }
   | { readonly type: "chain"; readonly chain: ChainPosition }
@@ -78,7 +78,7 @@ export interface TransportReport {
   readonly downLinks?: readonly number[];
 }
 
-export type FromPulse =
+export type FromNetwork =
   /** `takesPeers`: the node list may change while this transport is open. */
   | { readonly type: "ready"; readonly links: number; readonly takesPeers: boolean }
   | Exclude<RosterHostInput, { report: "files" }>

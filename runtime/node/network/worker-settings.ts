@@ -4,15 +4,15 @@ import { isIPv6 } from "node:net";
 import type { ChainPosition, Incarnation } from "../../kernel/membership/view.ts";
 import type { ConfiguredNode, NodeConfig } from "../config/config.ts";
 import type { ClusterKeys } from "./encryption.ts";
-import type { PulseNode, PulseStart } from "./worker-protocol.ts";
+import type { NetworkNode, NetworkStart } from "./worker-protocol.ts";
 
-export function pulseStart(
+export function networkStart(
   config: NodeConfig,
   keys: ClusterKeys,
   incarnation: Incarnation,
   featureLevel: number,
   chain: ChainPosition,
-): PulseStart {
+): NetworkStart {
   const { cluster, self, nodes, transport, plugins, trustedPlugins, baseDirectory, stateDirectory, watchdog } = config;
   const { heartbeatIntervalMs, detectionTimeoutMs, mainSilenceMs } = config;
   return {
@@ -33,11 +33,11 @@ export function pulseStart(
   };
 }
 
-export function networkPeers(nodes: readonly ConfiguredNode[], self: number): readonly PulseNode[] {
+export function networkPeers(nodes: readonly ConfiguredNode[], self: number): readonly NetworkNode[] {
   return nodes.filter((node) => node.id !== self).map(networkNode);
 }
 
-function networkNode({ id, name, links }: ConfiguredNode): PulseNode {
+function networkNode({ id, name, links }: ConfiguredNode): NetworkNode {
   const addresses = links.map(({ address, port }) => `${isIPv6(address) ? `[${address}]` : address}:${port}`);
   return { number: id, id: name, addresses };
 }

@@ -6,7 +6,7 @@ import type { TransportView } from "../../../sdk/mod.ts";
 import { assert } from "../../kernel/assert.ts";
 import { Driver } from "../../kernel/driver.ts";
 import type { Datagram } from "../../kernel/membership/datagram.ts";
-import { createPulse, type PulseEffect, type PulseInput } from "../../kernel/pulse.ts";
+import { createMembershipWorker, type WorkerEffect, type WorkerInput } from "../../kernel/pulse.ts";
 import type { WatchdogOrder } from "../../kernel/watchdog/terms.ts";
 import { nowMs } from "../../os/clock.ts";
 import { errorText } from "../../os/errors.ts";
@@ -18,11 +18,11 @@ import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts"
 import { Outsiders } from "../config/outsiders.ts";
 import { SbdMonitor } from "../fencing/sbd-monitor.ts";
 import { type ArmedWatchdog, armWatchdog } from "../fencing/watchdog-device.ts";
-import { SEAL_BYTES, Seal } from "./encryption.ts";
+import { DatagramCipher, ENCRYPTION_OVERHEAD_BYTES } from "./encryption.ts";
 import { DATAGRAM_BYTES, DatagramParts } from "./fragmentation.ts";
 import { PeerCounters } from "./peer-counters.ts";
 import { transportFailure } from "./transport-failure.ts";
-import type { FromPulse, NetworkSettings, PulseNode, PulseStart, ToPulse } from "./worker-protocol.ts";
+import type { FromNetwork, NetworkNode, NetworkSettings, NetworkStart, ToNetwork } from "./worker-protocol.ts";
 
 /** Encoding overhead of a fragment. */
 const FRAGMENT_HEAD_BYTES = 128;
@@ -33,9 +33,9 @@ const TRANSFER_BYTES = 65_536;
 nameThread("pulse");
 assert(parentPort !== null, "this module runs in a worker thread");
 const port = parentPort;
-const start: PulseStart = workerData;
+const start: NetworkStart = workerData;
 
-function post(message: FromPulse): void {
+function post(message: FromNetwork): void {
   const bytes = message.type === "deliver" ? message.bytes : undefined;
   const whole =
     bytes !== undefined && bytes.byteLength >= TRANSFER_BYTES && bytes.byteLength === bytes.buffer.byteLength;
@@ -43,7 +43,7 @@ function post(message: FromPulse): void {
   else port.postMessage(message);
 }
 
-type OpenTo = (peers: readonly PulseNode[]) => Promise<OpenedTransport>;
+type OpenTo = (peers: readonly NetworkNode[]) => Promise<OpenedTransport>;
 
 class NetworkThread {
   #transport: OpenedTransport;
@@ -51,11 +51,11 @@ class NetworkThread {
   readonly #closing: AbortController;
   readonly #counters: PeerCounters;
   readonly #codec: DatagramParts;
-  readonly #cipher: Seal;
-  #peers: readonly PulseNode[] = [];
+  readonly #cipher: DatagramCipher;
+  #peers: readonly NetworkNode[] = [];
   #names: ReadonlyMap<number, string> = new Map();
   #numbers: ReadonlyMap<string, number> = new Map();
-  readonly #driver: Driver<PulseInput, PulseEffect>;
+  readonly #driver: Driver<WorkerInput, WorkerEffect>;
   /** Peers of the transport that the membership does not know. */
   #removed: ReadonlySet<number> = new Set();
   readonly #levels = new Map<number, number>();
@@ -89,18 +89,18 @@ class NetworkThread {
     this.#closing = closing;
     this.#counters = new PeerCounters(cluster, peers);
     this.#setPeers(peers);
-    this.#cipher = new Seal({ ...start, self: self.number, peers: numbers });
+    this.#cipher = new DatagramCipher({ ...start, self: self.number, peers: numbers });
     const datagramBytes = Math.min(transport.provides.maxBytes, DATAGRAM_BYTES);
     this.#codec = new DatagramParts(datagramBytes);
     this.#driver = new Driver({
-      machine: createPulse({
+      machine: createMembershipWorker({
         ...timing,
         self: self.number,
         incarnation,
         featureLevel,
         peers: numbers,
         links: transport.connection.links,
-        fragmentBytes: datagramBytes - SEAL_BYTES - FRAGMENT_HEAD_BYTES,
+        fragmentBytes: datagramBytes - ENCRYPTION_OVERHEAD_BYTES - FRAGMENT_HEAD_BYTES,
         chain,
         backendViews: transport.provides.views,
       }),
@@ -117,7 +117,7 @@ class NetworkThread {
     this.#driver.wake();
   }
 
-  #setPeers(peers: readonly PulseNode[]): void {
+  #setPeers(peers: readonly NetworkNode[]): void {
     this.#peers = peers;
     this.#names = new Map(peers.map((peer) => [peer.number, peer.id]));
     this.#numbers = new Map(peers.map((peer) => [peer.id, peer.number]));
@@ -135,7 +135,7 @@ class NetworkThread {
   }
 
   /** Reopens the transport. Datagrams sent meanwhile are lost, which the protocol tolerates at any time. */
-  async #connectTo(peers: readonly PulseNode[]): Promise<void> {
+  async #connectTo(peers: readonly NetworkNode[]): Promise<void> {
     await this.#transport.connection.close();
     try {
       this.#transport = await this.#openTo(peers);
@@ -148,7 +148,7 @@ class NetworkThread {
   receive(from: string, link: number, encrypted: Uint8Array): void {
     const atMs = nowMs();
     const sender = this.#numbers.get(from);
-    const decrypted = this.#cipher.open(encrypted, sender);
+    const decrypted = this.#cipher.decrypt(encrypted, sender);
     if (sender !== undefined && this.#removed.has(sender)) {
       if (typeof decrypted !== "string") this.#outsiders.receivedFromRemoved(sender, decrypted.incarnation, atMs);
       else if (decrypted === "wrong-key") this.#outsiders.receivedFromRemoved(sender, 0, atMs);
@@ -176,7 +176,7 @@ class NetworkThread {
     const name = this.#names.get(number);
     if (name === undefined) return;
     for (const plain of this.#codec.encode(datagram, this.#levels.get(number)))
-      this.#transport.connection.send(name, link, this.#cipher.seal(number, plain));
+      this.#transport.connection.send(name, link, this.#cipher.encrypt(number, plain));
   }
 
   /** The transport's backend reports a new view. Nodes that are not configured are ignored. */
@@ -185,7 +185,7 @@ class NetworkThread {
     this.#driver.input({ type: "backend-view", view: { ...view, members: numbers } });
   }
 
-  handle(message: ToPulse): void {
+  handle(message: ToNetwork): void {
     switch (message.type) {
       case "submit":
         for (const { to, bytes } of message.messages) this.#driver.input({ type: "submit", to, bytes });
@@ -267,7 +267,7 @@ class NetworkThread {
     this.#watchdog = undefined;
   }
 
-  #perform(effect: PulseEffect, atMs: number): void {
+  #perform(effect: WorkerEffect, atMs: number): void {
     switch (effect.type) {
       case "feed": {
         const text = this.#watchdog?.feed();
@@ -331,7 +331,7 @@ async function run(): Promise<void> {
   /** A view that the transport reported before the thread was ready. */
   let firstView: TransportView | undefined;
   const { name, parameters } = start.transport;
-  const plain = ({ id, addresses }: PulseNode) => ({ id, addresses });
+  const plain = ({ id, addresses }: NetworkNode) => ({ id, addresses });
   const openTo: OpenTo = (peers) =>
     openTransport({
       name,
@@ -360,7 +360,7 @@ async function run(): Promise<void> {
     return;
   }
   const running = thread;
-  port.on("message", (message: ToPulse) => running.handle(message));
+  port.on("message", (message: ToNetwork) => running.handle(message));
   running.start();
   if (firstView !== undefined) running.receiveView(firstView);
 }

@@ -3,7 +3,7 @@
 
 import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { placeOf } from "../../kernel/cib/places.ts";
+import { indexOfChild } from "../../kernel/cib/places.ts";
 
 /** The tree in document order. An index refers to the children of the open element in the previous version. */
 export type CopyStep =
@@ -20,7 +20,7 @@ export function* copySteps(before: Element | undefined, after: Element, index = 
   const old = before?.children ?? [];
   let at = -1;
   for (const child of after.children) {
-    at = old[at + 1] === child ? at + 1 : placeOf(old, child.name, child.attributes["id"]);
+    at = old[at + 1] === child ? at + 1 : indexOfChild(old, child.name, child.attributes["id"]);
     const known = at < 0 ? undefined : old[at];
     if (known === child) yield at;
     else yield* copySteps(known, child, at);

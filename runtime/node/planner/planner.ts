@@ -10,7 +10,7 @@ import { isLarge } from "../../model/capacity.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { startWorker } from "../../os/threads.ts";
-import { turns } from "../../os/turns.ts";
+import { concurrencyLimit } from "../../os/turns.ts";
 import type { Plan } from "../../services/messages.ts";
 import type { Disturbance } from "../../services/scheduler/explain/disturbances.ts";
 import type { Placement } from "../../services/scheduler/result.ts";
@@ -73,7 +73,7 @@ class Thread {
 export class Planner {
   readonly #warn: (text: string, error: unknown) => void;
   readonly #start: () => Worker;
-  readonly #inTurn = turns(1);
+  readonly #inTurn = concurrencyLimit(1);
   #thread: Thread | undefined;
   #isBroken = false;
 

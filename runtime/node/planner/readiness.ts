@@ -7,7 +7,7 @@ import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Timers } from "../../kernel/driver.ts";
 import { coordinatorOf, type NodeId } from "../../kernel/membership/view.ts";
-import type { Standing } from "../../kernel/messages.ts";
+import type { QuorumState } from "../../kernel/messages.ts";
 import { isLarge } from "../../model/capacity.ts";
 import { statusSteps } from "../../model/status.ts";
 import { epochMs } from "../../os/clock.ts";
@@ -65,7 +65,7 @@ export class Readiness {
     if (machine.cib !== before) this.changed();
   }
 
-  async #rehearse(cib: Element, { view, coordinator }: Standing): Promise<void> {
+  async #rehearse(cib: Element, { view, coordinator }: QuorumState): Promise<void> {
     const { self, planner } = this.#deps;
     if (view.members.length === 1) return;
     const successor = coordinatorOf({ ...view, members: view.members.filter(({ id }) => id !== coordinator) });

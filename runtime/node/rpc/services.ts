@@ -6,7 +6,7 @@ import type { Log } from "../../os/log.ts";
 import { thisMachine } from "../../os/machine-identity.ts";
 import type { PluginHost } from "../../plugin-host/types.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
-import type { AccountFile } from "../../protocol/peer/node-report.ts";
+import type { NodeReportFile } from "../../protocol/peer/node-report.ts";
 import type { PowerReading } from "../../protocol/peer/power-status.ts";
 import type { AgentRequest, DisturbingPlan, RequestOutcome } from "../../services/messages.ts";
 import type { NodeSettings } from "../config/node-settings.ts";
@@ -30,7 +30,7 @@ export interface RpcServiceDeps {
   readonly cib: () => Element;
   readonly recentPlans: () => readonly DisturbingPlan[];
   readonly checkHealth: (cib: Element) => Promise<readonly Finding[]>;
-  readonly nodeReport: (cib: Element, plans: readonly DisturbingPlan[]) => Promise<readonly AccountFile[]>;
+  readonly nodeReport: (cib: Element, plans: readonly DisturbingPlan[]) => Promise<readonly NodeReportFile[]>;
   readonly readPowers: () => Promise<readonly PowerReading[]>;
   readonly requestAgent: (request: AgentRequest) => Promise<RequestOutcome>;
 }
@@ -46,7 +46,7 @@ export function serveAll(rpc: PeerRpc, deps: RpcServiceDeps): void {
   servePowers(rpc, thisMachine(), deps.readPowers);
   rpc.serve("settings", async ({ step }) => given({ problem: await deps.settings.runStep(step) }));
   // A report is expensive, so concurrent requests share one.
-  let report: Promise<readonly AccountFile[]> | undefined;
+  let report: Promise<readonly NodeReportFile[]> | undefined;
   rpc.serve("account", async () => {
     report ??= deps.nodeReport(cib(), deps.recentPlans()).finally(() => {
       report = undefined;

@@ -17,7 +17,7 @@ import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { readFileBounded } from "../../os/bounded-read.ts";
 import { epochMs } from "../../os/clock.ts";
 import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
-import { takeStateDirectory } from "../../os/state-directory.ts";
+import { lockStateDirectory } from "../../os/state-directory.ts";
 import { logSnapshotSchema } from "../../protocol/peer/kernel.ts";
 import { diskError, realFiles } from "./files.ts";
 import { recover } from "./recover.ts";
@@ -29,7 +29,7 @@ const BACKUP_VERSION = 1;
 const MAX_BACKUP_BYTES = 256 * 1024 * 1024;
 const ONLY_OWNER = 0o600;
 /** Relative to the state directory. */
-export const STORE_FOLDER = "cib";
+export const STORE_DIRECTORY = "cib";
 
 export interface Backup {
   readonly cluster: string;
@@ -140,9 +140,9 @@ export async function restoreBackup(
   overwrite: boolean,
   nodes: NodeList = [],
 ): Promise<Restored> {
-  const state = takeStateDirectory(stateDirectory, epochMs());
+  const state = lockStateDirectory(stateDirectory, epochMs());
   try {
-    const directory = join(stateDirectory, STORE_FOLDER);
+    const directory = join(stateDirectory, STORE_DIRECTORY);
     const { aside, present } = await makeRoom(directory, overwrite);
     const store = await openStore(directory);
     try {

@@ -4,7 +4,7 @@
 // a crash. If a valid frame follows, the file is corrupt. For the last frame, the sync mark decides (mark.ts).
 
 import { createHash } from "node:crypto";
-import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../../kernel/planted-fault.ts";
 
 const MAGIC = Buffer.from("SyF1", "latin1");
 const SUM_BYTES = 16;
@@ -47,7 +47,7 @@ export function makeFrame(
 function frameAt(
   bytes: Buffer,
   at: number,
-  options: Plantable,
+  options: BugInjection,
 ): (Frame & { readonly previous: Uint8Array }) | undefined {
   if (at + HEAD_BYTES > bytes.length || bytes.compare(MAGIC, 0, MAGIC.length, at, at + MAGIC.length) !== 0)
     return undefined;
@@ -71,7 +71,7 @@ export interface FileFrames {
   readonly damaged: boolean;
 }
 
-export function readFrames(file: Uint8Array, options: Plantable = {}): FileFrames {
+export function readFrames(file: Uint8Array, options: BugInjection = {}): FileFrames {
   const bytes = Buffer.from(file.buffer, file.byteOffset, file.byteLength);
   const frames: Frame[] = [];
   let end = 0;
@@ -86,7 +86,7 @@ export function readFrames(file: Uint8Array, options: Plantable = {}): FileFrame
   }
 }
 
-function anyFrameBehind(bytes: Buffer, from: number, options: Plantable): boolean {
+function anyFrameBehind(bytes: Buffer, from: number, options: BugInjection): boolean {
   if (isBugInjected(options, "damaged-log-believed")) return false;
   for (let at = bytes.indexOf(MAGIC, from); at >= 0; at = bytes.indexOf(MAGIC, at + 1)) {
     if (frameAt(bytes, at, options) !== undefined) return true;

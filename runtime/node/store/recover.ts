@@ -1,12 +1,12 @@
 // Store recovery at startup: reads the newest generation, replays its log, and detects a torn tail or damage.
 // The node can always start: either with all its data, or with a store that has no vote until it has caught up.
 
-import { NOTHING } from "../../kernel/cib/choice.ts";
+import { EMPTY_POSITION } from "../../kernel/cib/choice.ts";
 import { DurableLog } from "../../kernel/cib/log.ts";
 import { applyPatchset } from "../../kernel/cib/patchset.ts";
-import { foundingCib } from "../../kernel/cib/version.ts";
+import { emptyCib } from "../../kernel/cib/version.ts";
 import type { StoreRecord } from "../../kernel/messages.ts";
-import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../../kernel/planted-fault.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { inDirectory, type StoreFiles } from "./files.ts";
 import { decodeHeader, decodeRecords, decodeSnapshot, type FileHeader, type LogBase, STORE_VERSION } from "./format.ts";
@@ -29,8 +29,8 @@ const NAME = /^(snapshot|log)-(\d{1,15})$/;
 
 function emptyLog(damaged: boolean): DurableLog {
   return new DurableLog({
-    cib: foundingCib(),
-    position: { ...NOTHING, empty: !damaged },
+    cib: emptyCib(),
+    position: { ...EMPTY_POSITION, empty: !damaged },
     recentRequests: [],
     entries: [],
     history: [],
@@ -38,7 +38,7 @@ function emptyLog(damaged: boolean): DurableLog {
 }
 
 /** Changes nothing in the directory. */
-export async function recover(directory: string, files: StoreFiles, options: Plantable = {}): Promise<Recovered> {
+export async function recover(directory: string, files: StoreFiles, options: BugInjection = {}): Promise<Recovered> {
   const names = await files.list(directory);
   const generations = { snapshot: [] as number[], log: [] as number[] };
   for (const name of names) {
@@ -76,7 +76,7 @@ function endMissing({ generation }: Mark): string {
 async function recoverGeneration(
   directory: string,
   files: StoreFiles,
-  options: Plantable,
+  options: BugInjection,
   generation: number,
 ): Promise<Generation> {
   const name = `snapshot-${generation}`;
@@ -94,7 +94,7 @@ async function recoverGeneration(
 async function recoverWithoutSnapshot(
   directory: string,
   files: StoreFiles,
-  options: Plantable,
+  options: BugInjection,
   logs: readonly number[],
 ): Promise<Generation> {
   if (logs.length === 0)
@@ -128,7 +128,7 @@ function headerOf(directory: string, name: string, payload: Uint8Array | undefin
 async function replay(
   directory: string,
   files: StoreFiles,
-  options: Plantable,
+  options: BugInjection,
   generation: number,
   log: DurableLog,
   base: LogBase,

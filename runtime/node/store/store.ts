@@ -10,7 +10,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { type DurableLog, snapshotOf } from "../../kernel/cib/log.ts";
 import type { Timers } from "../../kernel/driver.ts";
 import type { CompletedRequest, LogEntry, LogPosition, PastChange, StoreRecord } from "../../kernel/messages.ts";
-import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../../kernel/planted-fault.ts";
 import { realTimers } from "../../os/timers.ts";
 import { diskError, inDirectory, realFiles, type StoreFile, type StoreFiles } from "./files.ts";
 import { encode, type LogBase, makeHeader } from "./format.ts";
@@ -49,7 +49,7 @@ export interface Store {
 }
 
 /** For tests and benchmarks. */
-export interface StoreOptions extends Plantable {
+export interface StoreOptions extends BugInjection {
   readonly files?: StoreFiles;
   readonly rotateBytes?: number;
   readonly timers?: Pick<Timers, "after">;
@@ -74,7 +74,7 @@ class DirectoryStore implements Store {
   readonly #files: StoreFiles;
   readonly #rotateBytes: number;
   readonly #timers: Pick<Timers, "after">;
-  readonly #options: Plantable;
+  readonly #options: BugInjection;
   /** Mirror of the disk's content, from which the next snapshot is made. */
   readonly #log: DurableLog;
   #generation: number;

@@ -4,7 +4,7 @@
 import type { ChildProcess } from "node:child_process";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
-import { turns } from "../turns.ts";
+import { concurrencyLimit } from "../turns.ts";
 import { markerOf, SCAN_SLICE, ticksSinceBoot } from "./find.ts";
 import { type Mark, markOf } from "./marks.ts";
 import { allPids, bootId, type ProcessFacts, processFacts } from "./proc.ts";
@@ -13,13 +13,13 @@ import { allPids, bootId, type ProcessFacts, processFacts } from "./proc.ts";
 export const TOKEN_NAME = "SYSTOLE_DAEMON";
 
 /** Identifies a service's processes: by the token in their environment, and by a mark if there is one. */
-export interface ServiceSigns {
+export interface ServiceTags {
   readonly token: string;
   readonly mark?: Mark | undefined;
 }
 
 interface Search {
-  readonly tags: ServiceSigns;
+  readonly tags: ServiceTags;
   /** Older processes cannot belong to the service. */
   readonly sinceTicks: number;
   /** Decides for a process that has no token. */
@@ -27,7 +27,7 @@ interface Search {
   readonly found: ProcessFacts[];
 }
 
-const oneScanAtATime = turns(1);
+const oneScanAtATime = concurrencyLimit(1);
 
 /** The scan that has not started yet. */
 let nextScan: { readonly searches: Search[]; readonly done: Promise<void> } | undefined;
@@ -52,7 +52,7 @@ async function search(wanted: Omit<Search, "found">): Promise<ProcessFacts[]> {
 const children = new Map<number, string>();
 
 /** Registers a child as the first process of the service with that token. */
-export function noteService(child: ChildProcess, pid: number, token: string): void {
+export function registerService(child: ChildProcess, pid: number, token: string): void {
   children.set(pid, token);
   child.once("exit", () => children.delete(pid));
 }
@@ -93,7 +93,7 @@ function matches({ tags, sinceTicks, isRelated }: Search, facts: ProcessFacts, {
 }
 
 /** The leader of a service that may have been started without its pid being recorded; undefined if none is running. */
-export async function findService(tags: ServiceSigns): Promise<ProcessIdentity | undefined> {
+export async function findService(tags: ServiceTags): Promise<ProcessIdentity | undefined> {
   const boot = bootId();
   if (boot === undefined) return undefined;
   const found = await search({ tags, sinceTicks: 0, isRelated: () => false });
@@ -105,7 +105,7 @@ export async function findService(tags: ServiceSigns): Promise<ProcessIdentity |
 }
 
 /** The remaining processes of a service whose leader has exited, found by token, mark, process group or session. */
-export async function findLeftBehind(leader: ProcessIdentity, tags: ServiceSigns): Promise<ProcessIdentity[]> {
+export async function findLeftBehind(leader: ProcessIdentity, tags: ServiceTags): Promise<ProcessIdentity[]> {
   if (leader.bootId !== bootId()) return [];
   // The kernel does not reuse the id of a group or session that has members. So if another process has the pid now, nothing of the old group is left.
   const isRelated = ({ group, session }: ProcessFacts): boolean =>

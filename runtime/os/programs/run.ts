@@ -105,7 +105,7 @@ function collect(stream: NodeJS.ReadableStream | null, overflow?: () => void): (
   return () => Buffer.concat(chunks.splice(0)).toString("utf8");
 }
 
-export interface RunSurroundings {
+export interface RunContext {
   readonly signal: AbortSignal;
   readonly childEnvironment: Readonly<Record<string, string>>;
   /** Runs as this user, without supplementary groups. Default: the node's user. */
@@ -119,7 +119,7 @@ export function runCommand(
   program: string,
   args: readonly string[],
   options: RunOptions,
-  { signal, childEnvironment, user, isAgent = false }: RunSurroundings,
+  { signal, childEnvironment, user, isAgent = false }: RunContext,
 ): Promise<RunResult> {
   const directory = options.directory ?? "/";
   return new Promise((resolve, reject) => {

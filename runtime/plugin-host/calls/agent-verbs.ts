@@ -1,7 +1,7 @@
 // Maps verbs to an agent's functions, and their return values to executor outcomes. Shared by the node and `testCluster`.
 
 import { actionPath } from "../../../sdk/agent-traits.ts";
-import { type ReportContent, readMonitorAnswer } from "../../../sdk/monitor-answer.ts";
+import { parseMonitorResult, type ReportContent } from "../../../sdk/monitor-answer.ts";
 import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
@@ -72,7 +72,7 @@ function invalidResult(agent: CallableAgent, verb: string, response: unknown, wa
 /** An invalid return value gives the outcome `unknown`. An invalid report does not invalidate the state. */
 function monitorResult(agent: CallableAgent, response: unknown): VerbResult {
   const { name, functions } = agent.manifest;
-  const read = readMonitorAnswer(response);
+  const read = parseMonitorResult(response);
   if (read === undefined || (read.state === "promoted" && !functions.includes("promotion.promote")))
     return { outcome: invalidResult(agent, "monitor", response, "a state") };
   if (read.state === "failed")

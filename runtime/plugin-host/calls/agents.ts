@@ -15,11 +15,11 @@ import { readParameters, readUsableParameters } from "../catalogue/parameters.ts
 import { resolveSecrets } from "../catalogue/secret-references.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
-import type { Resident } from "../sandbox/resident.ts";
+import type { PluginProcess } from "../sandbox/resident.ts";
 import { GuestFailure, GuestGone } from "../sandbox/session.ts";
 import { exclusiveRefusal, performVerb, type VerbResult } from "./agent-verbs.ts";
 import type { CallPlan } from "./calls.ts";
-import { createInstance, type Instance, type InstanceSurroundings, promotionAttribute } from "./instance.ts";
+import { createInstance, type Instance, type InstanceDeps, promotionAttribute } from "./instance.ts";
 import {
   agentName,
   STARTING_VERBS,
@@ -35,7 +35,7 @@ export interface AgentSource {
     kind: "resource-agent",
     name: string,
     lifetime?: Lifetime,
-  ): Promise<{ readonly manifest: Manifest; readonly resident: Pick<Resident, "call"> }>;
+  ): Promise<{ readonly manifest: Manifest; readonly resident: Pick<PluginProcess, "call"> }>;
 }
 
 function isAgentErrorCode(code: string): code is AgentErrorCode {
@@ -109,7 +109,7 @@ function isRefusal(outcome: AgentOutcome): boolean {
 
 export class AgentCalls {
   readonly #plugins: AgentSource;
-  readonly #deps: InstanceSurroundings;
+  readonly #deps: InstanceDeps;
   readonly #started: StartedResources;
   /** The last instance of each resource: creating one costs more than a monitor. */
   readonly #instances = new Map<string, CachedInstance>();
@@ -118,11 +118,7 @@ export class AgentCalls {
   /** Resources whose invalid report has been emitted as an event, so that later monitors do not repeat it. */
   readonly #warnedOfReport = new Set<string>();
 
-  constructor(
-    plugins: AgentSource,
-    deps: InstanceSurroundings,
-    started: StartedResources = new StartedResources(deps.states),
-  ) {
+  constructor(plugins: AgentSource, deps: InstanceDeps, started: StartedResources = new StartedResources(deps.states)) {
     this.#plugins = plugins;
     this.#deps = deps;
     this.#started = started;

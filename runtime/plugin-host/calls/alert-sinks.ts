@@ -15,7 +15,7 @@ import { PluginError } from "../plugin-error.ts";
 import type { PluginPool } from "../sandbox/residents.ts";
 import { GuestFailure } from "../sandbox/session.ts";
 import type { CallPlan } from "./calls.ts";
-import { createInstance, type Instance, type InstanceSurroundings } from "./instance.ts";
+import { createInstance, type Instance, type InstanceDeps } from "./instance.ts";
 
 const PREFIX = "systole:";
 const MAX_CACHED_INSTANCES = 256;
@@ -56,12 +56,12 @@ function notDelivered(response: unknown, instance: Instance): AlertOutcome | und
 
 export class AlertCalls {
   readonly #plugins: Pick<PluginPool, "load">;
-  readonly #deps: InstanceSurroundings;
+  readonly #deps: InstanceDeps;
   readonly #programs: AlertPrograms;
   /** By sink id. An instance throttles its denials, so it is kept while its settings are unchanged. */
   readonly #instances = new Map<string, ValidInstance>();
 
-  constructor(plugins: Pick<PluginPool, "load">, deps: InstanceSurroundings, programs: AlertPrograms) {
+  constructor(plugins: Pick<PluginPool, "load">, deps: InstanceDeps, programs: AlertPrograms) {
     this.#plugins = plugins;
     this.#deps = deps;
     this.#programs = programs;

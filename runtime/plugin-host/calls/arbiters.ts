@@ -8,7 +8,7 @@ import type { Lifetime } from "../lifetime.ts";
 import type { PluginPool } from "../sandbox/residents.ts";
 import type { ArbiterSetting } from "../types.ts";
 import type { CallPlan } from "./calls.ts";
-import { createInstance, type Instance, type InstanceSurroundings } from "./instance.ts";
+import { createInstance, type Instance, type InstanceDeps } from "./instance.ts";
 
 /** Longer tags are refused, because every replacement carries one. */
 const MAX_TAG_CHARACTERS = 1_024;
@@ -17,9 +17,9 @@ const SUBJECT = "arbiter";
 export class ArbiterCalls {
   readonly #setting: ArbiterSetting | undefined;
   readonly #plugins: Pick<PluginPool, "load">;
-  readonly #deps: InstanceSurroundings;
+  readonly #deps: InstanceDeps;
 
-  constructor(setting: ArbiterSetting | undefined, plugins: Pick<PluginPool, "load">, deps: InstanceSurroundings) {
+  constructor(setting: ArbiterSetting | undefined, plugins: Pick<PluginPool, "load">, deps: InstanceDeps) {
     this.#setting = setting;
     this.#plugins = plugins;
     this.#deps = deps;

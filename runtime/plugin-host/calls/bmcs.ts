@@ -4,7 +4,7 @@ import { isFenceAgent } from "../../model/plugin-kinds.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { deviceActionLimit } from "../../services/fencer/devices.ts";
 import type { DeviceUse } from "../../services/fencer/terms.ts";
-import { readWords } from "../catalogue/parameters.ts";
+import { splitArguments } from "../catalogue/parameters.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { PluginPool } from "../sandbox/residents.ts";
 import { BmcQueue, SKIPPED, type Urgency } from "./bmc-queue.ts";
@@ -33,7 +33,7 @@ function bmcsOfAgent({ id, type, parameters }: DeviceCall["device"]): readonly s
 }
 
 function bmcsOfPlugin({ device: { parameters }, target = "" }: Addressed, parameter: string): readonly string[] {
-  const all = readWords(parameters[parameter] ?? "") ?? [];
+  const all = splitArguments(parameters[parameter] ?? "") ?? [];
   const named = all.filter((address) => address === target.split("/")[0]);
   return (named.length > 0 ? named : all).map((address) => bmcKey(address, parameters["port"]));
 }

@@ -9,7 +9,7 @@ import type { Lifetime } from "../lifetime.ts";
 import type { PluginPool } from "../sandbox/residents.ts";
 import { GuestFailure, GuestGone } from "../sandbox/session.ts";
 import type { CallPlan } from "./calls.ts";
-import { createInstance, type Instance, type InstanceSurroundings } from "./instance.ts";
+import { createInstance, type Instance, type InstanceDeps } from "./instance.ts";
 
 /** Prefix of device types that are plugins. */
 export const PREFIX = "systole:";
@@ -18,7 +18,7 @@ const MAX_NAME_LENGTH = 255;
 export function planDeviceCall(
   call: DeviceCall,
   plugins: Pick<PluginPool, "load">,
-  deps: InstanceSurroundings,
+  deps: InstanceDeps,
 ): CallPlan<DeviceOutcome> {
   const endsMs = performance.now() + call.timeoutMs;
   return devicePlan(call, (lifetime) => performDeviceCall(call, plugins, deps, lifetime, endsMs));
@@ -57,7 +57,7 @@ function timingOf({ device }: Manifest): OffTiming | undefined {
 async function performDeviceCall(
   call: DeviceCall,
   plugins: Pick<PluginPool, "load">,
-  deps: InstanceSurroundings,
+  deps: InstanceDeps,
   lifetime: Lifetime,
   endsMs: number,
 ): Promise<DeviceOutcome> {

@@ -7,7 +7,7 @@ import { baseId } from "../../model/cib/resources.ts";
 import { KINDS, referenceOf } from "../../model/plugin-kinds.ts";
 import type { Report } from "../../model/records/resource-report.ts";
 import { type PluginUse, proposedLine } from "../capabilities/audit.ts";
-import { createTracer, type PluginWish } from "../capabilities/call-trace.ts";
+import { type CapabilityCall, createTracer } from "../capabilities/call-trace.ts";
 import { type Caller, type ContextParts, createContext } from "../capabilities/context.ts";
 import type { Daemons } from "../capabilities/daemons.ts";
 import { createGrants } from "../capabilities/grants.ts";
@@ -23,7 +23,7 @@ import type { PluginError } from "../plugin-error.ts";
 import type { ClusterView, PluginEvent, PluginHostOptions, PluginLogLine } from "../types.ts";
 
 /** Dependencies that all instances of a node share. */
-export interface InstanceSurroundings extends Pick<PluginHostOptions, "replaceRecord" | "onRecheck"> {
+export interface InstanceDeps extends Pick<PluginHostOptions, "replaceRecord" | "onRecheck"> {
   readonly nodeName: string;
   readonly states: StateStore;
   readonly daemons: Daemons;
@@ -36,7 +36,7 @@ export interface InstanceSurroundings extends Pick<PluginHostOptions, "replaceRe
   /** Receives an instance's report after each monitor. Undefined withdraws it. */
   readonly onReport?: (resource: string, report: Report | undefined) => void;
   /** Receives each capability call with its result. */
-  readonly onWish?: (request: PluginWish) => void;
+  readonly onWish?: (request: CapabilityCall) => void;
   /** False while nobody reads the trace. Default: always true. */
   readonly isTracing?: () => boolean;
   /** Called for an instance that may make HTTP requests. */
@@ -55,7 +55,7 @@ export interface Instance {
 }
 
 /** The `ctx` of a plugin that runs in this process. */
-export function ownContext({ lifetime, contextOf }: Caller): InProcessContext {
+export function inProcessContextOf({ lifetime, contextOf }: Caller): InProcessContext {
   return inProcessContext(contextOf(lifetime));
 }
 
@@ -81,7 +81,7 @@ export function promotionAttribute(resource: string): string {
 }
 
 /** Sets attributes of this node. Monitors repeat themselves, so an unchanged value is skipped and does not count against the limit. */
-function attributeSetter(deps: InstanceSurroundings, limits: InstanceLimits): InstanceSurroundings["onAttribute"] {
+function attributeSetter(deps: InstanceDeps, limits: InstanceLimits): InstanceDeps["onAttribute"] {
   const lastSet = new Map<string, string | null>();
   return (name, value, dampeningMs) => {
     const current = deps.cluster?.attribute(deps.nodeName, name) ?? null;
@@ -133,7 +133,7 @@ export function createInstance(
   plugin: Manifest,
   resource: string,
   parameters: Readonly<Record<string, unknown>>,
-  deps: InstanceSurroundings,
+  deps: InstanceDeps,
   more: Readonly<Record<string, unknown>> = {},
   read: typeof readParameters = readParameters,
 ): Instance {

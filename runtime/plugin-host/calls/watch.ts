@@ -1,7 +1,7 @@
 // Records plugin calls with their capability calls and log lines for `systole dev`. Nothing is recorded unless a client has polled recently.
 
 import { KINDS, referenceOf, type SandboxedKind } from "../../model/plugin-kinds.ts";
-import { type PluginWish, written } from "../capabilities/call-trace.ts";
+import { type CapabilityCall, formatValue } from "../capabilities/call-trace.ts";
 
 /** Recording stops this long after the last poll. */
 const RECORDING_MS = 20_000;
@@ -31,7 +31,7 @@ export interface TracedLogLine {
 /** A line of the node's log. One from `console` has no resource, and names the plugin as messages do. */
 type LogLine = Omit<TracedLogLine, "afterDeeds"> & { readonly plugin?: string; readonly resource?: string };
 
-export interface SeenCall {
+export interface TracedCall {
   readonly subject: string;
   readonly verb: string;
   readonly tookMs: number;
@@ -57,12 +57,12 @@ interface RecordedCall {
   readonly number: number;
   readonly kind: SandboxedKind;
   readonly plugin: string;
-  readonly call: SeenCall;
+  readonly call: TracedCall;
 }
 
 /** The response to a poll. `last` is the cursor for the next one. */
 export interface TracedCalls {
-  readonly calls: readonly SeenCall[];
+  readonly calls: readonly TracedCall[];
   readonly last: number;
 }
 
@@ -77,7 +77,7 @@ function shownName(kind: SandboxedKind, plugin: string): string {
   return `Plugin ${referenceOf(kind, plugin.slice(prefix.length))}`;
 }
 
-function endOf(outcome: object): Pick<SeenCall, "outcome" | "reason" | "good"> {
+function endOf(outcome: object): Pick<TracedCall, "outcome" | "reason" | "good"> {
   const output: unknown =
     Reflect.get(outcome, "state") ?? Reflect.get(outcome, "power") ?? Reflect.get(outcome, "outcome");
   const reason: unknown = Reflect.get(outcome, "reason");
@@ -124,7 +124,7 @@ export class CallRecorder {
     return outcome;
   }
 
-  addCapabilityCall({ resource, name, args, tookMs, result, failure }: PluginWish): void {
+  addCapabilityCall({ resource, name, args, tookMs, result, failure }: CapabilityCall): void {
     const call = this.#inProgress.get(resource);
     if (call === undefined) return;
     if (call.deeds.length >= MAX_CAPABILITY_CALLS) {
@@ -132,9 +132,9 @@ export class CallRecorder {
       return;
     }
     call.deeds.push({
-      text: truncate(`${name}(${args.map(written).join(", ")})`),
+      text: truncate(`${name}(${args.map(formatValue).join(", ")})`),
       tookMs,
-      ...(result === undefined || result === null ? {} : { result: truncate(written(result)) }),
+      ...(result === undefined || result === null ? {} : { result: truncate(formatValue(result)) }),
       ...(failure === undefined ? {} : { failure: { ...failure, text: truncate(failure.text) } }),
     });
   }
@@ -165,7 +165,7 @@ export class CallRecorder {
     return { calls: newCalls().map(({ call }) => call), last: this.#last };
   }
 
-  #record(kind: SandboxedKind, plugin: string, call: SeenCall): void {
+  #record(kind: SandboxedKind, plugin: string, call: TracedCall): void {
     this.#last += 1;
     this.#recorded = [...this.#recorded, { number: this.#last, kind, plugin, call }].slice(-MAXIMUM_CALLS);
     for (const wake of this.#waiting) wake();

@@ -6,7 +6,7 @@ import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 
 /** One use of `ctx`, redacted. */
-export interface PluginWish {
+export interface CapabilityCall {
   readonly resource: string;
   /** Without `ctx.`: `run`, `daemon.start`. */
   readonly name: string;
@@ -38,11 +38,11 @@ export type TraceCall = (name: string, args: readonly unknown[], response: Promi
 export function createTracer(
   resource: string,
   redact: (text: string) => string,
-  onCapabilityCall: (request: PluginWish) => void,
+  onCapabilityCall: (request: CapabilityCall) => void,
 ): TraceCall {
   return (name, args, response, call) => {
     const beganMs = performance.now();
-    const notify = (outcome: Pick<PluginWish, "result" | "failure" | "cutOff">): void =>
+    const notify = (outcome: Pick<CapabilityCall, "result" | "failure" | "cutOff">): void =>
       onCapabilityCall({
         resource,
         name,
@@ -66,11 +66,11 @@ export function createTracer(
 }
 
 /** Formats a value as source code. */
-export function written(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(written).join(", ")}]`;
+export function formatValue(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(formatValue).join(", ")}]`;
   if (typeof value !== "object" || value === null) return JSON.stringify(value) ?? "undefined";
   const members = Object.entries(value).map(
-    ([name, one]) => `${/^[\w$]+$/.test(name) ? name : JSON.stringify(name)}: ${written(one)}`,
+    ([name, one]) => `${/^[\w$]+$/.test(name) ? name : JSON.stringify(name)}: ${formatValue(one)}`,
   );
   return members.length === 0 ? "{}" : `{ ${members.join(", ")} }`;
 }

@@ -28,15 +28,15 @@ import { freeMark, markProcess, newMark, startMarked } from "../../os/processes/
 import {
   findLeftBehind,
   findService,
-  noteService,
-  type ServiceSigns,
+  registerService,
+  type ServiceTags,
   TOKEN_NAME,
 } from "../../os/processes/service-search.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { startError } from "../../os/programs/run.ts";
 import { startAsUser } from "../../os/programs/user.ts";
 import { startAs } from "../../os/scheduling-priority.ts";
-import { turns } from "../../os/turns.ts";
+import { concurrencyLimit } from "../../os/turns.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { lastOutput, OutputGuard, openOutput } from "./daemon-output.ts";
 import type { InstanceState, StateStore } from "./state.ts";
@@ -108,7 +108,7 @@ function readRecord(state: InstanceState): DaemonRecord | Intention | undefined 
   return read;
 }
 
-function signsOf({ token, mark }: DaemonRecord | Intention): ServiceSigns {
+function signsOf({ token, mark }: DaemonRecord | Intention): ServiceTags {
   return { token, mark };
 }
 
@@ -161,7 +161,7 @@ async function adopt(instance: string, deps: DaemonDeps, exits: Exits, redact: R
   return { leftBehind: left.map(({ pid }) => pid), ended: await formatExit(record, exits, instance, redact) };
 }
 
-const oneAtATime = turns(1);
+const oneAtATime = concurrencyLimit(1);
 
 /** A spawn blocks this thread for milliseconds, so other work gets a turn between two. */
 function yieldToEventLoop(): Promise<void> {
@@ -215,7 +215,7 @@ function launch(
       process.kill(-identity.pid, "SIGKILL");
       throw error;
     }
-    noteService(child, identity.pid, token);
+    registerService(child, identity.pid, token);
     return { child, identity };
   } finally {
     if (readRecord(state)?.mark !== mark) freeMark(mark);

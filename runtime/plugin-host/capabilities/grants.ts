@@ -1,6 +1,6 @@
 // Permission checks for plugins. Every capability calls `check` before it acts, and no other code decides. The matcher is in sdk/grants/.
 
-import { findGrant, placeholders, writtenOutPart } from "../../../sdk/grants/matcher.ts";
+import { findGrant, grantedLiteralPrefix, placeholders } from "../../../sdk/grants/matcher.ts";
 import { allowedBy, describeRequest, type GrantRequest, type PathRequest } from "../../../sdk/grants/requests.ts";
 import type { PermissionFlag, PermissionKind, Permissions } from "../../../sdk/permissions.ts";
 import { PERMISSION_FLAGS, PERMISSION_KINDS } from "../../../sdk/permissions.ts";
@@ -65,7 +65,7 @@ export function createGrants(
       const line = isFlag(kind) ? "true" : `[${JSON.stringify(example)}]`;
       refuse("permission-denied", `use ${kind}: it declares none. Allowed by: permissions: { ${kind}: ${line} }.`);
     },
-    literalPrefix: (request) => writtenOutPart(permissions, request, values),
+    literalPrefix: (request) => grantedLiteralPrefix(permissions, request, values),
     allows,
     check(request) {
       const allowed = allows(request);

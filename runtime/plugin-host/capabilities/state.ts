@@ -18,7 +18,7 @@ import { join } from "node:path";
 import { AgentError } from "../../../sdk/errors.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { systemCode } from "../../os/errors.ts";
-import { turns } from "../../os/turns.ts";
+import { concurrencyLimit } from "../../os/turns.ts";
 
 /** For all of a plugin's values of one instance. */
 const STATE_LIMIT_BYTES = 64 * 1024;
@@ -58,7 +58,7 @@ function readRecord(file: string): Map<string, string> {
   return record;
 }
 
-const oneAtATime = turns(1);
+const oneAtATime = concurrencyLimit(1);
 const unsynced = new Set<string>();
 
 /** One at a time, because the store shares the thread pool. */

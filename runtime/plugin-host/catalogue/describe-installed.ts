@@ -16,7 +16,7 @@ const FOR_TOOLS = new Set(["meta-data", "validate-all", "usage", "help", "method
 export async function describeInstalled(reference: string, agents: OcfAgents): Promise<PluginDescription[]> {
   const [, provider = "", type = ""] = /^ocf:([^:]+):([^:]+)$/.exec(reference) ?? [];
   if (type === "" || provider === "systole") return [];
-  const metadata = await agents.look({ provider, type });
+  const metadata = await agents.lookup({ provider, type });
   const common = {
     kind: "resource-agent",
     name: type,

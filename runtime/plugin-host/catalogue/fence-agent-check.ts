@@ -6,7 +6,7 @@ import { agentRefusal, PLUG_PARAMETERS, plugArgument } from "../../model/fence-a
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
 import { foundNamed } from "../../model/validate/structure.ts";
 import { readHostMap } from "../../model/values/host-map.ts";
-import { sharedPlugWords } from "../../services/fence-coverage.ts";
+import { formatSharedPlug } from "../../services/fence-coverage.ts";
 import { canFence, type FenceDevice, readDevices, readLevels } from "../../services/fencer/devices.ts";
 import { type FenceAgent, objectionTo } from "../classes/installed-fence-agents.ts";
 import { agentParameterComplaint } from "./agent-schema.ts";
@@ -45,7 +45,7 @@ export async function checkFenceAgents(cib: Element, lookup: FenceAgentLookup, c
     const argument = plugArgument(settings, declared);
     const several = device !== undefined && argument?.isFixed === true ? await served.several(device) : undefined;
     if (argument !== undefined && several !== undefined)
-      problems.add("warning", "shared-plug", found.place, sharedPlugWords(argument.name, several));
+      problems.add("warning", "shared-plug", found.place, formatSharedPlug(argument.name, several));
     if (agent === undefined || declared.length === 0) continue;
     await checkParameters(found, ownersOf(found, template, survey), usedAgent(agent, argument?.aliases), checking);
   }

@@ -49,7 +49,7 @@ function formatDuration(durationMs: number): string {
 }
 
 /** Splits at blanks; '...' and "..." keep blanks, a backslash (not within '...') keeps the next character. Undefined if a quote is open. */
-export function readWords(written: string): string[] | undefined {
+export function splitArguments(written: string): string[] | undefined {
   const words: string[] = [];
   let word: string | undefined;
   let quote = "";
@@ -98,7 +98,7 @@ const BOOLEANS: Readonly<Record<string, boolean>> = {
 function readValue(schema: TSchema, written: string): unknown {
   const reading = member(schema, "systole");
   if (reading === "duration") return readDuration(written) ?? written;
-  if (reading === "words") return readWords(written) ?? written;
+  if (reading === "words") return splitArguments(written) ?? written;
   if (reading === "signal") return stopSignal(written) ?? written;
   const type = member(schema, "type");
   if (type === "integer" || type === "number") {

@@ -2,8 +2,8 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
-import { valueWithoutMarked } from "../../model/secret-marks.ts";
-import { BLOT, soundsSecret } from "../../model/secrets.ts";
+import { redactPasswordsInValue } from "../../model/secret-marks.ts";
+import { BLOT, isSecretName } from "../../model/secrets.ts";
 import { pacer } from "../../os/turns.ts";
 import type { ArbiterSetting } from "../types.ts";
 import type { Manifest } from "./manifest.ts";
@@ -70,12 +70,12 @@ function parameterNames({ name, children }: Element): string[] {
 }
 
 /** The node's arbiter setting, redacted. */
-export async function shownArbiter(setting: ArbiterSetting, { lookup }: AgentSources): Promise<ArbiterSetting> {
+export async function redactArbiter(setting: ArbiterSetting, { lookup }: AgentSources): Promise<ArbiterSetting> {
   const { plugin, parameters } = setting;
   const secrets = secretsIn(await lookup({ kind: "arbiter", name: plugin })) ?? Object.keys(parameters);
   const shown = Object.entries(parameters).map(([name, value]) => [
     name,
-    secrets.includes(name) || soundsSecret(name) ? BLOT : valueWithoutMarked(value),
+    secrets.includes(name) || isSecretName(name) ? BLOT : redactPasswordsInValue(value),
   ]);
   return { plugin, parameters: Object.fromEntries(shown) };
 }

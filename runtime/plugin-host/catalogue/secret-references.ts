@@ -3,7 +3,7 @@
 import { readFileSync, statSync } from "node:fs";
 import { isAbsolute } from "node:path";
 import { AgentError } from "../../../sdk/errors.ts";
-import { markedIn } from "../../model/secret-marks.ts";
+import { embeddedPasswords } from "../../model/secret-marks.ts";
 import { isDistinctive } from "../../model/secrets.ts";
 import { systemCode } from "../../os/errors.ts";
 
@@ -38,7 +38,7 @@ export function resolveSecrets<Value>(given: Readonly<Record<string, Value>>, wh
       );
     }
   }
-  const marked = values.flatMap(([, value]) => (typeof value === "string" ? markedIn(value) : []));
+  const marked = values.flatMap(([, value]) => (typeof value === "string" ? embeddedPasswords(value) : []));
   return { given: Object.fromEntries(values), secrets: [...secrets, ...marked.filter(isDistinctive)] };
 }
 

@@ -4,7 +4,7 @@
 import { readFile } from "node:fs/promises";
 import { type Alert, OCF_EXIT_CODES } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";
-import { type RunSurroundings, runCommand } from "../../os/programs/run.ts";
+import { type RunContext, runCommand } from "../../os/programs/run.ts";
 import type { AlertSink } from "../../services/calls.ts";
 import { statusNumber } from "../../services/executor/history.ts";
 import { allowedProgram } from "./allowed-programs.ts";
@@ -99,7 +99,7 @@ export async function runAlertProgram(
   { id, path, parameters }: AlertSink,
   alert: Alert | undefined,
   { directories, nobody, version }: AlertPrograms,
-  deps: RunSurroundings,
+  deps: RunContext,
 ): Promise<void> {
   const text = `Programs for alerts come from ${directories.join(", ") || "nowhere"} ("alertFolders" in this node's configuration); plugins are written systole:NAME.`;
   const program = await allowedProgram({ subject: id, path, settings: parameters }, { directories, text });

@@ -3,7 +3,7 @@
 
 import { realpath, stat } from "node:fs/promises";
 import { isAbsolute, sep } from "node:path";
-import { steeringVariables } from "../../../sdk/grants/steering.ts";
+import { codeLoadingVariables } from "../../../sdk/grants/steering.ts";
 import { AgentError } from "../../../sdk/mod.ts";
 import { systemCode } from "../../os/errors.ts";
 
@@ -44,7 +44,7 @@ export async function allowedProgram(
     throw refuse("is not an executable file. Make it executable (chmod 755).");
   if ((file.mode & ANYBODY_MAY_WRITE) !== 0)
     throw refuse("is world-writable, so it is not run. Remove that permission (chmod o-w).");
-  const [steering] = steeringVariables(settings);
+  const [steering] = codeLoadingVariables(settings);
   if (steering !== undefined) {
     const name = steering.slice(0, steering.indexOf("="));
     const reason = `${subject}: the instance attribute ${name} would decide which code ${path} runs, or is not the name of a variable.`;

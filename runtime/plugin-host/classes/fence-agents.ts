@@ -7,8 +7,8 @@
 import { AgentError, type RunResult } from "../../../sdk/mod.ts";
 import { agentRefusal, plugArgument, switchesOutlets } from "../../model/fence-agents.ts";
 import { oneLine } from "../../model/one-line.ts";
-import { soundsSecret } from "../../model/secrets.ts";
-import { type RunSurroundings, runCommand } from "../../os/programs/run.ts";
+import { isSecretName } from "../../model/secrets.ts";
+import { type RunContext, runCommand } from "../../os/programs/run.ts";
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../../services/calls.ts";
 import { canFence, PROVIDES, targetName, UNFENCING } from "../../services/fencer/devices.ts";
 import type { CallPlan } from "../calls/calls.ts";
@@ -37,15 +37,15 @@ export class FenceAgents {
   }
 
   /** Whether the agent fences storage rather than power. Rejects if it is unusable. */
-  async cutsOff(type: string, deps: RunSurroundings): Promise<boolean> {
+  async cutsOff(type: string, deps: RunContext): Promise<boolean> {
     return cutsOff(await this.#usable({ id: type, type, parameters: {} }, deps));
   }
 
-  plan(call: DeviceCall, childEnvironment: RunSurroundings["childEnvironment"]): CallPlan<DeviceOutcome> {
+  plan(call: DeviceCall, childEnvironment: RunContext["childEnvironment"]): CallPlan<DeviceOutcome> {
     return devicePlan(call, ({ signal }) => this.#perform(call, { signal, childEnvironment }));
   }
 
-  async #perform(call: DeviceCall, deps: RunSurroundings): Promise<DeviceOutcome> {
+  async #perform(call: DeviceCall, deps: RunContext): Promise<DeviceOutcome> {
     const { device: configured, verb, target } = call;
     // Fence agents cannot identify the machine.
     if (verb === "identity") return { outcome: "identity" };
@@ -85,7 +85,7 @@ export class FenceAgents {
   }
 
   /** Rejects with an AgentError if the agent cannot be used. */
-  async #usable({ id, type, parameters }: DeviceCall["device"], deps: RunSurroundings): Promise<FenceAgent> {
+  async #usable({ id, type, parameters }: DeviceCall["device"], deps: RunContext): Promise<FenceAgent> {
     const refusal = agentRefusal(type);
     if (refusal !== undefined) throw new AgentError("unimplemented", refusal);
     const agent = await this.installed.load(id, type, deps.childEnvironment);
@@ -151,7 +151,7 @@ function formatFailure(
   referred: readonly string[],
 ): string {
   const secrets = Object.entries(parameters).flatMap(([name, value]) =>
-    soundsSecret(name) && value !== "" ? [value] : [],
+    isSecretName(name) && value !== "" ? [value] : [],
   );
   const output = oneLine(redact(stderr.trim() || stdout.trim(), [...secrets, ...referred]), 300);
   return `${type} failed at "${action}" with exit code ${code}${output === "" ? " and no output" : `: ${output}`}`;

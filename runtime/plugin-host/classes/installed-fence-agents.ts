@@ -8,7 +8,7 @@ import { agentRefusal, SBD_REFUSAL } from "../../model/fence-agents.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
-import { type RunSurroundings, runCommand } from "../../os/programs/run.ts";
+import { type RunContext, runCommand } from "../../os/programs/run.ts";
 import { allowedProgram } from "./allowed-programs.ts";
 
 /** Agents for clouds load large libraries first. */
@@ -40,7 +40,7 @@ export class InstalledFenceAgents {
   }
 
   /** Rejects with an AgentError if it is missing, may not run, or has no metadata. `subject` begins the message. */
-  async load(subject: string, type: string, environment: RunSurroundings["childEnvironment"]): Promise<FenceAgent> {
+  async load(subject: string, type: string, environment: RunContext["childEnvironment"]): Promise<FenceAgent> {
     if (!isFenceAgent(type) || NO_AGENTS.has(type))
       throw new AgentError("unimplemented", `${type} is not a fence agent. Choose another type.`);
     const path = this.#directories.map((directory) => join(directory, type)).find((one) => existsSync(one));
@@ -63,7 +63,7 @@ export class InstalledFenceAgents {
   }
 
   /** Like `load`, but resolves to the error message instead of rejecting. */
-  look(type: string, environment: RunSurroundings["childEnvironment"] = {}): Promise<FenceAgent | string> {
+  lookup(type: string, environment: RunContext["childEnvironment"] = {}): Promise<FenceAgent | string> {
     return this.load(type, type, environment).catch(errorText);
   }
 }
@@ -71,7 +71,7 @@ export class InstalledFenceAgents {
 async function readMetadata(
   type: string,
   path: string,
-  childEnvironment: RunSurroundings["childEnvironment"],
+  childEnvironment: RunContext["childEnvironment"],
 ): Promise<AgentMetadata> {
   const { stdout } = await withDeadline(METADATA_TIMEOUT_MS, (signal) =>
     runCommand(path, [], { input: "action=metadata\n" }, { signal, childEnvironment }),

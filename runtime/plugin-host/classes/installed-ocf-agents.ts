@@ -6,7 +6,7 @@ import { AgentError, isAgentError } from "../../../sdk/errors.ts";
 import { type AgentMetadata, readAgentMetadata } from "../../compat/agent-metadata.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { withDeadline } from "../../os/deadline.ts";
-import { type RunSurroundings, runCommand } from "../../os/programs/run.ts";
+import { type RunContext, runCommand } from "../../os/programs/run.ts";
 import { allowedProgram } from "./allowed-programs.ts";
 
 /** Far longer than an agent needs to print its metadata. */
@@ -33,11 +33,11 @@ export interface FoundAgent {
 
 export class OcfAgents {
   readonly #directories: readonly string[];
-  readonly #childEnvironment: RunSurroundings["childEnvironment"];
+  readonly #childEnvironment: RunContext["childEnvironment"];
   /** By path and mtime. */
   readonly #cache = new Map<string, Promise<AgentMetadata | undefined>>();
 
-  constructor(directories: readonly string[], childEnvironment: RunSurroundings["childEnvironment"]) {
+  constructor(directories: readonly string[], childEnvironment: RunContext["childEnvironment"]) {
     this.#directories = directories;
     this.#childEnvironment = childEnvironment;
   }
@@ -90,7 +90,7 @@ export class OcfAgents {
   }
 
   /** Resolves to the metadata, or to the reason why the agent cannot run. */
-  async look(name: OcfName): Promise<AgentMetadata | string> {
+  async lookup(name: OcfName): Promise<AgentMetadata | string> {
     try {
       const found = await this.find(`ocf:${name.provider}:${name.type}`, name);
       return (await this.metadata(found)) ?? EMPTY_METADATA;

@@ -11,7 +11,7 @@ import { errorText } from "../../os/errors.ts";
 import { runCommand } from "../../os/programs/run.ts";
 import { type AgentCall, type AgentOutcome, DELETED_PROBE, type ParameterNotes } from "../../services/calls.ts";
 import type { CallPlan } from "../calls/calls.ts";
-import type { InstanceSurroundings } from "../calls/instance.ts";
+import type { InstanceDeps } from "../calls/instance.ts";
 import {
   agentName,
   STARTING_VERBS,
@@ -61,12 +61,12 @@ const NOT_FOUND = new Set([2, 5, 6, NOT_RUNNING]);
 
 export class ScriptAgents {
   readonly #classes: Readonly<Record<string, AgentClass>>;
-  readonly #deps: Pick<InstanceSurroundings, "childEnvironment" | "log">;
+  readonly #deps: Pick<InstanceDeps, "childEnvironment" | "log">;
   readonly #started: StartedResources;
 
   constructor(
     classes: Readonly<Record<string, AgentClass>>,
-    deps: Pick<InstanceSurroundings, "childEnvironment" | "log">,
+    deps: Pick<InstanceDeps, "childEnvironment" | "log">,
     started: StartedResources,
   ) {
     this.#classes = classes;

@@ -15,7 +15,7 @@ export interface SystemPaths extends SystemdPaths {
 export const SYSTEM_PATHS: SystemPaths = {
   initScripts: "/etc/init.d",
   systemctl: "/usr/bin/systemctl",
-  systemdMark: "/run/systemd/system",
+  runtimeDirectory: "/run/systemd/system",
 };
 
 /** Exit codes of `status` for a dead service, with or without a pid file or lock. */
@@ -23,7 +23,7 @@ const DEAD = new Set([1, 2, 3]);
 
 export function systemServices(paths: SystemPaths = SYSTEM_PATHS): Record<"lsb" | "systemd" | "service", AgentClass> {
   const [lsb, systemd] = [initScripts(paths), systemdUnits(paths)];
-  const present = () => (existsSync(paths.systemdMark) ? systemd : lsb);
+  const present = () => (existsSync(paths.runtimeDirectory) ? systemd : lsb);
   const service: AgentClass = {
     command: (call, run, warn) => present().command(call, run, warn),
     interpret: (result, call) => present().interpret(result, call),

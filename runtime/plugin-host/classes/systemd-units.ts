@@ -10,7 +10,7 @@ import { GENERIC, NOT_INSTALLED, NOT_RUNNING, OK, verbFor } from "./service-comm
 export interface SystemdPaths {
   readonly systemctl: string;
   /** The directory of runtime units. It exists only while systemd runs. */
-  readonly systemdMark: string;
+  readonly runtimeDirectory: string;
 }
 
 const UNIT = /\.(service|socket|timer|target|mount|path)$/;
@@ -41,7 +41,7 @@ const FILES: Omit<SystemdAccess, "systemctl" | "warn"> = {
   remove: (path) => rm(path, { force: true }),
 };
 
-export function systemdUnits({ systemctl: path, systemdMark: runtimeDirectory }: SystemdPaths): AgentClass {
+export function systemdUnits({ systemctl: path, runtimeDirectory }: SystemdPaths): AgentClass {
   return {
     async command(call, run, warn) {
       const verb = verbFor(call, { monitor: "show", start: "start", stop: "stop", reload: "reload" });

@@ -13,7 +13,7 @@ import { digestOf } from "../package/bundler.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { RunningPlugin } from "../sandbox/residents.ts";
 import type { OwnPlugins } from "../trust/own-plugins.ts";
-import { judgeSignatures, type SignatureRules } from "../trust/signature.ts";
+import { type SignatureRules, verifySignatures } from "../trust/signature.ts";
 import type { PluginEvent } from "../types.ts";
 import { bundleDropIn, DropInRefusal } from "./bundle.ts";
 import { type DropInEntry, scanDirectory } from "./scan.ts";
@@ -168,7 +168,7 @@ export class DropIns {
     const { rules, locked } = this.#options;
     // After an upgrade the same files give different, unsigned bytes. The signed bundle stays in use.
     if (rules?.policy !== "require" || locked(kind, name)?.current.source === source) return undefined;
-    const { problem, text } = judgeSignatures(name, sha512, signatures, rules);
+    const { problem, text } = verifySignatures(name, sha512, signatures, rules);
     return (
       problem && `This node requires a signature (${text}): systole plugin sign ${path} --key KEY --out ${path}.sig`
     );

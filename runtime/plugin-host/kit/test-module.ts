@@ -19,7 +19,9 @@ async function packageOf(file: string): Promise<PackageSource> {
   while (!existsSync(join(directory, "package.json")) && dirname(directory) !== directory)
     directory = dirname(directory);
   const whole = await openPackage(directory, "/", shown).catch(() => undefined);
-  return whole !== undefined && join(whole.folder, whole.entry) === file ? whole : await openPackage(file, "/", shown);
+  return whole !== undefined && join(whole.directory, whole.entry) === file
+    ? whole
+    : await openPackage(file, "/", shown);
 }
 
 /** Undefined for a plugin with full trust, which a node does not bundle either. Throws the PluginError of a node that refuses the plugin. */
@@ -34,6 +36,6 @@ export async function testModuleOf(file: string): Promise<string | undefined> {
   const hasNamedExports = NAMED_EXPORT.test(readFileSync(file, "utf8"));
   return await withSandboxGlobals(
     hasNamedExports ? textOf(await bundlePackage(source, false, { allExports: true })) : text,
-    source.folder,
+    source.directory,
   );
 }

@@ -74,14 +74,14 @@ export async function bundlePackage(
     ...(needs.standardApis ? { banner: { js: BANNER } } : {}),
     ...(needs.standardApis && options.realGlobals !== true ? { inject: [`${PROVIDED}:standard/globals.ts`] } : {}),
     ...(forDebugger
-      ? { sourcemap: "inline", sourceRoot: pathToFileURL(`${source.folder}/`).href }
+      ? { sourcemap: "inline", sourceRoot: pathToFileURL(`${source.directory}/`).href }
       : { sourcemap: "external", minifySyntax: true }),
   });
   const [code = "", map = ""] = [OUTPUT_FILE, `${OUTPUT_FILE}.map`].map(
     (name) => outputFiles.find(({ path }) => basename(path) === name)?.text,
   );
-  if (!forDebugger) return await closedBundle(withSourceMap(code, map, source.folder), source);
-  const cut = cutSourceMap(code, source.folder);
+  if (!forDebugger) return await closedBundle(withSourceMap(code, map, source.directory), source);
+  const cut = cutSourceMap(code, source.directory);
   return { ...(await closedBundle(cut.code, source)), debugComments: cut.comments };
 }
 
@@ -128,8 +128,8 @@ async function build(
   try {
     const esbuild = await import("esbuild");
     return await esbuild.build({
-      stdin: { contents: entry, sourcefile: ENTRY_FILE, resolveDir: source.folder },
-      absWorkingDir: source.folder,
+      stdin: { contents: entry, sourcefile: ENTRY_FILE, resolveDir: source.directory },
+      absWorkingDir: source.directory,
       plugins: [resolver.plugin],
       bundle: true,
       write: false,

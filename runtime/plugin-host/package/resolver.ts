@@ -86,7 +86,7 @@ export class Resolver {
   }
 
   #shown(file: string): string {
-    return relative(this.#source.folder, file);
+    return relative(this.#source.directory, file);
   }
 
   /** Libraries try for modules that may not be installed, and catch the error. */
@@ -101,7 +101,7 @@ export class Resolver {
 
   async #resolveOptional(args: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult> {
     const found = await defaultLookup(args.path, args, build);
-    const isInside = found.path.startsWith(`${this.#source.folder}${sep}`);
+    const isInside = found.path.startsWith(`${this.#source.directory}${sep}`);
     if (found.errors.length > 0 || !isInside || found.path.endsWith(".node")) return this.#missing(args.path);
     return { path: found.path, sideEffects: found.sideEffects };
   }
@@ -133,7 +133,7 @@ export class Resolver {
       if (fitsRange(own, range)) return (await this.#resolve({ ...args, path: bare }, build)) ?? {};
       return this.#refuse("plugin-outside", `${loads}, but plugins get Systole's zx, which is ${own}.`);
     }
-    const version = installedVersion(name, args.resolveDir, this.#source.folder);
+    const version = installedVersion(name, args.resolveDir, this.#source.directory);
     if (version === undefined || !fitsRange(version, range)) {
       const has = version === undefined ? `no ${name}` : `${name} ${version}`;
       const install = `npm install "${name}${range === undefined ? "" : `@${range}`}"`;
@@ -144,7 +144,7 @@ export class Resolver {
   }
 
   async #load(args: OnLoadArgs): Promise<OnLoadResult> {
-    const file = readOwnFile(args.path, args.with, this.#source.folder);
+    const file = readOwnFile(args.path, args.with, this.#source.directory);
     if ("problem" in file) return this.#refuse(file.isText ? "plugin-outside" : "plugin-syntax", file.problem);
     const shown = this.#shown(args.path);
     if (file.loader === undefined || file.loader === "json") return file;

@@ -14,7 +14,7 @@ import { unpackTarball } from "./tarball.ts";
 
 export interface PackageSource {
   /** A real path that contains all inputs of the bundle. */
-  readonly folder: string;
+  readonly directory: string;
   readonly entry: string;
   /** As the operator named it. */
   readonly shown: string;
@@ -72,7 +72,7 @@ function openPath(spec: string, path: string): PackageSource | Promise<PackageSo
   const file = realpathSync(path);
   const directory = dirname(file);
   return {
-    folder: directory,
+    directory,
     entry: basename(file),
     shown: spec,
     asksFullTrust: fileRequestsFullTrust(directory),
@@ -141,7 +141,7 @@ function directorySource(path: string, spec: string, dispose: () => void): Packa
   const settings = packageSettings(directory, spec);
   const version = settings["version"];
   return {
-    folder: directory,
+    directory,
     entry: entryOf(directory, settings, spec),
     shown: spec,
     asksFullTrust: asksFullTrust(settings),

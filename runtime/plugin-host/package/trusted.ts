@@ -39,9 +39,9 @@ export async function trustedSource(
     throw new PluginError("plugin-package", text);
   }
   const { bytes, files } = await compile(source);
-  const problem = checksOwners ? firstOwnershipProblem(source.folder, files) : undefined;
+  const problem = checksOwners ? firstOwnershipProblem(source.directory, files) : undefined;
   if (problem !== undefined) throw new PluginError("plugin-writable", `${shown} gets no full trust: ${problem}.`);
-  const module = await writeModule(directory, basename(source.folder), bytes);
+  const module = await writeModule(directory, basename(source.directory), bytes);
   const text = `export { default } from ${JSON.stringify(pathToFileURL(module).href)};`;
   return { shown, module, text, fullTrust: true };
 }
@@ -57,15 +57,15 @@ function firstOwnershipProblem(directory: string, files: ReadonlySet<string>): s
 }
 
 async function compile(source: PackageSource): Promise<Compiled> {
-  const entry = join(source.folder, source.entry);
+  const entry = join(source.directory, source.entry);
   const files = new Set<string>();
   const esbuild = await import("esbuild");
   const require = `process.getBuiltinModule("node:module").createRequire(${JSON.stringify(entry)})`;
   try {
     const { outputFiles } = await esbuild.build({
       entryPoints: [entry],
-      absWorkingDir: source.folder,
-      plugins: [ownFilesOnly(source.folder, await sdkModule(), files)],
+      absWorkingDir: source.directory,
+      plugins: [ownFilesOnly(source.directory, await sdkModule(), files)],
       banner: { js: `const require = ${require};` },
       bundle: true,
       write: false,
@@ -79,7 +79,7 @@ async function compile(source: PackageSource): Promise<Compiled> {
       tsconfigRaw: {},
       sourcemap: "inline",
       sourcesContent: false,
-      sourceRoot: pathToFileURL(`${source.folder}/`).href,
+      sourceRoot: pathToFileURL(`${source.directory}/`).href,
     });
     return { bytes: outputFiles[0]?.contents ?? new Uint8Array(), files };
   } catch (error) {

@@ -7,20 +7,20 @@ import { given } from "../../kernel/objects.ts";
 import type { Evaluate, PluginSource } from "../catalogue/loader.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { findDeno, guestProgram, NOBODY } from "./program.ts";
-import { Resident } from "./resident.ts";
+import { PluginProcess } from "./resident.ts";
 import { trustedProgram } from "./trusted-program.ts";
 
 /** Rejects with PluginError. No process is left running. */
 export const describeInSandbox: Evaluate = async ({ shown, text, module, fullTrust }: PluginSource) => {
   const directory = await mkdtemp(join(tmpdir(), "systole-look-"));
   const deno = findDeno();
-  const resident = new Resident(shown, text, {
+  const resident = new PluginProcess(shown, text, {
     program: (heapMiB) =>
       fullTrust
         ? trustedProgram(module, heapMiB)
         : guestProgram(deno, { uid: NOBODY, gid: NOBODY, heapMiB, wall: true }),
     ...given({ fullTrust }),
-    folder: directory,
+    directory,
     startTurn: (start) => start(),
     log: () => undefined,
     onEnded: () => undefined,

@@ -47,7 +47,7 @@ export interface PluginProcessDeps {
   /** Rejects with PluginError if no plugin may be started. */
   readonly program: (heapMiB: number) => Promise<GuestProgram>;
   /** An empty working directory. */
-  readonly folder: string;
+  readonly directory: string;
   /** Limits concurrent starts, which would compete for CPU time. */
   readonly startTurn: <Result>(start: () => Promise<Result>) => Promise<Result>;
   readonly log: (level: "debug" | "info" | "warn" | "error", text: string) => void;
@@ -72,7 +72,7 @@ const FIRST_LIMIT_MIB = 128;
 const DEBUG_LIMIT_MIB = 1_024;
 
 /** The source is immutable, and is checked before its first run. */
-export class Resident {
+export class PluginProcess {
   /** `agents/dummy`, `Plugin ./mine.ts`. */
   readonly #shown: string;
   readonly #source: string;
@@ -245,7 +245,7 @@ export class Resident {
   async #startSession(): Promise<GuestSession> {
     const program = await this.#deps.program(this.#limitMiB);
     if (this.#closed) throw new GuestGone("is being ended");
-    const session = new GuestSession(program, this.#deps.folder, {
+    const session = new GuestSession(program, this.#deps.directory, {
       log: (level, text) => this.#log(level, text),
       onPong: () => this.#changed(),
       ended: (why) => {

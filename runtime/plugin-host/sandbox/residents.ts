@@ -7,7 +7,7 @@ import { given } from "../../kernel/objects.ts";
 import { referenceOf, type SandboxedKind } from "../../model/plugin-kinds.ts";
 import type { PluginsStatus } from "../../model/status/schema.ts";
 import { errorText } from "../../os/errors.ts";
-import { turns } from "../../os/turns.ts";
+import { concurrencyLimit } from "../../os/turns.ts";
 import type { Trust } from "../catalogue/description.ts";
 import {
   createLoader,
@@ -25,14 +25,14 @@ import type { Debugging } from "./debugging.ts";
 import { killLeftovers } from "./leftovers.ts";
 import { retryLateStart } from "./patience.ts";
 import { type Confinement, findDeno, type GuestProgram, guestProgram, NOBODY } from "./program.ts";
-import { Resident } from "./resident.ts";
+import { PluginProcess } from "./resident.ts";
 import { trustedProgram } from "./trusted-program.ts";
 
 const NO_SANDBOX = "there is no Deno for this platform, and requireSandbox is set";
 
 export interface RunningPlugin {
   readonly manifest: Manifest;
-  readonly resident: Resident;
+  readonly resident: PluginProcess;
 }
 
 export interface PluginPool {
@@ -55,7 +55,7 @@ export interface PluginPool {
 
 export interface PluginPoolOptions extends Omit<LoaderOptions, "evaluate"> {
   /** The empty working directory of the processes. It is created here. */
-  readonly folder: string;
+  readonly directory: string;
   readonly policy: SandboxPolicy;
   /** Supported plugin API versions. Default: this release's. */
   readonly apis?: readonly number[];
@@ -77,12 +77,12 @@ function reportConfinement(
 }
 
 /** Starts plugin processes, and reports their confinement. */
-function createStarter({ folder: directory, policy, apis, log, onEvent, debugging }: PluginPoolOptions) {
+function createStarter({ directory, policy, apis, log, onEvent, debugging }: PluginPoolOptions) {
   mkdirSync(directory, { recursive: true, mode: 0o755 });
   killLeftovers(directory);
   const deno = policy.deno === "none" ? undefined : (policy.deno ?? findDeno());
   const trust: Confinement = deno === undefined ? "not sandboxed" : "sandboxed";
-  const startTurn = turns(availableParallelism());
+  const startTurn = concurrencyLimit(availableParallelism());
   const uid = policy.uid ?? NOBODY;
   /** A sandbox is required, but unavailable. */
   const refused = deno === undefined && policy.requireSandbox;
@@ -98,7 +98,7 @@ function createStarter({ folder: directory, policy, apis, log, onEvent, debuggin
     onEvent({ kind: "plugin", code: "not-sandboxed", text, severity: "warning" });
   };
   /** Includes processes that are only being evaluated. */
-  const all = new Set<Resident>();
+  const all = new Set<PluginProcess>();
   /** The references of those that were loaded with full trust. */
   const trusted = new Set<string>();
   let described = false;
@@ -117,9 +117,9 @@ function createStarter({ folder: directory, policy, apis, log, onEvent, debuggin
   };
   const start = async ({ shown, text, module, debugComments, fullTrust }: PluginSource): Promise<RunningPlugin> => {
     if (!fullTrust) allowed(shown);
-    const resident = new Resident(shown, text, {
+    const resident = new PluginProcess(shown, text, {
       program: fullTrust ? (heapMiB) => trustedProgram(module, heapMiB, debugging) : program,
-      folder: directory,
+      directory,
       startTurn,
       log: (level, output) => log({ level, text: output, plugin: shown }),
       onEnded: (output) => onEvent({ kind: "plugin", code: "plugin-ended", text: output, severity: "error" }),
@@ -145,7 +145,7 @@ function createStarter({ folder: directory, policy, apis, log, onEvent, debuggin
 }
 
 /** A process without a pid is being restarted. */
-function asUsed({ resident, ...used }: UsedPlugin & { readonly resident?: Resident }): UsedPlugin {
+function asUsed({ resident, ...used }: UsedPlugin & { readonly resident?: PluginProcess }): UsedPlugin {
   return resident !== undefined && resident.pid === undefined ? { ...used, state: "starting" } : used;
 }
 
@@ -186,11 +186,11 @@ class Running {
 }
 
 /** Starts no process until one is requested. */
-export function openResidents(options: PluginPoolOptions): PluginPool {
+export function openPluginPool(options: PluginPoolOptions): PluginPool {
   const { start, trust, confinement, closeAll } = createStarter(options);
   /** The plugins that the configuration names. */
   let inUse: ReadonlySet<string> = new Set();
-  const wanted = new Map<string, UsedPlugin & { readonly resident?: Resident }>();
+  const wanted = new Map<string, UsedPlugin & { readonly resident?: PluginProcess }>();
   const running = new Running();
   let closed = false;
   const ready = (one: PluginReference) =>

@@ -24,7 +24,7 @@ import { resourcesOf, usedPlugins } from "../catalogue/used.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 import { retryLateStart } from "../sandbox/patience.ts";
-import type { Resident } from "../sandbox/resident.ts";
+import type { PluginProcess } from "../sandbox/resident.ts";
 import type { RunningPlugin } from "../sandbox/residents.ts";
 import type { PluginEvent, PluginLogLine, UsedPlugin } from "../types.ts";
 import { type Baseline, type CandidateOptions, Candidates } from "./candidates.ts";
@@ -33,7 +33,7 @@ import { asPluginError, checkManifestMatches, formatUpdate, granted, shownName, 
 import { writeLockFile } from "./lock-file.ts";
 import { KnownVersions } from "./newcomer.ts";
 import type { OwnPlugins } from "./own-plugins.ts";
-import { judgeSignatures } from "./signature.ts";
+import { verifySignatures } from "./signature.ts";
 import type { PluginOffer, PluginProof, PluginTrust, PluginVerification, ProofRequest } from "./types.ts";
 import { verifyPlugin } from "./verify.ts";
 
@@ -60,7 +60,7 @@ interface ActiveVersion {
   /** With the granted permissions. */
   readonly granted: Manifest;
   /** Undefined while it is unused on this node. */
-  readonly resident: Resident | undefined;
+  readonly resident: PluginProcess | undefined;
 }
 
 interface LockedState {
@@ -394,7 +394,7 @@ export class AgreedPlugins implements PluginTrust {
       throw new PluginError("plugin-approval", `${shown} does not run: it has not been approved.`);
     const { apis } = this.#options;
     if (!isRunnableApi(version.api, apis)) throw new PluginError("plugin-api", apiProblem(shown, version.api, apis));
-    const { problem } = judgeSignatures(shown, version.sha512, version.signatures ?? [], this.#options.rules);
+    const { problem } = verifySignatures(shown, version.sha512, version.signatures ?? [], this.#options.rules);
     if (problem !== undefined && this.#options.rules.policy === "require") throw problem;
     if (problem !== undefined && !this.#warned.has(version.sha512))
       this.#emit("warning", "plugin-signature", problem.message);

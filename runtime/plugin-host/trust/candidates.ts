@@ -11,7 +11,7 @@ import { PluginError } from "../plugin-error.ts";
 import type { RunningPlugin } from "../sandbox/residents.ts";
 import type { KnownVersions } from "./newcomer.ts";
 import type { Probes } from "./probes.ts";
-import { judgeSignatures, type SignatureRules } from "./signature.ts";
+import { type SignatureRules, verifySignatures } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
 import type { PluginOffer, PluginProof, ProofRequest } from "./types.ts";
 
@@ -90,7 +90,7 @@ export class Candidates {
       trust,
       manifest,
     } as const;
-    const { problem, ...judged } = judgeSignatures(
+    const { problem, ...judged } = verifySignatures(
       `The ${manifest.kind} ${manifest.name}`,
       sha512,
       signatures,
@@ -104,7 +104,7 @@ export class Candidates {
   /** Tests whether the bundle starts here and can replace `before`, which is undefined if no version is usable. */
   async prove(request: ProofRequest, shown: string, before: Baseline | undefined): Promise<PluginProof> {
     const { sha512, signatures } = request;
-    const { problem } = judgeSignatures(shown, sha512, signatures, this.#options.rules);
+    const { problem } = verifySignatures(shown, sha512, signatures, this.#options.rules);
     if (problem !== undefined && this.#options.rules.policy === "require") throw problem;
     const candidate = await this.#options.start(await this.source(shown, await this.bytesOf(shown, { sha512 })));
     try {

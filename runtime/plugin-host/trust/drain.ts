@@ -1,7 +1,7 @@
 // Drains replaced plugin processes: closes each once its calls have finished.
 
 import { poll } from "../../os/poll.ts";
-import type { Resident } from "../sandbox/resident.ts";
+import type { PluginProcess } from "../sandbox/resident.ts";
 
 /** Minimum delay, so that a caller that has just obtained the process finds it alive. */
 const MIN_DRAIN_MS = 1_000;
@@ -13,7 +13,7 @@ export class Drain {
   readonly #ending = new Set<Promise<void>>();
   #closed = false;
 
-  add(resident: Resident): void {
+  add(resident: PluginProcess): void {
     const drained = this.#end(resident);
     this.#ending.add(drained);
     void drained.finally(() => this.#ending.delete(drained));
@@ -25,7 +25,7 @@ export class Drain {
     await Promise.all(this.#ending);
   }
 
-  async #end(resident: Resident): Promise<void> {
+  async #end(resident: PluginProcess): Promise<void> {
     const startMs = performance.now();
     const waited = (): number => performance.now() - startMs;
     const isDrained = () => waited() >= MIN_DRAIN_MS && !resident.busy;

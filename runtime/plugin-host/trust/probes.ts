@@ -14,7 +14,7 @@ import { AgentCalls } from "../calls/agents.ts";
 import { BMC_BUSY, type Bmcs } from "../calls/bmcs.ts";
 import type { CallPlan } from "../calls/calls.ts";
 import { PREFIX, planDeviceCall } from "../calls/devices.ts";
-import type { InstanceSurroundings } from "../calls/instance.ts";
+import type { InstanceDeps } from "../calls/instance.ts";
 import { StartedResources } from "../calls/started.ts";
 import { openLimits } from "../capabilities/limits.ts";
 import { privateRecords } from "../capabilities/record.ts";
@@ -56,7 +56,7 @@ interface Observation {
 }
 
 export interface ProbeOptions {
-  readonly deps: InstanceSurroundings;
+  readonly deps: InstanceDeps;
   /** The queue of the node's own device calls. */
   readonly enqueue: Bmcs["enqueue"];
   readonly arbiter: ArbiterSetting | undefined;
@@ -247,7 +247,7 @@ function agrees(present: Observation, candidate: Observation): boolean {
 }
 
 /** Dependencies that discard all changes. */
-function discardingDeps(deps: InstanceSurroundings): InstanceSurroundings {
+function discardingDeps(deps: InstanceDeps): InstanceDeps {
   const states: StateStore = {
     of: (instance) => copyOnWrite(deps.states.of(instance)),
     instances: () => deps.states.instances(),

@@ -85,7 +85,7 @@ export interface SignatureFinding {
 }
 
 /** `shown` begins the messages. */
-export function judgeSignatures(
+export function verifySignatures(
   shown: string,
   sha512: string,
   signatures: readonly string[],

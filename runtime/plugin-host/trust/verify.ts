@@ -5,7 +5,7 @@ import { errorText } from "../../os/errors.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { PluginError } from "../plugin-error.ts";
 import { checkManifestMatches, shownName } from "./entry.ts";
-import { judgeSignatures, type SignatureRules } from "./signature.ts";
+import { type SignatureRules, verifySignatures } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
 import type { PluginFinding, PluginVerification } from "./types.ts";
 
@@ -66,7 +66,7 @@ async function bytesFindings(
 
 function signatureFinding(locked: LockedPlugin, rules: SignatureRules): PluginFinding {
   const { sha512, signatures = [] } = locked.current;
-  const { text, problem } = judgeSignatures(shownName(locked), sha512, signatures, rules);
+  const { text, problem } = verifySignatures(shownName(locked), sha512, signatures, rules);
   return { what: "signature", good: problem === undefined || rules.policy !== "require", text };
 }
 

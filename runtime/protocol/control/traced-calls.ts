@@ -2,7 +2,7 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import type { SeenCall } from "../../plugin-host/calls/watch.ts";
+import type { TracedCall } from "../../plugin-host/calls/watch.ts";
 import { count } from "../peer/kernel.ts";
 import type { Proven, Same } from "../peer/type-equality.ts";
 
@@ -42,4 +42,4 @@ export const tracedCallSchema = Type.Object(
 );
 
 /** Compile-time proof that the schema matches the type. */
-export type TracedCallProof = Proven<Same<Static<typeof tracedCallSchema>, SeenCall>>;
+export type TracedCallProof = Proven<Same<Static<typeof tracedCallSchema>, TracedCall>>;

@@ -14,7 +14,7 @@ import type {
   LogPosition,
   LogSnapshot,
   PastChange,
-  Standing,
+  QuorumState,
 } from "../../kernel/messages.ts";
 import { isElement } from "./element.ts";
 import type { Proven, Same } from "./type-equality.ts";
@@ -340,6 +340,6 @@ export type KernelProofs = [
   Proven<Same<Static<typeof logEntrySchema>, LogEntry>>,
   Proven<Same<Static<typeof pastChangeSchema>, PastChange>>,
   Proven<Same<Static<typeof logSnapshotSchema>, LogSnapshot>>,
-  Proven<Same<Static<typeof quorumStateSchema>, Standing>>,
+  Proven<Same<Static<typeof quorumStateSchema>, QuorumState>>,
   Proven<Same<Static<(typeof kernelMessageSchemas)[number]>, KernelMessage>>,
 ];

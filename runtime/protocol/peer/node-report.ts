@@ -13,6 +13,6 @@ const reportFileSchema = Type.Object(
   },
   { additionalProperties: false },
 );
-export type AccountFile = Immutable<Static<typeof reportFileSchema>>;
+export type NodeReportFile = Immutable<Static<typeof reportFileSchema>>;
 
 export const nodeReportSchema = Type.Array(reportFileSchema, { maxItems: 64 });

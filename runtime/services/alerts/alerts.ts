@@ -7,7 +7,7 @@ import type { Alert } from "../../../sdk/mod.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import type { Standing } from "../../kernel/messages.ts";
+import type { QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import { makeResolver } from "../../model/cib/attribute-sets.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
@@ -58,7 +58,7 @@ export interface AlertsConfig {
 export type AlertsInput =
   | Tick
   | { readonly type: "cib"; readonly cib: Element }
-  | { readonly type: "standing"; readonly standing: Standing }
+  | { readonly type: "standing"; readonly standing: QuorumState }
   /** A fence ordered by the local coordinator has finished. */
   | { readonly type: "fence-outcome"; readonly record: FenceRecord; readonly ok: boolean }
   /** A local operation has finished. The same result may be repeated. */
@@ -79,7 +79,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   readonly #degradations = new Degradations();
   readonly #outages = new Outages();
   /** The last established quorum state. */
-  #standing: Standing | undefined;
+  #quorumState: QuorumState | undefined;
   #cib: Element | undefined;
   #section: Element | undefined;
   /** Re-read at each event if the section has rules. */
@@ -148,7 +148,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
 
   // --- events ---
 
-  #onQuorumState(standing: Standing, nowMs: number): void {
+  #onQuorumState(standing: QuorumState, nowMs: number): void {
     const { established, primary, coordinator, view } = standing;
     this.#isCoordinator = established && coordinator === this.#config.self;
     if (!established) return;
@@ -171,15 +171,15 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   }
 
   /** A cluster stop loses quorum on purpose. */
-  #announceQuorum(standing: Standing, nowMs: number): void {
-    const hadQuorum = this.#standing?.quorate === true;
-    this.#standing = standing;
+  #announceQuorum(standing: QuorumState, nowMs: number): void {
+    const hadQuorum = this.#quorumState?.quorate === true;
+    this.#quorumState = standing;
     if (!hadQuorum || standing.quorate || !this.#isCoordinator || (this.#cib && holdOf(this.#cib))) return;
     this.#emit(quorumLost(this.#nodeOf(this.#config.self), standing.votes, standing.expectedVotes), nowMs, true);
   }
 
   #announceOutages(nowMs: number): void {
-    const [cib, standing] = [this.#cib, this.#standing];
+    const [cib, standing] = [this.#cib, this.#quorumState];
     const isListening = this.#hasRules || this.#sinks.some((sink) => sink.failuresOnly && sink.kinds.has("resource"));
     if (cib === undefined || standing?.primary !== true || standing.coordinator !== this.#config.self || !isListening) {
       this.#outages.reset();

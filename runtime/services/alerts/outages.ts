@@ -3,7 +3,7 @@
 
 import { childNamed, childrenNamed, type Element, sameElements } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
-import type { Standing } from "../../kernel/messages.ts";
+import type { QuorumState } from "../../kernel/messages.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { propertiesIn } from "../../model/cib/properties.ts";
@@ -29,7 +29,7 @@ export interface Outage {
 
 export interface OutageInput {
   readonly cib: Element;
-  readonly standing: Standing;
+  readonly standing: QuorumState;
   /** No transition is in progress. */
   readonly isIdle: boolean;
   readonly epochMs: number;

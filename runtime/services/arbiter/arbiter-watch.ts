@@ -8,7 +8,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { versionOf } from "../../kernel/cib/version.ts";
 import type { Machine, Tick } from "../../kernel/machine.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import type { ArbiterCall, ArbiterOutcome, ChangeOutcome, ChangeRequest, Standing } from "../../kernel/messages.ts";
+import type { ArbiterCall, ArbiterOutcome, ChangeOutcome, ChangeRequest, QuorumState } from "../../kernel/messages.ts";
 import { formatLineage, type Lineage, parseLineage } from "../../kernel/quorum/lineage.ts";
 import type { PluginCall, PluginOutcome } from "../calls.ts";
 import type { WantedVoters } from "../controller/effects.ts";
@@ -42,7 +42,7 @@ export interface ArbiterStatus {
 
 export type ArbiterMonitorInput =
   | Tick
-  | { readonly type: "standing"; readonly standing: Standing }
+  | { readonly type: "standing"; readonly standing: QuorumState }
   | { readonly type: "cib"; readonly cib: Element }
   | { readonly type: "wall-clock"; readonly epochMs: number }
   | PluginOutcome<"arbiter">
@@ -67,7 +67,7 @@ interface SetUp {
 export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonitorEffect> {
   readonly #config: ArbiterMonitorConfig;
   #cib: Element;
-  #standing: Standing | undefined;
+  #quorumState: QuorumState | undefined;
   #pending: Pending | undefined;
   #nextMs: number | undefined;
   #count = 0;
@@ -144,8 +144,8 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     this.#wanted = wanted;
   }
 
-  #setQuorumState(standing: Standing, nowMs: number): void {
-    this.#standing = standing;
+  #setQuorumState(standing: QuorumState, nowMs: number): void {
+    this.#quorumState = standing;
     if (standing.established) this.#soon(SETTLE_MS, nowMs);
   }
 
@@ -211,7 +211,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
 
   /** True on the coordinator of a primary view that has a majority without the arbiter. */
   get #mayDecide(): boolean {
-    const standing = this.#standing;
+    const standing = this.#quorumState;
     const cib = this.#cib;
     const { self, wanted } = this.#config;
     if (standing?.established !== true || !standing.primary || standing.coordinator !== self) return false;
@@ -240,7 +240,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
       if (obstacle !== undefined) this.#revokeVote(obstacle);
       else if (this.#held?.register !== register)
         this.#revokeVote("its register has lost what it knew, or is another one");
-      else if (this.#held.number > (this.#standing?.primaryNumber ?? 0))
+      else if (this.#held.number > (this.#quorumState?.primaryNumber ?? 0))
         this.#revokeVote(
           "its register is ahead of the cluster: a vote was given in vain, or this cluster comes from a backup",
         );
@@ -253,7 +253,7 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
 
   #setUp(read: { readonly text: string; readonly tag: string } | undefined, nowMs: number): void {
     const { runId, wanted } = this.#config;
-    const standing = this.#standing;
+    const standing = this.#quorumState;
     if (wanted?.arbiter === undefined || standing === undefined) return;
     const { cluster } = wanted.arbiter;
     if (read !== undefined && this.#held?.cluster !== cluster) {

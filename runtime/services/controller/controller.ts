@@ -6,7 +6,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import type { ChangeOutcome, Standing } from "../../kernel/messages.ts";
+import type { ChangeOutcome, QuorumState } from "../../kernel/messages.ts";
 import { isBugInjected } from "../../kernel/planted-fault.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { lastWritten, momentAt } from "../../model/cib/moment.ts";
@@ -57,7 +57,7 @@ const INTERRUPTING: ReadonlySet<string> = new Set<ControllerInput["type"]>([
 export class Controller implements Machine<ControllerInput, ControllerEffect> {
   readonly #config: ControllerConfig;
   readonly #engine = new TransitionEngine();
-  #standing: Standing | undefined;
+  #quorumState: QuorumState | undefined;
   #cib: Element;
   /** From the last CIB input, which is repeated whenever a date rule changes its result. */
   #configuration: Configuration;
@@ -178,13 +178,13 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   /** Plans wait for only two commits, both for storage fencing: a cut-off mark, and the boot of a returned node. */
   get #awaitsStorageRecord(): boolean {
-    if (this.#writer === undefined || this.#standing?.primary !== true) return false;
+    if (this.#writer === undefined || this.#quorumState?.primary !== true) return false;
     const { working } = this.#writer;
     return hasUncommittedMark(this.#cib, working) || hasStaleBoot(this.#cib, working, this.#config.nodes);
   }
 
   #isActing(): boolean {
-    return this.#writer !== undefined && this.#standing?.established === true;
+    return this.#writer !== undefined && this.#quorumState?.established === true;
   }
 
   #withContext(act: (context: ControllerContext) => void): void {
@@ -195,7 +195,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   /** Undefined unless this node is the coordinator of an established view. */
   #context(): ControllerContext | undefined {
     const writer = this.#writer;
-    const standing = this.#standing;
+    const standing = this.#quorumState;
     if (writer === undefined || standing?.established !== true) return undefined;
     return {
       config: this.#config,
@@ -220,12 +220,12 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         ...context,
         replan: (reason) => this.#planning.afterUnexpectedResult(reason, this.#nowMs),
       });
-    else if (report.viewNumber === this.#standing?.view.id.number)
+    else if (report.viewNumber === this.#quorumState?.view.id.number)
       this.#engine.syncOperations(report.node, report.operations, context);
   }
 
   #incarnationOf(id: NodeId): Incarnation | undefined {
-    const member = this.#standing?.view.members.find((candidate) => candidate.id === id);
+    const member = this.#quorumState?.view.members.find((candidate) => candidate.id === id);
     if (member === undefined || this.#unfencedIncarnation(id, member.incarnation) !== undefined) return undefined;
     const off = this.#fences.lastOff(id);
     return off !== undefined && off >= member.incarnation ? undefined : member.incarnation;
@@ -240,9 +240,9 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   // --- inputs ---
 
-  #setQuorumState(standing: Standing): void {
-    const before = this.#standing;
-    this.#standing = standing;
+  #setQuorumState(standing: QuorumState): void {
+    const before = this.#quorumState;
+    this.#quorumState = standing;
     this.#startedMs ??= this.#nowMs;
     this.#incarnations.standing(standing);
     if (standing.coordinator !== this.#config.self) {
@@ -292,8 +292,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#cib = cib;
     this.#incarnations.cib(cib);
     const { self } = this.#config;
-    const follows = this.#standing?.established === true && this.#standing.primary && this.#writer === undefined;
-    const own = follows ? this.#standing?.view.members.find(({ id }) => id === self) : undefined;
+    const follows = this.#quorumState?.established === true && this.#quorumState.primary && this.#writer === undefined;
+    const own = follows ? this.#quorumState?.view.members.find(({ id }) => id === self) : undefined;
     if (own !== undefined) this.#ownUnclean = uncleanBefore(cib, own);
     const difference = this.#writer?.committed(cib);
     if (difference === undefined) return;
@@ -344,7 +344,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #confirmFence(from: NodeId, requestId: string, target: string, who: string, context: ControllerContext): void {
     // For a node that has rejoined, the confirmation refers to its earlier incarnation.
     const confirmedIncarnation = (id: NodeId) => {
-      const member = this.#standing?.view.members.find((candidate) => candidate.id === id);
+      const member = this.#quorumState?.view.members.find((candidate) => candidate.id === id);
       return member === undefined ? this.#lastIncarnationOf(id) : member.incarnation - 1;
     };
     const record = this.#fences.confirm(from, requestId, target, who, context, confirmedIncarnation);
@@ -355,7 +355,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   #lastIncarnationOf(id: NodeId): Incarnation {
     const state = this.#writer === undefined ? undefined : nodeState(this.#writer.working, `${id}`);
-    return lastIncarnation(this.#standing, state, id);
+    return lastIncarnation(this.#quorumState, state, id);
   }
 
   #respond(to: NodeId, requestId: string, outcome: RequestOutcome): void {
@@ -386,7 +386,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   }
 
   #syncNodeStates(context: ControllerContext): void {
-    const standing = this.#standing;
+    const standing = this.#quorumState;
     if (standing === undefined) return;
     const missing = context.primary ? admissionEdits(context.writer.working, this.#config) : [];
     if (missing.length > 0) context.writer.write(missing);
@@ -417,7 +417,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     name: string,
     id: NodeId,
     became: "online" | "restarted" | "unclean" | "down",
-    standing: Standing,
+    standing: QuorumState,
     context: ControllerContext,
   ): void {
     const cause = standing.view.departures.find((departure) => departure.id === id)?.cause;

@@ -3,13 +3,13 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeRequest } from "../../kernel/messages.ts";
-import type { Plantable } from "../../kernel/planted-fault.ts";
+import type { BugInjection } from "../../kernel/planted-fault.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
 import type { OperationDigest } from "../executor/history.ts";
 import type { FenceOrder, FenceRecord } from "../fencer/terms.ts";
-import type { ClusterEvent, DisturbingPlan, Plan, PlanWish, RequestOutcome, ServiceMessage } from "../messages.ts";
+import type { ClusterEvent, DisturbingPlan, Plan, PlanRequest, RequestOutcome, ServiceMessage } from "../messages.ts";
 import type { Schedule, ScheduleOptions } from "../scheduler/result.ts";
 import type { ConfiguredNode } from "./status/node-states.ts";
 import type { StatusWriter } from "./status/status-writer.ts";
@@ -25,7 +25,7 @@ export interface WantedVoters {
   readonly arbiter?: { readonly cluster: string };
 }
 
-export interface ControllerConfig extends Plantable {
+export interface ControllerConfig extends BugInjection {
   readonly self: NodeId;
   readonly nodes: readonly ConfiguredNode[];
   readonly voters?: WantedVoters;
@@ -53,7 +53,7 @@ export type ControllerEffect =
       readonly outcome: RequestOutcome;
     }
   | { readonly type: "event"; readonly event: ClusterEvent }
-  | PlanWish
+  | PlanRequest
   | DisturbingPlan;
 
 export interface ControllerContext {

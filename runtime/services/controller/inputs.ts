@@ -3,14 +3,14 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import type { ChangeOutcome, Standing } from "../../kernel/messages.ts";
+import type { ChangeOutcome, QuorumState } from "../../kernel/messages.ts";
 import type { FenceRecord } from "../fencer/terms.ts";
 import type { OperationResult, PlanResponse, ServiceMessage, ServiceRequest } from "../messages.ts";
 
 export type ControllerInput =
   | Tick
   | PlanResponse
-  | { readonly type: "standing"; readonly standing: Standing }
+  | { readonly type: "standing"; readonly standing: QuorumState }
   | { readonly type: "cib"; readonly cib: Element }
   | { readonly type: "operation-result"; readonly result: OperationResult }
   /** A member's report for the operation sync of a new view. */

@@ -6,7 +6,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import type { CibEdit, CibPath, PathStep, Standing } from "../../kernel/messages.ts";
+import type { CibEdit, CibPath, PathStep, QuorumState } from "../../kernel/messages.ts";
 import { type ControllerConfig, type ControllerContext, nodeName } from "./effects.ts";
 
 /** The cluster property with ids and votes: `1:1 2:1 3:1`. */
@@ -135,7 +135,7 @@ function sumOf(values: readonly number[]): number {
 export function reconcileVoters(
   config: ControllerConfig,
   committedCib: Element,
-  standing: Standing,
+  standing: QuorumState,
   context: ControllerContext,
 ): void {
   const wanted = config.voters;

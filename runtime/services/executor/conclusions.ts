@@ -3,7 +3,7 @@
 import type { AgentOutcome, AgentVerb, DeviceOutcome } from "../calls.ts";
 import type { Operation } from "../messages.ts";
 import {
-  type Ending,
+  type ExitStatus,
   OCF_FAILED_PROMOTED,
   OCF_GENERIC_ERROR,
   OCF_NOT_RUNNING,
@@ -14,14 +14,14 @@ import {
 import type { Next } from "./run.ts";
 
 /** The operation was not started because the view is not primary. */
-export const NOT_PRIMARY: Ending = {
+export const NOT_PRIMARY: ExitStatus = {
   rc: OCF_GENERIC_ERROR,
   status: "cancelled",
   reason: "not begun: this node is in no primary view any more",
 };
 
 /** A recurring operation was cancelled before its first result. */
-export const ENDED_BEFORE: Ending = {
+export const ENDED_BEFORE: ExitStatus = {
   rc: OCF_GENERIC_ERROR,
   status: "cancelled",
   reason: "ended before it had a first result",
@@ -34,7 +34,7 @@ export function nothingToDo(operation: Operation): Next | undefined {
   if (action === "start" || (action === "monitor" && intervalMs > 0)) return undefined;
   // A probe finds a device stopped until it is started in this incarnation.
   const rc = action === "monitor" ? OCF_NOT_RUNNING : OCF_OK;
-  return { next: "end", ending: { rc, status: "done", reason: "" } };
+  return { next: "end", exit: { rc, status: "done", reason: "" } };
 }
 
 export function checkOutcome(outcome: DeviceOutcome): AgentOutcome {
@@ -42,7 +42,7 @@ export function checkOutcome(outcome: DeviceOutcome): AgentOutcome {
   return outcome.outcome === "timeout" ? outcome : { outcome: "done" };
 }
 
-export function promotedAfter(before: boolean, operation: Operation, exit: Ending): boolean {
+export function promotedAfter(before: boolean, operation: Operation, exit: ExitStatus): boolean {
   if (operation.action === "monitor") {
     const rc = withoutDegradation(exit.rc);
     if (rc === OCF_RUNNING_PROMOTED || rc === OCF_FAILED_PROMOTED) return true;
@@ -58,7 +58,7 @@ export function activates(operation: Operation, verb: AgentVerb): boolean {
 }
 
 /** True if the resource may be running after the operation. */
-export function activeAfter(before: boolean, operation: Operation, exit: Ending): boolean {
+export function activeAfter(before: boolean, operation: Operation, exit: ExitStatus): boolean {
   if (operation.resource.class === "stonith") return false;
   if (operation.action === "notify") return before;
   if (operation.action === "monitor") {

@@ -2,13 +2,13 @@
 
 import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import type { Plantable } from "../../kernel/planted-fault.ts";
+import type { BugInjection } from "../../kernel/planted-fault.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { Operation, OperationResult, Recheck } from "../messages.ts";
 import type { OperationDigest } from "./history.ts";
 import type { ConfiguredRequest, RequestEffect } from "./requests.ts";
 
-export interface ExecutorConfig extends Plantable {
+export interface ExecutorConfig extends BugInjection {
   readonly self: NodeId;
   readonly name: string;
   readonly incarnation: Incarnation;

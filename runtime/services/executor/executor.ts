@@ -32,10 +32,10 @@ import {
   type ResourceState,
   withoutResult,
 } from "./managed.ts";
-import { type Ending, OCF_GENERIC_ERROR } from "./ocf.ts";
+import { type ExitStatus, OCF_GENERIC_ERROR } from "./ocf.ts";
 import { probeAsStarted } from "./outdated.ts";
 import { Requests } from "./requests.ts";
-import { agentCall, type Next, observedAfter, Run } from "./run.ts";
+import { agentCall, type Next, OperationRun, observedAfter } from "./run.ts";
 import { Timetable } from "./timetable.ts";
 
 /** Per resource. */
@@ -329,7 +329,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       if (managed.running !== undefined || waits) return;
       const waiting = managed.queue.shift();
       if (waiting === undefined) return;
-      const run = new Run(waiting.operation, managed.promoted, nowMs);
+      const run = new OperationRun(waiting.operation, managed.promoted, nowMs);
       managed.running = { run, waiting, callId: undefined, pauseUntilMs: undefined, held: undefined };
       managed.latest = waiting.operation;
       if (waiting.recurring) managed.recheckAtMs = undefined;
@@ -344,7 +344,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     const { running } = managed;
     assert(running !== undefined, `a step of an operation of ${managed.id} that is not running`);
     if (next.next === "end") {
-      this.#end(managed, next.ending, nowMs);
+      this.#end(managed, next.exit, nowMs);
       return;
     }
     if (next.next === "pause") {
@@ -403,7 +403,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     this.#end(managed, exit, nowMs);
   }
 
-  #end(managed: ResourceState, exit: Ending, nowMs: number): void {
+  #end(managed: ResourceState, exit: ExitStatus, nowMs: number): void {
     const { running } = managed;
     assert(running !== undefined, `the end of an operation of ${managed.id} that is not running`);
     managed.running = undefined;
@@ -435,7 +435,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   #report(
     managed: ResourceState,
     operation: Operation,
-    exit: Ending,
+    exit: ExitStatus,
     startedMs: number,
     execTimeMs: number,
     queueTimeMs: number,

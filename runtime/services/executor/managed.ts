@@ -4,8 +4,8 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { compareText } from "../../model/values/text.ts";
 import type { ParameterNotes } from "../calls.ts";
 import type { Operation } from "../messages.ts";
-import type { Ending } from "./ocf.ts";
-import type { Next, Observation, Run } from "./run.ts";
+import type { ExitStatus } from "./ocf.ts";
+import type { Next, Observation, OperationRun } from "./run.ts";
 
 /** How long the next operation waits for an aborted call to return. */
 export const ABORT_GRACE_MS = 5000;
@@ -20,14 +20,14 @@ export interface Recurring {
   readonly operation: Operation;
   /** Set by the timetable, like `isRecheck`. */
   dueMs: number;
-  last: Ending | undefined;
+  last: ExitStatus | undefined;
   /** The agent requested this time. */
   isRecheck?: boolean;
 }
 
 /** An operation in progress: in a call, in a backoff, or held. */
 interface Running {
-  readonly run: Run;
+  readonly run: OperationRun;
   readonly waiting: QueuedOperation;
   callId: number | undefined;
   pauseUntilMs: number | undefined;

@@ -49,14 +49,14 @@ export function actionOf(verb: AgentVerb): string {
   return Object.keys(VERBS).find((action) => VERBS[action] === verb) ?? verb;
 }
 
-export interface Ending {
+export interface ExitStatus {
   readonly rc: number;
   readonly status: OperationStatus;
   readonly reason: string;
 }
 
 /** `wasPromoted` selects exit code 9 for a failure. */
-export function endingOf(outcome: AgentOutcome, wasPromoted: boolean): Ending {
+export function exitStatusOf(outcome: AgentOutcome, wasPromoted: boolean): ExitStatus {
   const reason = outcome.reason ?? "";
   switch (outcome.outcome) {
     case "exit":

@@ -8,9 +8,9 @@
 // committed.
 
 import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
-import { placeOf } from "../../kernel/cib/places.ts";
+import { indexOfChild } from "../../kernel/cib/places.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../../kernel/planted-fault.ts";
 import { RELEASE } from "../../model/status/nodes.ts";
 import { nodeState } from "../attributes/edits.ts";
 import { BOOT, INCARNATION } from "../controller/status/node-states.ts";
@@ -48,7 +48,7 @@ export function ownNodeState(
 }
 
 /** Merges a member's own <node_state> into the recorded one. */
-export function mergeNodeState(recorded: Element, own: Element, options: Plantable = {}): Element {
+export function mergeNodeState(recorded: Element, own: Element, options: BugInjection = {}): Element {
   const isOtherIncarnation = recorded.attributes[INCARNATION] !== own.attributes[INCARNATION];
   if (isOtherIncarnation && !isBugInjected(options, "missing-incarnation-check")) return own;
   const ownResources = childNamed(childNamed(own, "lrm"), "lrm_resources");
@@ -61,7 +61,7 @@ export function mergeNodeState(recorded: Element, own: Element, options: Plantab
   const newest = newestCallId(recordedResources);
   const resources = [...(recordedResources?.children ?? [])];
   for (const reported of childrenNamed(ownResources, "lrm_resource")) {
-    const at = placeOf(recordedResources?.children ?? [], reported.name, reported.attributes["id"]);
+    const at = indexOfChild(recordedResources?.children ?? [], reported.name, reported.attributes["id"]);
     const merged = newerHistory(resources[at], reported, newest);
     if (merged === undefined) continue;
     if (at < 0) resources.push(merged);

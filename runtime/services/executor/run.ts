@@ -17,8 +17,8 @@ import { isReload } from "../../model/failed-reload.ts";
 import type { AgentCall, AgentOutcome, AgentVerb, Outdated } from "../calls.ts";
 import type { Operation, OperationResult } from "../messages.ts";
 import {
-  type Ending,
-  endingOf,
+  type ExitStatus,
+  exitStatusOf,
   isNative,
   isPermanentError,
   OCF_FAILED_PROMOTED,
@@ -49,11 +49,11 @@ export interface Observation {
 export type Next =
   | { readonly next: "call"; readonly verb: AgentVerb; readonly timeoutMs: number }
   | { readonly next: "pause"; readonly untilMs: number }
-  | { readonly next: "end"; readonly ending: Ending };
+  | { readonly next: "end"; readonly exit: ExitStatus };
 
 type AgentState = Extract<AgentOutcome, { outcome: "state" }>["state"];
 
-export class Run {
+export class OperationRun {
   readonly operation: Operation;
   readonly startedMs: number;
   /** Set if a probe found the service running with an earlier configuration. */
@@ -71,8 +71,8 @@ export class Run {
   /** The observed state before this operation, if known. */
   #rcBefore: number | undefined;
   /** The failure of a stop or reload, until the read-back shows whether it matters. */
-  #failedStop: Ending | undefined;
-  #failedReload: Ending | undefined;
+  #failedStop: ExitStatus | undefined;
+  #failedReload: ExitStatus | undefined;
   /** The last action had no response, and is repeated unless the read-back shows it done. */
   #isUnanswered = false;
   #unansweredActs = 0;
@@ -118,7 +118,7 @@ export class Run {
   }
 
   /** The result on timeout. */
-  expire(nowMs: number): Ending {
+  expire(nowMs: number): ExitStatus {
     const took = Math.round(nowMs - this.startedMs);
     const read = this.#lastRead === "" ? "" : `; last read: ${this.#lastRead}`;
     const { action, resource } = this.operation;
@@ -133,7 +133,7 @@ export class Run {
     const verb = verbOf(this.operation.action);
     if (verb === undefined) {
       const reason = `no agent has an action ${this.operation.action}`;
-      return { next: "end", ending: { rc: 3, status: "error", reason } };
+      return { next: "end", exit: { rc: 3, status: "error", reason } };
     }
     this.#phase = "act";
     return this.#call(verb, nowMs, this.#reserveMs);
@@ -155,53 +155,53 @@ export class Run {
   #afterPrecheck(outcome: AgentOutcome, nowMs: number): Next {
     if (this.operation.action === "demote") {
       // The resource was promoted, or it would not be demoted.
-      this.#rcBefore = endingOf(outcome, true).rc;
+      this.#rcBefore = exitStatusOf(outcome, true).rc;
       return this.#act(nowMs);
     }
     if (outcome.outcome === "state" && outcome.state === "running") {
-      return { next: "end", ending: { rc: OCF_OK, status: "done", reason: "" } };
+      return { next: "end", exit: { rc: OCF_OK, status: "done", reason: "" } };
     }
-    if (isPermanentError(outcome)) return { next: "end", ending: endingOf(outcome, this.#wasPromoted) };
+    if (isPermanentError(outcome)) return { next: "end", exit: exitStatusOf(outcome, this.#wasPromoted) };
     return this.#act(nowMs);
   }
 
   #afterAction(outcome: AgentOutcome, nowMs: number): Next {
     const { action } = this.operation;
-    if (action === "notify") return { next: "end", ending: { rc: OCF_OK, status: "done", reason: "" } };
+    if (action === "notify") return { next: "end", exit: { rc: OCF_OK, status: "done", reason: "" } };
     if (outcome.outdated !== undefined && action === "monitor" && this.operation.intervalMs === 0) {
       this.outdated = outcome.outdated;
       const { state } = outcome.outdated;
-      return { next: "end", ending: endingOf(state ? { outcome: "state", state } : outcome, this.#wasPromoted) };
+      return { next: "end", exit: exitStatusOf(state ? { outcome: "state", state } : outcome, this.#wasPromoted) };
     }
     // The host answers this itself if the resource was never started.
     if (outcome.outcome === "state" && action === "stop" && outcome.state === "stopped")
-      return { next: "end", ending: { rc: OCF_OK, status: "done", reason: "" } };
+      return { next: "end", exit: { rc: OCF_OK, status: "done", reason: "" } };
     if (this.#native && isReload(action)) return this.#afterReload(outcome, nowMs);
     if (!this.#native || (stateAfter(action) === undefined && action !== "monitor"))
-      return { next: "end", ending: endingOf(outcome, this.#wasPromoted) };
+      return { next: "end", exit: exitStatusOf(outcome, this.#wasPromoted) };
     if (outcome.outcome === "unknown") return this.#unanswered(outcome.reason, nowMs);
-    if (action === "monitor") return { next: "end", ending: endingOf(outcome, this.#wasPromoted) };
+    if (action === "monitor") return { next: "end", exit: exitStatusOf(outcome, this.#wasPromoted) };
     const succeeded = outcome.outcome === "done" || outcome.outcome === "state";
-    if (!succeeded && action !== "stop") return { next: "end", ending: endingOf(outcome, this.#wasPromoted) };
-    this.#failedStop = succeeded ? undefined : endingOf(outcome, this.#wasPromoted);
+    if (!succeeded && action !== "stop") return { next: "end", exit: exitStatusOf(outcome, this.#wasPromoted) };
+    this.#failedStop = succeeded ? undefined : exitStatusOf(outcome, this.#wasPromoted);
     this.#isUnanswered = false;
     return this.#read(nowMs);
   }
 
   #afterReload(outcome: AgentOutcome, nowMs: number): Next {
-    if (outcome.outcome === "done") return { next: "end", ending: { rc: OCF_OK, status: "done", reason: "" } };
-    const exit = endingOf(outcome, this.#wasPromoted);
+    if (outcome.outcome === "done") return { next: "end", exit: { rc: OCF_OK, status: "done", reason: "" } };
+    const exit = exitStatusOf(outcome, this.#wasPromoted);
     // An agent that cannot reload takes the change by a restart.
-    if (outcome.outcome === "error" && outcome.code === "unimplemented") return { next: "end", ending: exit };
+    if (outcome.outcome === "error" && outcome.code === "unimplemented") return { next: "end", exit };
     this.#failedReload = exit;
     return this.#read(nowMs);
   }
 
-  #readAfterReload(failure: Ending, outcome: AgentOutcome, nowMs: number): Next {
+  #readAfterReload(failure: ExitStatus, outcome: AgentOutcome, nowMs: number): Next {
     if (outcome.outcome === "unknown") return this.#pause(nowMs);
     const runs = outcome.outcome === "state" && (outcome.state === "running" || outcome.state === "promoted");
-    if (!runs) return { next: "end", ending: failure };
-    return { next: "end", ending: { rc: OCF_OK, status: "done", reason: failure.reason || "no reason given" } };
+    if (!runs) return { next: "end", exit: failure };
+    return { next: "end", exit: { rc: OCF_OK, status: "done", reason: failure.reason || "no reason given" } };
   }
 
   #unanswered(reason: string, nowMs: number): Next {
@@ -220,20 +220,19 @@ export class Run {
   #afterReadBack(outcome: AgentOutcome, nowMs: number): Next {
     const { action } = this.operation;
     if (outcome.outcome === "state" && this.#isReached(outcome.state)) {
-      return { next: "end", ending: { rc: OCF_OK, status: "done", reason: "" } };
+      return { next: "end", exit: { rc: OCF_OK, status: "done", reason: "" } };
     }
-    if (this.#failedStop !== undefined && outcome.outcome !== "unknown")
-      return { next: "end", ending: this.#failedStop };
-    if (isPermanentError(outcome)) return { next: "end", ending: endingOf(outcome, this.#wasPromoted) };
+    if (this.#failedStop !== undefined && outcome.outcome !== "unknown") return { next: "end", exit: this.#failedStop };
+    if (isPermanentError(outcome)) return { next: "end", exit: exitStatusOf(outcome, this.#wasPromoted) };
     this.#lastRead = outcome.outcome === "state" ? outcome.state : (outcome.reason ?? outcome.outcome);
     if (outcome.outcome === "state" && outcome.reason) this.#lastRead += ` (${outcome.reason})`;
     if (outcome.outcome === "state" && isFinalFailure(action, outcome.state))
-      return { next: "end", ending: this.#readAsFailed() };
+      return { next: "end", exit: this.#readAsFailed() };
     // Before an unanswered start has acted, the failure may be an old one.
     if (outcome.outcome === "state" && outcome.final && action === "start" && !this.#isUnanswered)
-      return { next: "end", ending: this.#readAsFailed() };
+      return { next: "end", exit: this.#readAsFailed() };
     if (this.#isUnanswered && outcome.outcome === "state") {
-      if (action !== "stop" && this.#unansweredActs > 1) return { next: "end", ending: this.#diedTwice() };
+      if (action !== "stop" && this.#unansweredActs > 1) return { next: "end", exit: this.#diedTwice() };
       this.#phase = "act";
     }
     return this.#pause(nowMs);
@@ -246,14 +245,14 @@ export class Run {
     return state === stateAfter(action) || (action === "demote" && state === "stopped" && wasDown);
   }
 
-  #readAsFailed(): Ending {
+  #readAsFailed(): ExitStatus {
     const { action, resource } = this.operation;
     const reason = `after the ${action}, the monitor of ${resource.id} reports: ${this.#lastRead}`;
     return { rc: OCF_GENERIC_ERROR, status: "error", reason };
   }
 
   /** A stop is retried until its timeout; any other action that loses its agent twice is better tried elsewhere. */
-  #diedTwice(): Ending {
+  #diedTwice(): ExitStatus {
     const { action, resource } = this.operation;
     const reason = `${action} of ${resource.id} had no answer twice; last read: ${this.#lastRead}`;
     return { rc: OCF_GENERIC_ERROR, status: "error", reason };
@@ -272,7 +271,7 @@ function isFinalFailure(action: string, state: AgentState): boolean {
 }
 
 /** The state that a result proves, if any. */
-export function observedAfter(operation: Operation, exit: Ending, nowMs: number): Observation | undefined {
+export function observedAfter(operation: Operation, exit: ExitStatus, nowMs: number): Observation | undefined {
   if (exit.status !== "done") return undefined;
   if (operation.action === "monitor") {
     const known = [OCF_OK, OCF_NOT_RUNNING, OCF_RUNNING_PROMOTED, OCF_FAILED_PROMOTED].includes(exit.rc);

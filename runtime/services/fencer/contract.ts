@@ -4,14 +4,14 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Departure, Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { NodeIncarnation } from "../../kernel/messages.ts";
-import type { Plantable } from "../../kernel/planted-fault.ts";
+import type { BugInjection } from "../../kernel/planted-fault.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { Cause } from "../transition.ts";
 import type { RaceDelays } from "./head-start.ts";
 import type { DevicesInUse, FenceAction, FenceOrder, FenceRecord, FencerMessage, StillAlive } from "./terms.ts";
 
-export interface FencerConfig extends Plantable {
+export interface FencerConfig extends BugInjection {
   readonly self: NodeId;
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
   /** In [0, 1). */

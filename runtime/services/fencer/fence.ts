@@ -133,7 +133,7 @@ export function newFence(
 }
 
 /** The fencing levels for a target, in order. Without a topology, each usable device is a level. */
-export function waysFor(
+export function levelsFor(
   cib: Element,
   target: string,
   isUsable: (device: FenceDevice) => boolean,

@@ -3,7 +3,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import type { Standing } from "../../kernel/messages.ts";
+import type { QuorumState } from "../../kernel/messages.ts";
 import { effectiveQuorum } from "../../kernel/quorum/effective.ts";
 import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
 import type { Moment } from "../../model/cib/moment.ts";
@@ -22,7 +22,7 @@ export interface RaceDelays {
 export function raceDelays(
   config: QuorumConfig,
   detectionTimeoutMs: number,
-  standing?: Standing,
+  standing?: QuorumState,
 ): RaceDelays | undefined {
   if (!effectiveQuorum(config, standing?.view).twoNode) return undefined;
   return { firstMs: detectionTimeoutMs, secondMs: 2 * detectionTimeoutMs + SWITCHING_MS };

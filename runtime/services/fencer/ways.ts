@@ -5,7 +5,7 @@ import type { Moment } from "../../model/cib/moment.ts";
 import { agentRefusal } from "../../model/fence-agents.ts";
 import { unfencingTasks } from "./cutting.ts";
 import { canFence, deviceOn, type FenceAction, type FenceDevice } from "./devices.ts";
-import { type Fence, waysFor } from "./fence.ts";
+import { type Fence, levelsFor } from "./fence.ts";
 import type { FenceOrder, Task } from "./terms.ts";
 import type { DeviceTrust } from "./trust.ts";
 
@@ -29,7 +29,7 @@ export function usableLevels(
   // For a member, "on" means unfencing; an absent node cannot unfence itself.
   if (unfencing.some(({ device }) => isReachable(device))) return { levels: [unfencing], refusal: "" };
   const isUsable = (device: FenceDevice): boolean => isReachable(device) && canFence(asCalled(device), target);
-  const found = (cib === undefined ? [] : waysFor(cib, target, isUsable, moment)).map((level) =>
+  const found = (cib === undefined ? [] : levelsFor(cib, target, isUsable, moment)).map((level) =>
     level.map((task) => ({ ...task, device: asCalled(task.device) })),
   );
   const all = action === "on" ? found.map(withPower).filter((level) => level.length > 0) : found;

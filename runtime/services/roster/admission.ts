@@ -3,14 +3,14 @@
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../../kernel/planted-fault.ts";
 import { entryOf } from "../../model/node-list.ts";
 import { type Roster, rosterOf } from "../../model/records/roster.ts";
 import { nodeState, nodeStatePath } from "../attributes/edits.ts";
 import { type ConfiguredNode, downEdits, missingNodes } from "../controller/status/node-states.ts";
 import { committedVoters } from "../controller/voters.ts";
 
-interface KnownNodes extends Plantable {
+interface KnownNodes extends BugInjection {
   readonly nodes: readonly ConfiguredNode[];
 }
 

@@ -2,7 +2,7 @@
 
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../../kernel/planted-fault.ts";
 import { entryOf, isSameEntry, mergeLists } from "../../model/node-list.ts";
 import {
   isUnderWay,
@@ -19,7 +19,7 @@ import { beginKeyChange, dropKeyChange, keyChangeUnderWay, nextPhase } from "./k
 import { addNode, type ClusterFacts, firstRoster, followFiles, removeNode } from "./node-changes.ts";
 
 /** The inputs of a decision. The records are the committed ones. */
-export interface DecisionInput extends Plantable {
+export interface DecisionInput extends BugInjection {
   readonly roster: Roster | undefined;
   readonly keys: KeyState;
   readonly facts: ClusterFacts;

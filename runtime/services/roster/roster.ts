@@ -4,8 +4,8 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
-import type { ChangeOutcome, ChangeRequest, Standing } from "../../kernel/messages.ts";
-import type { Plantable } from "../../kernel/planted-fault.ts";
+import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../kernel/messages.ts";
+import type { BugInjection } from "../../kernel/planted-fault.ts";
 import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
 import { entryOf, isSameList, type NodeList } from "../../model/node-list.ts";
 import { keyStateOf, type Roster, rosterOf } from "../../model/records/roster.ts";
@@ -28,7 +28,7 @@ import { entriesToWrite, type ListSources, notifiedNodes, ownNodes } from "./own
 /** Interval for announcements, and for retries of a failed write or change. */
 export const RETRY_MS = 3_000;
 
-export interface RosterConfig extends Plantable {
+export interface RosterConfig extends BugInjection {
   readonly self: NodeId;
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
   readonly runId: string;
@@ -42,7 +42,7 @@ export type RosterInput =
   | RosterHostInput
   | (RosterMessage & { readonly from: NodeId })
   | { readonly type: "cib"; readonly cib: Element }
-  | { readonly type: "standing"; readonly standing: Standing }
+  | { readonly type: "standing"; readonly standing: QuorumState }
   | { readonly type: "request"; readonly from: NodeId; readonly request: RosterRequest }
   | { readonly type: "answer"; readonly requestId: string; readonly outcome: ChangeOutcome };
 
@@ -73,7 +73,7 @@ interface PendingChange {
 export class RosterService implements Machine<RosterInput, RosterEffect> {
   readonly #config: RosterConfig;
   #cib: Element;
-  #standing: Standing | undefined;
+  #quorumState: QuorumState | undefined;
   #host: HostState | undefined;
   #effects: RosterEffect[] = [];
   #nowMs = 0;
@@ -125,7 +125,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   }
 
   get #isPrimary(): boolean {
-    return this.#standing?.established === true && this.#standing.primary;
+    return this.#quorumState?.established === true && this.#quorumState.primary;
   }
 
   get #roster(): Roster | undefined {
@@ -150,12 +150,12 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     return this.#roster?.nodes.some(({ id }) => entryOf(file, id) === undefined) === true;
   }
 
-  #setStanding(standing: Standing): void {
-    if (standing.view !== this.#standing?.view && !standing.established) {
+  #setStanding(standing: QuorumState): void {
+    if (standing.view !== this.#quorumState?.view && !standing.established) {
       this.#files.clear();
       this.#announceMs = undefined;
     }
-    this.#standing = standing;
+    this.#quorumState = standing;
   }
 
   #fromHost(input: RosterHostInput): void {
@@ -231,7 +231,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
 
   /** Only once the view is established, when the coordinator has dropped the previous view's reports. */
   #report(files: NodeFiles): void {
-    const standing = this.#standing;
+    const standing = this.#quorumState;
     if (standing?.established !== true) return;
     const { view, coordinator } = standing;
     if (this.#reportedIn?.view === view && this.#reportedIn.files === files) return;
@@ -243,7 +243,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
 
   /** A node that does not know all members cannot join them to get the log. Every member announces, because it may know only one. */
   #announce({ takesPeers }: HostState): void {
-    const standing = this.#standing;
+    const standing = this.#quorumState;
     const roster = this.#roster;
     const nodes = roster?.nodes ?? this.#used?.nodes ?? [];
     const isLeader = this.#isPrimary && standing?.coordinator === this.#config.self;
@@ -263,7 +263,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   // --- coordinator ---
 
   #coordinate(host: HostState): void {
-    const standing = this.#standing;
+    const standing = this.#quorumState;
     if (standing?.established !== true || this.#change !== undefined) return;
     if (!standing.primary || standing.coordinator !== this.#config.self) {
       this.#learnUntilMs = undefined;
@@ -324,7 +324,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   #submit({ edits, why, isRoutine = false }: Decision, who: string, pending?: PendingCommand): void {
     this.#changes += 1;
     const request = { id: `${this.#config.runId}:roster:${this.#changes}`, edits, who, why };
-    this.#change = { request, view: this.#standing?.view, isRoutine, pending };
+    this.#change = { request, view: this.#quorumState?.view, isRoutine, pending };
     this.#effects.push({ type: "change", request });
   }
 
@@ -333,7 +333,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     const { request, view, isRoutine, pending } = this.#change;
     const { why } = request;
     // It may still be committed, and the next change would overwrite it.
-    if (outcome.outcome === "unknown" && view === this.#standing?.view) {
+    if (outcome.outcome === "unknown" && view === this.#quorumState?.view) {
       this.#effects.push({ type: "change", request });
       return;
     }

@@ -120,7 +120,7 @@ function unpackTags(cluster: Cluster): void {
   }
 }
 
-export function readCluster(written: Element, options: ScheduleOptions): RecordedCluster {
+export function unpackCluster(written: Element, options: ScheduleOptions): RecordedCluster {
   const cib = upgradeCib(written);
   const cluster = makeCluster(cib, options);
   unpackNodes(cluster);

@@ -4,12 +4,12 @@
 // continues where the last one left off.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { readCluster } from "./cluster.ts";
+import { unpackCluster } from "./cluster.ts";
 import { exportSchedule, planCluster } from "./plan.ts";
 import type { Schedule, ScheduleOptions } from "./result.ts";
 
 export function schedule(cib: Element, options: ScheduleOptions): Schedule {
-  const cluster = readCluster(cib, options);
+  const cluster = unpackCluster(cib, options);
   planCluster(cluster);
   return exportSchedule(cluster);
 }

@@ -6,9 +6,9 @@
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import type { ChangeOutcome, ChangeRequest, Standing } from "../../kernel/messages.ts";
+import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
-import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../../kernel/planted-fault.ts";
 import { effectiveQuorum } from "../../kernel/quorum/effective.ts";
 import { otherPartitionOf } from "../../kernel/quorum/rivals.ts";
 import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
@@ -39,7 +39,7 @@ const ARM_RETRY_MS = 60_000;
 /** The lease must outlast the detection timeout by this factor, so that the others can form a view first. */
 const DETECTIONS_IN_LEASE = 3;
 
-export interface OwnWatchdogConfig extends Plantable {
+export interface OwnWatchdogConfig extends BugInjection {
   readonly self: NodeId;
   readonly name: string;
   readonly runId: string;
@@ -60,7 +60,7 @@ export class OwnWatchdog {
   #promised: WatchdogPromise | undefined;
   /** A promise whose commit is uncertain until a later primary view. */
   #uncertain: { readonly promise: WatchdogPromise; readonly view: number } | undefined;
-  #standing: Standing | undefined;
+  #quorumState: QuorumState | undefined;
   /** Nothing runs here. */
   #isQuiet = true;
   #resetRequested = false;
@@ -98,7 +98,10 @@ export class OwnWatchdog {
   get problem(): string | undefined {
     if (this.#use?.objection !== undefined) return this.#use.objection;
     if (this.#device !== undefined && "problem" in this.#device) return this.#device.problem;
-    const { twoNode, deviceVotes, acceptLoss } = effectiveQuorum(this.#config.quorum(this.#cib), this.#standing?.view);
+    const { twoNode, deviceVotes, acceptLoss } = effectiveQuorum(
+      this.#config.quorum(this.#cib),
+      this.#quorumState?.view,
+    );
     if (deviceVotes !== undefined)
       return "The quorum device of Corosync could let any other part of the cluster go on. Use a fence device instead of the watchdog.";
     if (twoNode && this.#use?.disk === undefined)
@@ -145,7 +148,7 @@ export class OwnWatchdog {
   }
 
   get #acts(): boolean {
-    return this.#standing?.established === true && this.#standing.primary;
+    return this.#quorumState?.established === true && this.#quorumState.primary;
   }
 
   setCib(cib: Element, moment?: Moment): void {
@@ -161,8 +164,8 @@ export class OwnWatchdog {
     this.#isStale = true;
   }
 
-  setStanding(standing: Standing): void {
-    this.#standing = standing;
+  setStanding(standing: QuorumState): void {
+    this.#quorumState = standing;
     this.#findStranded();
     const isLater = standing.view.id.number > (this.#uncertain?.view ?? Number.POSITIVE_INFINITY);
     if (isLater && this.#acts) this.#uncertain = undefined;
@@ -174,7 +177,7 @@ export class OwnWatchdog {
     const wasStranded = this.#stranded.includes(self);
     const moment = this.#moment ?? lastWritten(this.#cib);
     const isUsed = watchdogUse(this.#cib, moment) !== undefined;
-    this.#stranded = isUsed ? strandedNodes(this.#cib, this.#standing, quorum, moment) : [];
+    this.#stranded = isUsed ? strandedNodes(this.#cib, this.#quorumState, quorum, moment) : [];
     this.#isStale ||= wasStranded !== this.#stranded.includes(self);
   }
 
@@ -215,7 +218,7 @@ export class OwnWatchdog {
     if (outcome.outcome === "done") this.#promised = promise;
     // It may have been committed, and then the others rely on it.
     else if (outcome.outcome === "unknown" && promise !== undefined)
-      this.#uncertain = { promise, view: this.#standing?.view.id.number ?? 0 };
+      this.#uncertain = { promise, view: this.#quorumState?.view.id.number ?? 0 };
     this.#pendingChange = undefined;
     this.#isStale = true;
     if (outcome.outcome !== "done") this.#pauseUntilMs = nowMs + CHANGE_RETRY_MS;
@@ -284,7 +287,7 @@ export class OwnWatchdog {
   }
 
   #termsFor(totalMs: number, isFit: boolean): WatchdogTerms {
-    const standing = this.#standing;
+    const standing = this.#quorumState;
     const disk = this.#use?.disk;
     const promises = this.#promises;
     // Before it has promised, the node must not be reset; it only tests whether it gets a lease.
@@ -304,7 +307,7 @@ export class OwnWatchdog {
 
   #otherPartition(): OtherPartition {
     const { self, quorum } = this.#config;
-    const standing = isBugInjected(this.#config, "watchdog-ignores-backend-quorum") ? undefined : this.#standing;
+    const standing = isBugInjected(this.#config, "watchdog-ignores-backend-quorum") ? undefined : this.#quorumState;
     return otherPartitionOf(effectiveQuorum(quorum(this.#cib), standing?.view), self, standing);
   }
 

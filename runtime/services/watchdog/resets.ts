@@ -6,12 +6,12 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import type { Standing } from "../../kernel/messages.ts";
+import type { QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
-import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
-import type { SlotOrder } from "../../kernel/watchdog/terms.ts";
+import { type BugInjection, isBugInjected } from "../../kernel/planted-fault.ts";
+import type { SbdSlotOrder } from "../../kernel/watchdog/terms.ts";
 import { sameText } from "../../model/values/text.ts";
-import { promiseOfNode, unarmedWords, type WatchdogPromise } from "../../model/watchdog.ts";
+import { formatUnarmed, promiseOfNode, type WatchdogPromise } from "../../model/watchdog.ts";
 import type { DeviceCall, DeviceOutcome } from "../calls.ts";
 
 /** Allows for clock drift. */
@@ -21,7 +21,7 @@ export type WatchdogFenceEffect =
   | { readonly type: "outcome"; readonly id: number; readonly outcome: DeviceOutcome }
   /** Tells a member to reset. */
   | { readonly type: "reset"; readonly node: NodeId; readonly incarnation: Incarnation }
-  | SlotOrder;
+  | SbdSlotOrder;
 
 interface Wait {
   readonly callId: number;
@@ -35,14 +35,14 @@ interface Wait {
   untilMs: number | undefined;
 }
 
-export interface WatchdogFenceConfig extends Plantable {
+export interface WatchdogFenceConfig extends BugInjection {
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
 }
 
 export class WatchdogFences {
   readonly #config: WatchdogFenceConfig;
   #cib: Element;
-  #standing: Standing | undefined;
+  #quorumState: QuorumState | undefined;
   readonly #waits = new Map<number, Wait>();
   /** The power state to report for each node. */
   readonly #power = new Map<NodeId, "on" | "off">();
@@ -69,7 +69,7 @@ export class WatchdogFences {
     const node = this.#config.nodes.find(({ name }) => sameText(name, target));
     const promise = node === undefined ? undefined : promiseOfNode(this.#cib, `${node.id}`);
     if (node === undefined || promise === undefined) {
-      return respond({ outcome: "error", reason: unarmedWords(target) });
+      return respond({ outcome: "error", reason: formatUnarmed(target) });
     }
     if (call.verb === "power") return respond({ outcome: "power", power: this.#power.get(node.id) ?? "on" });
     this.#power.set(node.id, "on");
@@ -108,16 +108,16 @@ export class WatchdogFences {
     this.#waits.delete(callId);
   }
 
-  setStanding(standing: Standing, nowMs: number): WatchdogFenceEffect[] {
-    const before = this.#standing;
-    this.#standing = standing;
+  setStanding(standing: QuorumState, nowMs: number): WatchdogFenceEffect[] {
+    const before = this.#quorumState;
+    this.#quorumState = standing;
     for (const { id } of standing.view.members) this.#power.delete(id);
     const isSame = before?.view === standing.view && before.established && before.quorate === standing.quorate;
     return isSame ? [] : [...this.#waits.values()].flatMap((wait) => this.#restartWait(wait, nowMs));
   }
 
   #restartWait(wait: Wait, nowMs: number): WatchdogFenceEffect[] {
-    const standing = this.#standing;
+    const standing = this.#quorumState;
     wait.untilMs = undefined;
     if (standing?.established !== true || !standing.quorate || wait.writtenMs === undefined) return [];
     const member = standing.view.members.find(({ id }) => id === wait.node);
@@ -134,7 +134,7 @@ export class WatchdogFences {
   }
 
   #lastIncarnation(node: NodeId): Incarnation | undefined {
-    const standing = this.#standing;
+    const standing = this.#quorumState;
     const incarnations = [standing?.view.members, standing?.view.departures, standing?.missing].flatMap(
       (list) => list?.filter(({ id }) => id === node).map(({ incarnation }) => incarnation) ?? [],
     );

@@ -5,7 +5,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import type { Standing } from "../../kernel/messages.ts";
+import type { QuorumState } from "../../kernel/messages.ts";
 import { effectiveQuorum, holdsQuorumAlone } from "../../kernel/quorum/effective.ts";
 import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
@@ -17,7 +17,7 @@ import { isLeaving } from "../controller/status/node-states.ts";
 /** Depends only on the committed CIB and the view, so all members agree. */
 export function strandedNodes(
   cib: Element,
-  standing: Standing | undefined,
+  standing: QuorumState | undefined,
   quorum: (cib: Element) => QuorumConfig,
   moment: Moment,
 ): NodeId[] {

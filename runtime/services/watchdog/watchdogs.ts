@@ -3,7 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
-import type { ChangeOutcome, Standing } from "../../kernel/messages.ts";
+import type { ChangeOutcome, QuorumState } from "../../kernel/messages.ts";
 import type { WatchdogReport } from "../../kernel/watchdog/terms.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
@@ -16,7 +16,7 @@ export type WatchdogsInput =
   | Tick
   | WatchdogReport
   | { readonly type: "cib"; readonly cib: Element; readonly moment?: Moment }
-  | { readonly type: "standing"; readonly standing: Standing }
+  | { readonly type: "standing"; readonly standing: QuorumState }
   /** Quiet: nothing can be running on this node. */
   | { readonly type: "quiet"; readonly isQuiet: boolean }
   /** A call to the device `systole:watchdog`. */

@@ -47,7 +47,7 @@ function optionOf(parameter: string): string {
 }
 
 /** The adapter for a device that replaces no existing agent: its own parameters, plus the plug. */
-export function ownFace({ name, parameters }: Manifest): AgentAdapter {
+export function genericAdapter({ name, parameters }: Manifest): AgentAdapter {
   const described = describeParameters(parameters);
   const options = described.map(({ name: option, type, required, default: preset, description }): AgentOption => {
     const kind = type === "boolean" || type === "integer" ? type : "string";

@@ -5,14 +5,14 @@ import { setTimeout as wait } from "node:timers/promises";
 import { AgentError } from "../../../sdk/mod.ts";
 import { MAX_CREDENTIAL_BYTES, readStreamBounded } from "../../os/bounded-read.ts";
 import { errorText } from "../../os/errors.ts";
-import { createInstance, type InstanceSurroundings, ownContext } from "../../plugin-host/calls/instance.ts";
+import { createInstance, type InstanceDeps, inProcessContextOf } from "../../plugin-host/calls/instance.ts";
 import type { InProcessContext } from "../../plugin-host/capabilities/in-process.ts";
 import { openLimits } from "../../plugin-host/capabilities/limits.ts";
 import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
 import { Lifetime } from "../../plugin-host/lifetime.ts";
 import { type LoadedDevice, loadDevice } from "./device.ts";
-import { type AgentAdapter, allOptions, ownFace } from "./face.ts";
-import { FACES } from "./faces/all.ts";
+import { type AgentAdapter, allOptions, genericAdapter } from "./face.ts";
+import { ADAPTERS } from "./faces/all.ts";
 import { metadataText } from "./metadata.ts";
 import { type AgentOption, OptionValues, readArguments, readLines } from "./options.ts";
 import { combineTargets, type Device, type PowerTimings, powerOff, powerOn, reboot, withTimeout } from "./power.ts";
@@ -52,7 +52,7 @@ async function perform(
   manifest: Manifest,
   args: readonly string[],
 ): Promise<number> {
-  const adapter = FACES.find(({ names }) => names.includes(name)) ?? ownFace(manifest);
+  const adapter = ADAPTERS.find(({ names }) => names.includes(name)) ?? genericAdapter(manifest);
   const options = allOptions(adapter);
   const given = args.length > 0 ? readArguments(args, options) : readLines(await standardInput());
   const values = new OptionValues(given, options);
@@ -100,7 +100,7 @@ async function withDevice(task: Task, plugin: LoadedDevice["plugin"], manifest: 
   ) => {
     const lifetime = Lifetime.until(signal);
     try {
-      return await perform(ownContext(instance.caller(lifetime)));
+      return await perform(inProcessContextOf(instance.caller(lifetime)));
     } finally {
       lifetime.end(new Error("The call has ended."));
     }
@@ -216,7 +216,7 @@ function timingsOf(values: OptionValues, { device }: Manifest): PowerTimings {
 }
 
 /** There is no node or cluster here, so state and events are discarded. */
-function instanceDeps(nodeName: string, isVerbose: boolean): InstanceSurroundings {
+function instanceDeps(nodeName: string, isVerbose: boolean): InstanceDeps {
   const state = { get: () => undefined, set: () => undefined, remove: () => undefined };
   const noDaemon = (): never => {
     throw new AgentError("unimplemented", "A fence agent cannot start a daemon.");

@@ -3,7 +3,7 @@
 import { AgentError } from "../../../sdk/mod.ts";
 import { isRecord } from "../../kernel/objects.ts";
 import type { AgentSource } from "../../plugin-host/calls/agents.ts";
-import { ownContext } from "../../plugin-host/calls/instance.ts";
+import { inProcessContextOf } from "../../plugin-host/calls/instance.ts";
 import { API_VERSIONS } from "../../plugin-host/catalogue/api-version.ts";
 import { checkManifest } from "../../plugin-host/catalogue/manifest.ts";
 import { summarize } from "../../plugin-host/catalogue/summary.ts";
@@ -25,7 +25,7 @@ export async function loadAgent(shown: string, bundle: string): Promise<LoadedAg
         const method = isRecord(owner) ? owner[path.at(-1) ?? ""] : undefined;
         if (typeof method !== "function") throw new AgentError("unimplemented", `${shown} has no ${member}.`);
         const all = [...args];
-        all.splice(contextAt, 0, ownContext(caller));
+        all.splice(contextAt, 0, inProcessContextOf(caller));
         const result: unknown = await Reflect.apply(method, owner, all);
         return result;
       },

@@ -10,13 +10,13 @@ import { OCF_EXIT_CODES } from "../../../sdk/mod.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { AgentCalls } from "../../plugin-host/calls/agents.ts";
-import type { InstanceSurroundings } from "../../plugin-host/calls/instance.ts";
+import type { InstanceDeps } from "../../plugin-host/calls/instance.ts";
 import { openDaemons } from "../../plugin-host/capabilities/daemons.ts";
 import { openLimits } from "../../plugin-host/capabilities/limits.ts";
 import { openStateStore } from "../../plugin-host/capabilities/state.ts";
 import { readParameters } from "../../plugin-host/catalogue/parameters.ts";
 import { Lifetime } from "../../plugin-host/lifetime.ts";
-import { carryOut } from "../../plugin-host/standalone-operation.ts";
+import { runOperation } from "../../plugin-host/standalone-operation.ts";
 import { OCF_OK, verbOf } from "../../services/executor/ocf.ts";
 import type { Operation } from "../../services/messages.ts";
 import { type LoadedAgent, loadAgent } from "./agent.ts";
@@ -72,7 +72,7 @@ async function perform({ name, agent }: Exported, wanted: string): Promise<numbe
   const calls = new AgentCalls({ load: async () => loaded }, around);
   const operation = operationOf(name, action, parameters, meta);
   // The agent reports its role with each monitor.
-  const ending = await carryOut(operation, false, async (call) => {
+  const ending = await runOperation(operation, false, async (call) => {
     const plan = calls.plan(call);
     return await withDeadline(call.timeoutMs, (signal) => plan.perform(Lifetime.until(signal))).catch(
       (error: unknown) => plan.failed(error),
@@ -131,7 +131,7 @@ function instanceDeps(name: string, nodeName: string) {
     join(directory, `record-${encodeURIComponent(process.env["OCF_RESOURCE_INSTANCE"] ?? "")}`),
   );
   const cluster = { ...clusterOfPacemaker(), record: record.read };
-  const around: InstanceSurroundings = {
+  const around: InstanceDeps = {
     nodeName,
     states,
     daemons,

@@ -44,7 +44,7 @@ export class NotChecked extends Error {
 
 export type PluginFunction = (...args: never[]) => unknown;
 
-export function textOf({ rule, law, why, seen, at }: Finding): string {
+export function formatFinding({ rule, law, why, seen, at }: Finding): string {
   const lines = [
     `${rule}: ${law}`,
     `  seen: ${seen}`,

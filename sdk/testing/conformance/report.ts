@@ -2,7 +2,7 @@
 
 import { AssertionError } from "node:assert/strict";
 import { inspect } from "node:util";
-import { type Finding, NotChecked, type PluginFunction, type Rule, textOf, Violation } from "./finding.ts";
+import { type Finding, formatFinding, NotChecked, type PluginFunction, type Rule, Violation } from "./finding.ts";
 import { CALL_RULES } from "./rules.ts";
 import { formatLocation, locationOfFunction, locationOfTrace } from "./source-location.ts";
 
@@ -122,7 +122,7 @@ export class NotConforming extends Error {
   override readonly name = "NotConforming";
 
   constructor(finding: Finding) {
-    super(textOf(finding));
+    super(formatFinding(finding));
     // The message has the location in the plugin. The kit's own stack would not help.
     this.stack = this.message;
   }

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { Lifetime } from "../../../runtime/plugin-host/lifetime.ts";
 import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
-import { Resident } from "../../../runtime/plugin-host/sandbox/resident.ts";
+import { PluginProcess } from "../../../runtime/plugin-host/sandbox/resident.ts";
 import { quietContext, sandboxProgram } from "./places.ts";
 
 const deno = findDeno();
@@ -62,9 +62,9 @@ test("outside, workers take whatever memory there is", { skip, timeout: 600_000 
 
 test("memory by many workers ends the process that they are in", { skip, timeout: 600_000 }, async (t) => {
   const ends: string[] = [];
-  const resident = new Resident("Plugin workers", "", {
+  const resident = new PluginProcess("Plugin workers", "", {
     program: (heapMiB) => sandboxProgram(deno ?? "", IMPOSTOR, heapMiB),
-    folder,
+    directory: folder,
     startTurn: (start) => start(),
     log: () => undefined,
     onEnded: (said) => void ends.push(said),

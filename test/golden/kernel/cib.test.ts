@@ -16,7 +16,7 @@ import type {
   KernelEffect,
   KernelMessage,
   LogDifference,
-  Standing,
+  QuorumState,
   StoreRecord,
 } from "../../../runtime/kernel/messages.ts";
 import { Cluster, property } from "../../unit/kernel/cluster.ts";
@@ -127,7 +127,7 @@ function settings(cib: Parameters<typeof elementAt>[0]): string {
   return `{ ${pairs.map(({ attributes }) => `${attributes["name"]}=${attributes["value"]}`).join(" ")} }`;
 }
 
-function standingText({ view, primary, primaryNumber, coordinator, reason }: Standing): string {
+function standingText({ view, primary, primaryNumber, coordinator, reason }: QuorumState): string {
   const members = view.members.map((member) => member.id).join(" ");
   const words = primary ? `primary ${primaryNumber}` : "not primary";
   return `in view ${view.id.number} { ${members} }, ${words}, coordinator ${coordinator}: ${reason}`;

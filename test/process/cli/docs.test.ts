@@ -6,7 +6,7 @@ import { appendFileSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { exampleUse } from "../../../runtime/cli/docs/use.ts";
+import { exampleXml } from "../../../runtime/cli/docs/use.ts";
 import { pagesOf } from "../../../runtime/cli/docs/work.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { SANDBOXED_KINDS } from "../../../runtime/model/plugin-kinds.ts";
@@ -61,7 +61,7 @@ test("the example of each plugin can stand in a CIB", async () => {
       const manifest = await bundledManifest({ kind, name });
       assert.ok(typeof manifest !== "string", String(manifest));
       const found = { origin: "bundled", file: name, kind, name, trust: "sandboxed", manifest } as const;
-      const use = exampleUse(describePlugin(found)).join("\n");
+      const use = exampleXml(describePlugin(found)).join("\n");
       const isAlert = kind === "alert";
       const cib = parseXml(`<cib validate-with="pacemaker-3.9"><configuration><crm_config/><nodes/>
         <resources>${isAlert ? "" : use}</resources><constraints/>${isAlert ? `<alerts>${use}</alerts>` : ""}</configuration><status/></cib>`);

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { type ErrorCode, SystoleError } from "../../../runtime/os/errors.ts";
 import { bootId, processFacts } from "../../../runtime/os/processes/find.ts";
-import { takeStateDirectory } from "../../../runtime/os/state-directory.ts";
+import { lockStateDirectory } from "../../../runtime/os/state-directory.ts";
 
 const base = mkdtempSync(join(tmpdir(), "systole-state-"));
 after(() => rmSync(base, { recursive: true }));
@@ -23,7 +23,7 @@ const refused = (code: ErrorCode, words: RegExp) => (error: unknown) => {
 
 test("it is made private, and given back", () => {
   const path = fresh();
-  const taken = takeStateDirectory(path, 1_000);
+  const taken = lockStateDirectory(path, 1_000);
   assert.equal(statSync(path).mode & 0o777, 0o700);
   assert.equal(taken.incarnation, 1_000);
   assert.ok(existsSync(join(path, "lock")));
@@ -35,7 +35,7 @@ test("it is made private, and given back", () => {
 test("an incarnation is larger than every earlier one, also when the clock goes back", () => {
   const path = fresh();
   const lives = [5_000, 5_000, 10, 6_000].map((nowMs) => {
-    const taken = takeStateDirectory(path, nowMs);
+    const taken = lockStateDirectory(path, nowMs);
     taken.release();
     return taken.incarnation;
   });
@@ -50,7 +50,7 @@ test("a living process keeps it, and is named with pid and start time", (t) => {
   const pid = child.pid ?? 0;
   writeFileSync(join(path, "lock"), `${pid} ${processFacts(pid)?.startTicks ?? 0} ${bootId() ?? ""}\n`);
   assert.throws(
-    () => takeStateDirectory(path, 1),
+    () => lockStateDirectory(path, 1),
     refused("already-running", new RegExp(`process ${pid}, started 20\\d\\d-.*kill ${pid}`)),
   );
 });
@@ -67,7 +67,7 @@ test("a lock of a dead process, of another boot, of a reused pid or of nobody at
     const path = fresh();
     mkdirSync(path, { recursive: true });
     writeFileSync(join(path, "lock"), lock);
-    const taken = takeStateDirectory(path, 1);
+    const taken = lockStateDirectory(path, 1);
     assert.match(readFileSync(join(path, "lock"), "utf8"), new RegExp(`^${process.pid} `));
     taken.release();
   }
@@ -82,7 +82,7 @@ test("the directory of another cluster manager is left alone, and it is named", 
     const path = fresh();
     mkdirSync(path, { recursive: true });
     writeFileSync(join(path, file), "");
-    assert.throws(() => takeStateDirectory(path, 1), refused("other-cluster", new RegExp(name)));
+    assert.throws(() => lockStateDirectory(path, 1), refused("other-cluster", new RegExp(name)));
     assert.ok(!existsSync(join(path, "lock")));
   }
 });
@@ -90,7 +90,7 @@ test("the directory of another cluster manager is left alone, and it is named", 
 test("a place that cannot be a directory is refused with the remedy", () => {
   const file = join(base, "file");
   writeFileSync(file, "");
-  assert.throws(() => takeStateDirectory(join(file, "x"), 1), refused("directory-unwritable", /stateDirectory/));
+  assert.throws(() => lockStateDirectory(join(file, "x"), 1), refused("directory-unwritable", /stateDirectory/));
 });
 
 test("a directory without the right to write is refused with the remedy", () => {
@@ -102,7 +102,7 @@ test("a directory without the right to write is refused with the remedy", () => 
   // Root may write everywhere, so for a moment this process is an ordinary user.
   if (root) process.seteuid?.("nobody");
   try {
-    assert.throws(() => takeStateDirectory(path, 1), refused("directory-permission", /chown/));
+    assert.throws(() => lockStateDirectory(path, 1), refused("directory-permission", /chown/));
   } finally {
     if (root) process.seteuid?.(0);
   }

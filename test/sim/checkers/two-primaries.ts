@@ -1,7 +1,7 @@
 // May never happen: two primary views of one number, a primary view without a majority, two primary views in a row that share
 // no member, or two that go on side by side for longer than it takes to notice.
 
-import type { Standing } from "../../../runtime/kernel/messages.ts";
+import type { QuorumState } from "../../../runtime/kernel/messages.ts";
 import { fewestOfMajority } from "../dials.ts";
 import type { Checker, Facts, Observation } from "../observations.ts";
 import { isTwoNode } from "../setups.ts";
@@ -28,7 +28,7 @@ export class TwoPrimaries implements Checker {
     return undefined;
   }
 
-  #standing(who: string, standing: Standing, facts: Facts): string | undefined {
+  #standing(who: string, standing: QuorumState, facts: Facts): string | undefined {
     if (!standing.primary || !standing.established) return undefined;
     const { view, primaryNumber } = standing;
     const viewId = viewName(view);
@@ -70,6 +70,6 @@ export class TwoPrimaries implements Checker {
   }
 }
 
-function primaryNumberOf(standing: Standing | undefined): number {
+function primaryNumberOf(standing: QuorumState | undefined): number {
   return standing?.primary && standing.established ? standing.primaryNumber : 0;
 }

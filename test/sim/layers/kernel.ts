@@ -4,7 +4,7 @@
 import { createKernel, type Kernel, type KernelConfig } from "../../../runtime/kernel/kernel.ts";
 import type { KernelEffect, KernelInput } from "../../../runtime/kernel/messages.ts";
 import { toPluginCall } from "../../../runtime/services/arbiter/call.ts";
-import { createJudge, quorumUnder } from "../../../runtime/services/judgement.ts";
+import { createValidator, quorumUnder } from "../../../runtime/services/judgement.ts";
 import type { NodeEffect, NodeInput } from "../../../runtime/services/messages.ts";
 import { quickHex } from "../../../runtime/sim/hashes.ts";
 import type { SimNode } from "../../../runtime/sim/surroundings.ts";
@@ -32,7 +32,7 @@ export function kernelConfig({ injectedBug }: World, computer: Computer): Omit<K
     injectedBug,
     quorum: (cib) => quorumUnder(cib, settings),
     hash: quickHex,
-    validateConfiguration: createJudge(settings),
+    validateConfiguration: createValidator(settings),
   };
 }
 

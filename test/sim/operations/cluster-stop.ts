@@ -1,6 +1,6 @@
 // `cluster stop` and `cluster start`, with all their options, and sometimes with the machines switched off in between.
 
-import { endNodesEdits, holdEdits, releaseEdits } from "../../../runtime/model/edits/standstill.ts";
+import { exitNodesEdits, holdEdits, releaseEdits } from "../../../runtime/model/edits/standstill.ts";
 import { holdOf } from "../../../runtime/model/records/cluster-stop.ts";
 import { activeResources } from "../../../runtime/services/controller/status/history.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
@@ -20,7 +20,7 @@ export function* stopServices(world: World, startsAgain: boolean): Script {
 export function* endNodes(world: World): Script {
   for (const node of world.members) node.staysStopped ||= isPrimary(node);
   const isAsked = yield* change(world, "cluster stop: the nodes end", (cib) =>
-    holdOf(cib) === undefined ? { refused: "Somebody has started the cluster again." } : endNodesEdits(cib),
+    holdOf(cib) === undefined ? { refused: "Somebody has started the cluster again." } : exitNodesEdits(cib),
   );
   return isAsked && (yield* until(world, () => world.members.every((node) => !node.staysStopped || !node.life)));
 }

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { metricsText } from "../../../runtime/api/metrics.ts";
+import { formatMetrics } from "../../../runtime/api/metrics.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { BUCKETS_MS, MAX_AGENTS, Statistics } from "../../../runtime/node/statistics.ts";
 import type { StatusReport } from "../../../runtime/protocol/control/schema.ts";
@@ -34,7 +34,7 @@ const REPORT: StatusReport = {
 const series = (text: string, name: RegExp): string[] => text.split("\n").filter((line) => name.test(line));
 
 test("roles are shown for promotable resources only", async () => {
-  assert.deepEqual(series(await metricsText(REPORT), /^systole_\w+_promoted/), [
+  assert.deepEqual(series(await formatMetrics(REPORT), /^systole_\w+_promoted/), [
     'systole_resource_promoted{resource="db"} 1',
     'systole_instance_promoted{resource="db",node="n1"} 0',
     'systole_instance_promoted{resource="db",node="n2"} 1',
@@ -52,8 +52,8 @@ test("each fence since the start is counted once, also after the history has dro
     { ...done, state: "pending" },
   ];
   const statistics = new Statistics();
-  for (let count = 0; count < 2; count += 1) await metricsText({ ...REPORT, fencingHistory }, statistics);
-  const text = await metricsText(REPORT, statistics);
+  for (let count = 0; count < 2; count += 1) await formatMetrics({ ...REPORT, fencingHistory }, statistics);
+  const text = await formatMetrics(REPORT, statistics);
   const values = (name: RegExp) => series(text, name).map((line) => Number(line.split(" ")[1]));
   assert.deepEqual(values(/^systole_fences_total/), [0, 0, 0, 1, 1, 1]);
   assert.deepEqual(values(/^systole_fence_duration.*"done"/), [0, 0, 0, 1, 1, 1, 1, 1, 1, 0.7, 1]);
@@ -62,7 +62,7 @@ test("each fence since the start is counted once, also after the history has dro
 test("10,000 resources of as many agents give a bounded number of series", async () => {
   const statistics = new Statistics();
   for (let at = 0; at < 10_000; at += 1) statistics.add({ id: `r${at}`, class: "systemd", type: `u${at}` }, "start", 5);
-  const lines = series(await metricsText(REPORT, statistics), /^systole_operation_duration/);
+  const lines = series(await formatMetrics(REPORT, statistics), /^systole_operation_duration/);
   assert.equal(lines.length, (MAX_AGENTS + 1) * (BUCKETS_MS.length + 3));
   assert.equal(
     lines.at(-1),

@@ -12,10 +12,10 @@ import { digestOf } from "../../../runtime/plugin-host/package/bundler.ts";
 import { refuseOpenBundle } from "../../../runtime/plugin-host/package/closed.ts";
 import { PluginError } from "../../../runtime/plugin-host/plugin-error.ts";
 import {
-  judgeSignatures,
   type SignaturePolicy,
   signersOf,
   type TrustedKey,
+  verifySignatures,
 } from "../../../runtime/plugin-host/trust/signature.ts";
 import type { ApiParams, ApiResult } from "../../../runtime/protocol/control/schema.ts";
 
@@ -37,7 +37,7 @@ export class FakePlugins {
       const manifest = checkManifest(summarize(exported, PLUGIN_KINDS, API_VERSIONS), "The plugin");
       const sha512 = digestOf(bytes);
       this.bundles.set(sha512, bytes);
-      const { problem, ...judged } = judgeSignatures(manifest.name, sha512, signatures, {
+      const { problem, ...judged } = verifySignatures(manifest.name, sha512, signatures, {
         policy: this.policy,
         keys: this.keys,
       });

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { metricsText } from "../../../runtime/api/metrics.ts";
+import { formatMetrics } from "../../../runtime/api/metrics.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { readReport, reportAttribute, reportText } from "../../../runtime/model/records/resource-report.ts";
@@ -26,7 +26,7 @@ async function views(t: TestContext, resource: string, report: object, cibText =
   const json: ClusterStatus = JSON.parse((await node.run("status --json")).out);
   const check: { texts: string[] } = JSON.parse((await node.run("status --check --json")).out);
   const doctor: { findings: { node: string; text: string }[] } = JSON.parse((await node.run("doctor --json")).out);
-  const metrics = await metricsText(await client.call("status", {}));
+  const metrics = await formatMetrics(await client.call("status", {}));
   return {
     text: (await node.run("status", { columns: 80 })).out,
     replica: json.resources.at(-1)?.members[0]?.activities.find((activity) => activity.node === "n2"),

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { metricsText } from "../../../runtime/api/metrics.ts";
+import { formatMetrics } from "../../../runtime/api/metrics.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { DISK_LOW_ATTRIBUTE } from "../../../runtime/model/status/disk.ts";
@@ -21,7 +21,7 @@ async function reports(t: TestContext, place: string, addition: string) {
     (await node.run("doctor --json")).out,
   );
   const status = (await node.run("status")).out;
-  return { status, check, findings: doctor.findings, metrics: await metricsText(await client.call("status", {})) };
+  return { status, check, findings: doctor.findings, metrics: await formatMetrics(await client.call("status", {})) };
 }
 
 test("a node that no device can fence", async (t) => {

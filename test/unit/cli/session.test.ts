@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, test } from "node:test";
 import { Compile } from "typebox/schema";
 import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
 import { ClusterStatusSchema } from "../../../runtime/model/status/schema.ts";
-import { leaveLastWords } from "../../../runtime/os/exit-reason.ts";
+import { saveExitReason } from "../../../runtime/os/exit-reason.ts";
 import { FakeNode, NOON_EPOCH_MS } from "./fake-node.ts";
 
 let node: FakeNode;
@@ -137,7 +137,7 @@ describe("fencing asks a person", () => {
 
 test("where a node was refused, its last words say why none is running", async () => {
   const other = `${node.socket}-2`;
-  leaveLastWords(other, "In this file id 2 is n3.");
+  saveExitReason(other, "In this file id 2 is n3.");
   const { code, err } = await node.run(`status --socket ${other}`);
   assert.equal(code, 69);
   assert.match(err, /No node is running here\. The last one ended with: In this file id 2 is n3\./);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { metricsText } from "../../../runtime/api/metrics.ts";
+import { formatMetrics } from "../../../runtime/api/metrics.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
@@ -191,7 +191,7 @@ test("commands and metrics treat a service that was left running as the status d
   assert.match((await node.run("resource update c --param delay=1s")).out, /when n3 is back/);
   const client = await connectApi(node.socket);
   t.after(() => client.close());
-  const metrics = await metricsText(await client.call("status", {}));
+  const metrics = await formatMetrics(await client.call("status", {}));
   assert.match(metrics, /^systole_resource_running\{resource="c"\} 1$/m);
   assert.match(metrics, /^systole_resource_unclean\{resource="c"\} 0$/m);
   assert.match((await node.run("status --check")).out, /resources_running=3;/);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ToolFacts, ToolResult } from "../../../runtime/compat/tools/tool.ts";
-import { answerTool } from "../../../runtime/compat/tools/tools.ts";
+import { runTool } from "../../../runtime/compat/tools/tools.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 
@@ -37,7 +37,7 @@ const facts: ToolFacts = {
 /** As a shell would split it. */
 function run(line: string, more: Partial<ToolFacts> = {}): ToolResult {
   const [name = "", ...words] = [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, word]) => quoted ?? word ?? "");
-  return answerTool({ name, words, resource: "db:0" }, { ...facts, ...more });
+  return runTool({ name, words, resource: "db:0" }, { ...facts, ...more });
 }
 
 const out = (line: string): string | undefined => run(line).out;
@@ -126,14 +126,14 @@ test("the CIB is searched by simple paths", () => {
   const path = "//node_state[@crmd='online']//nvpair[@name='master-db']";
   assert.equal(
     [
-      ...(
-        answerTool({ name: "cibadmin", words: ["-Q", "--xpath", path], resource: undefined }, facts).out ?? ""
-      ).matchAll(/value="\d+"/g),
+      ...(runTool({ name: "cibadmin", words: ["-Q", "--xpath", path], resource: undefined }, facts).out ?? "").matchAll(
+        /value="\d+"/g,
+      ),
     ].length,
     2,
   );
   const find = (xpath: string) =>
-    answerTool({ name: "cibadmin", words: ["-Q", `--xpath=${xpath}`], resource: undefined }, facts);
+    runTool({ name: "cibadmin", words: ["-Q", `--xpath=${xpath}`], resource: undefined }, facts);
   assert.match(find('/cib/configuration/nodes/node[@uname="n2"]').out ?? "", /^<node id="2" uname="n2"\/>/);
   assert.equal(find("//nvpair[@name='none']").code, 105);
   assert.equal(find("//nvpair[position()=1]").code, 64);

@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
 import { DurableLog, snapshotOf } from "../../../runtime/kernel/cib/log.ts";
 import { applyPatchset } from "../../../runtime/kernel/cib/patchset.ts";
-import { foundingCib } from "../../../runtime/kernel/cib/version.ts";
+import { emptyCib } from "../../../runtime/kernel/cib/version.ts";
 import { createKernel, type Kernel, type KernelConfig } from "../../../runtime/kernel/kernel.ts";
 import type { Departure, NodeId, View, ViewMember } from "../../../runtime/kernel/membership/view.ts";
 import type {
@@ -15,7 +15,7 @@ import type {
   KernelInput,
   KernelMessage,
   LogPosition,
-  Standing,
+  QuorumState,
   StoreRecord,
 } from "../../../runtime/kernel/messages.ts";
 import type { QuorumConfig } from "../../../runtime/kernel/quorum/terms.ts";
@@ -79,7 +79,7 @@ export interface FakeNode {
   view: View | undefined;
   flight: { readonly id: number; readonly records: readonly StoreRecord[]; readonly dueMs: number } | undefined;
   readonly answers: Map<string, ChangeOutcome[]>;
-  readonly standings: Standing[];
+  readonly standings: QuorumState[];
   readonly notes: string[];
 }
 
@@ -115,7 +115,7 @@ export class Cluster {
     this.#options = options;
     this.#random = options.random ?? (() => 0);
     for (let id = 1; id <= options.nodes; id += 1) {
-      const disk = new FakeDisk(foundingCib());
+      const disk = new FakeDisk(emptyCib());
       const node: FakeNode = {
         id,
         incarnation: 0,
@@ -124,7 +124,7 @@ export class Cluster {
         view: undefined,
         flight: undefined,
         kernel: createKernel(this.#config(id), {
-          cib: foundingCib(),
+          cib: emptyCib(),
           position: EMPTY,
           recentRequests: [],
           entries: [],
@@ -201,7 +201,7 @@ export class Cluster {
   wipe(id: NodeId, damaged: boolean): void {
     const node = this.node(id);
     this.trace.push(`${this.nowMs} node ${id} loses its store`);
-    node.disk = new FakeDisk(foundingCib());
+    node.disk = new FakeDisk(emptyCib());
     if (damaged) node.disk.log.position = { ...EMPTY, empty: false };
   }
 

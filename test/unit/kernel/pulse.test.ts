@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { createPulse, type PulseInput } from "../../../runtime/kernel/pulse.ts";
+import { createMembershipWorker, type WorkerInput } from "../../../runtime/kernel/pulse.ts";
 import { PulseNet } from "../../sim/pulse-net.ts";
 
 function text(bytes: Uint8Array): string {
@@ -20,7 +20,7 @@ function delivered(net: PulseNet, node: number): string[] {
 describe("pulse", () => {
   it("wants its first step at once, and that installs the view of itself alone before anything else", () => {
     const net = new PulseNet({ nodes: 2 });
-    const pulse = createPulse(net.config(1, 1));
+    const pulse = createMembershipWorker(net.config(1, 1));
     assert.equal(pulse.deadlineMs(), 0);
     const [first] = pulse.step({ type: "alive" }, 5000);
     assert.ok(first?.type === "view");
@@ -32,8 +32,11 @@ describe("pulse", () => {
 
   it("refuses settings that cannot work, as a bug of whoever checked them", () => {
     const net = new PulseNet({ nodes: 2 });
-    assert.throws(() => createPulse({ ...net.config(1, 1), heartbeatIntervalMs: 600 }), /two heartbeat intervals/);
-    assert.throws(() => createPulse({ ...net.config(1, 1), links: 0 }), /one link/);
+    assert.throws(
+      () => createMembershipWorker({ ...net.config(1, 1), heartbeatIntervalMs: 600 }),
+      /two heartbeat intervals/,
+    );
+    assert.throws(() => createMembershipWorker({ ...net.config(1, 1), links: 0 }), /one link/);
   });
 
   it("messages sent by the first to install a view are delivered after the view at the others", () => {
@@ -99,9 +102,9 @@ describe("pulse", () => {
 
   it("a deadline that has come is over after a tick, whatever pauses there were before", () => {
     const net = new PulseNet({ nodes: 2 });
-    const pulses = [createPulse(net.config(1, 1)), createPulse(net.config(2, 1))] as const;
+    const pulses = [createMembershipWorker(net.config(1, 1)), createMembershipWorker(net.config(2, 1))] as const;
     let nowMs = 0;
-    const step = (index: number, input: PulseInput): void => {
+    const step = (index: number, input: WorkerInput): void => {
       for (const effect of pulses[index]?.step(input, nowMs) ?? []) {
         // Nothing that is submitted arrives, so it is sent again and again.
         if (effect.type !== "send" || effect.datagram.type === "fragment") continue;

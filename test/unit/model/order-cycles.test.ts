@@ -7,7 +7,7 @@ import { parseXml } from "../../../runtime/compat/xml.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { cycleWarnings } from "../../../runtime/model/order-cycles.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
-import { atOnce } from "../../../runtime/model/steps.ts";
+import { runToCompletion } from "../../../runtime/model/steps.ts";
 import { validateCib } from "../../../runtime/model/validate.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
@@ -39,7 +39,8 @@ function cibWith(orders: string, resources = RESOURCES, phase: "start" | "stop" 
 <status><node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member"><lrm id="1"><lrm_resources>${history.join("")}</lrm_resources></lrm></node_state></status></cib>`);
 }
 
-const cyclesOf = (cib: Element): readonly string[] => atOnce(cycleWarnings(childNamed(cib, "configuration") ?? cib));
+const cyclesOf = (cib: Element): readonly string[] =>
+  runToCompletion(cycleWarnings(childNamed(cib, "configuration") ?? cib));
 
 /** The scheduler names a cycle only if no action of the plan waits for a missing one. */
 function blocksScheduler(orders: string): boolean {

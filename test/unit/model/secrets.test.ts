@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
-import { createBlotter, withoutMarked } from "../../../runtime/model/secrets.ts";
+import { createCibRedactor, withoutMarked } from "../../../runtime/model/secrets.ts";
 
 const cib = parseXml(`<cib><configuration><crm_config><cluster_property_set id="p">
   <nvpair id="p-1" name="token-timeout" value="5s"/></cluster_property_set></crm_config><resources>
@@ -21,7 +21,7 @@ const cib = parseXml(`<cib><configuration><crm_config><cluster_property_set id="
   <lrm_resource id="web"><lrm_rsc_op id="web_start_0" op-digest="d4"/></lrm_resource>
   </lrm_resources></lrm></node_state></status></cib>`);
 
-const blotterOf = (whole: Element) => createBlotter(childNamed(whole, "configuration") ?? whole, new Set(["pin"]));
+const blotterOf = (whole: Element) => createCibRedactor(childNamed(whole, "configuration") ?? whole, new Set(["pin"]));
 
 test("secrets are gone, and all that somebody could guess them from", () => {
   const { shown, secrets } = blotterOf(cib);

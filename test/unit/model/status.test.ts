@@ -6,11 +6,11 @@ import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import type { Departure } from "../../../runtime/kernel/membership/view.ts";
-import type { Standing } from "../../../runtime/kernel/messages.ts";
+import type { QuorumState } from "../../../runtime/kernel/messages.ts";
 import { findingsOf } from "../../../runtime/model/status/check.ts";
 import { degradations } from "../../../runtime/model/status/reports.ts";
 import type { ResourceStatus } from "../../../runtime/model/status/schema.ts";
-import { nodeLook, resourceLook } from "../../../runtime/model/status/words.ts";
+import { nodeLabel, resourceLabel } from "../../../runtime/model/status/words.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
 
@@ -38,7 +38,7 @@ function cib(states: string, meta = "", options = ""): Element {
 <constraints/></configuration><status>${states}</status></cib>`);
 }
 
-function standing(members: readonly number[], departures: readonly Departure[] = []): Standing {
+function standing(members: readonly number[], departures: readonly Departure[] = []): QuorumState {
   return {
     view: {
       id: { number: 2, proposer: 1 },
@@ -57,7 +57,7 @@ function standing(members: readonly number[], departures: readonly Departure[] =
   };
 }
 
-const states = (document: Element, now?: Standing): string[] =>
+const states = (document: Element, now?: QuorumState): string[] =>
   clusterStatus(document, now).nodes.map((one) => one.state);
 const find = (tree: readonly ResourceStatus[], id: string): ResourceStatus | undefined =>
   tree.flatMap((one) => [one, find(one.members, id)]).find((one) => one?.id === id);
@@ -112,8 +112,8 @@ describe("nodes", () => {
     );
     const [second, running] = [status.nodes[1], find(status.resources, "web")];
     assert.ok(second && running);
-    assert.equal(nodeLook(second).text, "offline for an upgrade; 1 resource was left running");
-    assert.equal(resourceLook(running).text, "Started n2 (left running on n2)");
+    assert.equal(nodeLabel(second).text, "offline for an upgrade; 1 resource was left running");
+    assert.equal(resourceLabel(running).text, "Started n2 (left running on n2)");
     assert.equal(second.state, "unclean", "as released");
     assert.equal(findingsOf(status)[0]?.level, 1);
     assert.equal(clusterStatus(cib(node(1, ONLINE) + gone)).nodes[1]?.leftRunning, undefined, "this one is fenced");
@@ -222,7 +222,7 @@ test("a degraded service runs, and its reason is shown", () => {
   const web = status.resources.flatMap(({ members }) => members).find(({ id }) => id === "web");
   assert.ok(web);
   assert.deepEqual(status.failedOperations, []);
-  assert.equal(resourceLook(web).text, "Started n1 (degraded on n1)");
+  assert.equal(resourceLabel(web).text, "Started n1 (degraded on n1)");
   assert.deepEqual(degradations([web]), [{ resource: "web", node: "n1", reason: "half full" }]);
 });
 

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { Standing } from "../../../runtime/kernel/messages.ts";
+import type { QuorumState } from "../../../runtime/kernel/messages.ts";
 import { EventLog } from "../../../runtime/node/events/event-log.ts";
 import { SystemdStatus, statusLine } from "../../../runtime/node/systemd-status.ts";
 
-const standing = (members: number, quorate: boolean, primary = quorate): Standing => ({
+const standing = (members: number, quorate: boolean, primary = quorate): QuorumState => ({
   view: {
     id: { number: 1, proposer: 1 },
     members: Array.from({ length: members }, (_, index) => ({
@@ -96,7 +96,7 @@ test("a longer limit stays", async (t) => {
 });
 
 test("the line says how the node is", () => {
-  const line = (of: Standing | undefined) => statusLine({ standing: of, stopping: false }, 3);
+  const line = (of: QuorumState | undefined) => statusLine({ standing: of, stopping: false }, 3);
   assert.equal(line(undefined), "joining the cluster");
   assert.equal(line(standing(2, true, false)), "member, 2 of 3 nodes, quorum, joining");
 });

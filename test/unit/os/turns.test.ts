@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { eachInSteps, ITEMS_A_STEP } from "../../../runtime/model/steps.ts";
+import { eachInSteps, ITEMS_PER_STEP } from "../../../runtime/model/steps.ts";
 import { MAX_SLICE_MS, runInSlices, SLICE_MS } from "../../../runtime/os/turns.ts";
 
 test("long work lets other work come in between when it has had its turn, and not before", async () => {
   const done: number[] = [];
-  const items = Array.from({ length: 5 * ITEMS_A_STEP }, (_, at) => at);
+  const items = Array.from({ length: 5 * ITEMS_PER_STEP }, (_, at) => at);
   const other = new Promise((resolve) => setImmediate(() => resolve(done.length)));
   const steps = eachInSteps(items, (item) => done.push(item));
-  await runInSlices(steps, () => (done.length / ITEMS_A_STEP) * (SLICE_MS / 2));
-  assert.equal(await other, 2 * ITEMS_A_STEP);
+  await runInSlices(steps, () => (done.length / ITEMS_PER_STEP) * (SLICE_MS / 2));
+  assert.equal(await other, 2 * ITEMS_PER_STEP);
   assert.deepEqual(done, items);
 });
 

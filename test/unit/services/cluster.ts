@@ -7,7 +7,7 @@ import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { DurableLog, snapshotOf } from "../../../runtime/kernel/cib/log.ts";
 import { applyPatchset } from "../../../runtime/kernel/cib/patchset.ts";
-import { foundingCib } from "../../../runtime/kernel/cib/version.ts";
+import { emptyCib } from "../../../runtime/kernel/cib/version.ts";
 import type { Departure, DepartureCause, NodeId, View } from "../../../runtime/kernel/membership/view.ts";
 import type { ChangeOutcome, StoreRecord } from "../../../runtime/kernel/messages.ts";
 import type {
@@ -466,7 +466,7 @@ function write(log: DurableLog, records: readonly StoreRecord[]): void {
 function withConfiguration(configuration: string, count: number): Element {
   const nodes = Array.from({ length: count }, (_, at) => `<node id="${at + 1}" uname="n${at + 1}"/>`).join("");
   const xml = `<configuration>${configuration.replace("<nodes/>", `<nodes>${nodes}</nodes>`)}</configuration>`;
-  const edited = applyEdits(foundingCib(), [{ edit: "replace-configuration", element: parseXml(xml) }]);
+  const edited = applyEdits(emptyCib(), [{ edit: "replace-configuration", element: parseXml(xml) }]);
   if (!edited.ok) throw new Error(edited.reason);
   return edited.cib;
 }

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { momentAt } from "../../../runtime/model/cib/moment.ts";
-import { atOnce } from "../../../runtime/model/steps.ts";
+import { runToCompletion } from "../../../runtime/model/steps.ts";
 import { unfenceableNodes } from "../../../runtime/services/fence-coverage.ts";
 
 const NAMES = ["n1", "n2", "n3"];
@@ -31,7 +31,7 @@ function uncovered(
   const cib = parseXml(`<cib validate-with="pacemaker-3.9"><configuration>
     <crm_config>${set("cluster_property_set", "o", properties)}</crm_config><nodes>${nodes.join("")}</nodes><resources>${resources}</resources>
     <constraints>${constraints}</constraints><fencing-topology>${levels}</fencing-topology></configuration></cib>`);
-  return [...atOnce(unfenceableNodes(cib, momentAt(0), names)).keys()];
+  return [...runToCompletion(unfenceableNodes(cib, momentAt(0), names)).keys()];
 }
 
 test("a node that no running device lists cannot be fenced", () => {

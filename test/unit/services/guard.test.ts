@@ -8,7 +8,7 @@ import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
 import { nodeAttributeEdits, propertyEdits } from "../../../runtime/model/edits/cluster.ts";
 import type { EditResult } from "../../../runtime/model/edits/plan.ts";
-import { endNodesEdits, holdEdits, releaseEdits } from "../../../runtime/model/edits/standstill.ts";
+import { exitNodesEdits, holdEdits, releaseEdits } from "../../../runtime/model/edits/standstill.ts";
 import { undoEdits } from "../../../runtime/model/edits/undo.ts";
 import { SAFETY_STATE, safetyRecords } from "../../../runtime/model/records/safety-state.ts";
 import { nodeStatePath } from "../../../runtime/services/attributes/edits.ts";
@@ -218,7 +218,7 @@ describe("a node that may run a service and cannot be fenced", () => {
         { edit: "delete", path: [...nodeStatePath("3"), { name: "lrm", id: "3" }] },
       ]);
       const held = idle.ok ? applyEdits(idle.cib, editsOf(holdEdits(idle.cib, false))) : idle;
-      const ended = held.ok ? applyEdits(held.cib, editsOf(endNodesEdits(held.cib))) : held;
+      const ended = held.ok ? applyEdits(held.cib, editsOf(exitNodesEdits(held.cib))) : held;
       assert.ok(ended.ok);
       stopped = replaceWith(ended.cib);
     });

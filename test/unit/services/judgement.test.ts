@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { parseConfig } from "../../../runtime/node/config/config.ts";
-import { createJudge, quorumUnder } from "../../../runtime/services/judgement.ts";
+import { createValidator, quorumUnder } from "../../../runtime/services/judgement.ts";
 
 function config(quorum: object = {}) {
   const nodes = [1, 2, 3].map((id) => ({
@@ -30,7 +30,7 @@ test("the committed expected votes count, the configured ones without them", () 
 });
 
 test("a change to fewer expected votes than there are votes, or to nonsense, is refused with a sentence", () => {
-  const judge = createJudge(config().quorum);
+  const judge = createValidator(config().quorum);
   assert.deepEqual(judge(cib("5"), cib()), []);
   assert.deepEqual(judge(cib("3"), cib("5")), []);
   assert.match(judge(cib("2"), cib())[0]?.text ?? "", /fewer than the 3 votes.*acceptLoss/);
@@ -38,7 +38,7 @@ test("a change to fewer expected votes than there are votes, or to nonsense, is 
   assert.match(judge(cib("0"), cib())[0]?.text ?? "", /expected_votes is 0/);
   assert.deepEqual(judge(cib("5"), cib()), []);
   assert.match(judge(cib("6"), cib())[0]?.text ?? "", /nobody could change it back. Use at most 5/);
-  const loose = createJudge(config({ acceptLoss: true }).quorum);
+  const loose = createValidator(config({ acceptLoss: true }).quorum);
   assert.deepEqual(loose(cib("2"), cib()), []);
 });
 
@@ -75,7 +75,7 @@ test("the committed list of votes counts, whatever the node's file says", () => 
 });
 
 test("the list changes by one vote at a time, and nobody can take it away while it is not what the file says", () => {
-  const judge = createJudge(config().quorum);
+  const judge = createValidator(config().quorum);
   const said = (next: string, previous: string) => judge(withVoters(next), withVoters(previous))[0];
   assert.equal(said("1:1 2:1 3:1 4:1", "1:1 2:1 3:1"), undefined);
   assert.equal(said("1:1 2:1", "1:1 2:1 3:1"), undefined);
@@ -88,7 +88,10 @@ test("the list changes by one vote at a time, and nobody can take it away while 
   assert.deepEqual(judge(cib(), withVoters("1:1 2:1 3:1")), []);
   assert.equal(judge(cib(), withVoters("1:1 2:1"))[0]?.code, "config-voters");
   assert.deepEqual(judge(withVoters("1:1 2:1 3:1"), cib()), []);
-  assert.deepEqual(createJudge(config({ acceptLoss: true }).quorum)(withVoters("1:1"), withVoters("1:1 2:1 3:1")), []);
+  assert.deepEqual(
+    createValidator(config({ acceptLoss: true }).quorum)(withVoters("1:1"), withVoters("1:1 2:1 3:1")),
+    [],
+  );
 });
 
 function withArbiter(voters: string, arbiter?: string) {
@@ -101,7 +104,7 @@ function withArbiter(voters: string, arbiter?: string) {
 }
 
 test("the arbiter's vote is one of the votes: it comes and goes alone, and the others stand still while it counts", () => {
-  const judge = createJudge(config().quorum);
+  const judge = createValidator(config().quorum);
   const said = (next: ReturnType<typeof cib>, previous: ReturnType<typeof cib>) => judge(next, previous)[0]?.text ?? "";
   const four = "1:1 2:1 3:1 4:1";
   assert.equal(quorumUnder(withArbiter(four, "r1"), config().quorum).arbiter, "r1");
@@ -132,6 +135,6 @@ test("a change with more resources than the cluster can hold is refused", () => 
   const primitives = Array.from({ length: 10_001 }, (_, at) => `<primitive id="r${at}" class="lsb" type="x"/>`);
   const resources = `<resources>${primitives.join("")}</resources>`;
   const next = parseXml(`<cib><configuration><crm_config/><nodes/>${resources}<constraints/></configuration></cib>`);
-  const codes = createJudge(config().quorum)(next, cib()).map(({ code }) => code);
+  const codes = createValidator(config().quorum)(next, cib()).map(({ code }) => code);
   assert.deepEqual(codes, ["too-large"]);
 });

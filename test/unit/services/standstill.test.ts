@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
 import type { EditResult } from "../../../runtime/model/edits/plan.ts";
-import { endNodesEdits, holdEdits, releaseEdits } from "../../../runtime/model/edits/standstill.ts";
+import { exitNodesEdits, holdEdits, releaseEdits } from "../../../runtime/model/edits/standstill.ts";
 import { holdOf } from "../../../runtime/model/records/cluster-stop.ts";
 import { Cluster } from "./cluster.ts";
 
@@ -58,7 +58,7 @@ function stopAll(cluster: Cluster, startsAgain: boolean): void {
   const ids = cluster.nodes.map(({ id }) => id);
   change(cluster, 1, editsOf(holdEdits(cluster.node(1).machine.cib, startsAgain)));
   cluster.run(SETTLE_MS);
-  change(cluster, 1, editsOf(endNodesEdits(cluster.node(1).machine.cib)));
+  change(cluster, 1, editsOf(exitNodesEdits(cluster.node(1).machine.cib)));
   let here = ids;
   for (let round = 0; round < ids.length && here.length > 0; round++) {
     cluster.run(5000, () => here.some((id) => cluster.node(id).exit !== undefined));

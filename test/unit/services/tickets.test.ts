@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type TicketWish, ticketEdits } from "../../../runtime/model/edits/ticket.ts";
+import { type TicketAction, ticketEdits } from "../../../runtime/model/edits/ticket.ts";
 import { Cluster } from "./cluster.ts";
 
 const SETTLE_MS = 3000;
@@ -14,7 +14,7 @@ test("what needs a ticket runs while the ticket is granted, whoever coordinates"
   const cluster = new Cluster(3, `${options}<resources>${web}</resources><constraints>${ticket}</constraints>`);
   cluster.start(1, 2, 3);
   cluster.view([1, 2, 3]);
-  const ask = (by: number, wish: TicketWish): void => {
+  const ask = (by: number, wish: TicketAction): void => {
     const made = ticketEdits(cluster.node(by).machine.cib, "paris", wish, 1_700_000_000);
     assert.ok("edits" in made);
     const id = `${wish} by ${by}`;

@@ -3,14 +3,14 @@
 import { type Command, Option } from "commander";
 import { ALERT_KINDS } from "../../../model/edits/alert.ts";
 import type { CliIo } from "../../io.ts";
-import { family, nodeVerb, previewVerb } from "../../options.ts";
+import { commandGroup, nodeVerb, previewVerb } from "../../options.ts";
 import { collect } from "../../pairs.ts";
 import type { ChangeOptions, SessionOptions } from "../../session.ts";
 import type { AlertFlags } from "./handlers.ts";
 
 export function alertCommand(io: CliIo): Command {
   const handlers = () => import("./handlers.ts");
-  return family("alert", "alerts: notifications about cluster events", [
+  return commandGroup("alert", "alerts: notifications about cluster events", [
     nodeVerb("list", "show the alerts and their recipients", ["systole alert list"]).action(
       async (options: SessionOptions) => (await handlers()).listAlerts(io, options),
     ),

@@ -8,7 +8,7 @@ import { createKeyFile, readKeyFile } from "../../../node/config/key.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../../os/bounded-read.ts";
 import { epochMs } from "../../../os/clock.ts";
 import { EXIT, errorText, SystoleError } from "../../../os/errors.ts";
-import { takeStateDirectory } from "../../../os/state-directory.ts";
+import { lockStateDirectory } from "../../../os/state-directory.ts";
 import { RegisterStore } from "../../../standalone/arbiter/register-store.ts";
 import { openArbiterServer } from "../../../standalone/arbiter/server.ts";
 import type { CliIo } from "../../io.ts";
@@ -97,7 +97,7 @@ function readTlsFiles({ cert, key }: ArbiterFlags): { readonly cert: string; rea
 /** Locks the directory like a node's state directory, and rewords the errors for the arbiter. */
 function lockDirectory(path: string) {
   try {
-    return takeStateDirectory(path, epochMs());
+    return lockStateDirectory(path, epochMs());
   } catch (error) {
     if (!(error instanceof SystoleError)) throw error;
     const text = error.message

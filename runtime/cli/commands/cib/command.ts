@@ -2,7 +2,7 @@
 
 import { type Command, Option } from "commander";
 import type { CliIo } from "../../io.ts";
-import { family, nodeVerb, verb, waitVerb } from "../../options.ts";
+import { commandGroup, nodeVerb, verb, waitVerb } from "../../options.ts";
 import type { SessionOptions } from "../../session.ts";
 import type { ApplyFlags } from "./handlers.ts";
 import type { UndoFlags } from "./history.ts";
@@ -13,7 +13,7 @@ const NUMBER = "its number, as systole cib history shows it";
 export function cibCommand(io: CliIo): Command {
   const handlers = () => import("./handlers.ts");
   const history = () => import("./history.ts");
-  return family("cib", "show, change, compare and verify the configuration", [
+  return commandGroup("cib", "show, change, compare and verify the configuration", [
     nodeVerb("query", "print the CIB as XML", [
       "systole cib query > cib.xml",
       "systole cib query --section constraints",

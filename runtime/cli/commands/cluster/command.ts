@@ -2,12 +2,12 @@
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
-import { family, planVerb, previewVerb } from "../../options.ts";
+import { commandGroup, planVerb, previewVerb } from "../../options.ts";
 import type { StartFlags, StopFlags } from "./handlers.ts";
 import { setupVerbs } from "./setup-command.ts";
 
 export function clusterCommand(io: CliIo): Command {
-  return family("cluster", "set up a cluster, stop and start everything", [
+  return commandGroup("cluster", "set up a cluster, stop and start everything", [
     ...setupVerbs(io),
     stopVerb(io),
     startVerb(io),

@@ -1,7 +1,7 @@
 // Defines `systole cluster init`, `join` and `invite`.
 
 import type { Command } from "commander";
-import { DEFAULT_FOLDER } from "../../../os/paths.ts";
+import { DEFAULT_DIRECTORY } from "../../../os/paths.ts";
 import type { CliIo } from "../../io.ts";
 import { nodeVerb, verb } from "../../options.ts";
 import { collect } from "../../pairs.ts";
@@ -14,7 +14,7 @@ function machineOptions(command: Command): Command {
   return command
     .option("--node <name>", "the name of this machine in the cluster; by default its host name")
     .option("--address <address>", "an address of this machine, one for each network between the nodes", collect)
-    .option("--dir <directory>", "where to write the files", DEFAULT_FOLDER)
+    .option("--dir <directory>", "where to write the files", DEFAULT_DIRECTORY)
     .option("--set <key=value>", "a key of the node's configuration file, such as persistTimeoutMs=10000", collect)
     .option("--no-start", "only write the files");
 }

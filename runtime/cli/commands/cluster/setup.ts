@@ -12,7 +12,7 @@ import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../../os/bounded-read.
 import { errorText, SystoleError } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
 import { type SessionOptions, tell, withClient } from "../../session.ts";
-import { whoAsks } from "../../who-asks.ts";
+import { callerOf } from "../../who-asks.ts";
 import { readAddress } from "../member/handlers.ts";
 import { type ClusterFlags, clusterSettings, mergeSettings, readSettings } from "./setup-flags.ts";
 
@@ -70,7 +70,7 @@ function machineOptions({ node, address = [], dir }: MachineFlags, settings: rea
 }
 
 function launchOptions(io: CliIo): LaunchOptions {
-  return { command: [process.execPath, ...process.execArgv, process.argv[1] ?? ""], who: whoAsks(io) };
+  return { command: [process.execPath, ...process.execArgv, process.argv[1] ?? ""], who: callerOf(io) };
 }
 
 function printWritten(io: CliIo, options: MachineFlags, { file }: NodeConfig, notes: readonly string[]): void {

@@ -7,7 +7,7 @@ import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import Type, { type Static } from "typebox";
 import { Value } from "typebox/value";
-import { type Finding, textOf } from "../../../../sdk/testing/conformance/finding.ts";
+import { type Finding, formatFinding } from "../../../../sdk/testing/conformance/finding.ts";
 import { orPluginFailure } from "../../../client/plugins/bundle.ts";
 import { EXIT, SystoleError } from "../../../os/errors.ts";
 import { releaseFile } from "../../../plugin-host/package/release-file.ts";
@@ -72,7 +72,7 @@ async function entryOf(path: string): Promise<string> {
   const facts = statSync(path, { throwIfNoEntry: false });
   if (facts === undefined) throw new SystoleError("not-found", `There is no file ${path}.`);
   if (!facts.isDirectory()) return path;
-  const { folder, entry } = await orPluginFailure(openPackage(path, "/"));
+  const { directory: folder, entry } = await orPluginFailure(openPackage(path, "/"));
   return join(folder, entry);
 }
 
@@ -116,7 +116,9 @@ function formatReport({ plugin, verdicts }: Report): string {
   if (kept === verdicts.length) return `${plugin} keeps all ${kept} rules.`;
   const unchecked = verdicts.filter(({ is }) => is === "unchecked").map(({ rule }) => rule);
   const rest = unchecked.length === 0 ? [] : [`Not checked until then: ${unchecked.join(", ")}.`];
-  return [`${plugin} breaks ${findings.length} of ${verdicts.length} rules.`, ...findings.map(textOf), ...rest].join(
-    "\n\n",
-  );
+  return [
+    `${plugin} breaks ${findings.length} of ${verdicts.length} rules.`,
+    ...findings.map(formatFinding),
+    ...rest,
+  ].join("\n\n");
 }

@@ -3,14 +3,14 @@
 import type { Command } from "commander";
 import { FORMS } from "../../../model/constraint-forms.ts";
 import type { CliIo } from "../../io.ts";
-import { family, nodeVerb, waitVerb } from "../../options.ts";
+import { commandGroup, nodeVerb, waitVerb } from "../../options.ts";
 import type { ChangeOptions, SessionOptions } from "../../session.ts";
 import type { AddFlags } from "./handlers.ts";
 
 export function constraintCommand(io: CliIo): Command {
   const handlers = () => import("./handlers.ts");
   const forms = FORMS.map(([form]) => `systole constraint add ${form}`);
-  return family("constraint", "constraints: where resources run, together and in which order", [
+  return commandGroup("constraint", "constraints: where resources run, together and in which order", [
     nodeVerb("list", "show all constraints as sentences, with their ids", [
       "systole constraint list",
       "systole constraint list web",

@@ -74,7 +74,7 @@ async function directoryOf(spec: string): Promise<string> {
   try {
     const source = await openPackage(spec, process.cwd());
     source.dispose();
-    return source.folder;
+    return source.directory;
   } catch {
     return dirname(resolve(spec));
   }

@@ -2,7 +2,7 @@
 
 import { type Command, Option } from "commander";
 import type { CliIo } from "../../io.ts";
-import { family, verb } from "../../options.ts";
+import { commandGroup, verb } from "../../options.ts";
 import type { ExportFenceFlags } from "./fence.ts";
 import type { ExportFlags } from "./file.ts";
 
@@ -11,7 +11,7 @@ const nodeOption = (): Option =>
   new Option("--node <path>", "the Node.js that starts it").default(process.execPath, "the one that runs this command");
 
 export function exportCommand(io: CliIo): Command {
-  return family("export", "export plugins as agents for Pacemaker", [
+  return commandGroup("export", "export plugins as agents for Pacemaker", [
     verb("fence", "write a fence device as a fence agent for Pacemaker: one file, which needs only Node.js", [
       "systole export fence ipmi /usr/local/sbin",
       "systole export fence ipmi /usr/local/sbin --as fence_ipmilan",

@@ -6,8 +6,8 @@ import type { Manifest } from "../../../plugin-host/catalogue/manifest.ts";
 import { digestOf } from "../../../plugin-host/package/bundler.ts";
 import { standaloneScript } from "../../../plugin-host/package/standalone.ts";
 import { loadDevice } from "../../../standalone/fence-agent/device.ts";
-import { ownFace } from "../../../standalone/fence-agent/face.ts";
-import { FACES } from "../../../standalone/fence-agent/faces/all.ts";
+import { genericAdapter } from "../../../standalone/fence-agent/face.ts";
+import { ADAPTERS } from "../../../standalone/fence-agent/faces/all.ts";
 import type { runAgent } from "../../../standalone/fence-agent/main.ts";
 import type { CliIo } from "../../io.ts";
 import { bundleOf, type ExportFlags, throwAsInvalid, writeProgram } from "./file.ts";
@@ -41,7 +41,7 @@ export async function exportFence(
   }
 }
 
-const faceOf = (name: string) => FACES.find(({ names }) => names.includes(name));
+const faceOf = (name: string) => ADAPTERS.find(({ names }) => names.includes(name));
 
 function agentName(wanted: string | undefined, manifest: Manifest): string {
   const needs = NODE_ONLY_PERMISSIONS.find((kind) => manifest.permissions[kind] !== undefined);
@@ -50,7 +50,7 @@ function agentName(wanted: string | undefined, manifest: Manifest): string {
       "request-invalid",
       `The device ${manifest.name} needs a node of Systole (permission ${needs}), so it cannot be a fence agent.`,
     );
-  const name = wanted ?? ownFace(manifest).names[0] ?? "";
+  const name = wanted ?? genericAdapter(manifest).names[0] ?? "";
   if (!NAME.test(name))
     throw new SystoleError(
       "request-invalid",

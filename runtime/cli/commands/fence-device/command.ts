@@ -3,7 +3,7 @@
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
 import { withOperationChanges, withOperations } from "../../operation-flags.ts";
-import { family, nodeVerb, planVerb } from "../../options.ts";
+import { commandGroup, nodeVerb, planVerb } from "../../options.ts";
 import { collect } from "../../pairs.ts";
 import type { ChangeOptions, SessionOptions } from "../../session.ts";
 import type { CreateFlags, DeleteFlags, UpdateFlags } from "../resource/edit.ts";
@@ -48,7 +48,7 @@ export function deviceCommand(io: CliIo): Command {
     .option("--force", "also when a level uses it, or it is the last one")
     .option("--no-wait", "delete it at once; the cluster stops it afterwards")
     .action(async (id: string, options: DeleteFlags) => (await import("./handlers.ts")).deleteDevice(io, options, id));
-  return family("fence-device", "show, add, change and delete fence devices, which power nodes off", [
+  return commandGroup("fence-device", "show, add, change and delete fence devices, which power nodes off", [
     show,
     withOperations(create),
     withOperationChanges(update),
@@ -58,7 +58,7 @@ export function deviceCommand(io: CliIo): Command {
 
 export function levelCommand(io: CliIo): Command {
   const handlers = () => import("./handlers.ts");
-  return family("level", "the order in which the fence devices of a node are tried", [
+  return commandGroup("level", "the order in which the fence devices of a node are tried", [
     nodeVerb("list", "show which devices are tried first for each node", ["systole fence level list"]).action(
       async (_options: SessionOptions, command: Command) =>
         (await handlers()).listLevels(io, command.optsWithGlobals<SessionOptions>()),

@@ -2,14 +2,14 @@
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
-import { family, nodeVerb } from "../../options.ts";
+import { commandGroup, nodeVerb } from "../../options.ts";
 import { collect } from "../../pairs.ts";
 import type { SessionOptions } from "../../session.ts";
 import type { AddFlags } from "./handlers.ts";
 
 export function memberCommand(io: CliIo): Command {
   const handlers = () => import("./handlers.ts");
-  return family("member", "the nodes of the cluster: list, add and remove them while services run", [
+  return commandGroup("member", "the nodes of the cluster: list, add and remove them while services run", [
     nodeVerb("list", "show all nodes with their addresses and votes", ["systole member list"]).action(
       async (options: SessionOptions) => (await handlers()).runList(io, options),
     ),

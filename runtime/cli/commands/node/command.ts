@@ -2,7 +2,7 @@
 
 import { type Command, Option } from "commander";
 import type { CliIo } from "../../io.ts";
-import { family, forceSwitchover, nodeVerb, planVerb, waitVerb } from "../../options.ts";
+import { commandGroup, forceSwitchover, nodeVerb, planVerb, waitVerb } from "../../options.ts";
 import type { SessionOptions } from "../../session.ts";
 import { levelCommand } from "../fence-device/command.ts";
 import type { FenceFlags } from "../fencing/handlers.ts";
@@ -58,7 +58,7 @@ export function attributeCommand(io: CliIo): Command {
       "with --transient: wait this long, so that changes of several nodes count at once",
     );
   const utilization = (): Option => new Option("--utilization", "a capacity of the node instead of an attribute");
-  return family("attribute", "attributes of nodes, for use in rules and constraints", [
+  return commandGroup("attribute", "attributes of nodes, for use in rules and constraints", [
     nodeVerb("get", "show the attributes of a node", [
       "systole attribute get node1",
       "systole attribute get node1 rack",

@@ -3,7 +3,7 @@
 import type { Command } from "commander";
 import { PLUGIN_KINDS } from "../../../model/plugin-kinds.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
-import { changeVerb, family, nodeVerb, verb } from "../../options.ts";
+import { changeVerb, commandGroup, nodeVerb, verb } from "../../options.ts";
 import { collect } from "../../pairs.ts";
 import type { SessionOptions } from "../../session.ts";
 import type { SignFlags } from "./authoring.ts";
@@ -18,7 +18,7 @@ const OLDER_NODES =
 const BUNDLED = "the package is a bundle already (systole plugin bundle): take its bytes as they are";
 
 export function pluginCommand(io: CliIo): Command {
-  return family("plugin", "install, update and check plugins", [
+  return commandGroup("plugin", "install, update and check plugins", [
     listCommand(io),
     describeCommand(io),
     ...installCommands(io),

@@ -1,7 +1,7 @@
 // Prints the quorum state and the members.
 
 import { readStatus } from "../../../client/read-status.ts";
-import { quorumWords } from "../../../model/status/words.ts";
+import { formatQuorum } from "../../../model/status/words.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { columns, span, wrap } from "../../render/text.ts";
 import { type SessionOptions, withClient } from "../../session.ts";
@@ -12,7 +12,7 @@ export async function showQuorum(io: CliIo, options: SessionOptions): Promise<vo
   const nodes = status.nodes.flatMap(({ name, kind, state }) => (kind === "member" ? [{ name, state }] : []));
   if (options.json) return io.out(`${JSON.stringify({ ...quorum, coordinator, nodes })}\n`);
   const render = renderOptions(io);
-  const { text, tone } = quorumWords(status);
+  const { text, tone } = formatQuorum(status);
   const rows = nodes.map(({ name, state }) => [
     span(`  ${name}`),
     span(name === coordinator ? `${state}, coordinator` : state),

@@ -2,8 +2,8 @@
 
 import { type Command, Option } from "commander";
 import type { CliIo } from "../../io.ts";
-import { family, nodeVerb, planVerb, waitVerb } from "../../options.ts";
-import { type SelectionFlags, selecting } from "../../selection.ts";
+import { commandGroup, nodeVerb, planVerb, waitVerb } from "../../options.ts";
+import { type SelectionFlags, withSelectionFlags } from "../../selection.ts";
 import type { ChangeOptions, SessionOptions } from "../../session.ts";
 import { actionVerbs } from "./action-command.ts";
 import { editVerbs, lifecycleVerbs } from "./edit-command.ts";
@@ -12,7 +12,7 @@ import type { ManyFlags, MoveFlags } from "./handlers.ts";
 const handlers = () => import("./handlers.ts");
 
 export function resourceCommand(io: CliIo): Command {
-  return family("resource", "add, change, start, stop, move and explain resources", [
+  return commandGroup("resource", "add, change, start, stop, move and explain resources", [
     nodeVerb("list", "show all resources and where they run", ["systole resource list"]).action(
       async (options: SessionOptions) => (await handlers()).listResources(io, options),
     ),
@@ -24,7 +24,7 @@ export function resourceCommand(io: CliIo): Command {
         (await import("./show.ts")).showResources(io, options, id, "resources"),
       ),
     ...lifecycleVerbs(io),
-    selecting(
+    withSelectionFlags(
       planVerb("start", "let resources run", [
         "systole resource start web",
         "systole resource start --tag shop --wait",
@@ -34,7 +34,7 @@ export function resourceCommand(io: CliIo): Command {
       .action(async (ids: readonly string[], options: ManyFlags) =>
         (await handlers()).startResources(io, options, ids),
       ),
-    selecting(
+    withSelectionFlags(
       planVerb("stop", "stop resources and keep them stopped", [
         "systole resource stop web",
         "systole resource stop --type nginx --wait",
@@ -44,7 +44,7 @@ export function resourceCommand(io: CliIo): Command {
       .action(async (ids: readonly string[], options: ManyFlags) => (await handlers()).stopResources(io, options, ids)),
     ...editVerbs(io),
     ...moveVerbs(io),
-    selecting(
+    withSelectionFlags(
       nodeVerb("cleanup", "clear failures, and check the resources again; all when none is chosen", [
         "systole resource cleanup web",
         "systole resource cleanup --node node2",

@@ -5,7 +5,7 @@ import type { CliIo } from "../../io.ts";
 import { withOperationChanges, withOperations } from "../../operation-flags.ts";
 import { planVerb, waitVerb } from "../../options.ts";
 import { collect } from "../../pairs.ts";
-import { selecting } from "../../selection.ts";
+import { withSelectionFlags } from "../../selection.ts";
 import type { ChangeOptions } from "../../session.ts";
 import type { CreateFlags, DeleteFlags, GroupFlags, UpdateFlags } from "./edit.ts";
 import type { ManyFlags, RestartFlags } from "./handlers.ts";
@@ -46,7 +46,7 @@ export function lifecycleVerbs(io: CliIo): Command[] {
       .action(async (id: string, agent: string, options: CreateFlags) =>
         (await handlers()).createResource(io, options, id, agent),
       ),
-    selecting(
+    withSelectionFlags(
       planVerb("delete", "stop resources, and delete them from the configuration", [
         "systole resource delete web",
         "systole resource delete --tag shop --plan",
@@ -82,7 +82,7 @@ export function editVerbs(io: CliIo): Command[] {
       .option("--no-monitor", "do not monitor it: failures go unnoticed")
       .option("--force", "accept unknown names")
       .action(async (id: string, options: UpdateFlags) => (await handlers()).updateResource(io, options, id)),
-    selecting(
+    withSelectionFlags(
       planVerb("restart", "stop and start resources where they run, with all that depends on them", [
         "systole resource restart web",
         "systole resource restart --type nginx",
@@ -93,15 +93,17 @@ export function editVerbs(io: CliIo): Command[] {
       .action(async (ids: readonly string[], options: RestartFlags) =>
         (await control()).restartResources(io, options, ids),
       ),
-    selecting(
+    withSelectionFlags(
       planVerb("unmanage", "leave resources as they are: the cluster neither starts nor stops them", [
         "systole resource unmanage web",
       ]),
     ).action(async (ids: readonly string[], options: ManyFlags) =>
       (await control()).manageResources(io, options, ids, false),
     ),
-    selecting(waitVerb("manage", "let the cluster manage resources again", ["systole resource manage web"])).action(
-      async (ids: readonly string[], options: ManyFlags) => (await control()).manageResources(io, options, ids, true),
+    withSelectionFlags(
+      waitVerb("manage", "let the cluster manage resources again", ["systole resource manage web"]),
+    ).action(async (ids: readonly string[], options: ManyFlags) =>
+      (await control()).manageResources(io, options, ids, true),
     ),
     ...placeVerbs(io),
   ];

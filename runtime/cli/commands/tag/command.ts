@@ -2,12 +2,12 @@
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
-import { family, nodeVerb, planVerb } from "../../options.ts";
+import { commandGroup, nodeVerb, planVerb } from "../../options.ts";
 import type { ChangeOptions, SessionOptions } from "../../session.ts";
 
 export function tagCommand(io: CliIo): Command {
   const handlers = () => import("./handlers.ts");
-  return family("tag", "tags: one name for several resources, for constraints and commands", [
+  return commandGroup("tag", "tags: one name for several resources, for constraints and commands", [
     nodeVerb("list", "show the tags and their resources", ["systole tag list"])
       .argument("[tag]", "only this one")
       .action(async (tag: string | undefined, options: SessionOptions) =>

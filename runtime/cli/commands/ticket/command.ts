@@ -1,18 +1,18 @@
 // Defines `systole ticket`: the right of one site to run certain resources.
 
 import type { Command } from "commander";
-import type { TicketWish } from "../../../model/edits/ticket.ts";
+import type { TicketAction } from "../../../model/edits/ticket.ts";
 import type { CliIo } from "../../io.ts";
-import { family, nodeVerb, waitVerb } from "../../options.ts";
+import { commandGroup, nodeVerb, waitVerb } from "../../options.ts";
 import type { ChangeOptions, SessionOptions } from "../../session.ts";
 
 export function ticketCommand(io: CliIo): Command {
   const handlers = () => import("./handlers.ts");
-  const verb = (wish: TicketWish, description: string) =>
+  const verb = (wish: TicketAction, description: string) =>
     waitVerb(wish, description, [`systole ticket ${wish} paris`])
       .argument("<ticket>", "its name")
       .action(async (name: string, options: ChangeOptions) => (await handlers()).changeTicket(io, options, name, wish));
-  return family("ticket", "tickets: which site of several may run a service", [
+  return commandGroup("ticket", "tickets: which site of several may run a service", [
     nodeVerb("list", "show the tickets, and what needs them", ["systole ticket list"]).action(
       async (options: SessionOptions) => (await handlers()).listTickets(io, options),
     ),

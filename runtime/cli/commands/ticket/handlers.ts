@@ -1,7 +1,7 @@
 // Handlers of the ticket commands.
 
 import * as library from "../../../client/tickets.ts";
-import type { TicketWish } from "../../../model/edits/ticket.ts";
+import type { TicketAction } from "../../../model/edits/ticket.ts";
 import { formatInstant } from "../../../model/values/iso8601.ts";
 import { askForName } from "../../confirm.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
@@ -21,7 +21,12 @@ export async function listTickets(io: CliIo, options: SessionOptions): Promise<v
   io.out(`${columns(rows, "  ", renderOptions(io)).join("\n")}\n`);
 }
 
-export async function changeTicket(io: CliIo, options: ChangeOptions, name: string, action: TicketWish): Promise<void> {
+export async function changeTicket(
+  io: CliIo,
+  options: ChangeOptions,
+  name: string,
+  action: TicketAction,
+): Promise<void> {
   if (action === "grant" && !options.yes && !options.plan) {
     const warning = `If another site has the ticket ${name}, the services run twice and data is lost.`;
     await askForName(io, "the ticket's name", name, warning, "it was not granted");

@@ -4,10 +4,10 @@ import { constants, readFileSync } from "node:fs";
 import { chmod, type FileHandle, lstat, open, rename, unlink } from "node:fs/promises";
 import { AgentError } from "../../../../sdk/errors.ts";
 import { checkMode, FILE_MODE } from "../../../../sdk/grants/modes.ts";
-import { plainPath } from "../../../../sdk/grants/spellings.ts";
+import { normalizePath } from "../../../../sdk/grants/spellings.ts";
 import type { FileReader, FileWriter, WriteOptions } from "../../../../sdk/mod.ts";
 import { systemCode } from "../../../os/errors.ts";
-import { turns } from "../../../os/turns.ts";
+import { concurrencyLimit } from "../../../os/turns.ts";
 import { PluginError } from "../../plugin-error.ts";
 import type { PathGrants } from "../grants.ts";
 import { listDirectory, makeDirectory, removeDirectory, statPath } from "./directories.ts";
@@ -57,7 +57,7 @@ const IN_MEMORY_FILES = /^\/(proc\/(net\/[^/]+|self\/mountinfo)|sys\/class\/net\
 
 /** Reads such a file synchronously if the grant names its whole path, in which case links are intended. */
 function readInMemoryFile(grants: PathGrants, path: string): Buffer | undefined {
-  const plain = plainPath(path);
+  const plain = normalizePath(path);
   if (!IN_MEMORY_FILES.test(plain) || grants.literalPrefix({ kind: "read", path: plain }) !== plain) return undefined;
   grants.check({ kind: "read", path: plain });
   try {
@@ -73,7 +73,7 @@ const READ_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBL
 /** Bounds the file contents in memory. */
 const MAXIMUM_READS = 4;
 
-const readTurn = turns(MAXIMUM_READS);
+const readTurn = concurrencyLimit(MAXIMUM_READS);
 
 async function readHeld({ file: name }: HeldPath, path: string): Promise<Buffer | undefined> {
   try {

@@ -6,7 +6,7 @@ import { type FileHandle, lstat, open, readlink, realpath } from "node:fs/promis
 import { basename, dirname, join } from "node:path";
 import { AgentError } from "../../../../sdk/errors.ts";
 import { absolutePath, type PathRequest } from "../../../../sdk/grants/requests.ts";
-import { plainPath } from "../../../../sdk/grants/spellings.ts";
+import { normalizePath } from "../../../../sdk/grants/spellings.ts";
 import { systemCode } from "../../../os/errors.ts";
 import { PluginError } from "../../plugin-error.ts";
 import type { PathGrants } from "../grants.ts";
@@ -149,7 +149,7 @@ export async function checkPath(grants: PathGrants, kind: "read" | "write", path
       const target = await targetOf(held).catch((error: unknown) => {
         throw fileError(kind, path, error);
       });
-      const plain = plainPath(path);
+      const plain = normalizePath(path);
       if (target !== plain && target !== (await intendedPath(grants, { kind, path: plain }, true)))
         grants.check({ kind, path: target });
       return target;

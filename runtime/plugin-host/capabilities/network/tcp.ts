@@ -3,7 +3,7 @@
 import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { createServer, isIP, type Socket } from "node:net";
-import { plainHost } from "../../../../sdk/grants/spellings.ts";
+import { normalizeHost } from "../../../../sdk/grants/spellings.ts";
 import type { Connection, Endpoint, Listener, TcpClient, TcpServer, UnixClient } from "../../../../sdk/mod.ts";
 import type { CallScope } from "../call-scope.ts";
 import type { Grants, PathGrants } from "../grants.ts";
@@ -16,7 +16,7 @@ async function localAddress(grants: Grants, { address: written, port }: Endpoint
   const bare = written.replace(/^\[|\]$/g, "");
   if (isIP(bare) !== 0) return bare;
   const address = bare === "" ? "0.0.0.0" : (await lookup(bare)).address;
-  if (["0.0.0.0", "::"].includes(plainHost(address))) grants.check({ kind: "listen", address, port });
+  if (["0.0.0.0", "::"].includes(normalizeHost(address))) grants.check({ kind: "listen", address, port });
   return address;
 }
 

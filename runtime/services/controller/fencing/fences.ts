@@ -4,7 +4,7 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
-import type { Standing } from "../../../kernel/messages.ts";
+import type { QuorumState } from "../../../kernel/messages.ts";
 import { momentAt } from "../../../model/cib/moment.ts";
 import { areStorageDevices, unfencingTasks } from "../../fencer/cutting.ts";
 import type { FenceAction, FenceRecord } from "../../fencer/fencer.ts";
@@ -207,7 +207,11 @@ export class Fences {
 }
 
 /** The latest known incarnation of a node. */
-export function lastIncarnation(standing: Standing | undefined, state: Element | undefined, id: NodeId): Incarnation {
+export function lastIncarnation(
+  standing: QuorumState | undefined,
+  state: Element | undefined,
+  id: NodeId,
+): Incarnation {
   const sources = [standing?.view.members, standing?.missing, standing?.view.departures];
   const incarnations = sources.map((source) => source?.find((candidate) => candidate.id === id)?.incarnation ?? 0);
   return Math.max(...incarnations, Number(state?.attributes[INCARNATION] ?? 0));

@@ -6,7 +6,7 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
-import type { NodeIncarnation, Standing } from "../../../kernel/messages.ts";
+import type { NodeIncarnation, QuorumState } from "../../../kernel/messages.ts";
 import { nodeState } from "../../attributes/edits.ts";
 import { BOOT, INCARNATION, isDown } from "../status/node-states.ts";
 
@@ -22,7 +22,7 @@ export class OpenIncarnations {
    * Closes departed and fenced incarnations, and opens the members of a primary view. A clean leave counts even in a view that is never established,
    * because no later view repeats it once the node is back.
    */
-  standing(standing: Standing): void {
+  standing(standing: QuorumState): void {
     for (const { id, incarnation, cause } of standing.view.departures)
       if (cause === "left") this.#left(id, incarnation);
     if (!standing.established) return;

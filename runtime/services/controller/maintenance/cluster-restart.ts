@@ -2,7 +2,7 @@
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { momentAt } from "../../../model/cib/moment.ts";
-import { forgetPlaces, releaseEdits } from "../../../model/edits/standstill.ts";
+import { clearPlacementEdits, releaseEdits } from "../../../model/edits/standstill.ts";
 import { pendingAttributes } from "../../../model/pending-attributes.ts";
 import { holdOf, isDueToStart } from "../../../model/records/cluster-stop.ts";
 import type { ControllerContext } from "../effects.ts";
@@ -28,7 +28,7 @@ export function unpinServices(context: ControllerContext): void {
   const constraints = childNamed(childNamed(working, "configuration"), "constraints");
   if (!context.primary || constraints === undefined || withoutPins.has(constraints) || holdOf(working) !== undefined)
     return;
-  const edits = forgetPlaces(working);
+  const edits = clearPlacementEdits(working);
   if (edits.length === 0) {
     withoutPins.add(constraints);
     return;

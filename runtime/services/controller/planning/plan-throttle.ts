@@ -5,7 +5,7 @@ export const PLAN_INTERVAL_MS = 50;
 /** Burst allowance. */
 export const PLAN_BURST = 8;
 /** Throttled plans get at most 1/N of the coordinator's time. */
-export const PLAN_TIME_PARTS = 5;
+export const PLAN_TIME_DIVISOR = 5;
 /** Upper bound on the delay, however long plans take. */
 export const MAX_PLAN_DELAY_MS = 2000;
 
@@ -53,7 +53,7 @@ export class PlanThrottle {
 
   #count(nowMs: number, tookMs: number): void {
     this.#plannedUpToMs = Math.max(nowMs, this.#plannedUpToMs) + PLAN_INTERVAL_MS;
-    this.#restsUntilMs = nowMs + Math.min(tookMs * PLAN_TIME_PARTS, MAX_PLAN_DELAY_MS);
+    this.#restsUntilMs = nowMs + Math.min(tookMs * PLAN_TIME_DIVISOR, MAX_PLAN_DELAY_MS);
   }
 
   clear(): void {

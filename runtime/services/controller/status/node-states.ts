@@ -4,7 +4,7 @@
 
 import { childNamed, childrenNamed, type Element, element, withAttributes } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
-import type { CibEdit, Standing } from "../../../kernel/messages.ts";
+import type { CibEdit, QuorumState } from "../../../kernel/messages.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten } from "../../../model/cib/moment.ts";
 import { nodeAttributes } from "../../../model/cib/node-attributes.ts";
@@ -42,7 +42,7 @@ export interface NodeStateUpdate {
 export function nodeStateUpdate(
   cib: Element,
   node: ConfiguredNode,
-  standing: Standing,
+  standing: QuorumState,
   fenced: Incarnation | undefined,
   unfenced: Incarnation | undefined,
 ): NodeStateUpdate {
@@ -121,16 +121,16 @@ export function isDown(state: Element): boolean {
 }
 
 /** Only this incarnation's own leave counts. */
-function hasLeft(standing: Standing, id: NodeId, incarnation: Incarnation): boolean {
+function hasLeft(standing: QuorumState, id: NodeId, incarnation: Incarnation): boolean {
   const left = standing.view.departures.some(
     (departure) => departure.id === id && departure.cause === "left" && departure.incarnation === incarnation,
   );
-  const isThis = (member: Standing["missing"][number]) => member.id === id && member.incarnation === incarnation;
+  const isThis = (member: QuorumState["missing"][number]) => member.id === id && member.incarnation === incarnation;
   return left || standing.missing.some((member) => isThis(member) && member.account === "left");
 }
 
 /** A fence also ends all earlier incarnations. */
-function isOff(standing: Standing, id: NodeId, incarnation: Incarnation): boolean {
+function isOff(standing: QuorumState, id: NodeId, incarnation: Incarnation): boolean {
   return standing.missing.some(
     (member) => member.id === id && member.account === "fenced" && member.incarnation >= incarnation,
   );

@@ -5,4 +5,4 @@ import { apcSnmp } from "./apc-snmp.ts";
 import { ipmilan } from "./ipmilan.ts";
 import { redfish } from "./redfish.ts";
 
-export const FACES: readonly AgentAdapter[] = [ipmilan, apcSnmp, redfish];
+export const ADAPTERS: readonly AgentAdapter[] = [ipmilan, apcSnmp, redfish];

@@ -1,6 +1,6 @@
 // Harness for resource agent scenarios: calls the agent's functions and asserts the state of its service.
 
-import { readMonitorAnswer } from "../../../monitor-answer.ts";
+import { parseMonitorResult } from "../../../monitor-answer.ts";
 import type { AnyResourceAgentSpec, ResourceState } from "../../../resource-agent.ts";
 import { createFakeWorld, type FakeWorld } from "../../fakes.ts";
 import type { CallResult } from "../caller.ts";
@@ -89,7 +89,7 @@ export class AgentHarness {
     if ("error" in outcome) return { failed: messageOf(outcome.error) };
     const where = { work: this.spec.monitor };
     const message = `\`monitor\` answered ${JSON.stringify(outcome.answer) ?? "nothing"}`;
-    const read = readMonitorAnswer(outcome.answer);
+    const read = parseMonitorResult(outcome.answer);
     if (read === undefined || (read.state === "failed" && read.reason.trim() === ""))
       throw new Violation("monitor-answers", message, where);
     if (read.state === "failed") return { failed: read.reason };

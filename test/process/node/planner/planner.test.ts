@@ -10,7 +10,7 @@ import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { undigested } from "../../../../runtime/kernel/cib/digest.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { type Element, element, withAttributes } from "../../../../runtime/kernel/cib/element.ts";
-import { undecided } from "../../../../runtime/kernel/cib/formation.ts";
+import { initialQuorumState } from "../../../../runtime/kernel/cib/formation.ts";
 import { statusOf } from "../../../../runtime/kernel/cib/version.ts";
 import { Copy, copySteps } from "../../../../runtime/node/planner/copy.ts";
 import { sha256Hex } from "../../../../runtime/node/planner/digests.ts";
@@ -109,7 +109,10 @@ test("a silent thread is ended, and later another one is tried", async (t) => {
 
 test("a quiet node has its digests; the coordinator and its heir have planned once for the death of the other", async () => {
   const members = [1, 2, 3].map((id) => ({ id, incarnation: 1, featureLevel: 4, primaryNumber: 1, seniority: 1 }));
-  const standing = { ...undecided({ id: { number: 1, proposer: 1 }, members, departures: [] }, 1), established: true };
+  const standing = {
+    ...initialQuorumState({ id: { number: 1, proposer: 1 }, members, departures: [] }, 1),
+    established: true,
+  };
   for (const [self, wanted] of [
     [1, ["2"]],
     [2, ["1"]],

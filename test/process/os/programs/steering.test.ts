@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { steeringVariables } from "../../../../sdk/grants/steering.ts";
+import { codeLoadingVariables } from "../../../../sdk/grants/steering.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-steering-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -53,7 +53,7 @@ describe("a program starts another one by its environment, and these variables n
         stdio: "ignore",
       });
       assert.ok(existsSync(mark), `${program} did not start it: the list may say too much`);
-      assert.notDeepEqual(steeringVariables(env), [], "needs a permission");
+      assert.notDeepEqual(codeLoadingVariables(env), [], "needs a permission");
     });
   }
 });
@@ -68,7 +68,7 @@ test("the list covers what agents commonly start", () => {
     MYSQL_HOME LIBMYSQL_PLUGINS DOCKER_CONFIG CONTAINERS_CONF KUBECONFIG AWS_CONFIG_FILE CLOUDSDK_PYTHON ANSIBLE_LIBRARY SYSTEMD_PAGER SYSTEMD_EDITOR
     XDG_CONFIG_HOME DBUS_SESSION_BUS_ADDRESS LIBVIRT_DEFAULT_URI GIO_EXTRA_MODULES TC_LIB_DIR XTABLES_LIBDIR LVM_SYSTEM_DIR LIBSMB_PROG MAILRC
     APACHE_ULIMIT_MAX_FILES PARALLEL PDSH_MODULE_DIR BORG_RSH RESTIC_PASSWORD_COMMAND`;
-  for (const name of steering.split(/\s+/)) assert.equal(steeringVariables({ [name]: "x" }).length, 1, name);
+  for (const name of steering.split(/\s+/)) assert.equal(codeLoadingVariables({ [name]: "x" }).length, 1, name);
 });
 
 test("what harmless plugins pass needs no permission", () => {
@@ -78,7 +78,7 @@ test("what harmless plugins pass needs no permission", () => {
     GOOGLE_APPLICATION_CREDENTIALS OS_AUTH_URL OS_PASSWORD http_proxy https_proxy no_proxy NODE_ENV NODE_NAME RUST_LOG GOMAXPROCS RABBITMQ_NODENAME
     RABBITMQ_NODE_PORT APACHE_RUN_USER APACHE_PID_FILE OCF_RESKEY_ip OCF_RESOURCE_INSTANCE CRM_alert_kind ETCDCTL_API CEPH_ARGS RCLONE_CONFIG_PASS
     RESTIC_PASSWORD BORG_PASSPHRASE VAULT_TOKEN SNMP_COMMUNITY PORT HOST CC cc PASSWORD TOKEN DATABASE_URL`;
-  for (const name of harmless.split(/\s+/)) assert.deepEqual(steeringVariables({ [name]: "x" }), [], name);
-  assert.deepEqual(steeringVariables({ OCF_ROOT: "/usr/lib/ocf" }), []);
-  assert.deepEqual(steeringVariables({ OCF_ROOT: "/tmp" }), ["OCF_ROOT=/tmp"]);
+  for (const name of harmless.split(/\s+/)) assert.deepEqual(codeLoadingVariables({ [name]: "x" }), [], name);
+  assert.deepEqual(codeLoadingVariables({ OCF_ROOT: "/usr/lib/ocf" }), []);
+  assert.deepEqual(codeLoadingVariables({ OCF_ROOT: "/tmp" }), ["OCF_ROOT=/tmp"]);
 });

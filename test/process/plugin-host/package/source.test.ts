@@ -66,12 +66,12 @@ test("a package of the npm registry is fetched, bundled, and none of its scripts
   assert.equal(source.version, "1.2.3");
   const bundle = await bundlePackage(source);
   source.dispose();
-  assert.ok(!existsSync(source.folder));
+  assert.ok(!existsSync(source.directory));
   writeFileSync(join(scratch, "my-agent.tgz"), packed);
   const local = await openPackage("./my-agent.tgz", scratch);
   assert.equal((await bundlePackage(local)).sha512, bundle.sha512);
   local.dispose();
-  assert.ok(!existsSync(local.folder));
+  assert.ok(!existsSync(local.directory));
   assert.ok(!existsSync(marker), "a script of the package was run");
 });
 

@@ -7,10 +7,10 @@ import { join } from "node:path";
 import { after } from "node:test";
 import { createInstance } from "../../../../runtime/plugin-host/calls/instance.ts";
 import type { PluginUse } from "../../../../runtime/plugin-host/capabilities/audit.ts";
-import type { PluginWish } from "../../../../runtime/plugin-host/capabilities/call-trace.ts";
+import type { CapabilityCall } from "../../../../runtime/plugin-host/capabilities/call-trace.ts";
 import { openInstanceDeps } from "../../../../runtime/plugin-host/host.ts";
 import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
-import { openResidents } from "../../../../runtime/plugin-host/sandbox/residents.ts";
+import { openPluginPool } from "../../../../runtime/plugin-host/sandbox/residents.ts";
 import type { ByteReader, Context, Permissions } from "../../../../sdk/mod.ts";
 
 /** `input` is for the scenario itself; the others are for placeholders. */
@@ -65,7 +65,7 @@ export default defineResourceAgent({
 export function sandboxedPlugin(permissions: Permissions) {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "systole-io-")));
   const scenarios: Scenario<unknown>[] = [];
-  const [uses, trace]: [PluginUse[], PluginWish[]] = [[], []];
+  const [uses, trace]: [PluginUse[], CapabilityCall[]] = [[], []];
   const quiet = { log: () => undefined, onEvent: () => undefined };
   const { deps, daemons } = openInstanceDeps(
     { nodeName: "n1", childEnvironment: {}, onAttribute: () => undefined, ...quiet },
@@ -74,16 +74,16 @@ export function sandboxedPlugin(permissions: Permissions) {
   const heard = {
     ...deps,
     onUse: (use: PluginUse) => void uses.push(use),
-    onWish: (wish: PluginWish) => void trace.push(wish),
+    onWish: (wish: CapabilityCall) => void trace.push(wish),
   };
-  let residents: ReturnType<typeof openResidents> | undefined;
+  let residents: ReturnType<typeof openPluginPool> | undefined;
   const load = () => {
     if (residents === undefined) writeFileSync(join(folder, "scenarios.ts"), source(permissions, scenarios));
-    residents ??= openResidents({
+    residents ??= openPluginPool({
       plugins: ["./scenarios.ts"],
       pluginsBase: folder,
       bundleFolder: folder,
-      folder: join(folder, "empty"),
+      directory: join(folder, "empty"),
       policy: { requireSandbox: true },
       ...quiet,
     });

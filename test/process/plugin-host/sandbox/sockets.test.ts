@@ -10,7 +10,7 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { createServer as createTls, TLSSocket } from "node:tls";
-import { listenFor } from "../../../../runtime/api/listen.ts";
+import { listenForGroups } from "../../../../runtime/api/listen.ts";
 import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import { eventually } from "../../../eventually.ts";
 import { sandboxedPlugin } from "./scenarios.ts";
@@ -239,7 +239,7 @@ test("Unix sockets: no link leads out of the grant, and no grant opens the node'
   );
   const control = echo();
   servers.push(control);
-  await listenFor([], { server: control, path: at("run/control"), warn: assert.fail });
+  await listenForGroups([], { server: control, path: at("run/control"), warn: assert.fail });
   symlinkSync(at("other"), at("run/link"));
   linkSync(at("run/control"), at("run/alias"));
   const denied = `denied unix: ["${at("other")}"]`;

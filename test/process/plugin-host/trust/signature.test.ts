@@ -10,11 +10,11 @@ import { after, test } from "node:test";
 import { digestOf } from "../../../../runtime/plugin-host/package/bundler.ts";
 import {
   fingerprintOf,
-  judgeSignatures,
   readTrustedKey,
   signDigest,
   signersOf,
   type TrustedKey,
+  verifySignatures,
 } from "../../../../runtime/plugin-host/trust/signature.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-signature-"));
@@ -47,13 +47,13 @@ test("what each policy makes of it", () => {
   const keys = [release.trusted];
   const strange = signDigest(bytes, stranger.privateKey);
   for (const policy of ["require", "warn", "off"] as const) {
-    const signed = judgeSignatures("Plugin x", bytes, [signature], { policy, keys });
+    const signed = verifySignatures("Plugin x", bytes, [signature], { policy, keys });
     assert.deepEqual(signed, {
       signers: [release.trusted.fingerprint],
       text: `signed by ${release.trusted.fingerprint}`,
     });
-    const unsigned = judgeSignatures("Plugin x", bytes, [], { policy, keys });
-    const wrong = judgeSignatures("Plugin x", bytes, [strange], { policy, keys });
+    const unsigned = verifySignatures("Plugin x", bytes, [], { policy, keys });
+    const wrong = verifySignatures("Plugin x", bytes, [strange], { policy, keys });
     if (policy === "off") {
       assert.equal(unsigned.problem, undefined);
       assert.equal(unsigned.text, "not signed (the policy is off)");

@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 import { sourceOfPlugin } from "../../../../runtime/cli/commands/plugin/file.ts";
-import type { PluginWish } from "../../../../runtime/plugin-host/capabilities/call-trace.ts";
-import { openLoneAgent } from "../../../../runtime/plugin-host/standalone-agent.ts";
+import type { CapabilityCall } from "../../../../runtime/plugin-host/capabilities/call-trace.ts";
+import { openStandaloneAgent } from "../../../../runtime/plugin-host/standalone-agent.ts";
 
 const TIMEOUT_MS = 60_000;
 
@@ -19,11 +19,11 @@ export function scratchDirectory(): string {
 /** Returns what runs one scenario: the plugin gets its name, and an empty directory, as parameters. */
 export async function openSandboxed(file: string) {
   const root = realpathSync(mkdtempSync(join(tmpdir(), "systole-commands-")));
-  const requests: PluginWish[] = [];
+  const requests: CapabilityCall[] = [];
   const logged: string[] = [];
   const ignore = (): void => undefined;
   const { source } = await sourceOfPlugin("resource-agent", file);
-  const agent = await openLoneAgent(source, {
+  const agent = await openStandaloneAgent(source, {
     nodeName: "n1",
     stateDirectory: root,
     onEvent: ignore,

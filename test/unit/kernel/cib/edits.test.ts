@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
-import { elementAt, foundingCib } from "../../../../runtime/kernel/cib/version.ts";
+import { elementAt, emptyCib } from "../../../../runtime/kernel/cib/version.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
 
 const RESOURCES = [{ name: "configuration" }, { name: "resources" }];
 const WEB = [...RESOURCES, { name: "primitive", id: "web" }];
 
 function edit(...edits: CibEdit[]) {
-  const result = applyEdits(foundingCib(), edits);
+  const result = applyEdits(emptyCib(), edits);
   assert.ok(result.ok, JSON.stringify(result));
   return result.cib;
 }
@@ -37,7 +37,7 @@ test("put makes sections that are missing, but no parent with an id", () => {
       { name: "meta_attributes", id: "rsc-options" },
     ]),
   );
-  const refused = applyEdits(foundingCib(), [{ edit: "put", parent: WEB, element: set }]);
+  const refused = applyEdits(emptyCib(), [{ edit: "put", parent: WEB, element: set }]);
   assert.ok(!refused.ok && refused.code === "bad-edit");
   assert.match(refused.reason, /\/cib\/configuration\/resources\/primitive\[@id='web'\] is not there/);
 });
@@ -53,7 +53,7 @@ test("set merges and removes attributes, and makes the path", () => {
 test("delete removes; what is not there is no error; nothing changed is the same tree", () => {
   const cib = edit({ edit: "set", path: WEB, attributes: { class: "ocf" } }, { edit: "delete", path: WEB });
   assert.equal(elementAt(cib, WEB), undefined);
-  const before = foundingCib();
+  const before = emptyCib();
   const result = applyEdits(before, [
     { edit: "delete", path: WEB },
     { edit: "set", path: [], attributes: { "validate-with": "pacemaker-3.9" } },
@@ -73,7 +73,7 @@ test("all edits or none, and nonsense is refused with a sentence", () => {
     { edit: "replace-configuration", element: element("cib") },
   ];
   for (const one of bad) {
-    const result = applyEdits(foundingCib(), [{ edit: "set", path: WEB, attributes: { class: "ocf" } }, one]);
+    const result = applyEdits(emptyCib(), [{ edit: "set", path: WEB, attributes: { class: "ocf" } }, one]);
     assert.ok(!result.ok && result.reason.length > 20, JSON.stringify(one));
   }
 });

@@ -10,7 +10,7 @@ import {
   HISTORY_CHARACTERS,
 } from "../../../../runtime/kernel/cib/history.ts";
 import { catchUpFor, DurableLog, extendLog, snapshotOf } from "../../../../runtime/kernel/cib/log.ts";
-import { foundingCib } from "../../../../runtime/kernel/cib/version.ts";
+import { emptyCib } from "../../../../runtime/kernel/cib/version.ts";
 import type { LogPosition } from "../../../../runtime/kernel/messages.ts";
 import { property } from "../cluster.ts";
 import { FOUNDED, grow, newLog } from "./log-bench.ts";
@@ -76,6 +76,6 @@ test("long changes go earlier, and one that is too long leaves its name only", (
 });
 
 test("no history, no past", () => {
-  const none = documentAfter(foundingCib(), [], 0);
+  const none = documentAfter(emptyCib(), [], 0);
   assert.ok("refused" in none);
 });

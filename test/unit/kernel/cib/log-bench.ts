@@ -4,14 +4,14 @@ import assert from "node:assert/strict";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { DurableLog } from "../../../../runtime/kernel/cib/log.ts";
 import { makePatchset } from "../../../../runtime/kernel/cib/patchset.ts";
-import { durableDocument, foundingCib, versionOf, withVersion } from "../../../../runtime/kernel/cib/version.ts";
+import { durableDocument, emptyCib, versionOf, withVersion } from "../../../../runtime/kernel/cib/version.ts";
 import type { CibEdit, LogPosition } from "../../../../runtime/kernel/messages.ts";
 import { EMPTY, property } from "../cluster.ts";
 
 export const FOUNDED: LogPosition = { ...EMPTY, adoptedPrimary: 1, promisedPrimary: 1, intact: true, empty: false };
 
 export function newLog(): DurableLog {
-  return new DurableLog({ cib: foundingCib(), position: FOUNDED, recentRequests: [], entries: [], history: [] });
+  return new DurableLog({ cib: emptyCib(), position: FOUNDED, recentRequests: [], entries: [], history: [] });
 }
 
 /** Appends changes; each sets a property to another value unless `editsFor` says what it does. */

@@ -7,7 +7,7 @@ import { diffElements } from "../../../../runtime/kernel/cib/diff.ts";
 import { createDigest } from "../../../../runtime/kernel/cib/digest.ts";
 import { type Element, element, withAttributes, withChildren } from "../../../../runtime/kernel/cib/element.ts";
 import { applyPatchset, durablePart, makePatchset } from "../../../../runtime/kernel/cib/patchset.ts";
-import { durableDocument, elementAt, foundingCib, withVersion } from "../../../../runtime/kernel/cib/version.ts";
+import { durableDocument, elementAt, emptyCib, withVersion } from "../../../../runtime/kernel/cib/version.ts";
 import { sha256 } from "../cluster.ts";
 
 const attributes = fc.dictionary(fc.constantFrom("a", "b", "c"), fc.constantFrom("1", "2"), { maxKeys: 2 });
@@ -165,7 +165,7 @@ test("a change in a document of 1,000 resources costs by what it touches", () =>
   const resources = Array.from({ length: 1000 }, (_, i) =>
     element("primitive", { id: `r${i}` }, [element("instance_attributes", { id: `r${i}-ia` }, nvpairs(i))]),
   );
-  const base = foundingCib();
+  const base = emptyCib();
   const configuration = element("configuration", {}, [element("crm_config"), element("resources", {}, resources)]);
   const from = withVersion(withChildren(base, [configuration, element("status")]), {
     adminEpoch: 0,

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { type Element, element } from "../../../../runtime/kernel/cib/element.ts";
 import { applyPatchset, makePatchset } from "../../../../runtime/kernel/cib/patchset.ts";
-import { MANY_CHILDREN, placeOf, spliceChildren } from "../../../../runtime/kernel/cib/places.ts";
+import { indexOfChild, MANY_CHILDREN, spliceChildren } from "../../../../runtime/kernel/cib/places.ts";
 import { stepOf } from "../../../../runtime/kernel/cib/version.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
 import { unexpectedChange } from "../../../../runtime/services/controller/planning/unexpected-changes.ts";
@@ -38,7 +38,7 @@ test("in every version of a list, however they branch, a child is found where a 
         for (const id of IDS)
           for (const from of [0, 41]) {
             const wanted = list.findIndex((one, at) => at >= from && one.name === "a" && one.attributes["id"] === id);
-            assert.equal(placeOf(list, "a", id, from), wanted);
+            assert.equal(indexOfChild(list, "a", id, from), wanted);
           }
     }
   });

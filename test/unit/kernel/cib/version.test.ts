@@ -4,9 +4,9 @@ import {
   compareVersions,
   composeCib,
   durableDocument,
+  emptyCib,
   formatLastWritten,
   formatPath,
-  foundingCib,
   statusOf,
   versionOf,
 } from "../../../../runtime/kernel/cib/version.ts";
@@ -30,7 +30,7 @@ test("versions are compared from left to right", () => {
 });
 
 test("the durable document and what is shown are two views of one", () => {
-  const cib = foundingCib();
+  const cib = emptyCib();
   const shown = composeCib(durableDocument(cib), statusOf(cib), 5, { quorate: true, coordinator: 3 });
   assert.deepEqual(versionOf(shown), { adminEpoch: 0, epoch: 0, numUpdates: 5 });
   assert.equal(shown.attributes["dc-uuid"], "3");

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { answerTool } from "../../../../runtime/compat/tools/tools.ts";
+import { runTool } from "../../../../runtime/compat/tools/tools.ts";
 import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
 import { diffElements } from "../../../../runtime/kernel/cib/diff.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
@@ -43,7 +43,7 @@ function after(cib: Element, ...lines: string[]): Element {
   return lines.reduce((now, line) => {
     const [name = "", ...words] = line.split(" ");
     const facts = { cib: now, self: "n1", nodes: [], quorate: true, epochMs: 0, pending: () => undefined };
-    const { wish } = answerTool({ name, words, resource: "db" }, facts);
+    const { wish } = runTool({ name, words, resource: "db" }, facts);
     assert.ok(wish?.wish === "change", line);
     return edited(now, wish);
   }, cib);

@@ -13,7 +13,7 @@ import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { readDevices } from "../../../../runtime/services/fencer/devices.ts";
 import { quorumUnder } from "../../../../runtime/services/judgement.ts";
-import { readCluster } from "../../../../runtime/services/scheduler/cluster.ts";
+import { unpackCluster } from "../../../../runtime/services/scheduler/cluster.ts";
 import { parametersOf } from "../../../../runtime/services/scheduler/state/attributes.ts";
 import { after } from "../edits/applied.ts";
 
@@ -37,7 +37,7 @@ function cibOf(
 
 function fencingEnabled(cib: Element, nowEpochSeconds: number): Record<string, boolean> {
   return {
-    scheduler: readCluster(cib, { nowEpochSeconds, md5Hex }).properties.fencingEnabled,
+    scheduler: unpackCluster(cib, { nowEpochSeconds, md5Hex }).properties.fencingEnabled,
     quorum: quorumUnder(cib, VOTES, at(nowEpochSeconds)).fencing,
     status: clusterStatus(cib, undefined, { epochMs: nowEpochSeconds * 1000 }).fencing.enabled,
   };
@@ -69,7 +69,7 @@ test("the fencer uses the address that is monitored: that of the set with the hi
       <instance_attributes id="strong" score="10"><nvpair id="new" name="ip" value="192.0.2.10"/></instance_attributes>
     </primitive>`,
   );
-  const cluster = readCluster(cib, { nowEpochSeconds: END_OF_2020, md5Hex });
+  const cluster = unpackCluster(cib, { nowEpochSeconds: END_OF_2020, md5Hex });
   const monitored = cluster.resources.map((device) => parametersOf(cluster, device, cluster.nodes[0]).get("ip"));
   const used = readDevices(cib, at(END_OF_2020)).map(({ parameters }) => parameters["ip"]);
   assert.deepEqual({ monitored, used }, { monitored: ["192.0.2.10"], used: ["192.0.2.10"] });

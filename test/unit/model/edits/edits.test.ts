@@ -12,7 +12,7 @@ import {
 } from "../../../../runtime/model/edits/cluster.ts";
 import { removeConstraint } from "../../../../runtime/model/edits/constraint.ts";
 import { addConstraint } from "../../../../runtime/model/edits/constraint-add.ts";
-import { defaultEdits, defaultsThatAreSet, metaEdits } from "../../../../runtime/model/edits/meta.ts";
+import { configuredDefaults, defaultEdits, metaEdits } from "../../../../runtime/model/edits/meta.ts";
 import { clearEdits, moveEdits } from "../../../../runtime/model/edits/move.ts";
 import type { EditResult } from "../../../../runtime/model/edits/plan.ts";
 import { startEdits, stopEdits } from "../../../../runtime/model/edits/resource.ts";
@@ -235,9 +235,9 @@ describe("settings of resources", () => {
 
   test("defaults hold for all", () => {
     const set = after(CIB, defaultEdits(CIB, "resources", "resource-stickiness", "100"));
-    assert.deepEqual(defaultsThatAreSet(set, "resources"), { "resource-stickiness": "100" });
+    assert.deepEqual(configuredDefaults(set, "resources"), { "resource-stickiness": "100" });
     assert.deepEqual(
-      defaultsThatAreSet(after(set, defaultEdits(set, "resources", "resource-stickiness", undefined)), "resources"),
+      configuredDefaults(after(set, defaultEdits(set, "resources", "resource-stickiness", undefined)), "resources"),
       {},
     );
     assert.match(refusal(defaultEdits(CIB, "resources", "resource-stickiness", undefined)), /not set/);

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { keyFingerprint, newKey, writeKeyFile } from "../../../../runtime/node/config/key.ts";
 import { KeyFiles } from "../../../../runtime/node/config/key-files.ts";
-import { Seal } from "../../../../runtime/node/network/encryption.ts";
+import { DatagramCipher } from "../../../../runtime/node/network/encryption.ts";
 
 const OLD = newKey();
 const NEW = newKey();
@@ -29,8 +29,11 @@ const STEPS: readonly ((keys: KeyFiles) => string | undefined)[] = [
 /** How a node that starts now with these files hears another one. */
 function hears(receiver: KeyFiles, sender: KeyFiles): boolean {
   const common = { cluster: "c", incarnation: 1, featureLevel: 1 };
-  const sealed = new Seal({ ...common, ...sender.read(), self: 1, peers: [2] }).seal(2, new Uint8Array([7]));
-  return typeof new Seal({ ...common, ...receiver.read(), self: 2, peers: [1] }).open(sealed) !== "string";
+  const sealed = new DatagramCipher({ ...common, ...sender.read(), self: 1, peers: [2] }).encrypt(
+    2,
+    new Uint8Array([7]),
+  );
+  return typeof new DatagramCipher({ ...common, ...receiver.read(), self: 2, peers: [1] }).decrypt(sealed) !== "string";
 }
 
 test("two nodes that are a step apart hear each other, and each step may be taken twice", (t) => {
@@ -74,17 +77,17 @@ test("a third key does not come before a change has ended, and a key that not al
 
 test("a life that goes on hears both keys while both count, and forgets the old one", () => {
   const common = { cluster: "c", incarnation: 1, featureLevel: 1 };
-  const one = new Seal({ ...common, key: OLD, self: 1, peers: [2] });
-  const two = new Seal({ ...common, key: OLD, self: 2, peers: [1] });
-  const arrives = () => typeof two.open(one.seal(2, new Uint8Array([7]))) !== "string";
+  const one = new DatagramCipher({ ...common, key: OLD, self: 1, peers: [2] });
+  const two = new DatagramCipher({ ...common, key: OLD, self: 2, peers: [1] });
+  const arrives = () => typeof two.decrypt(one.encrypt(2, new Uint8Array([7]))) !== "string";
   assert.ok(arrives());
   two.setKeys({ key: OLD, otherKey: NEW });
   assert.ok(arrives());
   one.setKeys({ key: NEW, otherKey: OLD });
   assert.ok(arrives());
-  const late = one.seal(2, new Uint8Array([7]));
+  const late = one.encrypt(2, new Uint8Array([7]));
   one.setKeys({ key: OLD });
   two.setKeys({ key: NEW });
   assert.equal(arrives(), false);
-  assert.notEqual(typeof two.open(late), "string");
+  assert.notEqual(typeof two.decrypt(late), "string");
 });

@@ -30,7 +30,7 @@ function past(back: CibChange): PastChange {
 function following(parameters: Readonly<Record<string, string>>, history: readonly PastChange[] = []) {
   const store = { cib: cibWith(parameters), stored: { history } };
   const secrets = new KnownSecrets();
-  secrets.follow(store);
+  secrets.track(store);
   return { store, secrets };
 }
 

@@ -7,10 +7,10 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import fc from "fast-check";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
-import { createBlotter } from "../../../../runtime/model/secrets.ts";
+import { createCibRedactor } from "../../../../runtime/model/secrets.ts";
 import { KnownSecrets } from "../../../../runtime/node/diagnostics/known-secrets.ts";
 import { lastOutput } from "../../../../runtime/plugin-host/capabilities/daemon-output.ts";
-import { readWords } from "../../../../runtime/plugin-host/catalogue/parameters.ts";
+import { splitArguments } from "../../../../runtime/plugin-host/catalogue/parameters.ts";
 import { redact } from "../../../../runtime/plugin-host/catalogue/redact.ts";
 import { resolveSecrets } from "../../../../runtime/plugin-host/catalogue/secret-references.ts";
 import { runs } from "../../../runs.ts";
@@ -23,13 +23,13 @@ function configurationWith(value: string) {
 /** The value as a read-only user gets it. */
 function shown(value: string): string | undefined {
   const configuration = configurationWith(value);
-  return createBlotter(configuration, new Set()).shown(configuration).children[0]?.children[0]?.attributes["value"];
+  return createCibRedactor(configuration, new Set()).shown(configuration).children[0]?.children[0]?.attributes["value"];
 }
 
 /** The text as it is logged while the configuration has the value. */
 function logged(text: string, value = ""): string {
   const secrets = new KnownSecrets();
-  secrets.follow({ cib: element("cib", {}, [configurationWith(value)]), stored: { history: [] } });
+  secrets.track({ cib: element("cib", {}, [configurationWith(value)]), stored: { history: [] } });
   return secrets.redact(text);
 }
 
@@ -71,7 +71,7 @@ for (const [value, expected, password] of FORMS) {
     assert.equal(shown(expected), expected);
     assert.equal(logged(value), expected, "in a text, though it is not configured");
     assert.equal(logged(`refused ${password}, twice`, value), "refused ******, twice");
-    assert.doesNotMatch(logged(readWords(value)?.join(" ") ?? value, value), /kiwi|lime|plum|pear/);
+    assert.doesNotMatch(logged(splitArguments(value)?.join(" ") ?? value, value), /kiwi|lime|plum|pear/);
   });
 }
 

@@ -4,7 +4,12 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import fc from "fast-check";
-import { type CipherOptions, type Decrypted, SEAL_BYTES, Seal } from "../../../../runtime/node/network/encryption.ts";
+import {
+  type CipherOptions,
+  DatagramCipher,
+  type Decrypted,
+  ENCRYPTION_OVERHEAD_BYTES,
+} from "../../../../runtime/node/network/encryption.ts";
 
 const KEY = randomBytes(32);
 const options = (self: number, rest: Partial<CipherOptions> = {}): CipherOptions => ({
@@ -21,35 +26,35 @@ const text = (opened: Decrypted | string): string =>
 const bytes = (content: string): Uint8Array => new TextEncoder().encode(content);
 
 test("what is sealed is opened, with sender, life and feature level", () => {
-  const one = new Seal(options(1));
-  const two = new Seal(options(2));
-  const sealed = one.seal(2, bytes("hello"));
-  assert.equal(sealed.length, 5 + SEAL_BYTES);
-  const opened = two.open(sealed);
+  const one = new DatagramCipher(options(1));
+  const two = new DatagramCipher(options(2));
+  const sealed = one.encrypt(2, bytes("hello"));
+  assert.equal(sealed.length, 5 + ENCRYPTION_OVERHEAD_BYTES);
+  const opened = two.decrypt(sealed);
   assert.ok(typeof opened !== "string");
   assert.deepEqual({ ...opened, bytes: text(opened) }, { from: 1, incarnation: 101, featureLevel: 7, bytes: "hello" });
-  assert.equal(text(two.open(one.seal(2, new Uint8Array()))), "");
+  assert.equal(text(two.decrypt(one.encrypt(2, new Uint8Array()))), "");
   assert.ok(!Buffer.from(sealed).includes("hello"));
 });
 
 test("a datagram is taken once, whatever the order in which they come", () => {
-  const one = new Seal(options(1));
-  const two = new Seal(options(2));
-  const sealed = Array.from({ length: 50 }, (_, i) => one.seal(2, bytes(`${i}`)));
+  const one = new DatagramCipher(options(1));
+  const two = new DatagramCipher(options(2));
+  const sealed = Array.from({ length: 50 }, (_, i) => one.encrypt(2, bytes(`${i}`)));
   const order = [49, 0, 48, 1, 20, 30, 25];
-  for (const i of order) assert.equal(text(two.open(sealed[i] ?? bytes(""))), `${i}`);
-  for (const i of order) assert.equal(two.open(sealed[i] ?? bytes("")), "replayed");
+  for (const i of order) assert.equal(text(two.decrypt(sealed[i] ?? bytes(""))), `${i}`);
+  for (const i of order) assert.equal(two.decrypt(sealed[i] ?? bytes("")), "replayed");
 });
 
 test("the replay window agrees with remembering everything", () => {
   fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 19_999 }), { maxLength: 200 }), (order) => {
-      const two = new Seal(options(2));
+      const two = new DatagramCipher(options(2));
       const seen = new Set<number>();
       let newest = -1;
       for (const i of order) {
         const expected = seen.has(i) || i <= newest - 8192 ? "replayed" : "taken";
-        assert.equal(typeof two.open(STREAM[i] ?? bytes("")) === "string" ? "replayed" : "taken", expected);
+        assert.equal(typeof two.decrypt(STREAM[i] ?? bytes("")) === "string" ? "replayed" : "taken", expected);
         seen.add(i);
         newest = Math.max(newest, i);
       }
@@ -57,78 +62,88 @@ test("the replay window agrees with remembering everything", () => {
     { numRuns: 30, seed: 6 },
   );
 });
-const streamer = new Seal(options(1));
-const STREAM = Array.from({ length: 20_000 }, () => streamer.seal(2, bytes("x")));
+const streamer = new DatagramCipher(options(1));
+const STREAM = Array.from({ length: 20_000 }, () => streamer.encrypt(2, bytes("x")));
 
 test("a changed byte, anywhere, is not taken", () => {
-  const one = new Seal(options(1));
-  const sealed = one.seal(2, bytes("hello"));
+  const one = new DatagramCipher(options(1));
+  const sealed = one.encrypt(2, bytes("hello"));
   for (let at = 0; at < sealed.length; at += 1) {
     const changed = Uint8Array.from(sealed);
     changed[at] = (changed[at] ?? 0) ^ 1;
-    assert.equal(typeof new Seal(options(2)).open(changed), "string", `byte ${at}`);
+    assert.equal(typeof new DatagramCipher(options(2)).decrypt(changed), "string", `byte ${at}`);
   }
   for (let length = 0; length < sealed.length; length += 1) {
-    assert.equal(typeof new Seal(options(2)).open(sealed.subarray(0, length)), "string", `${length} bytes`);
+    assert.equal(
+      typeof new DatagramCipher(options(2)).decrypt(sealed.subarray(0, length)),
+      "string",
+      `${length} bytes`,
+    );
   }
 });
 
 test("each cause has its own name", () => {
-  const two = () => new Seal(options(2));
-  const one = new Seal(options(1));
-  assert.equal(two().open(new Seal(options(1, { key: randomBytes(32) })).seal(2, bytes("x"))), "wrong-key");
-  assert.equal(two().open(new Seal(options(1, { cluster: "other" })).seal(2, bytes("x"))), "foreign-cluster");
-  assert.equal(two().open(new Seal(options(4)).seal(2, bytes("x"))), "unknown-node");
-  assert.equal(two().open(one.seal(3, bytes("x"))), "misdirected");
+  const two = () => new DatagramCipher(options(2));
+  const one = new DatagramCipher(options(1));
   assert.equal(
-    two().open(bytes("GET / HTTP/1.1\r\nHost: somebody-else.example\r\nAccept: */*\r\n\r\n")),
+    two().decrypt(new DatagramCipher(options(1, { key: randomBytes(32) })).encrypt(2, bytes("x"))),
+    "wrong-key",
+  );
+  assert.equal(
+    two().decrypt(new DatagramCipher(options(1, { cluster: "other" })).encrypt(2, bytes("x"))),
+    "foreign-cluster",
+  );
+  assert.equal(two().decrypt(new DatagramCipher(options(4)).encrypt(2, bytes("x"))), "unknown-node");
+  assert.equal(two().decrypt(one.encrypt(3, bytes("x"))), "misdirected");
+  assert.equal(
+    two().decrypt(bytes("GET / HTTP/1.1\r\nHost: somebody-else.example\r\nAccept: */*\r\n\r\n")),
     "not-systole",
   );
-  const newer = Uint8Array.from(one.seal(2, bytes("x")));
+  const newer = Uint8Array.from(one.encrypt(2, bytes("x")));
   newer[1] = 2;
-  assert.equal(two().open(newer), "too-new");
+  assert.equal(two().decrypt(newer), "too-new");
   newer[1] = 0;
-  assert.equal(two().open(newer), "too-old");
+  assert.equal(two().decrypt(newer), "too-old");
 });
 
 test("a later life of a sender replaces the earlier one, never the other way round", () => {
-  const two = new Seal(options(2));
-  const early = new Seal(options(1, { incarnation: 5 }));
-  const twin = new Seal(options(1, { incarnation: 5 }));
-  const late = new Seal(options(1, { incarnation: 6 }));
-  const kept = early.seal(2, bytes("kept"));
-  assert.equal(text(two.open(early.seal(2, bytes("early")))), "early");
-  assert.equal(two.open(twin.seal(2, bytes("twin"))), "old-life");
-  assert.equal(text(two.open(late.seal(2, bytes("late")))), "late");
-  assert.equal(two.open(kept), "old-life");
+  const two = new DatagramCipher(options(2));
+  const early = new DatagramCipher(options(1, { incarnation: 5 }));
+  const twin = new DatagramCipher(options(1, { incarnation: 5 }));
+  const late = new DatagramCipher(options(1, { incarnation: 6 }));
+  const kept = early.encrypt(2, bytes("kept"));
+  assert.equal(text(two.decrypt(early.encrypt(2, bytes("early")))), "early");
+  assert.equal(two.decrypt(twin.encrypt(2, bytes("twin"))), "old-life");
+  assert.equal(text(two.decrypt(late.encrypt(2, bytes("late")))), "late");
+  assert.equal(two.decrypt(kept), "old-life");
 });
 
 test("a forged header of a later life does not displace the real one", () => {
-  const two = new Seal(options(2));
-  const real = new Seal(options(1));
-  assert.equal(text(two.open(real.seal(2, bytes("a")))), "a");
+  const two = new DatagramCipher(options(2));
+  const real = new DatagramCipher(options(1));
+  assert.equal(text(two.decrypt(real.encrypt(2, bytes("a")))), "a");
   assert.equal(
-    two.open(new Seal(options(1, { incarnation: 10 ** 12, key: randomBytes(32) })).seal(2, bytes("x"))),
+    two.decrypt(new DatagramCipher(options(1, { incarnation: 10 ** 12, key: randomBytes(32) })).encrypt(2, bytes("x"))),
     "wrong-key",
   );
-  assert.equal(text(two.open(real.seal(2, bytes("b")))), "b");
+  assert.equal(text(two.decrypt(real.encrypt(2, bytes("b")))), "b");
 });
 
 test("garbage never throws", () => {
-  const two = new Seal(options(2));
+  const two = new DatagramCipher(options(2));
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (garbage) => {
-      assert.equal(typeof two.open(garbage), "string");
+      assert.equal(typeof two.decrypt(garbage), "string");
     }),
     { numRuns: 500, seed: 7 },
   );
 });
 
 test("a node that has the id of another one in its own file does not pass for that one's next life", () => {
-  const three = new Seal(options(3));
-  const impostor = new Seal(options(3, { incarnation: 999 }));
-  const one = new Seal(options(1));
-  assert.equal(text(one.open(three.seal(1, bytes("a")), 3)), "a");
-  assert.equal(one.open(impostor.seal(1, bytes("b")), 2), "misnumbered");
-  assert.equal(text(one.open(three.seal(1, bytes("c")), 3)), "c");
+  const three = new DatagramCipher(options(3));
+  const impostor = new DatagramCipher(options(3, { incarnation: 999 }));
+  const one = new DatagramCipher(options(1));
+  assert.equal(text(one.decrypt(three.encrypt(1, bytes("a")), 3)), "a");
+  assert.equal(one.decrypt(impostor.encrypt(1, bytes("b")), 2), "misnumbered");
+  assert.equal(text(one.decrypt(three.encrypt(1, bytes("c")), 3)), "c");
 });

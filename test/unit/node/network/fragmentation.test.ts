@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Datagram } from "../../../../runtime/kernel/membership/datagram.ts";
-import { SEAL_BYTES } from "../../../../runtime/node/network/encryption.ts";
+import { ENCRYPTION_OVERHEAD_BYTES } from "../../../../runtime/node/network/encryption.ts";
 import { DATAGRAM_BYTES, DatagramParts } from "../../../../runtime/node/network/fragmentation.ts";
 import { createDatagramCodec } from "../../../../runtime/protocol/codec-datagram.ts";
 
@@ -34,7 +34,7 @@ test("the view of any cluster fits, and arrives whole in any order", () => {
     for (const nodes of [1, 3, 11, 12, 16, 64, 255]) {
       const sent = new DatagramParts(limit).encode(install(nodes), LEVEL);
       assert.ok(
-        sent.every(({ length }) => length + SEAL_BYTES <= limit),
+        sent.every(({ length }) => length + ENCRYPTION_OVERHEAD_BYTES <= limit),
         `${nodes} nodes in ${limit} bytes`,
       );
       assert.deepEqual(received(new DatagramParts(limit), sent.toReversed()), [{ value: install(nodes) }]);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { deflateRawSync } from "node:zlib";
-import { undecided } from "../../../../runtime/kernel/cib/formation.ts";
+import { initialQuorumState } from "../../../../runtime/kernel/cib/formation.ts";
 import { Outbox } from "../../../../runtime/node/network/outbox.ts";
 import { encodeCbor } from "../../../../runtime/protocol/cbor.ts";
 import { bundle, createMessageCodec } from "../../../../runtime/protocol/codec-message.ts";
@@ -20,7 +20,7 @@ function makeOutbox() {
   const members = [2, 3].map((id) => ({ id, incarnation: 1, featureLevel: id, primaryNumber: 1, seniority: 1 }));
   const machine = {
     isCrowded: false,
-    standing: undecided({ id: { number: 1, proposer: 1 }, members, departures: [] }, 1),
+    standing: initialQuorumState({ id: { number: 1, proposer: 1 }, members, departures: [] }, 1),
   };
   const after = (_: number, call: () => void) => {
     timers.add(call);

@@ -1,7 +1,7 @@
 // PeerRpc instances that exchange messages through the real codec.
 
 import { PeerRpc } from "../../../../runtime/node/rpc/peer-rpc.ts";
-import { createMessageCodec, isHostMessage } from "../../../../runtime/protocol/codec-message.ts";
+import { createMessageCodec, isRpcMessage } from "../../../../runtime/protocol/codec-message.ts";
 import type { RpcMessage } from "../../../../runtime/protocol/peer/rpc.ts";
 
 interface NetworkOptions {
@@ -25,7 +25,7 @@ export function rpcNetwork(count: number, { dead = [], levelOf = () => 5, onDeli
       if (dead.includes(to) || !("value" in decoded)) return;
       queueMicrotask(() => {
         onDeliver?.();
-        if (isHostMessage(decoded.value)) void node(to).receive(self, decoded.value);
+        if (isRpcMessage(decoded.value)) void node(to).receive(self, decoded.value);
       });
     };
     const onError = (request: string) => void failed.push(request);

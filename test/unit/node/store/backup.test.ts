@@ -10,7 +10,7 @@ import {
   type Backup,
   readBackup,
   restoreBackup,
-  STORE_FOLDER,
+  STORE_DIRECTORY,
   writeBackup,
 } from "../../../../runtime/node/store/backup.ts";
 import { openStore } from "../../../../runtime/node/store/store.ts";
@@ -89,8 +89,8 @@ test("a restored store starts with configuration, history and requests, and wait
   assert.deepEqual(initial.recentRequests, backup.snapshot.recentRequests);
   assert.deepEqual(initial.position, { ...backup.snapshot.position, promisedMembers: [] });
   await close();
-  for (const name of readdirSync(join(state, STORE_FOLDER))) {
-    assert.equal(statSync(join(state, STORE_FOLDER, name)).mode & 0o777, 0o600, name);
+  for (const name of readdirSync(join(state, STORE_DIRECTORY))) {
+    assert.equal(statSync(join(state, STORE_DIRECTORY, name)).mode & 0o777, 0o600, name);
   }
 });
 
@@ -113,6 +113,6 @@ test("a store that holds something is left alone unless it is meant, and then mo
 });
 
 async function opened(state: string) {
-  const store = await openStore(join(state, STORE_FOLDER));
+  const store = await openStore(join(state, STORE_DIRECTORY));
   return { initial: store.initial, close: () => store.close() };
 }

@@ -9,7 +9,7 @@ import { setImmediate as settled } from "node:timers/promises";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { makePatchset } from "../../../../runtime/kernel/cib/patchset.ts";
-import { durableDocument, foundingCib, versionOf, withVersion } from "../../../../runtime/kernel/cib/version.ts";
+import { durableDocument, emptyCib, versionOf, withVersion } from "../../../../runtime/kernel/cib/version.ts";
 import type { LogPosition, StoreRecord } from "../../../../runtime/kernel/messages.ts";
 import { realFiles, type StoreFiles } from "../../../../runtime/node/store/files.ts";
 import { MARK } from "../../../../runtime/node/store/mark.ts";
@@ -34,7 +34,7 @@ const FOUNDED: LogPosition = {
 
 /** The records of a life: promise, whole document, then one change after the other. */
 function* life(): Generator<StoreRecord[], never> {
-  let document = durableDocument(foundingCib());
+  let document = durableDocument(emptyCib());
   yield [{ record: "promise", primaryNumber: 1, members: FOUNDED.promisedMembers }];
   yield [
     { record: "whole", snapshot: { cib: document, position: FOUNDED, recentRequests: [], history: [] } },
@@ -133,7 +133,7 @@ test("a torn tail is cut off and the store goes on", async () => {
   assert.equal(again.initial.position.index, 3);
   assert.equal(again.initial.position.intact, true);
   assert.equal(again.initial.notes[0]?.code, "store-tail");
-  const { entry } = change(again.initial.cib ?? foundingCib(), 4);
+  const { entry } = change(again.initial.cib ?? emptyCib(), 4);
   await again.persist([{ record: "entry", entry }]);
   await again.close();
   const third = await openStore(directory);

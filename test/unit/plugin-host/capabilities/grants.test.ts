@@ -6,7 +6,7 @@ import fc from "fast-check";
 import type { Permissions } from "systole/sdk";
 import { createGrants, permissionProblem } from "../../../../runtime/plugin-host/capabilities/grants.ts";
 import type { GrantRequest } from "../../../../sdk/grants/requests.ts";
-import { steeringVariables } from "../../../../sdk/grants/steering.ts";
+import { codeLoadingVariables } from "../../../../sdk/grants/steering.ts";
 import { runs } from "../../../runs.ts";
 
 function allowed(permissions: Permissions, values: Readonly<Record<string, unknown>>, request: GrantRequest): boolean {
@@ -105,7 +105,7 @@ test("variables that decide what code runs: as the operator wrote them, or as th
     [env("PATH=/tmp"), env("LD_PRELOAD=/tmp/a.so"), env("BASH_ENV=/tmp/x")],
   );
   assert.deepEqual(
-    steeringVariables({ IPMI_PASSWORD: "x", LC_ALL: "C", NODE_NAME: "a", PATH: "/x", "BASH_FUNC_x%%": "() { :; }" }),
+    codeLoadingVariables({ IPMI_PASSWORD: "x", LC_ALL: "C", NODE_NAME: "a", PATH: "/x", "BASH_FUNC_x%%": "() { :; }" }),
     ["PATH=/x", "BASH_FUNC_x%%=() { :; }"],
   );
 });

@@ -7,7 +7,7 @@ import {
   describeParameters,
   readDuration,
   readParameters,
-  readWords,
+  splitArguments,
 } from "../../../../runtime/plugin-host/catalogue/parameters.ts";
 import { redact } from "../../../../runtime/plugin-host/catalogue/redact.ts";
 
@@ -123,7 +123,7 @@ test("words", () => {
     "'open": undefined,
     "end\\": undefined,
   };
-  for (const [text, words] of Object.entries(written)) assert.deepEqual(readWords(text), words, text);
+  for (const [text, words] of Object.entries(written)) assert.deepEqual(splitArguments(text), words, text);
 });
 
 test("a schema in words", () => {

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { type Element, element } from "../../../../runtime/kernel/cib/element.ts";
-import { foundingCib } from "../../../../runtime/kernel/cib/version.ts";
-import type { ArbiterCall, ArbiterOutcome, Standing } from "../../../../runtime/kernel/messages.ts";
+import { emptyCib } from "../../../../runtime/kernel/cib/version.ts";
+import type { ArbiterCall, ArbiterOutcome, QuorumState } from "../../../../runtime/kernel/messages.ts";
 import { formatLineage, type Lineage, parseLineage } from "../../../../runtime/kernel/quorum/lineage.ts";
 import { ArbiterMonitor, type ArbiterMonitorEffect } from "../../../../runtime/services/arbiter/arbiter-watch.ts";
 import { committedArbiter } from "../../../../runtime/services/controller/voters.ts";
@@ -17,7 +17,7 @@ function cibWith(voters: string, arbiter?: string): Element {
   const pairs = Object.entries({ "systole-voters": voters, "systole-arbiter": arbiter }).flatMap(([name, value]) =>
     value === undefined ? [] : [element("nvpair", { id: `x-${name}`, name, value })],
   );
-  const founding = foundingCib();
+  const founding = emptyCib();
   const config = element("crm_config", {}, [element("cluster_property_set", { id: "x" }, pairs)]);
   const [configuration, ...rest] = founding.children;
   assert.ok(configuration);
@@ -25,7 +25,7 @@ function cibWith(voters: string, arbiter?: string): Element {
   return { ...founding, children: [{ ...configuration, children: [config, ...others] }, ...rest] };
 }
 
-function standing(members: readonly number[], more: Partial<Standing> = {}): Standing {
+function standing(members: readonly number[], more: Partial<QuorumState> = {}): QuorumState {
   const lives = members.map((id) => ({ id, incarnation: 1, featureLevel: 1, primaryNumber: 3, seniority: 1 }));
   return {
     view: { id: { number: 9, proposer: 1 }, members: lives, departures: [] },
@@ -89,7 +89,7 @@ class Bench {
     }
   }
 
-  stand(now: Standing): void {
+  stand(now: QuorumState): void {
     this.take(this.watch.step({ type: "standing", standing: now }, this.nowMs));
     this.wait();
   }
@@ -183,7 +183,7 @@ test("an own register of earlier is taken over, with a new name", () => {
 });
 
 test("nobody but the coordinator of a majority of nodes decides", () => {
-  const cases: readonly (readonly [Standing, Setup])[] = [
+  const cases: readonly (readonly [QuorumState, Setup])[] = [
     [standing([1, 2]), {}],
     [standing([1, 2, 3], { primary: false }), {}],
     [standing([1, 2, 3], { coordinator: 2 }), {}],

@@ -5,11 +5,11 @@ import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import type { Departure } from "../../../../runtime/kernel/membership/view.ts";
-import type { Standing } from "../../../../runtime/kernel/messages.ts";
+import type { QuorumState } from "../../../../runtime/kernel/messages.ts";
 import { Controller, type ControllerEffect } from "../../../../runtime/services/controller/controller.ts";
 import type { Scheduler, WantedVoters } from "../../../../runtime/services/controller/effects.ts";
 import type { ControllerInput } from "../../../../runtime/services/controller/inputs.ts";
-import type { Operation, OperationResult, PlanWish } from "../../../../runtime/services/messages.ts";
+import type { Operation, OperationResult, PlanRequest } from "../../../../runtime/services/messages.ts";
 import type { ScheduleOptions } from "../../../../runtime/services/scheduler/result.ts";
 import type { GraphAction, Synapse } from "../../../../runtime/services/transition.ts";
 
@@ -112,12 +112,12 @@ export class Bench {
     this.give({ type: "answer", requestId: effect.request.id, outcome: { outcome: "done", version } });
   }
 
-  view(ids: readonly number[], more: Partial<Standing> & { departures?: readonly Departure[] } = {}): void {
+  view(ids: readonly number[], more: Partial<QuorumState> & { departures?: readonly Departure[] } = {}): void {
     this.#viewNumber += 1;
     const { departures = [], ...rest } = more;
     const same = { featureLevel: 1, primaryNumber: 1, seniority: 1 };
     const members = ids.map((id) => ({ id, incarnation: this.lives.get(id) ?? 1, ...same }));
-    const standing: Standing = {
+    const standing: QuorumState = {
       view: { id: { number: this.#viewNumber, proposer: 1 }, members, departures },
       coordinator: 1,
       quorate: true,
@@ -135,7 +135,7 @@ export class Bench {
   }
 
   /** Plans that were asked of the other thread. */
-  get wishes(): readonly PlanWish[] {
+  get wishes(): readonly PlanRequest[] {
     return this.effects.filter((effect) => effect.type === "plan");
   }
 

@@ -7,7 +7,7 @@ import {
   MAX_PLAN_DELAY_MS,
   PLAN_BURST,
   PLAN_INTERVAL_MS,
-  PLAN_TIME_PARTS,
+  PLAN_TIME_DIVISOR,
 } from "../../../../runtime/services/controller/planning/plan-throttle.ts";
 import { MAX_FOLLOW_UP_PLANS } from "../../../../runtime/services/controller/planning/planning.ts";
 import { Bench, fence, resource, started } from "./bench.ts";
@@ -211,8 +211,8 @@ test("who makes a change does not pay for the plan: that is made by the next tic
 
   bench.cib = edited.cib;
   bench.configurationChanges();
-  assert.equal(bench.controller.deadlineMs(), bench.nowMs + PLAN_TIME_PARTS * 40);
-  bench.nowMs += PLAN_TIME_PARTS * 40;
+  assert.equal(bench.controller.deadlineMs(), bench.nowMs + PLAN_TIME_DIVISOR * 40);
+  bench.nowMs += PLAN_TIME_DIVISOR * 40;
   bench.planTookMs = 60_000;
   bench.give({ type: "tick" });
   assert.equal(bench.planned, before + 2);

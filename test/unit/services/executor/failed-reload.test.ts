@@ -6,8 +6,8 @@ import { element } from "../../../../runtime/kernel/cib/element.ts";
 import { failedReloads } from "../../../../runtime/model/failed-reload.ts";
 import type { AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { recordResult } from "../../../../runtime/services/executor/history.ts";
-import type { Ending } from "../../../../runtime/services/executor/ocf.ts";
-import { RELOAD_READ_BACK_MS, Run } from "../../../../runtime/services/executor/run.ts";
+import type { ExitStatus } from "../../../../runtime/services/executor/ocf.ts";
+import { OperationRun, RELOAD_READ_BACK_MS } from "../../../../runtime/services/executor/run.ts";
 import type { Operation } from "../../../../runtime/services/messages.ts";
 
 const TIMEOUT_MS = 20_000;
@@ -29,8 +29,8 @@ function reload(provider = "systole"): Operation {
 }
 
 /** The ending after exactly these answers of the agent. */
-function endingAfter(operation: Operation, ...outcomes: readonly AgentOutcome[]): Ending {
-  const run = new Run(operation, false, 0);
+function endingAfter(operation: Operation, ...outcomes: readonly AgentOutcome[]): ExitStatus {
+  const run = new OperationRun(operation, false, 0);
   let next = run.begin(undefined, 0);
   for (const outcome of outcomes) {
     assert.equal(next.next, "call");
@@ -38,10 +38,10 @@ function endingAfter(operation: Operation, ...outcomes: readonly AgentOutcome[])
     if (next.next === "pause") next = run.resume(next.untilMs);
   }
   assert.ok(next.next === "end");
-  return next.ending;
+  return next.exit;
 }
 
-function recorded(operation: Operation, ending: Ending): readonly string[] {
+function recorded(operation: Operation, ending: ExitStatus): readonly string[] {
   const result = {
     operation,
     ...ending,
@@ -81,7 +81,7 @@ test("a service that the reload has broken fails with the reload's error", () =>
 });
 
 test("a reload has its whole timeout, and the service is read even after that", () => {
-  const run = new Run(reload(), false, 0);
+  const run = new OperationRun(reload(), false, 0);
   assert.deepEqual(run.begin(undefined, 0), { next: "call", verb: "reload", timeoutMs: TIMEOUT_MS });
   const next = run.outcome({ outcome: "timeout", reason: "late" }, TIMEOUT_MS);
   assert.deepEqual(next, { next: "call", verb: "monitor", timeoutMs: RELOAD_READ_BACK_MS });

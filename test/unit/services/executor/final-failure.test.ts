@@ -3,18 +3,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AgentOutcome } from "../../../../runtime/services/calls.ts";
-import { Run } from "../../../../runtime/services/executor/run.ts";
+import { OperationRun } from "../../../../runtime/services/executor/run.ts";
 
 const RESOURCE = { id: "db", class: "ocf", provider: "systole", type: "systemd-unit" };
 const FAILED = { outcome: "state", state: "failed", reason: "exit-code" } as const;
 
 function stepAfter(action: "start" | "stop", act: AgentOutcome, read: AgentOutcome): string {
   const operation = { resource: RESOURCE, action, intervalMs: 0, timeoutMs: 60_000, parameters: {}, meta: {} };
-  const run = new Run(operation, false, 0);
+  const run = new OperationRun(operation, false, 0);
   run.begin({ rc: 7, atMs: 0 }, 0);
   run.outcome(act, 1);
   const next = run.outcome(read, 2);
-  return next.next === "end" ? next.ending.status : next.next;
+  return next.next === "end" ? next.exit.status : next.next;
 }
 
 test("only a final failure after a completed start ends the operation early", () => {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { deferringStartup } from "../../../../runtime/plugin-host/calls/startup.ts";
 import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
-import { agentCall, MAX_STARTUP_MS, Run } from "../../../../runtime/services/executor/run.ts";
+import { agentCall, MAX_STARTUP_MS, OperationRun } from "../../../../runtime/services/executor/run.ts";
 
 const TIMEOUT_MS = 5_000;
 const STEP_MS = 10;
@@ -44,9 +44,9 @@ async function outcomeOf(t, plan, untilMs) {
 
 async function perform(t, planners, action) {
   const operation = { resource: RESOURCE, action, intervalMs: 0, timeoutMs: TIMEOUT_MS, parameters: {}, meta: {} };
-  const run = new Run(operation, false, Date.now());
+  const run = new OperationRun(operation, false, Date.now());
   for (let next = run.begin({ rc: 7, atMs: 0 }, Date.now()); ; ) {
-    if (next.next === "end") return next.ending;
+    if (next.next === "end") return next.exit;
     assert.equal(next.next, "call");
     const plan = planners["resource-agent"](agentCall(1, operation, next.verb, next.timeoutMs));
     const outcome = await outcomeOf(t, plan, run.deadlineMs);

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { momentAt } from "../../../../runtime/model/cib/moment.ts";
-import { atOnce } from "../../../../runtime/model/steps.ts";
-import { levelObjection, sharedPlugs, unfenceableNodes } from "../../../../runtime/services/fence-coverage.ts";
+import { runToCompletion } from "../../../../runtime/model/steps.ts";
+import { sharedPlugs, unfenceableNodes, validateLevel } from "../../../../runtime/services/fence-coverage.ts";
 import { device, OUTLET, Rig, TIMEOUT_MS } from "./rig.ts";
 
 function levels(...devices: readonly string[]): string {
@@ -29,10 +29,10 @@ for (const settings of [{ pcmk_host_list: "n2" }, { pcmk_host_map: "n2:2" }]) {
     const cib = parseXml(
       `<cib><configuration><resources>${devices}</resources>${levels("other")}</configuration></cib>`,
     );
-    const gaps = atOnce(unfenceableNodes(cib, momentAt(0), ["n1", "n2", "n3"]));
+    const gaps = runToCompletion(unfenceableNodes(cib, momentAt(0), ["n1", "n2", "n3"]));
     assert.deepEqual([...gaps.keys()], ["n3"]);
-    assert.equal(gaps.get("n3"), levelObjection(cib, "n3", ["any", "other"]));
-    assert.equal(levelObjection(cib, "n2", ["any", "other"]), undefined);
+    assert.equal(gaps.get("n3"), validateLevel(cib, "n3", ["any", "other"]));
+    assert.equal(validateLevel(cib, "n2", ["any", "other"]), undefined);
   });
 }
 
@@ -48,7 +48,7 @@ test("a fixed plug is a problem where the device is used for several nodes", () 
 test("a node whose device is merely stopped is told to start it", () => {
   const stopped = `<primitive id="bmc" class="stonith" type="systole:dummy"><meta_attributes id="m"><nvpair id="r" name="target-role" value="Stopped"/></meta_attributes></primitive>`;
   const cib = parseXml(`<cib><configuration><resources>${stopped}</resources></configuration></cib>`);
-  assert.match(atOnce(unfenceableNodes(cib, momentAt(0), ["n2", "n3"])).get("n3") ?? "", /resource start bmc/);
+  assert.match(runToCompletion(unfenceableNodes(cib, momentAt(0), ["n2", "n3"])).get("n3") ?? "", /resource start bmc/);
 });
 
 /** The outlet "first" goes off, and "broken" fails. */

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { type Element, element } from "../../../../runtime/kernel/cib/element.ts";
-import { undecided } from "../../../../runtime/kernel/cib/formation.ts";
+import { initialQuorumState } from "../../../../runtime/kernel/cib/formation.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
 import { type KeyChange, type Roster, rosterEdit, rosterOf } from "../../../../runtime/model/records/roster.ts";
 import { nodeState } from "../../../../runtime/services/attributes/edits.ts";
@@ -183,7 +183,7 @@ test("every member announces the list to a node outside of the view, which may n
   const members = [1, 2, 3].map((id) => ({ id, incarnation: 1, featureLevel: 5, primaryNumber: 1, seniority: 1 }));
   const view = { id: { number: 1, proposer: 1 }, members, departures: [] };
   service.step({ type: "roster", report: "files", files: { nodes: list(...ALL), key: OLD }, takesPeers: true }, 0);
-  service.step({ type: "standing", standing: { ...undecided(view, 1), established: true } }, 0);
+  service.step({ type: "standing", standing: { ...initialQuorumState(view, 1), established: true } }, 0);
   assert.deepEqual(service.step({ type: "tick" }, RETRY_MS), [
     { type: "roster", order: "announce", announcement: { version: 1, nodes: FOUR.nodes }, to: [4], toOlder: false },
   ]);

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { childNamed } from "../../../../runtime/kernel/cib/element.ts";
-import { foundingCib } from "../../../../runtime/kernel/cib/version.ts";
+import { emptyCib } from "../../../../runtime/kernel/cib/version.ts";
 import { rosterEdit } from "../../../../runtime/model/records/roster.ts";
 import { missingNodes } from "../../../../runtime/services/controller/status/node-states.ts";
 import { guardChange } from "../../../../runtime/services/guard.ts";
@@ -14,7 +14,7 @@ const list = (...ids: number[]) =>
 const ROSTER = { version: 1, lastId: 2, nodes: list(1, 2), removed: [], unstarted: [], outdated: [] };
 
 test("a client's change does not list it, which would have it fenced as unseen", () => {
-  const before = applyEdits(foundingCib(), [rosterEdit(ROSTER), ...missingNodes(foundingCib(), ROSTER.nodes)]);
+  const before = applyEdits(emptyCib(), [rosterEdit(ROSTER), ...missingNodes(emptyCib(), ROSTER.nodes)]);
   assert.ok(before.ok);
   const path = [{ name: "configuration" }, { name: "rsc_defaults" }, { name: "meta_attributes", id: "m" }];
   const edits = [{ edit: "set", path, attributes: {} }] as const;

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
-import { undecided } from "../../../../runtime/kernel/cib/formation.ts";
-import { foundingCib } from "../../../../runtime/kernel/cib/version.ts";
+import { initialQuorumState } from "../../../../runtime/kernel/cib/formation.ts";
+import { emptyCib } from "../../../../runtime/kernel/cib/version.ts";
 import { type Roster, rosterEdit } from "../../../../runtime/model/records/roster.ts";
 import type { RosterReport } from "../../../../runtime/services/roster/contract.ts";
 import { RosterService } from "../../../../runtime/services/roster/roster.ts";
@@ -16,7 +16,7 @@ const REMOVED: Roster = { ...BEFORE, version: 2, nodes: list(1, 2, 3), removed: 
 
 /** A node that is alone in its view. Returns what it does on a report of its host. */
 function withoutQuorum(self: number, file: number[], roster: Roster | undefined) {
-  const edited = applyEdits(foundingCib(), roster === undefined ? [] : [rosterEdit(roster)]);
+  const edited = applyEdits(emptyCib(), roster === undefined ? [] : [rosterEdit(roster)]);
   assert.ok(edited.ok);
   const nodes = list(...file);
   const quorum = () => assert.fail("only a coordinator with quorum asks for that");
@@ -25,7 +25,7 @@ function withoutQuorum(self: number, file: number[], roster: Roster | undefined)
   const view = { id: { number: 1, proposer: self }, members, departures: [] };
   const report = (input: RosterReport) => service.step({ type: "roster", ...input }, 0);
   report({ report: "files", files: { nodes, key: "000000000000" }, takesPeers: true });
-  service.step({ type: "standing", standing: { ...undecided(view, self), established: true } }, 0);
+  service.step({ type: "standing", standing: { ...initialQuorumState(view, self), established: true } }, 0);
   return report;
 }
 

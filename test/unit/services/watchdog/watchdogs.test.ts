@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
-import type { Standing } from "../../../../runtime/kernel/messages.ts";
+import type { QuorumState } from "../../../../runtime/kernel/messages.ts";
 import type { QuorumConfig } from "../../../../runtime/kernel/quorum/terms.ts";
 import type { WatchdogOrder } from "../../../../runtime/kernel/watchdog/terms.ts";
 import type { DeviceCall, DeviceOutcome } from "../../../../runtime/services/calls.ts";
@@ -35,7 +35,7 @@ const WITH_DISK = `<primitive id="wd" class="stonith" type="systole:watchdog"><i
 
 const property = (name: string, value: string) => `<nvpair id="${name}" name="${name}" value="${value}"/>`;
 
-function standing(number: number, ids: readonly number[], more: Partial<Standing> = {}): Standing {
+function standing(number: number, ids: readonly number[], more: Partial<QuorumState> = {}): QuorumState {
   const members = ids.map((id) => ({ id, incarnation: 1, featureLevel: 2, primaryNumber: 1, seniority: 1 }));
   const quorate = ids.length > 1;
   const counted = { votes: ids.length, expectedVotes: 3, reason: "", missing: [], primaryNumber: number };

@@ -8,7 +8,7 @@ import {
 } from "../../../../../runtime/cli/commands/cluster/setup-flags.ts";
 import { inherit, refuseClusterWide, withSettings } from "../../../../../runtime/client/cluster/settings.ts";
 import { parseConfigFile } from "../../../../../runtime/node/config/config.ts";
-import { nodeFileText } from "../../../../../runtime/node/config/node-file.ts";
+import { formatNodeFile } from "../../../../../runtime/node/config/node-file.ts";
 import { hasCode } from "../../../../../runtime/os/errors.ts";
 import type { ConfigFile } from "../../../../../runtime/protocol/config-schema.ts";
 
@@ -28,7 +28,7 @@ const INVITED: ConfigFile = {
 
 function joined(inviter: Partial<ConfigFile>, ...pairs: string[]) {
   const { content, omitted } = inherit({ ...INVITED, ...inviter }, PLACES, readSettings(pairs));
-  return { file: parseConfigFile(nodeFileText(content), "node.json"), omitted };
+  return { file: parseConfigFile(formatNodeFile(content), "node.json"), omitted };
 }
 
 test("a new node inherits the cluster's settings, but not the inviter's paths and devices", () => {
@@ -92,7 +92,7 @@ test("any text after --set is a setting or a usage error", () => {
   const key = fc.constantFrom("log", "quorum", "arbiter", "parameters", "transport", "__proto__", "constructor", "");
   const property = fc.property(fc.array(key, { maxLength: 5 }), fc.oneof(fc.string(), fc.json()), (path, value) => {
     try {
-      nodeFileText(withSettings(INVITED, readSettings([`${path.join(".")}=${value}`])));
+      formatNodeFile(withSettings(INVITED, readSettings([`${path.join(".")}=${value}`])));
     } catch (error) {
       assert.ok(hasCode(error, "usage"), String(error));
     }

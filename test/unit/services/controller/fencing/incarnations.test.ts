@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { element } from "../../../../../runtime/kernel/cib/element.ts";
 import type { Departure } from "../../../../../runtime/kernel/membership/view.ts";
-import type { Standing } from "../../../../../runtime/kernel/messages.ts";
+import type { QuorumState } from "../../../../../runtime/kernel/messages.ts";
 import { OpenIncarnations } from "../../../../../runtime/services/controller/fencing/incarnations.ts";
 import { BOOT, INCARNATION, nodeStateUpdate } from "../../../../../runtime/services/controller/status/node-states.ts";
 
-function standing(lives: Readonly<Record<number, number>>, departures: readonly Departure[] = []): Standing {
+function standing(lives: Readonly<Record<number, number>>, departures: readonly Departure[] = []): QuorumState {
   const members = Object.entries(lives).map(([id, incarnation]) => ({
     id: Number(id),
     incarnation,

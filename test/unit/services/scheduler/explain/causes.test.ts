@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { formatXml, parseXml } from "../../../../../runtime/compat/xml.ts";
 import { md5Hex } from "../../../../../runtime/os/md5.ts";
-import { readCluster } from "../../../../../runtime/services/scheduler/cluster.ts";
+import { unpackCluster } from "../../../../../runtime/services/scheduler/cluster.ts";
 import { fencingReason } from "../../../../../runtime/services/scheduler/explain/causes/fencing-cause.ts";
 import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
@@ -15,7 +15,7 @@ const SCHEDULER = join(import.meta.dirname, "../../../../../runtime/services/sch
 const OPTIONS = { nowEpochSeconds: 1_000_600, md5Hex, explain: true };
 
 test("each text with which the scheduler fences has words for people", () => {
-  const [node] = readCluster(cibFromLines("nodes n1"), OPTIONS).nodes;
+  const [node] = unpackCluster(cibFromLines("nodes n1"), OPTIONS).nodes;
   assert.ok(node !== undefined);
   const texts = new Set<string>();
   const files = readdirSync(SCHEDULER, { recursive: true, encoding: "utf8" });
