@@ -34,7 +34,7 @@ function findCompiler() {
 const TESTING = [
   "mod",
   "cluster",
-  "story",
+  "types",
   ...["bmc", "http-switch", "outlets", "pdu", "redfish", "serve"].map((name) => `devices/${name}`),
 ];
 

@@ -50,8 +50,8 @@ import { localZone, momentNow } from "./os/time-zone.ts";
 import { type Audit, openAudit } from "./plugin-host/capabilities/audit.ts";
 import { createPluginHost } from "./plugin-host/host.ts";
 import type { ClusterView } from "./plugin-host/types.ts";
-import { createValidator, quorumUnder, wantedVoters } from "./services/judgement.ts";
 import { createNode, type NodeMachine } from "./services/node.ts";
+import { createValidator, quorumUnder, wantedVoters } from "./services/validation.ts";
 
 export interface RunningNode {
   readonly log: Log;
@@ -295,8 +295,7 @@ async function assemble(
     version: SYSTOLE_VERSION,
     redact: (text) => secrets.redact(text),
     checkHealth: (cib) => examine(config, cib),
-    nodeReport: (cib, plans) =>
-      collectNodeReport({ config, plugins, discretion: redactor, cib, plans, version: SYSTOLE_VERSION }),
+    nodeReport: (cib, plans) => collectNodeReport({ config, plugins, redactor, cib, plans, version: SYSTOLE_VERSION }),
     settings,
   });
   const { startedEpochMs, incarnation } = start;

@@ -7,7 +7,7 @@ import { EXIT, errorText } from "./os/errors.ts";
 import { clearExitReason, saveExitReason } from "./os/exit-reason.ts";
 import { exitImmediately, releaseFreeMemory } from "./os/native.ts";
 import { adoptOrphans } from "./os/orphans.ts";
-import { killNodeProcesses } from "./os/processes/forced-end.ts";
+import { killNodeProcesses } from "./os/processes/kill-all.ts";
 import { claimNode } from "./os/processes/marks.ts";
 import { raisePriority } from "./os/scheduling-priority.ts";
 import { prepareControlGroups } from "./plugin-host/sandbox/cgroup.ts";

@@ -17,7 +17,7 @@ const SLOW = [
   "conformance/from-ocf.test.ts",
   "conformance/planted.test.ts",
   "conformance/rules/",
-  "sim/planted",
+  "sim/injected-bugs",
   "sim/foundation.test.ts",
   "sim/split.test.ts",
 ];

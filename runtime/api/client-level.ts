@@ -7,7 +7,7 @@
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { concurrencyLimit } from "../os/turns.ts";
+import { concurrencyLimit } from "../os/concurrency.ts";
 import { API_LIMITS } from "../protocol/control/schema.ts";
 import { narrow, variantOf } from "../protocol/control/shape.ts";
 import { RELEASED_PUSHES, RELEASED_RESPONSES, TOLERANT_LEVEL } from "./released.ts";

@@ -4,7 +4,7 @@ import { stepsOfReport } from "../client/status-of-report.ts";
 import { isDegraded, isReporting } from "../model/status/reports.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
 import { FENCE_RESULTS, type Histogram, Statistics } from "../node/statistics.ts";
-import { runInSlices } from "../os/turns.ts";
+import { runInSlices } from "../os/concurrency.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
 
 interface Sample {

@@ -6,8 +6,8 @@ import { given } from "../kernel/objects.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { Planner } from "../node/planner/planner.ts";
 import { epochMs, nowMs } from "../os/clock.ts";
+import { concurrencyLimit } from "../os/concurrency.ts";
 import { errorText, SystoleError } from "../os/errors.ts";
-import { concurrencyLimit } from "../os/turns.ts";
 import type { ApiResult } from "../protocol/control/schema.ts";
 import type { Placement } from "../services/scheduler/result.ts";
 

@@ -1,8 +1,8 @@
 // Throttles all read-only callers together, so that they can neither stall a node nor exhaust its memory.
 
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import { concurrencyLimit } from "../os/concurrency.ts";
 import { SystoleError } from "../os/errors.ts";
-import { concurrencyLimit } from "../os/turns.ts";
 import { API_LIMITS, type ApiMethod } from "../protocol/control/schema.ts";
 
 /** By method, so that requests that wait for a device or a peer do not hold up `status`. */

@@ -6,8 +6,8 @@ import { createServer, type Socket } from "node:net";
 import { FEATURE_LEVEL } from "../kernel/release.ts";
 import { didYouMean } from "../model/nearest.ts";
 import type { EventListener, EventLog } from "../node/events/event-log.ts";
+import { concurrencyLimit } from "../os/concurrency.ts";
 import { type ErrorCode, SystoleError } from "../os/errors.ts";
-import { concurrencyLimit } from "../os/turns.ts";
 import { LineReader, writeLine } from "../protocol/control/lines.ts";
 import { isMethod, parseRequest, type RequestLine, validateParams } from "../protocol/control/request-line.ts";
 import {
@@ -23,7 +23,7 @@ import {
 } from "../protocol/control/schema.ts";
 import type { ClusterEvent } from "../services/messages.ts";
 import { type Access, authorize, type Caller, identifyCaller, OWNER, peerCredentials, ROLES } from "./access.ts";
-import { auditedObjects, auditedOutcome, type CallRecord } from "./call-record.ts";
+import { auditedObjects, auditedOutcome, type CallRecord } from "./audit-record.ts";
 import { ClientLevel, runsCommand } from "./client-level.ts";
 import { ClientSlots, type SlotHolder } from "./client-slots.ts";
 import { listenForGroups } from "./listen.ts";

@@ -1,7 +1,7 @@
 // Defines and parses --op, --add-op and --remove-op.
 
 import type { Command } from "commander";
-import { type OperationSpec, readOperations } from "../model/edits/operation-words.ts";
+import { type OperationSpec, readOperations } from "../model/edits/operation-syntax.ts";
 import { SystoleError } from "../os/errors.ts";
 
 export interface OperationFlags {

@@ -4,10 +4,10 @@ import { connectApi } from "../client/connection.ts";
 import { createSession, type Session } from "../client/session.ts";
 import { hasCode, SystoleError } from "../os/errors.ts";
 import { readExitReason } from "../os/exit-reason.ts";
+import { callerOf } from "./caller.ts";
 import { withFlagHint } from "./flag-hints.ts";
 import type { CliIo } from "./io.ts";
 import { socketPath } from "./options.ts";
-import { callerOf } from "./who-asks.ts";
 
 /** The flags of every command that talks to a node. */
 export interface SessionOptions {

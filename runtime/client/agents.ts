@@ -3,7 +3,7 @@
 import type { Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";
 import { parseAgentName, parseFenceAgentName } from "../model/agent-names.ts";
-import type { CloneMeta } from "../model/clone-needs.ts";
+import type { CloneMeta } from "../model/clone-requirements.ts";
 import { nearest } from "../model/nearest.ts";
 import { referenceOf } from "../model/plugin-kinds.ts";
 import { WATCHDOG } from "../model/watchdog.ts";

@@ -2,7 +2,7 @@
 
 import { childNamed } from "../kernel/cib/element.ts";
 import { FORMS } from "../model/constraint-forms.ts";
-import { constraintText, isConstraint } from "../model/constraint-words.ts";
+import { constraintText, isConstraint } from "../model/constraint-text.ts";
 import { removeConstraint } from "../model/edits/constraint.ts";
 import { addConstraint } from "../model/edits/constraint-add.ts";
 import { findResource } from "../model/edits/plan.ts";

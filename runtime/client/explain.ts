@@ -2,14 +2,14 @@
 
 import type { Element } from "../kernel/cib/element.ts";
 import { didYouMean } from "../model/nearest.ts";
+import { quorumReason } from "../model/status/format.ts";
 import type { ClusterStatus } from "../model/status/schema.ts";
-import { quorumReason } from "../model/status/words.ts";
 import { SystoleError } from "../os/errors.ts";
 import { md5Hex } from "../os/md5.ts";
 import { localZone } from "../os/time-zone.ts";
+import { type ReportLine, reportLines } from "../services/scheduler/explain/format-report.ts";
 import type { Planned } from "../services/scheduler/explain/remedies/searches.ts";
 import { type ExplainReport, explainReport, type ReportRequest } from "../services/scheduler/explain/report.ts";
-import { type ReportLine, reportLines } from "../services/scheduler/explain/words.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
 import type { Connection } from "./connection.ts";
 import { queryReport } from "./session.ts";

@@ -10,7 +10,7 @@ import {
   type OptionDescription,
   PROPERTY_DESCRIPTIONS,
   RESOURCE_META_DESCRIPTIONS,
-} from "../model/validate/option-words.ts";
+} from "../model/validate/option-descriptions.ts";
 import { CLUSTER_PROPERTIES, OPERATION_META, RESOURCE_META } from "../model/validate/options.ts";
 import type { ValueKind } from "../model/validate/values.ts";
 import { refused } from "../os/errors.ts";

@@ -2,6 +2,7 @@
 
 import type { Element } from "./cib/element.ts";
 import type { ReplicationDeps } from "./cib/replication.ts";
+import type { BugInjection } from "./injected-bug.ts";
 import type { Machine } from "./machine.ts";
 import type { ChainPosition, NodeId } from "./membership/view.ts";
 import type {
@@ -14,8 +15,7 @@ import type {
   PastChange,
   QuorumState,
 } from "./messages.ts";
-import type { BugInjection } from "./planted-fault.ts";
-import type { QuorumConfig } from "./quorum/terms.ts";
+import type { QuorumConfig } from "./quorum/types.ts";
 
 export interface KernelConfig extends BugInjection {
   readonly self: NodeId;

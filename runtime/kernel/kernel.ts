@@ -19,15 +19,16 @@
 
 import { assert, unreachable } from "./assert.ts";
 import { type CarriedState, recordFenced } from "./cib/carried.ts";
-import { PendingChanges, sanitizeRequest } from "./cib/clients.ts";
 import { createDigest } from "./cib/digest.ts";
-import { EarlyMessages } from "./cib/early.ts";
+import { EarlyMessages } from "./cib/early-messages.ts";
 import type { Element } from "./cib/element.ts";
 import { Formation, type FormationResult, initialQuorumState } from "./cib/formation.ts";
 import { DurableLog, snapshotOf } from "./cib/log.ts";
+import { PendingChanges, sanitizeRequest } from "./cib/pending-changes.ts";
 import { type Outlet, Replication } from "./cib/replication.ts";
 import { composeCib, durableDocument, statusOf, versionOf } from "./cib/version.ts";
 import type { Kernel, KernelConfig, KernelInitial } from "./contract.ts";
+import { isBugInjected } from "./injected-bug.ts";
 import { earliest } from "./machine.ts";
 import { type ChainPosition, compareViewIds, coordinatorOf, type NodeId, type View } from "./membership/view.ts";
 import type {
@@ -40,7 +41,6 @@ import type {
   LogSnapshot,
   QuorumState,
 } from "./messages.ts";
-import { isBugInjected } from "./planted-fault.ts";
 
 export type { Kernel, KernelConfig, KernelInitial } from "./contract.ts";
 

@@ -10,7 +10,7 @@
 import type { Element } from "./cib/element.ts";
 import type { Tick } from "./machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View, ViewId } from "./membership/view.ts";
-import type { ArbiterVote, MissingMember } from "./quorum/terms.ts";
+import type { ArbiterVote, MissingMember } from "./quorum/types.ts";
 
 /** admin_epoch, epoch, num_updates, as in Pacemaker: compared from left to right. */
 export interface CibVersion {

@@ -16,8 +16,5 @@ export const FORMS: readonly (readonly [form: string, meaning: string])[] = [
   ["web prefers nodes where site eq paris 50", "a score for each node that meets the condition"],
   ["web rule score=-INFINITY pingd lt 1", "a rule as pcs writes it; also role= and score-attribute="],
   ["web with-ticket paris", "web runs only while this cluster has the ticket paris"],
-  [
-    "web with-ticket paris fence",
-    "without the ticket: fence its node, or demote, or freeze; the default is stop",
-  ],
+  ["web with-ticket paris fence", "without the ticket: fence its node, or demote, or freeze; the default is stop"],
 ];

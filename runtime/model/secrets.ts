@@ -6,7 +6,7 @@
 import { childNamed, type Element, withAttributes, withChildren } from "../kernel/cib/element.ts";
 import { baseId, primitiveIds } from "./cib/resources.ts";
 import { mapChildren } from "./cib/sections.ts";
-import { embeddedPasswords, REDACTED, redactPasswords, redactPasswordsInValue } from "./secret-marks.ts";
+import { embeddedPasswords, REDACTED, redactPasswords, redactPasswordsInValue } from "./embedded-passwords.ts";
 
 export { REDACTED as BLOT, redactPasswords as withoutMarked };
 

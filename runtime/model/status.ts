@@ -8,12 +8,13 @@ import { configurationAt } from "./cib/configuration.ts";
 import { lastWritten, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
 import { baseId } from "./cib/resources.ts";
-import { type CloneMeta, cloneMetaProblems } from "./clone-needs.ts";
+import { type CloneMeta, cloneMetaProblems } from "./clone-requirements.ts";
 import { cycleWarnings } from "./order-cycles.ts";
 import { pendingRosterChanges } from "./records/roster.ts";
 import { Configured, type Connection, REMOTE_AGENT } from "./status/configured.ts";
 import { diskFreeBelowMiB } from "./status/disk.ts";
 import { historiesOf, type ResourceOnNode } from "./status/history.ts";
+import { ineffectiveSettings } from "./status/ineffective.ts";
 import { leftBehind } from "./status/left-behind.ts";
 import { type NodeFacts, RELEASE, readNodes } from "./status/nodes.ts";
 import { withReports } from "./status/reports.ts";
@@ -30,7 +31,6 @@ import type {
   TransitionStatus,
 } from "./status/schema.ts";
 import { withUnprobed } from "./status/unprobed.ts";
-import { ineffectiveSettings } from "./status/without-effect.ts";
 import { eachInSteps, runToCompletion, type Steps } from "./steps.ts";
 import type { ZoneOffset } from "./values/iso8601.ts";
 import { INFINITY, parseScore } from "./values/score.ts";

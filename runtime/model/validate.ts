@@ -10,7 +10,7 @@ import { didYouMean } from "./nearest.ts";
 import { oneLine } from "./one-line.ts";
 import { isKnownSchema, NEWEST_GENERATION } from "./upgrade.ts";
 import { CIB_COUNTERS } from "./validate/grammar.ts";
-import { IncrementalValidator } from "./validate/known-good.ts";
+import { IncrementalValidator } from "./validate/incremental.ts";
 import { checkOptions } from "./validate/options.ts";
 import { type Place, type Problem, Problems } from "./validate/problem.ts";
 import { checkReferences } from "./validate/references.ts";

@@ -16,7 +16,7 @@ import { resourcesOf, usedPlugins } from "../plugin-host/catalogue/used.ts";
 import { outcomeOf } from "../plugin-host/outcome.ts";
 import type { PluginHost } from "../plugin-host/types.ts";
 import { createMessageCodec } from "../protocol/codec-message.ts";
-import type { ArbiterStatus } from "../services/arbiter/arbiter-watch.ts";
+import type { ArbiterStatus } from "../services/arbiter/monitor.ts";
 import type { PluginCall } from "../services/calls.ts";
 import type { FenceRecord } from "../services/fencer/fencer.ts";
 import type {

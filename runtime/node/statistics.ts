@@ -1,7 +1,7 @@
 // Counts and durations of fences and operations since this node started, for the metrics. The number of series does not grow with the number of resources.
 
 import type { ResourceIdentity } from "../services/calls.ts";
-import type { FenceRecord } from "../services/fencer/terms.ts";
+import type { FenceRecord } from "../services/fencer/types.ts";
 import type { OperationResult } from "../services/messages.ts";
 
 /** The upper bounds of the buckets, from a quick monitor to the recovery of a database. */

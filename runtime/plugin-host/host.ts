@@ -8,7 +8,7 @@ import { isFenceAgent, KINDS } from "../model/plugin-kinds.ts";
 import type { DropIn, PluginsStatus } from "../model/status/schema.ts";
 import { withDeadline } from "../os/deadline.ts";
 import type { AgentCall, DeviceCall } from "../services/calls.ts";
-import type { DeviceUse } from "../services/fencer/terms.ts";
+import type { DeviceUse } from "../services/fencer/types.ts";
 import { AgentCalls } from "./calls/agents.ts";
 import { AlertCalls } from "./calls/alert-sinks.ts";
 import { ArbiterCalls } from "./calls/arbiters.ts";
@@ -16,10 +16,10 @@ import { Bmcs } from "./calls/bmcs.ts";
 import { createCalls, type Planners } from "./calls/calls.ts";
 import { planDeviceCall } from "./calls/devices.ts";
 import type { InstanceDeps } from "./calls/instance.ts";
+import { CallRecorder } from "./calls/recorder.ts";
 import { ReportPublisher } from "./calls/report-publisher.ts";
 import { StartedResources, withStartParameters } from "./calls/started.ts";
 import { deferringStartup } from "./calls/startup.ts";
-import { CallRecorder } from "./calls/watch.ts";
 import { openDaemons } from "./capabilities/daemons.ts";
 import { openLimits } from "./capabilities/limits.ts";
 import { warmFetch } from "./capabilities/network/fetch.ts";
@@ -38,8 +38,8 @@ import type { OcfAgents } from "./classes/installed-ocf-agents.ts";
 import { type AgentClass, ScriptAgents } from "./classes/script-agents.ts";
 import { DropIns } from "./drop-ins/drop-ins.ts";
 import { PluginError } from "./plugin-error.ts";
+import { openPluginPool, type PluginPool } from "./sandbox/plugin-pool.ts";
 import { NOBODY } from "./sandbox/program.ts";
-import { openPluginPool, type PluginPool } from "./sandbox/residents.ts";
 import type { AgreedPlugins } from "./trust/agreed.ts";
 import { OwnPlugins } from "./trust/own-plugins.ts";
 import { Probes } from "./trust/probes.ts";
@@ -236,7 +236,7 @@ function withRecorder(options: PluginHostOptions): {
 function withTracing(deps: InstanceDeps, recorder: CallRecorder, reports: ReportPublisher): InstanceDeps {
   return {
     ...deps,
-    onWish: (request) => recorder.addCapabilityCall(request),
+    onCapabilityCall: (request) => recorder.addCapabilityCall(request),
     isTracing: () => recorder.isTracing,
     onReport: (resource, report) => reports.publish(resource, report),
   };

@@ -13,7 +13,7 @@ import type { PluginSource } from "./catalogue/loader.ts";
 import type { Manifest } from "./catalogue/manifest.ts";
 import { type InstanceDepsOptions, openInstanceDeps } from "./host.ts";
 import type { Debugging } from "./sandbox/debugging.ts";
-import { openPluginPool } from "./sandbox/residents.ts";
+import { openPluginPool } from "./sandbox/plugin-pool.ts";
 
 /** How long `close` waits for the agent to notice that its call is over. */
 const CLOSE_GRACE_MS = 200;
@@ -21,7 +21,7 @@ const CLOSE_GRACE_MS = 200;
 export interface StandaloneAgentOptions extends Omit<InstanceDepsOptions, "audit" | "childEnvironment"> {
   /** Holds the start records. */
   readonly stateDirectory: string;
-  readonly onWish: (request: CapabilityCall) => void;
+  readonly onCapabilityCall: (request: CapabilityCall) => void;
   readonly onReport: NonNullable<InstanceDeps["onReport"]>;
   /** The process of the agent waits for a debugger. Its source must have `debugComments`. */
   readonly debugging?: Debugging;
@@ -62,7 +62,7 @@ export async function openStandaloneAgent(
   const started = new StartedResources(deps.states);
   const agents = new AgentCalls(
     { load: async () => running },
-    { ...deps, onWish: options.onWish, onReport: options.onReport },
+    { ...deps, onCapabilityCall: options.onCapabilityCall, onReport: options.onReport },
     started,
   );
   const calls = createCalls((_, text) =>
@@ -78,7 +78,7 @@ export async function openStandaloneAgent(
     },
     async close() {
       await calls.close(CLOSE_GRACE_MS);
-      await running.resident.close();
+      await running.pluginProcess.close();
       await pool.close();
       daemons.close();
     },

@@ -1,23 +1,23 @@
 // Constructs the state machines that make up a node. router.ts routes between them.
 
 import type { Element } from "../kernel/cib/element.ts";
+import { isBugInjected } from "../kernel/injected-bug.ts";
 import { createKernel, type Kernel, type KernelInitial } from "../kernel/kernel.ts";
 import { earliest } from "../kernel/machine.ts";
 import { given } from "../kernel/objects.ts";
-import { isBugInjected } from "../kernel/planted-fault.ts";
 import { operationParameterNames } from "../model/cib/operation-parameters.ts";
 import { Alerts } from "./alerts/alerts.ts";
-import { ArbiterMonitor } from "./arbiter/arbiter-watch.ts";
+import { ArbiterMonitor } from "./arbiter/monitor.ts";
 import { Attributes } from "./attributes/attributes.ts";
 import { firstCallId } from "./calls.ts";
+import type { Requester } from "./component-inputs.ts";
 import { Controller } from "./controller/controller.ts";
 import { Executor } from "./executor/executor.ts";
 import { cachingDigest } from "./executor/operation-digest.ts";
-import { mergeNodeState, ownNodeState } from "./executor/own-word.ts";
+import { mergeNodeState, ownNodeState } from "./executor/own-state.ts";
+import { raceDelays } from "./fencer/fence-race.ts";
 import { Fencer } from "./fencer/fencer.ts";
-import { raceDelays } from "./fencer/head-start.ts";
 import { guardChange } from "./guard.ts";
-import type { Requester } from "./handover.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { RosterService } from "./roster/roster.ts";
 import { RuleClock } from "./rule-clock.ts";

@@ -4,7 +4,7 @@ import type { Element } from "../kernel/cib/element.ts";
 import type { Tick } from "../kernel/machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, KernelMessage, QuorumState, StoreRecord } from "../kernel/messages.ts";
-import type { SbdSlotOrder, WatchdogOrder, WatchdogReport } from "../kernel/watchdog/terms.ts";
+import type { SbdSlotOrder, WatchdogOrder, WatchdogReport } from "../kernel/watchdog/types.ts";
 import type {
   DeviceCall,
   DeviceOutcome,
@@ -14,7 +14,7 @@ import type {
   RequestVerb,
   ResourceIdentity,
 } from "./calls.ts";
-import type { DevicesInUse, FencerMessage } from "./fencer/terms.ts";
+import type { DevicesInUse, FencerMessage } from "./fencer/types.ts";
 import type { RosterHostEffect, RosterHostInput, RosterMessage, RosterRequest } from "./roster/contract.ts";
 import type { Schedule } from "./scheduler/result.ts";
 

@@ -1,9 +1,9 @@
 // Configuration of the node state machine.
 
 import type { Element } from "../kernel/cib/element.ts";
+import type { BugInjection } from "../kernel/injected-bug.ts";
 import type { KernelConfig } from "../kernel/kernel.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
-import type { BugInjection } from "../kernel/planted-fault.ts";
 import type { ZoneOffset } from "../model/values/iso8601.ts";
 import type { Scheduler, WantedVoters } from "./controller/effects.ts";
 

@@ -4,9 +4,9 @@ import type { Element } from "../kernel/cib/element.ts";
 import type { Machine } from "../kernel/machine.ts";
 import type { ChainPosition } from "../kernel/membership/view.ts";
 import type { LogSnapshot, QuorumState } from "../kernel/messages.ts";
-import type { ArbiterStatus } from "./arbiter/arbiter-watch.ts";
+import type { ArbiterStatus } from "./arbiter/monitor.ts";
 import type { TransitionStatus } from "./controller/transition/moves.ts";
-import type { FenceRecord } from "./fencer/terms.ts";
+import type { FenceRecord } from "./fencer/types.ts";
 import type { NodeEffect, NodeInput } from "./messages.ts";
 
 /** An operation in progress, for `status`. */

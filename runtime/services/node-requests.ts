@@ -2,12 +2,12 @@
 
 import type { NodeId } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";
-import { validateAttributeRequest } from "./attributes/unfit.ts";
+import { validateAttributeRequest } from "./attributes/validate.ts";
+import type { RouterDeps } from "./component-inputs.ts";
 import { refuseKeepServices } from "./controller/maintenance/kept-services.ts";
-import type { RouterDeps } from "./handover.ts";
 import type { CoordinatorRequest, RequestOutcome } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
-import type { Router } from "./parts.ts";
+import type { Router } from "./router.ts";
 
 export const MAX_PENDING_REQUESTS = 1024;
 

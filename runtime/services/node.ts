@@ -4,30 +4,30 @@
 
 import { sanitizeValue } from "../kernel/cib/content.ts";
 import type { Element } from "../kernel/cib/element.ts";
+import { isBugInjected } from "../kernel/injected-bug.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
 import { earliest } from "../kernel/machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { LogSnapshot, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
-import { isBugInjected } from "../kernel/planted-fault.ts";
 import { momentAt } from "../model/cib/moment.ts";
 import { configuredRequest } from "./agent-requests.ts";
-import type { ArbiterStatus } from "./arbiter/arbiter-watch.ts";
+import type { ArbiterStatus } from "./arbiter/monitor.ts";
 import type { PluginOutcome } from "./calls.ts";
 import { formatRebootNeeded } from "./controller/fencing/cut-off.ts";
 import type { TransitionStatus } from "./controller/transition/moves.ts";
+import { FenceReaction } from "./fence-reaction.ts";
 import { stepOutCause } from "./fencer/causes.ts";
-import { FENCING_LEVEL, type FenceRecord } from "./fencer/terms.ts";
-import { type NodeExit, Shutdown, STOPPED_TOGETHER_MS } from "./leaving.ts";
+import { FENCING_LEVEL, type FenceRecord } from "./fencer/types.ts";
 import type { AgentRequest, Message, NodeEffect, NodeInput, ServiceMessage } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { failingEvent, quorumEvent, type UntimedEvent, viewEvents } from "./node-events.ts";
 import type { NodeMachine, OperationInFlight } from "./node-machine.ts";
 import { NodeRequests } from "./node-requests.ts";
-import { Router } from "./parts.ts";
 import { RemoteCalls } from "./remote-calls.ts";
+import { Router } from "./router.ts";
 import { SharedRecords } from "./shared-records.ts";
-import { FenceReaction } from "./survivor.ts";
+import { type NodeExit, Shutdown, STOPPED_TOGETHER_MS } from "./shutdown.ts";
 import { watchdogCallOf } from "./watchdog/watchdogs.ts";
 
 export type { NodeMachine, OperationInFlight } from "./node-machine.ts";

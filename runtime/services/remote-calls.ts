@@ -3,10 +3,10 @@
 // An outcome goes only to the incarnation that requested it: a later one may reuse the id, and would take an old "off" for a new fence. The calls of an earlier
 // incarnation are aborted when the next one joins.
 
+import { type BugInjection, isBugInjected } from "../kernel/injected-bug.ts";
 import type { Incarnation, NodeId, View, ViewMember } from "../kernel/membership/view.ts";
-import { type BugInjection, isBugInjected } from "../kernel/planted-fault.ts";
 import type { DeviceCall, DeviceOutcome } from "./calls.ts";
-import { FENCING_LEVEL } from "./fencer/terms.ts";
+import { FENCING_LEVEL } from "./fencer/types.ts";
 import type { NodeEffect } from "./messages.ts";
 
 export const MAX_REMOTE_DEVICE_CALLS = 256;

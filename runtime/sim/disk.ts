@@ -1,13 +1,13 @@
 // Simulated disk at the level of store records. Persisted records survive a crash; of an interrupted batch, any prefix may.
 // Some seeds run the real store on simulated files instead (test/sim/files.ts).
 
-import { EMPTY_POSITION } from "../kernel/cib/choice.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import { DurableLog } from "../kernel/cib/log.ts";
 import { applyPatchset } from "../kernel/cib/patchset.ts";
+import { EMPTY_POSITION } from "../kernel/cib/selection.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
 import type { StoreRecord } from "../kernel/messages.ts";
-import type { DiskOptions } from "./dials.ts";
+import type { DiskOptions } from "./options.ts";
 import type { EventQueue } from "./queue.ts";
 import type { Random } from "./random.ts";
 

@@ -2,7 +2,7 @@
 
 import type { Datagram } from "../kernel/membership/datagram.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
-import type { NetworkOptions } from "./dials.ts";
+import type { NetworkOptions } from "./options.ts";
 import type { EventQueue } from "./queue.ts";
 import type { Random } from "./random.ts";
 

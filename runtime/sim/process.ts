@@ -6,19 +6,19 @@ import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Datagram } from "../kernel/membership/datagram.ts";
 import type { BackendView } from "../kernel/membership/ring.ts";
 import type { Incarnation, NodeId, View } from "../kernel/membership/view.ts";
+import { createMembershipWorker, type WorkerEffect, type WorkerInput } from "../kernel/membership-worker.ts";
 import type { QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
-import { createMembershipWorker, type WorkerEffect, type WorkerInput } from "../kernel/pulse.ts";
 import { FEATURE_LEVEL } from "../kernel/release.ts";
 import { RunClock } from "../kernel/run-clock.ts";
-import type { WatchdogOrder } from "../kernel/watchdog/terms.ts";
+import type { WatchdogOrder } from "../kernel/watchdog/types.ts";
 import type { AgentCall, AlertCall, PluginCall, PluginCalls } from "../services/calls.ts";
 import type { Message, NodeEffect, NodeInput, PlanRequest } from "../services/messages.ts";
 import { NodeDriver } from "../services/node-driver.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
+import { baseName, type SimEnvironment, type SimMachine, type SimNode } from "./environment.ts";
 import { md5Hex } from "./hashes.ts";
 import type { ProcessFacts } from "./observations.ts";
-import { baseName, type SimEnvironment, type SimMachine, type SimNode } from "./surroundings.ts";
 import { Thread } from "./thread.ts";
 import { timersOf } from "./timers.ts";
 
@@ -188,7 +188,7 @@ export class Process implements ProcessFacts {
   }
 
   #performWorkerEffect(effect: WorkerEffect, atMs: number): void {
-    const { network, codec: mailbag, wire } = this.#environment;
+    const { network, codec: codec, wire } = this.#environment;
     switch (effect.type) {
       case "send":
         network.send(this.#computer.id, effect.to, effect.link, wire?.datagram(effect.datagram) ?? effect.datagram);
@@ -198,7 +198,7 @@ export class Process implements ProcessFacts {
         return;
       case "deliver": {
         const { from, incarnation } = effect;
-        const message = mailbag.unwrap(effect.bytes);
+        const message = codec.unwrap(effect.bytes);
         this.mainThread.post(() => this.#main.input({ type: "message", from, incarnation, message }));
         return;
       }

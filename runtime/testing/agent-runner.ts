@@ -1,16 +1,16 @@
 // Runs the resource agents of one simulated host against their fake worlds, and tracks the actual state of each service.
 
 import { AgentError, isAgentError } from "../../sdk/mod.ts";
-import { parseMonitorResult } from "../../sdk/monitor-answer.ts";
+import { parseMonitorResult } from "../../sdk/monitor-result.ts";
 import { createFakeWorld, type FakeWorld, type TruthfulService } from "../../sdk/testing/mod.ts";
 import { withFailedReload } from "../model/failed-reload.ts";
 import { reportAttribute, reportText } from "../model/records/resource-report.ts";
 import type { AgentCall, AgentOutcome, AgentVerb } from "../services/calls.ts";
 import { notificationOf } from "../services/notifications.ts";
+import { type AgentHost, baseName } from "../sim/environment.ts";
 import type { ResourceState } from "../sim/observations.ts";
-import { type AgentHost, baseName } from "../sim/surroundings.ts";
 import { inCluster, type LocalNode } from "./cluster-context.ts";
-import type { Service } from "./story.ts";
+import type { Service } from "./types.ts";
 import type { CallResult, VirtualCalls } from "./virtual-call.ts";
 
 /** A fault injected into the next call of a verb. */

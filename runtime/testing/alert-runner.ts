@@ -3,8 +3,8 @@
 import type { Alert, NotDelivered } from "../../sdk/mod.ts";
 import type { FakeWorld } from "../../sdk/testing/mod.ts";
 import type { AlertCall, AlertOutcome } from "../services/calls.ts";
-import type { SinkHost } from "../sim/surroundings.ts";
-import type { Recipient } from "./story.ts";
+import type { SinkHost } from "../sim/environment.ts";
+import type { Recipient } from "./types.ts";
 import type { CallResult, VirtualCalls } from "./virtual-call.ts";
 
 export interface AlertRunnerDeps {

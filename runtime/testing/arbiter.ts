@@ -2,8 +2,8 @@
 
 import type { ArbiterCall, ArbiterOutcome } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
-import type { SimEnvironment } from "../sim/surroundings.ts";
-import type { ClusterArbiter } from "./story.ts";
+import type { SimEnvironment } from "../sim/environment.ts";
+import type { ClusterArbiter } from "./types.ts";
 import type { VirtualCalls } from "./virtual-call.ts";
 
 export function pluginArbiter(

@@ -19,7 +19,7 @@ import { ClusterHarness } from "./harness.ts";
 import type { SimulatedHost } from "./host.ts";
 import { refuseIfVetoed, runAction } from "./operator.ts";
 import { buildScenario, type Scenario } from "./scenario.ts";
-import type { ClusterSetup, ConfiguredCluster, Role, Service, SwitchoverOptions, TestCluster, Verb } from "./story.ts";
+import type { ClusterSetup, ConfiguredCluster, Role, Service, SwitchoverOptions, TestCluster, Verb } from "./types.ts";
 
 /** The cluster has settled after this long without an event. */
 const QUIET_MS = 3_000;

@@ -1,7 +1,7 @@
 // Builds the CIB for the services of a test cluster.
 
 import { type Element, element } from "../kernel/cib/element.ts";
-import type { ClusterSetup, Service } from "./story.ts";
+import type { ClusterSetup, Service } from "./types.ts";
 
 /** Id of the fence device. */
 const POWER = "power";

@@ -3,12 +3,12 @@
 import type { Element } from "../kernel/cib/element.ts";
 import type { Incarnation } from "../kernel/membership/view.ts";
 import { Clock } from "../sim/clock.ts";
-import type { DiskOptions } from "../sim/dials.ts";
 import { RecordDisk } from "../sim/disk.ts";
+import type { SimEnvironment, SimMachine } from "../sim/environment.ts";
 import type { ResourceState } from "../sim/observations.ts";
+import type { DiskOptions } from "../sim/options.ts";
 import { Process } from "../sim/process.ts";
 import type { Random } from "../sim/random.ts";
-import type { SimEnvironment, SimMachine } from "../sim/surroundings.ts";
 import { Watchdog } from "../sim/watchdog.ts";
 import type { AgentRunner } from "./agent-runner.ts";
 import type { AlertRunner } from "./alert-runner.ts";

@@ -27,4 +27,4 @@ export type {
   TestCluster,
   ThirdVote,
   Verb,
-} from "./story.ts";
+} from "./types.ts";

@@ -6,7 +6,7 @@ import type { FenceDevice } from "../services/fencer/device.ts";
 import { targetName } from "../services/fencer/devices.ts";
 import type { EventQueue } from "../sim/queue.ts";
 import type { Random } from "../sim/random.ts";
-import type { Fencing } from "./story.ts";
+import type { Fencing } from "./types.ts";
 import type { CallResult, VirtualCalls } from "./virtual-call.ts";
 
 /** Mean latency of the built-in switch. */

@@ -13,7 +13,7 @@ import { resourcePlaces } from "../model/edits/plan.ts";
 import { isPromotable as isPromotableClone } from "../model/status/resources.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
 import { initialCib, topLevelId } from "./configuration.ts";
-import type { ClusterSetup, ConfiguredCluster, Service } from "./story.ts";
+import type { ClusterSetup, ConfiguredCluster, Service } from "./types.ts";
 
 export interface NamedNode {
   readonly id: number;

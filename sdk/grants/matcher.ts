@@ -5,8 +5,8 @@
 
 import { posix } from "node:path";
 import type { Permissions } from "../permissions.ts";
+import { ANY, normalizeArgument, normalizeHost, normalizePath, normalizeUrlPath, toLiteral } from "./normalize.ts";
 import type { GrantRequest, PathRequest } from "./requests.ts";
-import { ANY, normalizeArgument, normalizeHost, normalizePath, normalizeUrlPath, toLiteral } from "./spellings.ts";
 
 /** The parameters and the built-in placeholders. */
 type Values = Readonly<Record<string, unknown>>;

@@ -3,8 +3,8 @@
 import { isIPv6 } from "node:net";
 import { AgentError } from "../errors.ts";
 import type { HeaderPairs, ProgramOptions, TlsOptions } from "../streams.ts";
-import { normalizeArgument, normalizePath } from "./spellings.ts";
-import { codeLoadingVariables } from "./steering.ts";
+import { codeLoadingVariables } from "./environment.ts";
+import { normalizeArgument, normalizePath } from "./normalize.ts";
 
 export type PathKind = "read" | "write" | "unix";
 

@@ -20,8 +20,8 @@ import { checkManifest } from "../../runtime/plugin-host/catalogue/manifest.ts";
 import { summarize } from "../../runtime/plugin-host/catalogue/summary.ts";
 import { Lifetime } from "../../runtime/plugin-host/lifetime.ts";
 import { describeInSandbox } from "../../runtime/plugin-host/sandbox/describe.ts";
+import { PluginProcess } from "../../runtime/plugin-host/sandbox/plugin-process.ts";
 import { findDeno, guestProgram, NOBODY } from "../../runtime/plugin-host/sandbox/program.ts";
-import { PluginProcess } from "../../runtime/plugin-host/sandbox/resident.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { family, ranMs } from "./processes.ts";
@@ -104,9 +104,9 @@ async function startIn(
   folder: string,
   deno: string | undefined,
   wall: boolean,
-): Promise<{ readonly resident: PluginProcess; readonly readyMs: number }> {
+): Promise<{ readonly pluginProcess: PluginProcess; readonly readyMs: number }> {
   const quiet = (): void => undefined;
-  const resident = new PluginProcess(source.shown, source.text, {
+  const pluginProcess = new PluginProcess(source.shown, source.text, {
     program: (heapMiB) => guestProgram(deno, { uid: NOBODY, gid: NOBODY, heapMiB, wall }),
     directory: folder,
     startTurn: (start) => start(),
@@ -114,8 +114,8 @@ async function startIn(
     onEnded: quiet,
   });
   const startedMs = performance.now();
-  await resident.describe();
-  return { resident, readyMs: performance.now() - startedMs };
+  await pluginProcess.describe();
+  return { pluginProcess, readyMs: performance.now() - startedMs };
 }
 
 /** Calls in turn and side by side, and at the pace of a cluster. */
@@ -180,20 +180,20 @@ export async function benchSandbox(options: readonly string[]): Promise<void> {
       process.stdout.write(`${name}\n`);
       const starts: number[] = [];
       for (let start = 0; start < STARTS; start += 1) {
-        const { resident, readyMs } = await startIn(source, folder, program, wall);
-        await resident.close();
+        const { pluginProcess, readyMs } = await startIn(source, folder, program, wall);
+        await pluginProcess.close();
         starts.push(readyMs);
       }
       line(
         "start to ready",
         `${median(starts).toFixed(0)} ms (${Math.min(...starts).toFixed(0)} to ${Math.max(...starts).toFixed(0)})`,
       );
-      const { resident } = await startIn(source, folder, program, wall);
-      const { pid } = resident;
+      const { pluginProcess } = await startIn(source, folder, program, wall);
+      const { pid } = pluginProcess;
       const monitor = (resource: string) =>
-        resident.call("monitor", [], 0, instanceOf(resource).caller(new Lifetime()));
+        pluginProcess.call("monitor", [], 0, instanceOf(resource).caller(new Lifetime()));
       await measure({ monitor, ...(pid === undefined ? {} : { pid }) }, seconds);
-      await resident.close();
+      await pluginProcess.close();
     }
     process.stdout.write("in this process, trusted (how transports run)\n");
     await measure(

@@ -12,7 +12,7 @@ import nginx from "../../plugins/agents/nginx.ts";
 import ping from "../../plugins/agents/ping.ts";
 import processAgent from "../../plugins/agents/process.ts";
 import systemdUnit from "../../plugins/agents/systemd-unit.ts";
-import { parseMonitorResult } from "../../sdk/monitor-answer.ts";
+import { parseMonitorResult } from "../../sdk/monitor-result.ts";
 import { fakeSystemctl, reachable } from "./agent-fakes.ts";
 import { fakeIp } from "./ip-fake.ts";
 import { mountWorld } from "./mount-fake.ts";

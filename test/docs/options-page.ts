@@ -5,7 +5,7 @@ import {
   type OptionDescription,
   PROPERTY_DESCRIPTIONS,
   RESOURCE_META_DESCRIPTIONS,
-} from "../../runtime/model/validate/option-words.ts";
+} from "../../runtime/model/validate/option-descriptions.ts";
 import { CLUSTER_PROPERTIES, OPERATION_META, RESOURCE_META } from "../../runtime/model/validate/options.ts";
 import type { ValueKind } from "../../runtime/model/validate/values.ts";
 

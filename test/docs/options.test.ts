@@ -10,7 +10,7 @@ import {
   OPERATION_META_DESCRIPTIONS,
   PROPERTY_DESCRIPTIONS,
   RESOURCE_META_DESCRIPTIONS,
-} from "../../runtime/model/validate/option-words.ts";
+} from "../../runtime/model/validate/option-descriptions.ts";
 import { CLUSTER_PROPERTIES, OPERATION_META, RESOURCE_META } from "../../runtime/model/validate/options.ts";
 import { optionsPage } from "./options-page.ts";
 import { ROOT } from "./pages.ts";

@@ -13,9 +13,9 @@ import { isTrue } from "../../runtime/model/values/text.ts";
 import { watchdogUse } from "../../runtime/model/watchdog.ts";
 import { md5Hex } from "../../runtime/os/md5.ts";
 import { deviceOn, readDevices, readLevels } from "../../runtime/services/fencer/devices.ts";
-import { quorumUnder } from "../../runtime/services/judgement.ts";
 import { unpackCluster } from "../../runtime/services/scheduler/cluster.ts";
 import { parametersOf } from "../../runtime/services/scheduler/state/attributes.ts";
+import { quorumUnder } from "../../runtime/services/validation.ts";
 import { runs } from "../runs.ts";
 
 const MIDNIGHT = Date.UTC(2030, 0, 1) / 1000;

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
-import { decodeFile, importText } from "../../runtime/cli/import/work.ts";
+import { decodeFile, importText } from "../../runtime/cli/import/handlers.ts";
 import { foreignFile } from "../../runtime/compat/foreign.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { parseConfig } from "../../runtime/node/config/config.ts";

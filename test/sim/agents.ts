@@ -3,10 +3,10 @@
 // moment before it answers, so a crash in between leaves behind what nobody has heard of.
 
 import type { AgentCall, AgentOutcome } from "../../runtime/services/calls.ts";
+import { baseName } from "../../runtime/sim/environment.ts";
 import type { ResourceState } from "../../runtime/sim/observations.ts";
 import type { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
-import { baseName } from "../../runtime/sim/surroundings.ts";
 import type { AgentDials } from "./dials.ts";
 
 /** Between the abort of a hanging call and its end: the host's kill after grace. */

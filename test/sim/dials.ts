@@ -1,7 +1,7 @@
 // What makes one seed's world differ from another's: how large, how fast, how bad. Each dial is drawn from the seed, many
 // of them from nothing at all to far worse than life, because bugs hide where two bad things meet.
 
-import type { DiskOptions, NetworkOptions, ProcessOptions } from "../../runtime/sim/dials.ts";
+import type { DiskOptions, NetworkOptions, ProcessOptions } from "../../runtime/sim/options.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import { type ArbiterDials, drawArbiter } from "./arbiter.ts";
 import { drawRings, fewestWithDevice, type RingDials } from "./rings.ts";

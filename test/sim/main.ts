@@ -3,10 +3,10 @@
 
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
+import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
 import { given } from "../../runtime/kernel/objects.ts";
-import type { InjectedBug } from "../../runtime/kernel/planted-fault.ts";
 import { Coverage, describe } from "./coverage.ts";
-import { INJECTED_BUGS, isInjectableBug } from "./planted.ts";
+import { INJECTED_BUGS, isInjectableBug } from "./injected-bugs.ts";
 import { type Answer, runTasks } from "./pool.ts";
 import { BACKENDS, FENCING_KINDS, QUORUM_MODES, setupsFor } from "./setups.ts";
 import { runTask, type Task, taskFor } from "./worker.ts";

@@ -12,7 +12,7 @@ import {
   type WorkerConfig,
   type WorkerEffect,
   type WorkerInput,
-} from "../../runtime/kernel/pulse.ts";
+} from "../../runtime/kernel/membership-worker.ts";
 import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { EventQueue } from "../../runtime/sim/queue.ts";
 import { Random } from "../../runtime/sim/random.ts";

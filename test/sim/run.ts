@@ -1,6 +1,6 @@
 // One seed from beginning to end: the cluster is founded, lives through its faults, is repaired, and must become whole again.
 
-import type { InjectedBug } from "../../runtime/kernel/planted-fault.ts";
+import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
 import { Random } from "../../runtime/sim/random.ts";
 import { calmed, type Dials, drawDials, type FaultKind, type OperationKind, reduced, withoutProbes } from "./dials.ts";
 import { Faults } from "./faults.ts";

@@ -3,7 +3,7 @@
 
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import { given } from "../../runtime/kernel/objects.ts";
-import type { QuorumNode } from "../../runtime/kernel/quorum/terms.ts";
+import type { QuorumNode } from "../../runtime/kernel/quorum/types.ts";
 import {
   entryOf,
   isSameList,
@@ -12,8 +12,8 @@ import {
   type NodeList,
   votesOf,
 } from "../../runtime/model/node-list.ts";
-import type { VoteSettings } from "../../runtime/services/judgement.ts";
 import { LEVEL_OF_ROSTER, type RosterOrder, type RosterReport } from "../../runtime/services/roster/contract.ts";
+import type { VoteSettings } from "../../runtime/services/validation.ts";
 import type { Computer } from "./computer.ts";
 import type { NodeName } from "./configuration.ts";
 import type { World } from "./world.ts";

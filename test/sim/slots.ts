@@ -1,7 +1,7 @@
 // The shared disk on which nodes tell one another to be reset. It is slow, and sometimes one node or all cannot reach it.
 
 import type { Incarnation } from "../../runtime/kernel/membership/view.ts";
-import type { SbdSlotOrder } from "../../runtime/kernel/watchdog/terms.ts";
+import type { SbdSlotOrder } from "../../runtime/kernel/watchdog/types.ts";
 import type { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 

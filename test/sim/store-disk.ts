@@ -2,13 +2,13 @@
 // waits for promises; the world stands still until they are settled (see EventQueue.yield), so the history is the same each time.
 
 import type { Element } from "../../runtime/kernel/cib/element.ts";
+import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
 import type { KernelInitial } from "../../runtime/kernel/kernel.ts";
 import type { StoreRecord } from "../../runtime/kernel/messages.ts";
-import type { InjectedBug } from "../../runtime/kernel/planted-fault.ts";
 import { openStore, type Store } from "../../runtime/node/store/store.ts";
 import { SystoleError } from "../../runtime/os/errors.ts";
-import type { DiskOptions } from "../../runtime/sim/dials.ts";
 import { type Disk, DiskFaults, type PersistResult } from "../../runtime/sim/disk.ts";
+import type { DiskOptions } from "../../runtime/sim/options.ts";
 import type { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import { SimulatedFiles } from "./files.ts";

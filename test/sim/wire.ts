@@ -6,7 +6,7 @@ import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { createDatagramCodec } from "../../runtime/protocol/codec-datagram.ts";
 import { createMessageCodec, isRpcMessage } from "../../runtime/protocol/codec-message.ts";
 import type { Message } from "../../runtime/services/messages.ts";
-import type { MessageCodec } from "../../runtime/sim/mailbag.ts";
+import type { MessageCodec } from "../../runtime/sim/codec.ts";
 
 /** Both codecs. Throws where production would drop and count: in a simulation nobody sends rubbish. */
 export class Wire implements MessageCodec {

@@ -1,10 +1,10 @@
 // A process of the pool: runs the seeds that it is given, one after the other.
 
-import type { InjectedBug } from "../../runtime/kernel/planted-fault.ts";
+import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
 import type { Dials } from "./dials.ts";
+import { INJECTED_BUGS } from "./injected-bugs.ts";
 import { allLayers } from "./layers/all.ts";
 import { kernelLayer } from "./layers/kernel.ts";
-import { INJECTED_BUGS } from "./planted.ts";
 import { runSeed } from "./run.ts";
 import { PLAIN_SETUP, type Setup } from "./setups.ts";
 import { Wire } from "./wire.ts";

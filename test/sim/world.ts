@@ -2,18 +2,18 @@
 // wiring; what each part does stands in its own file.
 
 import type { Element } from "../../runtime/kernel/cib/element.ts";
+import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
 import type { KernelInitial } from "../../runtime/kernel/kernel.ts";
 import type { Incarnation } from "../../runtime/kernel/membership/view.ts";
-import type { InjectedBug } from "../../runtime/kernel/planted-fault.ts";
 import { entryOf, votesOf } from "../../runtime/model/node-list.ts";
 import { type Roster, rosterOf } from "../../runtime/model/records/roster.ts";
 import type { DeviceCall, DeviceOutcome } from "../../runtime/services/calls.ts";
 import { committedVoters } from "../../runtime/services/controller/voters.ts";
-import { HandleCodec, type MessageCodec } from "../../runtime/sim/mailbag.ts";
+import { HandleCodec, type MessageCodec } from "../../runtime/sim/codec.ts";
+import type { SimNode } from "../../runtime/sim/environment.ts";
 import { Network } from "../../runtime/sim/network.ts";
 import { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
-import type { SimNode } from "../../runtime/sim/surroundings.ts";
 import { Arbiter, REGISTER } from "./arbiter.ts";
 import { Archive } from "./archive.ts";
 import { logCheckers } from "./checkers/all.ts";
@@ -54,7 +54,7 @@ export class World implements Facts {
   readonly dials: Dials;
   readonly trace: Trace;
   readonly network: Network;
-  readonly mailbag: MessageCodec;
+  readonly codec: MessageCodec;
   /** Set when everything is to go through the real codecs. */
   readonly wire: Wire | undefined;
   /** A mistake in the product, on every node. */
@@ -110,7 +110,7 @@ export class World implements Facts {
     const ids = Array.from({ length: dials.nodes + (this.hasServices ? 1 : 0) }, (_, index) => index + 1);
     this.network = new Network(this.queue, random.fork("network"), dials.network, ids);
     this.wire = wire;
-    this.mailbag = wire ?? new HandleCodec(random.fork("mailbag"));
+    this.codec = wire ?? new HandleCodec(random.fork("codec"));
     this.nodes = ids.map((id) => new Computer(this, id, `n${id}`));
     this.members = this.nodes.slice(0, dials.nodes);
     this.fewestVoters = dials.nodes;
@@ -159,8 +159,8 @@ export class World implements Facts {
     return this.hasServices || this.dials.arbiter === undefined ? undefined : REGISTER;
   }
 
-  makeBrain(computer: Computer, incarnation: Incarnation, initial: KernelInitial): SimNode {
-    return this.#layer.makeBrain(this, computer, incarnation, initial);
+  createNode(computer: Computer, incarnation: Incarnation, initial: KernelInitial): SimNode {
+    return this.#layer.createNode(this, computer, incarnation, initial);
   }
 
   callDevice(by: Computer, call: DeviceCall, answer: (outcome: DeviceOutcome) => void): void {

@@ -1,7 +1,7 @@
 // Builds the notification for `agent run notify` from the requested event and the instances of the simulated cluster.
 
 import { SystoleError } from "../../os/errors.ts";
-import type { SimulatedCluster } from "./pretended-cluster.ts";
+import type { SimulatedCluster } from "./simulated-cluster.ts";
 
 /** The meta attributes of a notification, under Pacemaker's names. */
 export function notificationMeta(

@@ -33,8 +33,8 @@ import { sourceForDebugger, sourceOfPlugin } from "../commands/plugin/file.ts";
 import type { CliIo } from "../io.ts";
 import { printDebuggerAddress, withoutTimeouts } from "./debugger.ts";
 import { notificationMeta } from "./notification.ts";
-import { SimulatedCluster } from "./pretended-cluster.ts";
-import { TracePrinter } from "./report.ts";
+import { SimulatedCluster } from "./simulated-cluster.ts";
+import { TracePrinter } from "./trace.ts";
 
 export interface RunFlags {
   readonly params?: readonly string[];
@@ -148,7 +148,7 @@ async function start(source: PluginSource, { report, cluster, ...where }: AgentD
     onEvent: (event) => report.event(event),
     onAttribute: (name, value) => cluster.setAttribute(name, value),
     replaceRecord: async (resource, expected, value) => cluster.replaceRecord(resource, expected, value),
-    onWish: (traced) => report.capabilityCall(traced),
+    onCapabilityCall: (traced) => report.capabilityCall(traced),
     onReport: (_, reported) => report.monitorReport(reported),
   });
   const agent = await orPluginFailure(opening);

@@ -45,7 +45,7 @@ export function newCommand(io: CliIo): Command {
       const path =
         from === undefined
           ? await createProject(kind, name, directory, template)
-          : await (await import("../from-ocf/work.ts")).createFromOcf(kind, name, directory, from);
+          : await (await import("../from-ocf/create.ts")).createFromOcf(kind, name, directory, from);
       warnOfMissingTypes(io);
       if (json) io.out(`${JSON.stringify({ ok: true, path })}\n`);
       else io.out(`${path} is a ${kind} that works already. Try it: cd ${path} && npm test\n`);

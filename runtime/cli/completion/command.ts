@@ -4,7 +4,7 @@ import { Argument, type Command } from "commander";
 import type { CliIo } from "../io.ts";
 import { nodeVerb } from "../options.ts";
 import type { SessionOptions } from "../session.ts";
-import { SHELLS, type Shell } from "./typed.ts";
+import { SHELLS, type Shell } from "./types.ts";
 
 /** `program` builds the command tree to complete. */
 export function completionCommand(io: CliIo, program: () => Command): Command {

@@ -5,7 +5,7 @@ import { aliasesAfter, withoutAlias } from "../aliases.ts";
 import type { CliIo } from "../io.ts";
 import type { SessionOptions } from "../session.ts";
 import { namesFor } from "./names.ts";
-import type { CompletionContext, Shell } from "./typed.ts";
+import type { CompletionContext, Shell } from "./types.ts";
 
 /** A shell inserts a completion unquoted, so it must contain no shell metacharacters. */
 const SHELL_SAFE = /^[\p{L}\p{N}_][\p{L}\p{N}._:=@%+,/-]*$|^--?[a-z][a-z-]*$/u;

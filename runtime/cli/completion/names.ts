@@ -3,8 +3,8 @@
 import { type Agent, agentOf, findAgent, findDevice } from "../../client/agents.ts";
 import type { Connection } from "../../client/connection.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { VERBS } from "../../model/constraint-words.ts";
-import { OPERATION_NAMES } from "../../model/edits/operation-words.ts";
+import { VERBS } from "../../model/constraint-text.ts";
+import { OPERATION_NAMES } from "../../model/edits/operation-syntax.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { tagsOf } from "../../model/edits/tag.ts";
 import { ticketsOf } from "../../model/edits/ticket.ts";
@@ -13,7 +13,7 @@ import { CLUSTER_PROPERTIES, OPERATION_META, RESOURCE_META } from "../../model/v
 import { reportOf } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { type SessionOptions, withClient } from "../session.ts";
-import type { CompletionContext } from "./typed.ts";
+import type { CompletionContext } from "./types.ts";
 
 /** Nobody waits longer for a completion. */
 const COMPLETION_TIMEOUT_MS = 2_000;

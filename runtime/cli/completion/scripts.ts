@@ -1,6 +1,6 @@
 // The completion scripts of each shell. They query the program for every completion, so they never become outdated.
 
-import type { Shell } from "./typed.ts";
+import type { Shell } from "./types.ts";
 
 /** bash splits words at `=` and `:`, so it passes the whole line. Without candidates, it completes file names. */
 const BASH = `_systole() {

@@ -23,7 +23,7 @@ import { given } from "../../kernel/objects.ts";
 import { createKeyFile } from "../../node/config/key.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { findProcesses, signalProcess } from "../../os/processes/find.ts";
-import { onTimeout, type WaitTimeout } from "./standstill.ts";
+import { onTimeout, type WaitTimeout } from "./idle-timeout.ts";
 
 /** Marks every process of a node, with the value `DIRECTORY/NODE`. The simulated power switch kills by it. */
 export const POWER_MARKER = "SYSTOLE_POWER_DOMAIN";

@@ -6,9 +6,9 @@ import type { ClusterEvent } from "../../services/messages.ts";
 import { renderEvents, renderStatus } from "../render/status.ts";
 import type { RenderOptions } from "../render/text.ts";
 import { DemoCluster, type DemoNode, type DemoOptions } from "./cluster.ts";
+import { IDLE_TIMEOUT_TEXT } from "./idle-timeout.ts";
 import { actingCoordinator, configure, placeWeb, settledCoordinator } from "./operator.ts";
 import { WebProbe } from "./probe.ts";
-import { IDLE_TIMEOUT_TEXT } from "./standstill.ts";
 import { ClusterWatch } from "./watch.ts";
 
 const REDRAW_INTERVAL_MS = 100;

@@ -6,9 +6,9 @@
 import { SystoleError } from "../../os/errors.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import { DemoCluster, type DemoNode, type DemoOptions } from "./cluster.ts";
+import { IDLE_TIMEOUT_TEXT } from "./idle-timeout.ts";
 import { configure, nodeNamed, placeWeb, settledCoordinator, settledWeb } from "./operator.ts";
 import { WebProbe } from "./probe.ts";
-import { IDLE_TIMEOUT_TEXT } from "./standstill.ts";
 import { ClusterWatch } from "./watch.ts";
 
 /** The fault: SIGKILL, SIGSTOP, or SIGKILL of a node that is also the coordinator. */

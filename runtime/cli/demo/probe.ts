@@ -1,7 +1,7 @@
 // An HTTP client that polls the demo's web server every 2 ms, on a new connection each time, and records which node responded. It is independent of Systole.
 
 import { request } from "node:http";
-import { onTimeout, type WaitTimeout } from "./standstill.ts";
+import { onTimeout, type WaitTimeout } from "./idle-timeout.ts";
 
 export const POLL_INTERVAL_MS = 2;
 /** Only for a server that hangs: the requests to a killed one fail at once. */

@@ -6,7 +6,7 @@ import { SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import type { DemoNode } from "./cluster.ts";
-import { onTimeout, type WaitTimeout } from "./standstill.ts";
+import { onTimeout, type WaitTimeout } from "./idle-timeout.ts";
 
 const CONNECT_INTERVAL_MS = 20;
 /** A frozen node stays silent until it is killed, and one on a busy machine is slow. */

@@ -3,7 +3,7 @@
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
 import { verb } from "../options.ts";
-import type { DocsFlags } from "./work.ts";
+import type { DocsFlags } from "./handlers.ts";
 
 export function docsCommand(io: CliIo): Command {
   return verb("docs", "generate the Markdown page and the man page of a plugin", [
@@ -13,5 +13,7 @@ export function docsCommand(io: CliIo): Command {
     .argument("<plugin>", "a file or directory")
     .option("--out <folder>", "where to write them; by default next to the plugin")
     .option("--check", "write nothing, and fail if a page is missing or outdated")
-    .action(async (plugin: string, options: DocsFlags) => (await import("./work.ts")).writeDocs(io, options, plugin));
+    .action(async (plugin: string, options: DocsFlags) =>
+      (await import("./handlers.ts")).writeDocs(io, options, plugin),
+    );
 }

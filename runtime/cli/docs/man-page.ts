@@ -4,8 +4,8 @@
 import { isFlag } from "../../plugin-host/capabilities/grants.ts";
 import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
 import { PERMISSION_MEANINGS } from "../commands/plugin/format-review.ts";
+import { exampleXml } from "./example-xml.ts";
 import { entry, section, text } from "./roff.ts";
-import { exampleXml } from "./use.ts";
 
 /** Named like the pages of OCF agents: `ocf_systole_my-agent`. */
 export function manPageName({ reference, name }: PluginDescription): string {

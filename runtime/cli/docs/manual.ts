@@ -8,7 +8,7 @@ import {
   type OptionDescription,
   PROPERTY_DESCRIPTIONS,
   RESOURCE_META_DESCRIPTIONS,
-} from "../../model/validate/option-words.ts";
+} from "../../model/validate/option-descriptions.ts";
 import { processIo } from "../io.ts";
 import { createProgram } from "../program.ts";
 import { simulateCommand } from "../simulate/command.ts";

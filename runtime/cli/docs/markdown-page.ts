@@ -4,7 +4,7 @@ import { isFlag } from "../../plugin-host/capabilities/grants.ts";
 import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
 import { PERMISSION_MEANINGS } from "../commands/plugin/format-review.ts";
 import { printable } from "../render/text.ts";
-import { exampleXml } from "./use.ts";
+import { exampleXml } from "./example-xml.ts";
 
 function cell(text: string): string {
   return printable(text).replace(/[\\|<*_`]/g, "\\$&");

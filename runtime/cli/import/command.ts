@@ -5,8 +5,8 @@ import { type Command, InvalidArgumentError, Option } from "commander";
 import type { CliIo } from "../io.ts";
 import { verb } from "../options.ts";
 import { BACKENDS } from "./backends.ts";
+import type { ImportFlags } from "./handlers.ts";
 import type { GivenAddresses } from "./members.ts";
-import type { ImportFlags } from "./work.ts";
 
 /** Parses `n1=192.0.2.1,198.51.100.1`. */
 function addAddresses(text: string, before: GivenAddresses = new Map()): GivenAddresses {
@@ -39,7 +39,7 @@ export function importCommand(io: CliIo): Command {
     )
     .option("--force", "overwrite the output file")
     .action(async (file: string, options: ImportFlags) => {
-      const { importFile } = await import("./work.ts");
+      const { importFile } = await import("./handlers.ts");
       await importFile(io, file, options);
     });
 }

@@ -2,8 +2,8 @@
 // Source: corosync.conf(5), votequorum(5), corosync-qdevice(8).
 
 import { didYouMean } from "../../model/nearest.ts";
-import { type CorosyncSettings, isOn, ringOf, wholeNumber } from "./corosync-facts.ts";
 import type { CorosyncFile, Entry } from "./corosync-file.ts";
+import { type CorosyncSettings, isOn, ringOf, wholeNumber } from "./corosync-settings.ts";
 import { changed, type Finding, type Judgement, taken, unneeded, unsupported } from "./findings.ts";
 import { PORT } from "./members.ts";
 import { asName, LOG_FILE, STATE_DIRECTORY } from "./node-file.ts";

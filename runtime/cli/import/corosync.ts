@@ -2,12 +2,12 @@
 
 import { given } from "../../kernel/objects.ts";
 import { noFailoverText } from "../../model/two-nodes.ts";
-import { type CorosyncSettings, corosyncSettings, wholeNumber } from "./corosync-facts.ts";
 import { parseCorosyncFile } from "./corosync-file.ts";
-import { keepCorosync } from "./corosync-kept.ts";
 import { corosyncFindings, wantsLogFile } from "./corosync-keys.ts";
+import { type CorosyncSettings, corosyncSettings, wholeNumber } from "./corosync-settings.ts";
+import { keepCorosync } from "./corosync-transport.ts";
 import { type Finding, type Imported, taken } from "./findings.ts";
-import type { LocalHost } from "./machine.ts";
+import type { LocalHost } from "./local-host.ts";
 import { findMembers, type ImportRequest } from "./members.ts";
 import { asName, LOG_FILE, type NodeFile } from "./node-file.ts";
 import { finishNodeFile, replacing } from "./node-result.ts";

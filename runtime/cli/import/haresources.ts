@@ -6,7 +6,7 @@ import { SYSTEM_PATHS } from "../../plugin-host/classes/system-services.ts";
 import { changed, type Finding, type Imported, type Judgement, taken, unneeded, unsupported } from "./findings.ts";
 import { type Service, serviceOf } from "./haresources-agents.ts";
 import { parseWordLines, type WordLine } from "./heartbeat-file.ts";
-import type { LocalHost } from "./machine.ts";
+import type { LocalHost } from "./local-host.ts";
 
 /** The score of the preferred node. It is finite, so that other constraints and stickiness can outweigh it. */
 const PREFERENCE = "100";

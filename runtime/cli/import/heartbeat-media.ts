@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 import type { WordLine } from "./heartbeat-file.ts";
-import { addressOf, type LocalHost, nameAmong } from "./machine.ts";
+import { addressOf, type LocalHost, nameAmong } from "./local-host.ts";
 import type { FoundNode } from "./members.ts";
 
 /** One network. */

@@ -3,10 +3,10 @@
 import { given } from "../../kernel/objects.ts";
 import { type Finding, type Imported, taken } from "./findings.ts";
 import { heartbeatTime, parseWordLines, type WordLine } from "./heartbeat-file.ts";
-import { AS_MEMBER, KEPT, missingLinks } from "./heartbeat-kept.ts";
 import { type HeartbeatSettings, heartbeatFindings } from "./heartbeat-keys.ts";
 import { heartbeatNodes } from "./heartbeat-media.ts";
-import type { LocalHost } from "./machine.ts";
+import { AS_MEMBER, KEPT, missingLinks } from "./heartbeat-transport.ts";
+import type { LocalHost } from "./local-host.ts";
 import { findMembers, type ImportRequest } from "./members.ts";
 import { asName } from "./node-file.ts";
 import { finishNodeFile, replacing } from "./node-result.ts";

@@ -1,7 +1,7 @@
 // Builds the node list of an imported cluster (names, ids and addresses) from the file, the local host and `--address`.
 
 import { isIP } from "node:net";
-import { addressOf, type IpVersions, type LocalHost, nameAmong } from "./machine.ts";
+import { addressOf, type IpVersions, type LocalHost, nameAmong } from "./local-host.ts";
 
 /** A node as the input file describes it. */
 export interface FoundNode {

@@ -3,7 +3,7 @@
 import { dirname, join } from "node:path";
 import { formatNodeFile } from "../../node/config/node-file.ts";
 import type { Finding, Imported } from "./findings.ts";
-import type { LocalHost } from "./machine.ts";
+import type { LocalHost } from "./local-host.ts";
 import { type ImportRequest, type Member, ownName } from "./members.ts";
 import { KEY_FILE, type NodeFile, nodeFileProblem, STATE_DIRECTORY } from "./node-file.ts";
 

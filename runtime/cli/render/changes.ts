@@ -4,7 +4,7 @@ import { commentText } from "../../kernel/cib/comment.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { elementAt } from "../../kernel/cib/version.ts";
 import type { CibChange, CibPath } from "../../kernel/messages.ts";
-import { constraintText, isConstraint } from "../../model/constraint-words.ts";
+import { constraintText, isConstraint } from "../../model/constraint-text.ts";
 import { line, type RenderOptions, span, type Tone } from "./text.ts";
 
 const MAX_LINES = 60;

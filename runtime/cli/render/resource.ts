@@ -1,8 +1,8 @@
 // Renders `resource show`: a resource's configuration, constraints, state and failures.
 
 import type { OperationDetails, ResourceConfiguration, ResourceDetails } from "../../client/resources/details.ts";
+import { failedOperationTexts, failureText } from "../../model/status/format.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
-import { failedOperationTexts, failureText } from "../../model/status/words.ts";
 import { renderResources } from "./status.ts";
 import { columns, line, type RenderOptions, span, wrap } from "./text.ts";
 

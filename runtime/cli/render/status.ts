@@ -1,8 +1,6 @@
 // Renders the cluster status for a terminal. `status`, `status --watch` and the demo share it; the wording comes from runtime/model/status/.
 
 import { attributeRows } from "../../model/status/attributes.ts";
-import { degradations, degradationText, instanceText } from "../../model/status/reports.ts";
-import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import {
   clockTime,
   clusterRemarks,
@@ -20,7 +18,9 @@ import {
   type StatusLabel,
   type StyledText,
   transitionText,
-} from "../../model/status/words.ts";
+} from "../../model/status/format.ts";
+import { degradations, degradationText, instanceText } from "../../model/status/reports.ts";
+import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { columns, line, type RenderOptions, type Span, span, wrap } from "./text.ts";
 
 export type { RenderOptions } from "./text.ts";

@@ -2,7 +2,7 @@
 //
 // Text from agents and peers passes through here, so control characters are removed: an escape sequence in a failure reason must not reach the terminal.
 
-import type { Tone as StatusTone } from "../../model/status/words.ts";
+import type { Tone as StatusTone } from "../../model/status/format.ts";
 
 export interface RenderOptions {
   /** No returned line is wider. */

@@ -3,7 +3,7 @@
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
 import { nodeVerb } from "../options.ts";
-import type { ReportOptions } from "./work.ts";
+import type { ReportOptions } from "./handlers.ts";
 
 export function reportCommand(io: CliIo): Command {
   return nodeVerb("report", "write a diagnostic archive of the cluster, with secrets redacted", [
@@ -17,7 +17,7 @@ export function reportCommand(io: CliIo): Command {
     .option("--anonymous", "anonymise node names and IP addresses")
     .option("--config <file>", "the configuration file to use if no node is running", "/etc/systole/node.json")
     .action(async (file: string | undefined, options: ReportOptions) => {
-      const { writeReport } = await import("./work.ts");
+      const { writeReport } = await import("./handlers.ts");
       await writeReport(io, file, options);
     });
 }

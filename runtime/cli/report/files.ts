@@ -9,7 +9,7 @@ import { changeLines } from "../commands/cib/history.ts";
 import { findingLines } from "../commands/doctor/handlers.ts";
 import { lineOf } from "../commands/events/handlers.ts";
 import { renderStatus } from "../render/status.ts";
-import { PLAIN, type ReportData, type ReportTime } from "./facts.ts";
+import { PLAIN, type ReportData, type ReportTime } from "./data.ts";
 
 export interface ArchivedFile {
   readonly path: string;

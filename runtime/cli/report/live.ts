@@ -7,7 +7,7 @@ import { HISTORY_CHANGES } from "../../kernel/cib/history.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
-import { describeHistory, type ReportData, type ReportTime } from "./facts.ts";
+import { describeHistory, type ReportData, type ReportTime } from "./data.ts";
 
 /** Nodes respond within 30 s, or not at all. */
 const TIMEOUT_MS = 60_000;

@@ -20,7 +20,7 @@ import { bundledManifest } from "../../plugin-host/catalogue/bundled.ts";
 import { type AgentSources, redactArbiter, secretNames } from "../../plugin-host/catalogue/secret-names.ts";
 import { OcfAgents } from "../../plugin-host/classes/installed-ocf-agents.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
-import { describeHistory, type ReportData, type ReportTime } from "./facts.ts";
+import { describeHistory, type ReportData, type ReportTime } from "./data.ts";
 
 /** The package's unit. A node without a log file logs to its journal. */
 const UNIT = "systole.service";
@@ -50,7 +50,7 @@ export async function collectFromDisk(file: string, why: Error, time: ReportTime
   };
   const events = await findEvents(config.stateDirectory, { ...time, limit: MAX_EVENTS }, clean);
   const plugins = { shownArbiter: (setting: Parameters<typeof redactArbiter>[0]) => redactArbiter(setting, sources) };
-  const about = { config, plugins, discretion: redactor, cib, plans: [], version: SYSTOLE_VERSION, unit: UNIT };
+  const about = { config, plugins, redactor, cib, plans: [], version: SYSTOLE_VERSION, unit: UNIT };
   return {
     cluster: config.cluster,
     takenEpochMs: Date.now(),

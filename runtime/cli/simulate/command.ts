@@ -7,8 +7,8 @@ import { parseBoolean } from "../../model/values/text.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { CliIo } from "../io.ts";
 import { runBatchCommand } from "./batch.ts";
+import { runSimulation, type SimulateCommandOptions } from "./handlers.ts";
 import { runProfile } from "./profile.ts";
-import { runSimulation, type SimulateCommandOptions } from "./work.ts";
 
 const HELP = `
 An OPERATION is RESOURCE_OPERATION_INTERVALMS@NODE=RC, for example web_monitor_10000@n1=7 ("not running").

@@ -15,7 +15,7 @@ import type { Schedule } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 import { readCibFile } from "../cib-file.ts";
 import type { CliIo } from "../io.ts";
-import { parseDate } from "./work.ts";
+import { parseDate } from "./handlers.ts";
 
 interface ProfileOptions {
   readonly repeat: number;

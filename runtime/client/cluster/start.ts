@@ -2,8 +2,8 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { momentAt } from "../../model/cib/moment.ts";
+import { releaseEdits } from "../../model/edits/cluster-stop.ts";
 import { findNode } from "../../model/edits/plan.ts";
-import { releaseEdits } from "../../model/edits/standstill.ts";
 import { attributesSetBy } from "../../model/pending-attributes.ts";
 import { holdOf, nodesBefore, ranBefore } from "../../model/records/cluster-stop.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-import { exitNodesEdits, holdEdits } from "../../model/edits/standstill.ts";
+import { exitNodesEdits, holdEdits } from "../../model/edits/cluster-stop.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import { byPrimitive } from "../../services/scheduler/explain/remedies/goal.ts";

@@ -8,8 +8,8 @@ import { findAgent } from "../agents.ts";
 import type { Connection } from "../connection.ts";
 import { queryCib } from "../session.ts";
 import { DESCRIBE_TIMEOUT_MS } from "../timeouts.ts";
+import { knownText, type NamedAgent } from "./declarations.ts";
 import { agentsBelow } from "./known-agents.ts";
-import { knownText, type NamedAgent } from "./known-text.ts";
 
 /** The declarations of runtime/config/mod.ts, as they are in the package. */
 function ownDeclarations(): string {

@@ -2,7 +2,7 @@
 
 import { given } from "../../kernel/objects.ts";
 import { createEdits, type GroupPlace, type NewResource } from "../../model/edits/create.ts";
-import type { OperationSpec } from "../../model/edits/operation-words.ts";
+import type { OperationSpec } from "../../model/edits/operation-syntax.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { type Agent, findAgent, findDevice, refuseMissing, refusePromotion } from "../agents.ts";
 import { type Pairs, toPairs } from "../arguments.ts";

@@ -5,7 +5,7 @@ import { given } from "../../kernel/objects.ts";
 import { valuesOf } from "../../model/cib/attribute-sets.ts";
 import { type ParameterSets, parameterSets } from "../../model/cib/parameter-sets.ts";
 import { baseId, type ConfiguredResource } from "../../model/cib/resources.ts";
-import { constraintText, isConstraint } from "../../model/constraint-words.ts";
+import { constraintText, isConstraint } from "../../model/constraint-text.ts";
 import { adviceOf } from "../../model/edits/advised-timeouts.ts";
 import { type Level, levelsOf } from "../../model/edits/fence-level.ts";
 import { findStatus } from "../../model/edits/move.ts";

@@ -1,7 +1,7 @@
 // Changes the definition of resources: parameters, operations, groups and clones.
 
 import { given } from "../../kernel/objects.ts";
-import type { CloneMeta } from "../../model/clone-needs.ts";
+import type { CloneMeta } from "../../model/clone-requirements.ts";
 import type { GroupPlace } from "../../model/edits/create.ts";
 import { metaEdits } from "../../model/edits/meta.ts";
 import { findStatus } from "../../model/edits/move.ts";

@@ -5,11 +5,11 @@ import { given } from "../../kernel/objects.ts";
 import { leadingInteger } from "../../model/values/score.ts";
 import { compareText, sameText } from "../../model/values/text.ts";
 import { failureCount } from "../../services/scheduler/action/fail-counts.ts";
-import { maskedProbe } from "../../services/scheduler/read/history-result.ts";
 import { parametersOf } from "../../services/scheduler/state/attributes.ts";
 import { parseOperationKey } from "../../services/scheduler/state/operation-key.ts";
 import type { Cluster, Node, Resource } from "../../services/scheduler/state/state.ts";
 import { findResource } from "../../services/scheduler/state/tree.ts";
+import { maskedProbe } from "../../services/scheduler/unpack/history-result.ts";
 import { Lines } from "./lines.ts";
 import { exitText, statusText } from "./result-text.ts";
 

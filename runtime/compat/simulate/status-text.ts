@@ -2,7 +2,6 @@
 
 import { parseScore } from "../../model/values/score.ts";
 import { compareNames, compareText, isTrue } from "../../model/values/text.ts";
-import { maskedProbe } from "../../services/scheduler/read/history-result.ts";
 import { ABSENT } from "../../services/scheduler/state/node-table.ts";
 import { parseOperationKey } from "../../services/scheduler/state/operation-key.ts";
 import { parseRole, roleText } from "../../services/scheduler/state/roles.ts";
@@ -16,6 +15,7 @@ import {
   onlyNode,
   topResource,
 } from "../../services/scheduler/state/tree.ts";
+import { maskedProbe } from "../../services/scheduler/unpack/history-result.ts";
 import { Lines } from "./lines.ts";
 import { exitText } from "./result-text.ts";
 

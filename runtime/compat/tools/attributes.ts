@@ -11,7 +11,7 @@ import { markedEdits } from "../../model/records/agent-written.ts";
 import { CLUSTER_PROPERTIES } from "../../model/validate/options.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import { transientAttribute } from "../../services/attributes/edits.ts";
-import { type GivenOptions, type OptionNames, readOptions } from "./command-words.ts";
+import { type GivenOptions, type OptionNames, readOptions } from "./options.ts";
 import {
   EXIT,
   fail,

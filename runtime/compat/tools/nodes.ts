@@ -1,6 +1,6 @@
 // crm_node and pacemakerd: node names, membership, and the emulated version.
 
-import { type OptionNames, readOptions } from "./command-words.ts";
+import { type OptionNames, readOptions } from "./options.ts";
 import { EXIT, fail, printLine, type Tool } from "./tool.ts";
 
 /** The emulated release; agents query it to choose their options. */

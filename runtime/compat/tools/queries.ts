@@ -6,7 +6,7 @@ import { configSection } from "../../model/cib/sections.ts";
 import type { Activity, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { formatXml } from "../xml.ts";
-import { type OptionNames, readOptions } from "./command-words.ts";
+import { type OptionNames, readOptions } from "./options.ts";
 import { EXIT, fail, missing, type Tool, type ToolFacts } from "./tool.ts";
 
 const MONITOR_OPTIONS: OptionNames = {

@@ -7,7 +7,7 @@ import { type EditResult, findResource } from "../../model/edits/plan.ts";
 import { markedEdits } from "../../model/records/agent-written.ts";
 import type { Activity, ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
-import { type GivenOptions, type OptionNames, readOptions } from "./command-words.ts";
+import { type GivenOptions, type OptionNames, readOptions } from "./options.ts";
 import { EXIT, fail, printLine, type Tool, type ToolFacts, type ToolResult } from "./tool.ts";
 
 const OPTIONS: OptionNames = {

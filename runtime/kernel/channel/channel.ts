@@ -4,10 +4,10 @@
 // rejoining it gets a higher number, so stale fragments are never accepted. Fragments that arrive before the view that admits their sender are buffered and
 // delivered after that view.
 
+import type { BugInjection } from "../injected-bug.ts";
 import type { Machine, Tick } from "../machine.ts";
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
-import type { BugInjection } from "../planted-fault.ts";
 import { Receiver } from "./receiver.ts";
 import { Sender } from "./sender.ts";
 

@@ -1,8 +1,8 @@
 // Receiving side of a channel stream: reorders fragments, reassembles messages and acknowledges.
 
+import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
 import type { Incarnation } from "../membership/view.ts";
-import { type BugInjection, isBugInjected } from "../planted-fault.ts";
 
 /** Out-of-order fragments buffered; at least what a sender has in flight. */
 const MAX_OUT_OF_ORDER = 128;

@@ -1,10 +1,10 @@
 // The coordinator's use of the arbiter during one view: requests the vote, keeps the response for offers, and reports a denial.
 
+import type { BugInjection } from "../injected-bug.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome } from "../messages.ts";
-import type { BugInjection } from "../planted-fault.ts";
 import { ArbiterClaim } from "../quorum/claim.ts";
-import type { ArbiterVote } from "../quorum/terms.ts";
+import type { ArbiterVote } from "../quorum/types.ts";
 import type { Outlet } from "./replication.ts";
 
 export interface ArbitrationDeps extends BugInjection {

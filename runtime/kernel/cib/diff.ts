@@ -4,8 +4,8 @@
 // path can address them, so their parent is deleted and recreated.
 
 import type { CibChange, CibPath } from "../messages.ts";
+import { indexOfChild } from "./child-index.ts";
 import { type Element, sameAttributes, sameElements, sameKey } from "./element.ts";
-import { indexOfChild } from "./places.ts";
 import { stepOf } from "./version.ts";
 
 /** The roots must have the same name. */

@@ -1,6 +1,7 @@
 // Applies client edits to a CIB tree, without regard to versions or replication. Edits are idempotent.
 
 import type { CibEdit, CibPath } from "../messages.ts";
+import { indexOfChild, spliceChildren } from "./child-index.ts";
 import {
   MAX_ATTRIBUTES,
   sanitizeAttributes,
@@ -13,7 +14,6 @@ import {
   validateValue,
 } from "./content.ts";
 import { childWith, type Element, element, withAttributes } from "./element.ts";
-import { indexOfChild, spliceChildren } from "./places.ts";
 import { elementAt, formatPath, isDurablePath } from "./version.ts";
 
 /** `cib` is the same object if nothing changed. */

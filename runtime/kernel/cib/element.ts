@@ -2,7 +2,7 @@
 //
 // A change copies only the path from the root, so a snapshot is a reference and comparisons skip shared subtrees.
 
-import { indexOfChild } from "./places.ts";
+import { indexOfChild } from "./child-index.ts";
 
 export interface Element {
   readonly name: string;

@@ -6,19 +6,19 @@
 // acknowledged or refused since. The arbiter's vote is obtained before the first promise, so its register is never behind a disk.
 
 import { assert } from "../assert.ts";
+import { isBugInjected } from "../injected-bug.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome, KernelMessage, QuorumState } from "../messages.ts";
 import { given } from "../objects.ts";
-import { isBugInjected } from "../planted-fault.ts";
-import { findConflicts, formatOwnConflict, formatPeerConflict } from "../quorum/names.ts";
-import type { QuorumNode, QuorumVerdict } from "../quorum/terms.ts";
+import { findConflicts, formatOwnConflict, formatPeerConflict } from "../quorum/node-list-conflicts.ts";
+import type { QuorumNode, QuorumVerdict } from "../quorum/types.ts";
 import { recordFenced } from "./carried.ts";
-import { EMPTY_POSITION, evaluateStates, type MemberState, shareConfiguration } from "./choice.ts";
 import { sanitizeElement } from "./content.ts";
 import { childNamed, type Element, withChildren } from "./element.ts";
 import { catchUpFor, extendLog, incarnationsOf, type LogState, type LogWrite } from "./log.ts";
 import { withNodeList, withoutNodeList } from "./node-list.ts";
 import { formatMismatch, type Offer, Offering, type OfferingDeps } from "./offering.ts";
+import { EMPTY_POSITION, evaluateStates, type MemberState, shareConfiguration } from "./selection.ts";
 import { composeCib, statusOf, versionOf } from "./version.ts";
 
 type MessageOf<Type extends KernelMessage["type"]> = Extract<KernelMessage, { type: Type }>;

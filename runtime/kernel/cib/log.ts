@@ -18,7 +18,7 @@ import type {
 import type { Element } from "./element.ts";
 import { History } from "./history.ts";
 import { applyPatchset } from "./patchset.ts";
-import { recordCompleted } from "./recent.ts";
+import { recordCompleted } from "./recent-requests.ts";
 import { durableDocument } from "./version.ts";
 
 /** Size of the request deduplication table, which is part of the replicated state. */

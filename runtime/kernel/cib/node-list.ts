@@ -1,7 +1,7 @@
 // Carries a member's node list as an attribute of its <node_state>. Feature level 1 rejects unknown message members, but passes attributes along.
 
-import { formatNodeList, parseNodeList } from "../quorum/names.ts";
-import type { QuorumNode } from "../quorum/terms.ts";
+import { formatNodeList, parseNodeList } from "../quorum/node-list-conflicts.ts";
+import type { QuorumNode } from "../quorum/types.ts";
 import { type Element, withAttributes } from "./element.ts";
 
 const NODES = "systole-nodes";

@@ -2,13 +2,16 @@
 // collects their acknowledgements. Members verify the offer in formation.ts.
 
 import { assert } from "../assert.ts";
+import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome, KernelMessage } from "../messages.ts";
 import { given } from "../objects.ts";
-import { type BugInjection, isBugInjected } from "../planted-fault.ts";
-import type { QuorumConfig, QuorumVerdict } from "../quorum/terms.ts";
+import type { QuorumConfig, QuorumVerdict } from "../quorum/types.ts";
 import { Arbitration } from "./arbitration.ts";
 import type { CarriedState } from "./carried.ts";
+import type { Element } from "./element.ts";
+import { catchUpFor, type DurableLog, extendLog, type LogState } from "./log.ts";
+import type { Outlet } from "./replication.ts";
 import {
   EMPTY_POSITION,
   evaluateStates,
@@ -21,10 +24,7 @@ import {
   nextNumUpdates,
   shareConfiguration,
   statusForAll,
-} from "./choice.ts";
-import type { Element } from "./element.ts";
-import { catchUpFor, type DurableLog, extendLog, type LogState } from "./log.ts";
-import type { Outlet } from "./replication.ts";
+} from "./selection.ts";
 import { statusOf, versionOf } from "./version.ts";
 
 type MessageOf<Type extends KernelMessage["type"]> = Extract<KernelMessage, { type: Type }>;

@@ -4,10 +4,10 @@
 // atomic, because the old tree is never modified.
 
 import type { CibChange, Patchset, PathStep } from "../messages.ts";
+import { indexOfChild, spliceChildren } from "./child-index.ts";
 import { diffAttributes, diffElements } from "./diff.ts";
 import type { Element } from "./element.ts";
 import { withAttributes } from "./element.ts";
-import { indexOfChild, spliceChildren } from "./places.ts";
 import { compareVersions, formatPath, formatVersion, isDurablePath, versionOf } from "./version.ts";
 
 export function makePatchset(before: Element, after: Element): Patchset {

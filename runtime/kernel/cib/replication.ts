@@ -5,6 +5,7 @@
 //
 // A request is answered when its sequence commits. That includes no-ops and duplicates, because the state they observed may be uncommitted.
 
+import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import { earliest } from "../machine.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type {
@@ -19,16 +20,15 @@ import type {
   LogEntry,
 } from "../messages.ts";
 import { given } from "../objects.ts";
-import { type BugInjection, isBugInjected } from "../planted-fault.ts";
 import { withoutRecoveryAtStart } from "../quorum/recovery.ts";
+import { type Append, AppendBatcher } from "./batcher.ts";
 import { sanitizeMessage } from "./content.ts";
 import { diffElements } from "./diff.ts";
 import { applyEdits, isStatusEdit } from "./edits.ts";
 import { childNamed, type Element, withAttributes } from "./element.ts";
 import type { DurableLog, LogWrite } from "./log.ts";
 import { applyPatchset, durablePart, isDurableChange, stampPatchset } from "./patchset.ts";
-import { recordCompleted } from "./recent.ts";
-import { type Append, AppendBatcher } from "./rounds.ts";
+import { recordCompleted } from "./recent-requests.ts";
 import { bytesOf, bytesOfChanges, MAX_CIB_BYTES, MEASURED_EVERY_BYTES } from "./size.ts";
 import { durableDocument, formatLastWritten, formatVersion, statusOf, versionOf, withVersion } from "./version.ts";
 

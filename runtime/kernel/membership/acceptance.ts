@@ -3,7 +3,7 @@
 import type { HeldProposal, OwnProposal } from "./agreement.ts";
 import { compareCliques } from "./clique.ts";
 import type { MemberRef } from "./datagram.ts";
-import type { PeerTable } from "./surroundings.ts";
+import type { PeerTable } from "./peer-table.ts";
 import { type ShrinkPlan, seniorityRank } from "./targets.ts";
 import type { NodeId } from "./view.ts";
 

@@ -12,17 +12,17 @@ import { earliest, type Machine } from "../machine.ts";
 import { given } from "../objects.ts";
 import { Agreement } from "./agreement.ts";
 import { BackendDetector } from "./backend.ts";
+import type { MembershipConfig, MembershipEffect, MembershipInput } from "./contract.ts";
 import type { Datagram, Heartbeat, Leave, MemberRef } from "./datagram.ts";
 import { learnDeparture } from "./departures.ts";
 import type { FailureDetector } from "./failure-detector.ts";
+import { HeartbeatDetector } from "./heartbeat-detector.ts";
 import { Negotiation } from "./negotiation.ts";
+import { PeerTable } from "./peer-table.ts";
 import { applyHeartbeat, bestLink, markFailed, type Peer, recordDatagram } from "./peers.ts";
+import { ResumeCheck } from "./resume.ts";
 import { type BackendView, NO_RING } from "./ring.ts";
-import { HeartbeatDetector } from "./silence.ts";
-import { PeerTable } from "./surroundings.ts";
-import type { MembershipConfig, MembershipEffect, MembershipInput } from "./terms.ts";
 import type { Incarnation, NodeId, View } from "./view.ts";
-import { ResumeCheck } from "./waking.ts";
 import { LivenessWatch } from "./watch.ts";
 
 /** Debounces growth of the reachable set, so that nodes starting together cost one heartbeat. */

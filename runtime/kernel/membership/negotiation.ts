@@ -1,6 +1,6 @@
 // View agreement protocol: the lowest prospective member proposes; the others accept, refuse or hold the proposal. Lost datagrams are resent.
 
-import { type BugInjection, isBugInjected } from "../planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import { combineVotes } from "../quorum/backend-votes.ts";
 import { isAcceptable } from "./acceptance.ts";
 import {
@@ -13,10 +13,10 @@ import {
 } from "./agreement.ts";
 import type { Accept, Datagram, Install, MemberRef, Propose, Refuse } from "./datagram.ts";
 import { type DepartureMap, learnDeparture, listDepartures } from "./departures.ts";
-import { Exclusions } from "./patience.ts";
+import { Exclusions } from "./exclusions.ts";
+import type { PeerTable, ReachableChange } from "./peer-table.ts";
 import type { Peer } from "./peers.ts";
 import { isOneQuorum, type RingReport } from "./ring.ts";
-import type { PeerTable, ReachableChange } from "./surroundings.ts";
 import { planGrowth, planShrink, type ShrinkPlan } from "./targets.ts";
 import type { ChainPosition, Incarnation, NodeId, View, ViewMember } from "./view.ts";
 

@@ -3,9 +3,9 @@
 // A call without a response may have succeeded. So only "replaced", or reading back this claim, grants the vote; anything else leads to a new read. An arbiter
 // failure can only make this partition wait.
 
+import { isBugInjected } from "../injected-bug.ts";
 import type { NodeId } from "../membership/view.ts";
 import type { ArbiterCall, ArbiterOutcome } from "../messages.ts";
-import { isBugInjected } from "../planted-fault.ts";
 import { evaluateLineage, formatLineage, type Half, type Lineage, parseLineage } from "./lineage.ts";
 
 /** A slower call counts as unanswered. */

@@ -6,9 +6,9 @@
 // The engine can raise the expected votes, add a quorum device, and set two_node. Its other options (auto_tie_breaker, last_man_standing, lowered
 // expected votes) give no quorum here, because our own count has to agree, so they need no setting.
 
+import { isBugInjected } from "../injected-bug.ts";
 import type { BackendVotes, NodeId, View } from "../membership/view.ts";
-import { isBugInjected } from "../planted-fault.ts";
-import type { QuorumConfig } from "./terms.ts";
+import type { QuorumConfig } from "./types.ts";
 
 /** The settings that hold for one view. Options that another one overrides are already resolved. */
 export interface EffectiveQuorum extends Omit<QuorumConfig, "autoTieBreaker" | "expectedVotes"> {

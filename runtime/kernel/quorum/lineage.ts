@@ -8,8 +8,8 @@
 //   register's previous state (`base`) counts.
 // The full argument is in docs/internals/arbiter.md.
 
+import { type BugInjection, isBugInjected } from "../injected-bug.ts";
 import type { NodeId } from "../membership/view.ts";
-import { type BugInjection, isBugInjected } from "../planted-fault.ts";
 import { START_OVERRIDE_COMMAND } from "./recovery.ts";
 
 const MAX_REGISTER_CHARACTERS = 65_536;

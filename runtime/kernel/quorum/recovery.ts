@@ -4,7 +4,7 @@
 
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
 import { type EffectiveQuorum, hasRunningMember } from "./effective.ts";
-import type { QuorumNode, VoterState } from "./terms.ts";
+import type { QuorumNode, VoterState } from "./types.ts";
 
 /** The command that lets a cluster go on without a majority of intact stores. */
 export const START_OVERRIDE_COMMAND = "systole cib recover --accept-loss";

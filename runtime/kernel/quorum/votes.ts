@@ -7,8 +7,8 @@
 // A membership backend counts votes too, and both must agree. With an arbiter, exactly half of the votes are a quorum only with its vote (lineage.ts). A fence
 // is then not enough for one of two nodes, because the fenced node may have committed changes with the arbiter.
 
+import { isBugInjected } from "../injected-bug.ts";
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
-import { isBugInjected } from "../planted-fault.ts";
 import { type EffectiveQuorum, effectiveQuorum, hasRunningMember } from "./effective.ts";
 import {
   continuesRecoveredView,
@@ -20,7 +20,7 @@ import {
   recoveryOf,
   START_OVERRIDE_COMMAND,
 } from "./recovery.ts";
-import type { AbsenceCause, ArbiterVote, MissingMember, QuorumConfig, QuorumVerdict, VoterState } from "./terms.ts";
+import type { AbsenceCause, ArbiterVote, MissingMember, QuorumConfig, QuorumVerdict, VoterState } from "./types.ts";
 
 /** Call once all states have arrived: a member without a state has no vote. `vote` is the arbiter's response, if it was asked. */
 export function evaluateQuorum(

@@ -9,7 +9,7 @@ import {
   withChildren,
 } from "../../kernel/cib/element.ts";
 import { type AgentAttributes, parseAgentName, parseFenceAgentName } from "../agent-names.ts";
-import type { CloneMeta } from "../clone-needs.ts";
+import type { CloneMeta } from "../clone-requirements.ts";
 import {
   adviceOf,
   advisedId,
@@ -34,7 +34,7 @@ import {
   type Values,
 } from "./document.ts";
 import { type LostSecret, withKeptSecrets } from "./kept-secrets.ts";
-import { generatedId, reconcile } from "./settle.ts";
+import { generatedId, reconcile } from "./reconcile.ts";
 
 /** Default monitor intervals, as in the commands. */
 const MONITOR = { resource: "10s", "fence-device": "5min" } as const;

@@ -10,7 +10,7 @@ import {
   sameElement,
 } from "../../kernel/cib/element.ts";
 import { shortName } from "../agent-names.ts";
-import { constraintText } from "../constraint-words.ts";
+import { constraintText } from "../constraint-text.ts";
 import { adviceOf } from "../edits/advised-timeouts.ts";
 import { ALERT_KINDS, FAILURES_ONLY } from "../edits/alert.ts";
 import { referencedIds } from "../records/agent-written.ts";
@@ -29,7 +29,7 @@ import {
   type Values,
 } from "./document.ts";
 import { hasKeptSecret, withKeptSecrets, withoutSecrets } from "./kept-secrets.ts";
-import { reconcileElement } from "./settle.ts";
+import { reconcileElement } from "./reconcile.ts";
 import { intentOf, isPlain } from "./state.ts";
 
 type Value = string | number | boolean;

@@ -3,11 +3,11 @@
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
-import { embeddedPasswords } from "../secret-marks.ts";
+import { embeddedPasswords } from "../embedded-passwords.ts";
 import { isDistinctive, isSecretName, secretsInRecipient } from "../secrets.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { parseIntervalMs } from "../values/duration.ts";
-import { isGeneratedId } from "./settle.ts";
+import { isGeneratedId } from "./reconcile.ts";
 import { isPlain, OPTION_SETS } from "./state.ts";
 
 /** Placeholder for a value that stays in the cluster. */

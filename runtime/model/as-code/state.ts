@@ -4,7 +4,7 @@
 import { commentText } from "../../kernel/cib/comment.ts";
 import { childNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { mapChildren } from "../cib/sections.ts";
-import { KEPT } from "../edits/standstill.ts";
+import { KEPT } from "../edits/cluster-stop.ts";
 import { isAgentName, isAgentWritten, referencedIds } from "../records/agent-written.ts";
 import { HOLD } from "../records/cluster-stop.ts";
 import { safetyKindOf } from "../records/safety-state.ts";

@@ -3,7 +3,7 @@
 
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { CONSTRAINTS, constraintsOf, mapChildren, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
-import { constraintText, VERBS, type Verb } from "../constraint-words.ts";
+import { constraintText, VERBS, type Verb } from "../constraint-text.ts";
 import { didYouMean } from "../nearest.ts";
 import { ID, SCORE } from "../validate/values.ts";
 import { conditionText } from "../values/rule-syntax.ts";

@@ -1,7 +1,7 @@
 // Builds ordering constraints: `db before web`, `stop of web before stop of db symmetrical=false`.
 
 import { type Element, element } from "../../kernel/cib/element.ts";
-import { constraintText } from "../constraint-words.ts";
+import { constraintText } from "../constraint-text.ts";
 import { isTrue } from "../values/text.ts";
 import type { Refused } from "./plan.ts";
 

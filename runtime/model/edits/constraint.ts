@@ -2,7 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { constraintsOf } from "../cib/sections.ts";
-import { constraintText } from "../constraint-words.ts";
+import { constraintText } from "../constraint-text.ts";
 import { didYouMean } from "../nearest.ts";
 import { constraintOf } from "./constraint-add.ts";
 import { type EditResult, plan, stepTo } from "./plan.ts";

@@ -4,14 +4,14 @@ import { childNamed, type Element, element, withChildren } from "../../kernel/ci
 import type { CibEdit } from "../../kernel/messages.ts";
 import { agentOf } from "../cib/resources.ts";
 import { RESOURCES } from "../cib/sections.ts";
-import type { CloneMeta } from "../clone-needs.ts";
+import type { CloneMeta } from "../clone-requirements.ts";
 import { didYouMean } from "../nearest.ts";
 import { RESOURCE_META } from "../validate/options.ts";
 import { ID } from "../validate/values.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import { WATCHDOG } from "../watchdog.ts";
 import { advisedId, defaultTimeouts, shortDefaultNotes, underDefaults } from "./advised-timeouts.ts";
-import type { OperationSpec } from "./operation-words.ts";
+import type { OperationSpec } from "./operation-syntax.ts";
 import { changeOperations, MONITOR_TIMEOUT } from "./operations.ts";
 import { refusedOption } from "./options.ts";
 import {

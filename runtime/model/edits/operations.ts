@@ -12,7 +12,7 @@ import { filterChildren } from "../cib/sections.ts";
 import { inheritedOperations } from "../operations.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import { adviceOf, advisedId, type DefaultTimeout, underDefaults } from "./advised-timeouts.ts";
-import { CHECK_LEVEL, OPERATION_OPTIONS, type OperationSpec } from "./operation-words.ts";
+import { CHECK_LEVEL, OPERATION_OPTIONS, type OperationSpec } from "./operation-syntax.ts";
 import type { Refused } from "./plan.ts";
 
 /** For a monitor whose agent advises nothing. */

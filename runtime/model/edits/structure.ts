@@ -3,7 +3,7 @@
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { RESOURCES } from "../cib/sections.ts";
-import type { CloneMeta } from "../clone-needs.ts";
+import type { CloneMeta } from "../clone-requirements.ts";
 import { isTrue } from "../values/text.ts";
 import { type GroupPlace, joinGroup, pairSet, refusedId } from "./create.ts";
 import { metaTarget } from "./meta.ts";

@@ -1,7 +1,7 @@
 // Formats node attributes for the status: filtered, grouped by value, and redacted.
 
+import { redactPasswordsInValue } from "../embedded-passwords.ts";
 import { oneLine } from "../one-line.ts";
-import { redactPasswordsInValue } from "../secret-marks.ts";
 import { BLOT, isSecretName } from "../secrets.ts";
 import type { NodeStatus } from "./schema.ts";
 

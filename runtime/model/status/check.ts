@@ -1,8 +1,8 @@
 // `systole status --check`: reduces the status to a health level and its findings, for monitoring systems.
 
+import { clusterRemarks, failureText, leftRunningText, quorumReason } from "./format.ts";
 import { degradations, degradationText } from "./reports.ts";
 import type { ClusterStatus, ResourceStatus } from "./schema.ts";
-import { clusterRemarks, failureText, leftRunningText, quorumReason } from "./words.ts";
 
 /** Indexed by the exit codes of monitoring plugins. */
 export const LEVELS = ["OK", "WARNING", "CRITICAL", "UNKNOWN"] as const;

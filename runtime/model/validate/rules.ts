@@ -6,11 +6,11 @@ import { runToCompletion } from "../steps.ts";
 import { parseRange } from "../values/rule.ts";
 import { isTrue } from "../values/text.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
+import { checkIneffective } from "./ineffective.ts";
 import { CIB_LIMITS } from "./limits.ts";
 import type { Problems } from "./problem.ts";
 import { classOf } from "./references.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
-import { checkIneffective } from "./without-effect.ts";
 
 export function checkRules(survey: Survey, problems: Problems): void {
   checkCounts(survey, problems);

@@ -9,7 +9,7 @@ import { Compile } from "typebox/schema";
 import { parseJson } from "../../compat/json.ts";
 import { readText, TextError } from "../../compat/text.ts";
 import { given } from "../../kernel/objects.ts";
-import type { QuorumConfig, QuorumNode } from "../../kernel/quorum/terms.ts";
+import type { QuorumConfig, QuorumNode } from "../../kernel/quorum/types.ts";
 import { refuseImpossible, refuseLossy } from "../../kernel/quorum/votes.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { readFileBounded, TooLargeError } from "../../os/bounded-read.ts";

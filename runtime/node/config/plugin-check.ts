@@ -12,7 +12,7 @@ import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
 import { readParameters } from "../../plugin-host/catalogue/parameters.ts";
 import { resolveSecrets } from "../../plugin-host/catalogue/secret-references.ts";
 import { PluginError } from "../../plugin-host/plugin-error.ts";
-import { openPluginPool } from "../../plugin-host/sandbox/residents.ts";
+import { openPluginPool } from "../../plugin-host/sandbox/plugin-pool.ts";
 import { transportLoader } from "../../plugin-host/transports.ts";
 import type { NodeConfig } from "./config.ts";
 

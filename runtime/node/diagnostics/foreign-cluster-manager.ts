@@ -6,9 +6,9 @@ import { parseXml, XmlError } from "../../compat/xml.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { eachInSteps, runToCompletion, type Steps } from "../../model/steps.ts";
 import type { Problem } from "../../model/validate.ts";
+import { runInSlices } from "../../os/concurrency.ts";
 import { SystoleError, systemCode } from "../../os/errors.ts";
 import { allPids, procText } from "../../os/processes/proc.ts";
-import { runInSlices } from "../../os/turns.ts";
 import { managedObjects, objectsInHaresources } from "./managed-objects.ts";
 
 const PACEMAKER_DIRECTORY = "/var/lib/pacemaker";

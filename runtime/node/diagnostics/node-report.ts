@@ -27,7 +27,7 @@ const PLAN_CHARACTERS = 4 * 1024 * 1024;
 export interface NodeReportDeps {
   readonly config: NodeConfig;
   readonly version: string;
-  readonly discretion: Redactor;
+  readonly redactor: Redactor;
   readonly plugins: Pick<PluginHost, "shownArbiter">;
   readonly cib: Element;
   /** Oldest first. */
@@ -38,7 +38,7 @@ export interface NodeReportDeps {
 
 /** Never rejects: a file that cannot be read says why instead. */
 export async function collectNodeReport(source: NodeReportDeps): Promise<readonly NodeReportFile[]> {
-  const redact = await source.discretion.historyRedactor(source.cib);
+  const redact = await source.redactor.historyRedactor(source.cib);
   const log = await logOf(source).catch((error: unknown) => `The log cannot be read here: ${errorText(error)}\n`);
   return [
     { name: "machine.json", text: json(machineFacts(source.version)) },
@@ -113,7 +113,7 @@ function tail(file: string): string {
 }
 
 /** The inputs of the latest plans, for `systole simulate`: newest first, up to the size limit. */
-async function plansOf({ plans, discretion: redactor }: NodeReportDeps): Promise<NodeReportFile[]> {
+async function plansOf({ plans, redactor }: NodeReportDeps): Promise<NodeReportFile[]> {
   const files: NodeReportFile[] = [];
   let characters = 0;
   for (const { cib, epochMs } of [...plans].reverse()) {

@@ -9,7 +9,7 @@ import { isThisMachine, type MachineIdentity } from "../../os/machine-identity.t
 import { momentNow } from "../../os/time-zone.ts";
 import { realTimers } from "../../os/timers.ts";
 import type { PowerReading } from "../../protocol/peer/power-status.ts";
-import { mustReadOn } from "../../services/fencer/cutting.ts";
+import { mustReadOn } from "../../services/fencer/storage-fencing.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import type { NodeMachine } from "../../services/node.ts";
 import type { NodeEvents } from "../events/node-events.ts";

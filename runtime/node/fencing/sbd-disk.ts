@@ -9,7 +9,7 @@
 import { constants, statSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { SbdSlotOrder } from "../../kernel/watchdog/terms.ts";
+import type { SbdSlotOrder } from "../../kernel/watchdog/types.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
 
 const MAGIC = "SBD_SBD_";

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Incarnation } from "../../kernel/membership/view.ts";
-import type { SbdSlotReading } from "../../kernel/watchdog/terms.ts";
+import type { SbdSlotReading } from "../../kernel/watchdog/types.ts";
 import { nowMs } from "../../os/clock.ts";
 import { errorText } from "../../os/errors.ts";
 import { SBD_MESSAGE, SbdDisk } from "./sbd-disk.ts";

@@ -16,7 +16,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { getSystemErrorName } from "node:util";
-import type { WatchdogDevice } from "../../kernel/watchdog/terms.ts";
+import type { WatchdogDevice } from "../../kernel/watchdog/types.ts";
 import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 import { controlDevice, nativeProblem } from "../../os/native.ts";
 import { bootId, processFacts } from "../../os/processes/find.ts";

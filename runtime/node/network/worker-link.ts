@@ -2,7 +2,7 @@
 
 import type { Worker } from "node:worker_threads";
 import type { ChainPosition, Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import type { WatchdogOrder } from "../../kernel/watchdog/terms.ts";
+import type { WatchdogOrder } from "../../kernel/watchdog/types.ts";
 import { isErrorCode, SystoleError } from "../../os/errors.ts";
 import { startWorker } from "../../os/threads.ts";
 import type {

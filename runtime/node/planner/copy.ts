@@ -2,8 +2,8 @@
 // piece.
 
 import { assert } from "../../kernel/assert.ts";
+import { indexOfChild } from "../../kernel/cib/child-index.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { indexOfChild } from "../../kernel/cib/places.ts";
 
 /** The tree in document order. An index refers to the children of the open element in the previous version. */
 export type CopyStep =

@@ -5,7 +5,7 @@ import { hash } from "node:crypto";
 import { createDigest, undigested } from "../../kernel/cib/digest.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { eachInSteps } from "../../model/steps.ts";
-import { runInSlices } from "../../os/turns.ts";
+import { runInSlices } from "../../os/concurrency.ts";
 
 export function sha256Hex(text: string): string {
   return hash("sha256", text, "hex");

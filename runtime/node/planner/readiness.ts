@@ -11,7 +11,7 @@ import type { QuorumState } from "../../kernel/messages.ts";
 import { isLarge } from "../../model/capacity.ts";
 import { statusSteps } from "../../model/status.ts";
 import { epochMs } from "../../os/clock.ts";
-import { runInSlices } from "../../os/turns.ts";
+import { runInSlices } from "../../os/concurrency.ts";
 import { resourcesOf } from "../../plugin-host/catalogue/used.ts";
 import { nodeStatePath } from "../../services/attributes/edits.ts";
 import type { NodeMachine } from "../../services/node.ts";

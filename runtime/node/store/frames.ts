@@ -4,7 +4,7 @@
 // a crash. If a valid frame follows, the file is corrupt. For the last frame, the sync mark decides (mark.ts).
 
 import { createHash } from "node:crypto";
-import { type BugInjection, isBugInjected } from "../../kernel/planted-fault.ts";
+import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 
 const MAGIC = Buffer.from("SyF1", "latin1");
 const SUM_BYTES = 16;

@@ -1,12 +1,12 @@
 // Store recovery at startup: reads the newest generation, replays its log, and detects a torn tail or damage.
 // The node can always start: either with all its data, or with a store that has no vote until it has caught up.
 
-import { EMPTY_POSITION } from "../../kernel/cib/choice.ts";
 import { DurableLog } from "../../kernel/cib/log.ts";
 import { applyPatchset } from "../../kernel/cib/patchset.ts";
+import { EMPTY_POSITION } from "../../kernel/cib/selection.ts";
 import { emptyCib } from "../../kernel/cib/version.ts";
+import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type { StoreRecord } from "../../kernel/messages.ts";
-import { type BugInjection, isBugInjected } from "../../kernel/planted-fault.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { inDirectory, type StoreFiles } from "./files.ts";
 import { decodeHeader, decodeRecords, decodeSnapshot, type FileHeader, type LogBase, STORE_VERSION } from "./format.ts";

@@ -4,7 +4,7 @@
 import type { ChildProcess } from "node:child_process";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
-import { concurrencyLimit } from "../turns.ts";
+import { concurrencyLimit } from "../concurrency.ts";
 import { markerOf, SCAN_SLICE, ticksSinceBoot } from "./find.ts";
 import { type Mark, markOf } from "./marks.ts";
 import { allPids, bootId, type ProcessFacts, processFacts } from "./proc.ts";

@@ -1,7 +1,7 @@
 // Maps verbs to an agent's functions, and their return values to executor outcomes. Shared by the node and `testCluster`.
 
 import { actionPath } from "../../../sdk/agent-traits.ts";
-import { parseMonitorResult, type ReportContent } from "../../../sdk/monitor-answer.ts";
+import { parseMonitorResult, type ReportContent } from "../../../sdk/monitor-result.ts";
 import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";

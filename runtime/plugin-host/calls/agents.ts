@@ -15,7 +15,7 @@ import { readParameters, readUsableParameters } from "../catalogue/parameters.ts
 import { resolveSecrets } from "../catalogue/secret-references.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
-import type { PluginProcess } from "../sandbox/resident.ts";
+import type { PluginProcess } from "../sandbox/plugin-process.ts";
 import { GuestFailure, GuestGone } from "../sandbox/session.ts";
 import { exclusiveRefusal, performVerb, type VerbResult } from "./agent-verbs.ts";
 import type { CallPlan } from "./calls.ts";
@@ -35,7 +35,7 @@ export interface AgentSource {
     kind: "resource-agent",
     name: string,
     lifetime?: Lifetime,
-  ): Promise<{ readonly manifest: Manifest; readonly resident: Pick<PluginProcess, "call"> }>;
+  ): Promise<{ readonly manifest: Manifest; readonly pluginProcess: Pick<PluginProcess, "call"> }>;
 }
 
 function isAgentErrorCode(code: string): code is AgentErrorCode {
@@ -179,7 +179,7 @@ export class AgentCalls {
       if (verb === "stop" || verb === "demote") this.#ending.set(resource.id, { verb, as });
       progress.isInvoked = true;
       const caller = instance.caller(lifetime, endsMs, call.intervalMs);
-      const invoke = (path: string, args: readonly unknown[]) => plugin.resident.call(path, args, 0, caller);
+      const invoke = (path: string, args: readonly unknown[]) => plugin.pluginProcess.call(path, args, 0, caller);
       result = await performVerb({ manifest: plugin.manifest, invoke, redact: instance.redact }, call);
       outcome = result.outcome;
       if (verb === "monitor" && call.intervalMs === 0 && outcome.outcome === "state") {

@@ -12,7 +12,7 @@ import type { Manifest } from "../catalogue/manifest.ts";
 import { type AlertPrograms, runAlertProgram } from "../classes/alert-programs.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
-import type { PluginPool } from "../sandbox/residents.ts";
+import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import { GuestFailure } from "../sandbox/session.ts";
 import type { CallPlan } from "./calls.ts";
 import { createInstance, type Instance, type InstanceDeps } from "./instance.ts";
@@ -82,11 +82,11 @@ export class AlertCalls {
 
   async #deliver({ sink, alert, timeoutMs }: AlertCall, lifetime: Lifetime): Promise<AlertOutcome> {
     const endsMs = performance.now() + timeoutMs;
-    const { manifest, resident } = await this.#plugins.load("alert", sink.path.slice(PREFIX.length), lifetime);
+    const { manifest, pluginProcess } = await this.#plugins.load("alert", sink.path.slice(PREFIX.length), lifetime);
     const instance = this.#instance(sink, manifest);
     if (alert === undefined) return { outcome: "done" };
     try {
-      const response = await resident.call("deliver", [alert], 1, instance.caller(lifetime, endsMs));
+      const response = await pluginProcess.call("deliver", [alert], 1, instance.caller(lifetime, endsMs));
       return notDelivered(response, instance) ?? { outcome: "done" };
     } catch (error) {
       return failure(error, instance);

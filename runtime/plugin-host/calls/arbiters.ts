@@ -5,7 +5,7 @@ import { given, isRecord } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";
 import type { Lifetime } from "../lifetime.ts";
-import type { PluginPool } from "../sandbox/residents.ts";
+import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import type { ArbiterSetting } from "../types.ts";
 import type { CallPlan } from "./calls.ts";
 import { createInstance, type Instance, type InstanceDeps } from "./instance.ts";
@@ -44,13 +44,13 @@ export class ArbiterCalls {
     }
     let instance: Instance | undefined;
     try {
-      const { manifest, resident } = await this.#plugins.load("arbiter", this.#setting.plugin, lifetime);
+      const { manifest, pluginProcess } = await this.#plugins.load("arbiter", this.#setting.plugin, lifetime);
       instance = createInstance(manifest, SUBJECT, this.#setting.parameters, this.#deps);
       const caller = instance.caller(lifetime);
-      if (call.verb === "read") return readOutcome(await resident.call("read", [], 0, caller));
+      if (call.verb === "read") return readOutcome(await pluginProcess.call("read", [], 0, caller));
       const { text, expectedTag } = call;
       const wanted = { text, ...given({ expectedTag }) };
-      return replaceOutcome(await resident.call("replace", [wanted], 1, caller));
+      return replaceOutcome(await pluginProcess.call("replace", [wanted], 1, caller));
     } catch (error) {
       // Redacted first: a secret that is cut in two would no longer be recognised.
       const reason = errorText(error);

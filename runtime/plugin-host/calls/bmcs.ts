@@ -3,10 +3,10 @@
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { deviceActionLimit } from "../../services/fencer/devices.ts";
-import type { DeviceUse } from "../../services/fencer/terms.ts";
+import type { DeviceUse } from "../../services/fencer/types.ts";
 import { splitArguments } from "../catalogue/parameters.ts";
 import type { Lifetime } from "../lifetime.ts";
-import type { PluginPool } from "../sandbox/residents.ts";
+import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import { BmcQueue, SKIPPED, type Urgency } from "./bmc-queue.ts";
 import type { CallPlan } from "./calls.ts";
 import { PREFIX } from "./devices.ts";

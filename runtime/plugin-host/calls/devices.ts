@@ -6,7 +6,7 @@ import { errorText } from "../../os/errors.ts";
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../../services/calls.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import type { Lifetime } from "../lifetime.ts";
-import type { PluginPool } from "../sandbox/residents.ts";
+import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import { GuestFailure, GuestGone } from "../sandbox/session.ts";
 import type { CallPlan } from "./calls.ts";
 import { createInstance, type Instance, type InstanceDeps } from "./instance.ts";
@@ -70,24 +70,24 @@ async function performDeviceCall(
   }
   let instance: Instance | undefined;
   try {
-    const { manifest, resident } = await plugins.load("fence-device", device.type.slice(PREFIX.length), lifetime);
+    const { manifest, pluginProcess } = await plugins.load("fence-device", device.type.slice(PREFIX.length), lifetime);
     instance = createInstance(manifest, device.id, device.parameters, deps);
     const caller = instance.caller(lifetime, endsMs);
     if (call.verb === "check") {
-      if (manifest.functions.includes("check")) await resident.call("check", [], 0, caller);
+      if (manifest.functions.includes("check")) await pluginProcess.call("check", [], 0, caller);
       return { outcome: "done" };
     }
     if (call.target === undefined) return { outcome: "error", reason: `${device.id}: ${call.verb} needs a target.` };
     if (call.verb === "setPower") {
       if (call.want === undefined) return { outcome: "error", reason: `${device.id}: setPower needs on or off.` };
-      await resident.call("setPower", [call.target, call.want], 2, caller);
+      await pluginProcess.call("setPower", [call.target, call.want], 2, caller);
       return { outcome: "done" };
     }
     if (call.verb === "identity") {
       const known = manifest.functions.includes("identity");
-      return identityIn(known ? await resident.call("identity", [call.target], 1, caller) : {});
+      return identityIn(known ? await pluginProcess.call("identity", [call.target], 1, caller) : {});
     }
-    const power = await resident.call("power", [call.target], 1, caller);
+    const power = await pluginProcess.call("power", [call.target], 1, caller);
     if (power === "off") return { outcome: "power", power, ...given({ timing: timingOf(manifest) }) };
     if (power === "on" || power === "unknown") return { outcome: "power", power };
     return {

@@ -36,7 +36,7 @@ export interface InstanceDeps extends Pick<PluginHostOptions, "replaceRecord" | 
   /** Receives an instance's report after each monitor. Undefined withdraws it. */
   readonly onReport?: (resource: string, report: Report | undefined) => void;
   /** Receives each capability call with its result. */
-  readonly onWish?: (request: CapabilityCall) => void;
+  readonly onCapabilityCall?: (request: CapabilityCall) => void;
   /** False while nobody reads the trace. Default: always true. */
   readonly isTracing?: () => boolean;
   /** Called for an instance that may make HTTP requests. */
@@ -185,8 +185,8 @@ export function createInstance(
     onAttribute: notify,
     onPromotionScore: (score) => notify(promotionAttribute(resource), score === null ? null : `${score}`),
   };
-  const { onWish, isTracing = () => true } = deps;
-  const traceCall = onWish && createTracer(resource, clean, onWish);
+  const { onCapabilityCall, isTracing = () => true } = deps;
+  const traceCall = onCapabilityCall && createTracer(resource, clean, onCapabilityCall);
   return {
     params: values,
     caller: (lifetime, endsMs, intervalMs) => ({

@@ -2,7 +2,7 @@
 // deadline and retries (services/executor/run.ts).
 
 import type { AgentCall, AgentOutcome, DeviceCall, DeviceOutcome, StillStarting } from "../../services/calls.ts";
-import type { PluginPool } from "../sandbox/residents.ts";
+import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import type { CallPlan, Planners } from "./calls.ts";
 import { PREFIX } from "./devices.ts";
 

@@ -23,6 +23,7 @@ import {
 } from "../../../sdk/mod.ts";
 import { backoff } from "../../kernel/backoff.ts";
 import { given } from "../../kernel/objects.ts";
+import { concurrencyLimit } from "../../os/concurrency.ts";
 import { bootId, lives, processFacts, signalProcess } from "../../os/processes/find.ts";
 import { freeMark, markProcess, newMark, startMarked } from "../../os/processes/marks.ts";
 import {
@@ -36,7 +37,6 @@ import { environmentFor } from "../../os/programs/environment.ts";
 import { startError } from "../../os/programs/run.ts";
 import { startAsUser } from "../../os/programs/user.ts";
 import { startAs } from "../../os/scheduling-priority.ts";
-import { concurrencyLimit } from "../../os/turns.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { lastOutput, OutputGuard, openOutput } from "./daemon-output.ts";
 import type { InstanceState, StateStore } from "./state.ts";

@@ -17,8 +17,8 @@ import { open as openFile } from "node:fs/promises";
 import { join } from "node:path";
 import { AgentError } from "../../../sdk/errors.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
+import { concurrencyLimit } from "../../os/concurrency.ts";
 import { systemCode } from "../../os/errors.ts";
-import { concurrencyLimit } from "../../os/turns.ts";
 
 /** For all of a plugin's values of one instance. */
 const STATE_LIMIT_BYTES = 64 * 1024;

@@ -1,10 +1,10 @@
 // Finds the parameters that agents declare as secret. If an agent is unavailable, all its parameters count as secret.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { redactPasswordsInValue } from "../../model/embedded-passwords.ts";
 import { KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
-import { redactPasswordsInValue } from "../../model/secret-marks.ts";
 import { BLOT, isSecretName } from "../../model/secrets.ts";
-import { pacer } from "../../os/turns.ts";
+import { pacer } from "../../os/concurrency.ts";
 import type { ArbiterSetting } from "../types.ts";
 import type { Manifest } from "./manifest.ts";
 import { describeParameters } from "./parameters.ts";

@@ -3,7 +3,7 @@
 import { readFileSync, statSync } from "node:fs";
 import { isAbsolute } from "node:path";
 import { AgentError } from "../../../sdk/errors.ts";
-import { embeddedPasswords } from "../../model/secret-marks.ts";
+import { embeddedPasswords } from "../../model/embedded-passwords.ts";
 import { isDistinctive } from "../../model/secrets.ts";
 import { systemCode } from "../../os/errors.ts";
 

@@ -3,7 +3,7 @@
 
 import { realpath, stat } from "node:fs/promises";
 import { isAbsolute, sep } from "node:path";
-import { codeLoadingVariables } from "../../../sdk/grants/steering.ts";
+import { codeLoadingVariables } from "../../../sdk/grants/environment.ts";
 import { AgentError } from "../../../sdk/mod.ts";
 import { systemCode } from "../../os/errors.ts";
 

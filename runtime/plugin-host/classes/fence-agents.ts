@@ -15,7 +15,7 @@ import type { CallPlan } from "../calls/calls.ts";
 import { devicePlan } from "../calls/devices.ts";
 import { redact } from "../catalogue/redact.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
-import { dieWithParentPrefix } from "../sandbox/rights.ts";
+import { dieWithParentPrefix } from "../sandbox/privileges.ts";
 import { cutsOff, type FenceAgent, InstalledFenceAgents, objectionTo } from "./installed-fence-agents.ts";
 
 /** Parameters for the cluster, which the agent does not get. */

@@ -4,8 +4,8 @@
 
 import type { Corosync, CorosyncEvent, CorosyncGroup, CorosyncProcess, CorosyncVotes } from "../../../sdk/mod.ts";
 import { AgentError } from "../../../sdk/mod.ts";
-import { callDaemon } from "./ask.ts";
-import { cutConnections } from "./cut.ts";
+import { callDaemon } from "./call-daemon.ts";
+import { cutConnections } from "./disconnect.ts";
 import {
   type Callbacks,
   corosyncLibraries,

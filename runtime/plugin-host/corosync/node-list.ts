@@ -1,7 +1,7 @@
 // Reads the node list of corosync.conf from the daemon's cmap, with keys such as `nodelist.node.0.name`.
 
 import type { CorosyncNode } from "../../../sdk/mod.ts";
-import { callDaemon } from "./ask.ts";
+import { callDaemon } from "./call-daemon.ts";
 import type { Handle, Libraries } from "./libraries.ts";
 
 /** The longest name of a key, with the zero at its end, and the longest value that is read. */

@@ -11,7 +11,7 @@ import type { PluginSource } from "../catalogue/loader.ts";
 import { strayTimeout } from "../catalogue/manifest.ts";
 import { digestOf } from "../package/bundler.ts";
 import { PluginError } from "../plugin-error.ts";
-import type { RunningPlugin } from "../sandbox/residents.ts";
+import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
 import type { OwnPlugins } from "../trust/own-plugins.ts";
 import { type SignatureRules, verifySignatures } from "../trust/signature.ts";
 import type { PluginEvent } from "../types.ts";
@@ -144,8 +144,8 @@ export class DropIns {
     try {
       const bundle = await bundleDropIn(path, this.#options.scratch, this.#closing.signal);
       const source = { shown: `Plugin ${path}`, module: "", text: Buffer.from(bundle.bytes).toString("utf8") };
-      const { manifest, resident } = await this.#options.start(source);
-      await resident.close();
+      const { manifest, pluginProcess } = await this.#options.start(source);
+      await pluginProcess.close();
       const { kind, name, summary } = manifest;
       const evaluated = { ...bundle, sha512: digestOf(bundle.bytes), manifest: { kind, name, summary } };
       const taken = await this.#options.own.objection(manifest);

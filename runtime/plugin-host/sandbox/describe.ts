@@ -6,15 +6,15 @@ import { join } from "node:path";
 import { given } from "../../kernel/objects.ts";
 import type { Evaluate, PluginSource } from "../catalogue/loader.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
+import { PluginProcess } from "./plugin-process.ts";
 import { findDeno, guestProgram, NOBODY } from "./program.ts";
-import { PluginProcess } from "./resident.ts";
 import { trustedProgram } from "./trusted-program.ts";
 
 /** Rejects with PluginError. No process is left running. */
 export const describeInSandbox: Evaluate = async ({ shown, text, module, fullTrust }: PluginSource) => {
   const directory = await mkdtemp(join(tmpdir(), "systole-look-"));
   const deno = findDeno();
-  const resident = new PluginProcess(shown, text, {
+  const pluginProcess = new PluginProcess(shown, text, {
     program: (heapMiB) =>
       fullTrust
         ? trustedProgram(module, heapMiB)
@@ -26,10 +26,10 @@ export const describeInSandbox: Evaluate = async ({ shown, text, module, fullTru
     onEnded: () => undefined,
   });
   try {
-    const manifest: Manifest = await resident.describe();
+    const manifest: Manifest = await pluginProcess.describe();
     return { manifest, trust: fullTrust ? "full trust" : deno === undefined ? "not sandboxed" : "sandboxed" };
   } finally {
-    await resident.close();
+    await pluginProcess.close();
     await rm(directory, { recursive: true, force: true });
   }
 };

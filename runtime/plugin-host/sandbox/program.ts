@@ -7,9 +7,9 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { given } from "../../kernel/objects.ts";
 import { FROM_SOURCE, releaseFile } from "../package/release-file.ts";
+import { bubblewrapFor } from "./bubblewrap.ts";
 import { type Debugging, waitForDebugger } from "./debugging.ts";
-import { type GuestUser, probePrivilegeDrop } from "./rights.ts";
-import { bubblewrapFor } from "./wall.ts";
+import { type GuestUser, probePrivilegeDrop } from "./privileges.ts";
 
 export type Confinement = "sandboxed" | "not sandboxed";
 

@@ -10,7 +10,7 @@ import { errorText } from "../../os/errors.ts";
 import type { HostContext } from "../capabilities/context.ts";
 import { forPlugin } from "../capabilities/in-process.ts";
 import { GuestChild } from "./child.ts";
-import { type GuestLine, readGuestLine } from "./guest-lines.ts";
+import { type GuestLine, readGuestLine } from "./guest-messages.ts";
 import { handleRequest } from "./host-calls.ts";
 import type { GuestSockets } from "./host-method.ts";
 import { activityOf, type GuestActivity, limitOwnTime, type OwnTimeLimit, slowdownOf } from "./own-time.ts";

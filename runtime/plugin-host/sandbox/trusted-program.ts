@@ -6,8 +6,8 @@ import { environmentFor } from "../../os/programs/environment.ts";
 import { writeModule } from "../package/module-file.ts";
 import { type Debugging, waitForDebugger } from "./debugging.ts";
 import { FULL_TRUST_ARGUMENT, HOST_INPUT_DESCRIPTOR, HOST_OUTPUT_DESCRIPTOR } from "./guest/full-trust.ts";
+import { dieWithParentPrefix } from "./privileges.ts";
 import { type GuestProgram, guestSource, heapOptions } from "./program.ts";
-import { dieWithParentPrefix } from "./rights.ts";
 
 /** Moves the host's pipes off standard input and output. */
 const REDIRECT = `exec "$@" ${HOST_INPUT_DESCRIPTOR}<&0 ${HOST_OUTPUT_DESCRIPTOR}>&1 </dev/null >&2`;

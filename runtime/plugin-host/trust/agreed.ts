@@ -23,15 +23,15 @@ import type { Manifest } from "../catalogue/manifest.ts";
 import { resourcesOf, usedPlugins } from "../catalogue/used.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
-import { retryLateStart } from "../sandbox/patience.ts";
-import type { PluginProcess } from "../sandbox/resident.ts";
-import type { RunningPlugin } from "../sandbox/residents.ts";
+import { retryLateStart } from "../sandbox/late-start.ts";
+import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
+import type { PluginProcess } from "../sandbox/plugin-process.ts";
 import type { PluginEvent, PluginLogLine, UsedPlugin } from "../types.ts";
 import { type Baseline, type CandidateOptions, Candidates } from "./candidates.ts";
 import { Drain } from "./drain.ts";
 import { asPluginError, checkManifestMatches, formatUpdate, granted, shownName, versionLabel } from "./entry.ts";
+import { KnownVersions } from "./known-versions.ts";
 import { writeLockFile } from "./lock-file.ts";
-import { KnownVersions } from "./newcomer.ts";
 import type { OwnPlugins } from "./own-plugins.ts";
 import { verifySignatures } from "./signature.ts";
 import type { PluginOffer, PluginProof, PluginTrust, PluginVerification, ProofRequest } from "./types.ts";
@@ -60,7 +60,7 @@ interface ActiveVersion {
   /** With the granted permissions. */
   readonly granted: Manifest;
   /** Undefined while it is unused on this node. */
-  readonly resident: PluginProcess | undefined;
+  readonly pluginProcess: PluginProcess | undefined;
 }
 
 interface LockedState {
@@ -162,7 +162,7 @@ export class AgreedPlugins implements PluginTrust {
     const agreed = this.#plugins.get(keyOf(kind, name));
     if (agreed === undefined) return Promise.resolve(undefined);
     // A running plugin needs no retries, and so no signal.
-    const signal = agreed.present?.resident === undefined ? lifetime?.signal : undefined;
+    const signal = agreed.present?.pluginProcess === undefined ? lifetime?.signal : undefined;
     return retryLateStart(() => this.#loadOnce(kind, name), signal);
   }
 
@@ -171,7 +171,7 @@ export class AgreedPlugins implements PluginTrust {
     if (agreed === undefined) return undefined;
     this.#use(keyOf(kind, name));
     if (agreed.present === undefined && (await this.yields(agreed.locked))) return undefined;
-    if (agreed.present?.resident === undefined) await agreed.work;
+    if (agreed.present?.pluginProcess === undefined) await agreed.work;
     const running = runningOf(agreed.present);
     if (running !== undefined) return running;
     throw (
@@ -201,7 +201,7 @@ export class AgreedPlugins implements PluginTrust {
     return wanted.map(([, { locked, present, problem }]): UsedPlugin => {
       const { kind, name } = locked;
       const plugin = isPluginKind(kind) ? referenceOf(kind, name) : `${kind} ${name}`;
-      const runs = present?.resident?.pid !== undefined;
+      const runs = present?.pluginProcess?.pid !== undefined;
       const refused = present === undefined && problem !== undefined;
       return {
         plugin,
@@ -238,7 +238,7 @@ export class AgreedPlugins implements PluginTrust {
   }
 
   async #baseline({ locked, present, isNew }: LockedState): Promise<Baseline | undefined> {
-    if (present !== undefined) return { manifest: present.granted, resident: present.resident };
+    if (present !== undefined) return { manifest: present.granted, pluginProcess: present.pluginProcess };
     return isNew ? await this.#options.own.running(locked) : undefined;
   }
 
@@ -256,7 +256,7 @@ export class AgreedPlugins implements PluginTrust {
         locked,
         {
           sha512: present?.version.sha512,
-          isIdle: present !== undefined && present.resident === undefined,
+          isIdle: present !== undefined && present.pluginProcess === undefined,
           problem: problem?.message,
         },
         tools,
@@ -278,7 +278,7 @@ export class AgreedPlugins implements PluginTrust {
     this.#closed = true;
     for (const { retry } of this.#plugins.values()) clearTimeout(retry);
     await this.settled();
-    await Promise.all([...this.#plugins.values()].map(({ present }) => present?.resident?.close()));
+    await Promise.all([...this.#plugins.values()].map(({ present }) => present?.pluginProcess?.close()));
     await this.#drain.close();
   }
 
@@ -351,15 +351,15 @@ export class AgreedPlugins implements PluginTrust {
     if (present === undefined) await this.#options.own.refuseTrusted(locked);
     const grants = this.#checkPolicy(shown, version);
     const isWanted = this.#wanted.has(keyOf(locked.kind, locked.name));
-    if (present?.version.sha512 === version.sha512 && (present.resident !== undefined || !isWanted)) {
+    if (present?.version.sha512 === version.sha512 && (present.pluginProcess !== undefined || !isWanted)) {
       agreed.present = { ...present, version, granted: granted(present.manifest, grants) };
       return;
     }
     const source = await this.#candidates.source(shown, await this.#candidates.bytesOf(shown, version));
-    const { manifest, resident } = await this.#options.start(source);
+    const { manifest, pluginProcess } = await this.#options.start(source);
     try {
       checkManifestMatches(shown, locked, version, manifest);
-      const running = { manifest: granted(manifest, grants), resident };
+      const running = { manifest: granted(manifest, grants), pluginProcess };
       const before = await this.#baseline(agreed);
       if (before !== undefined && version.unproven !== true) await this.#requireAgreement(locked, before, running);
       if (this.#closed) throw new PluginError("plugin-lock", `${shown}: the node stops.`);
@@ -370,22 +370,22 @@ export class AgreedPlugins implements PluginTrust {
         source,
         manifest,
         granted: running.manifest,
-        resident: kept ? resident : undefined,
+        pluginProcess: kept ? pluginProcess : undefined,
       };
       agreed.isNew = false;
       this.#known.note(version.sha512);
-      if (!kept) await resident.close();
+      if (!kept) await pluginProcess.close();
     } catch (error) {
-      await resident.close();
+      await pluginProcess.close();
       throw error;
     }
-    if (present?.resident === undefined) return;
+    if (present?.pluginProcess === undefined) return;
     this.#emit(
       "info",
       "plugin-updated",
       `${shown} runs ${formatUpdate(present.version, version, this.#options.nodeName)}; no resource was stopped for it.`,
     );
-    this.#drain.add(present.resident);
+    this.#drain.add(present.pluginProcess);
   }
 
   /** Checks approval, signature and API version, which needs no process. Returns the grants. */
@@ -414,7 +414,7 @@ export class AgreedPlugins implements PluginTrust {
   #end(agreed: LockedState): void {
     const { present } = agreed;
     agreed.present = undefined;
-    if (present?.resident !== undefined) this.#drain.add(present.resident);
+    if (present?.pluginProcess !== undefined) this.#drain.add(present.pluginProcess);
   }
 
   #retrySoon(agreed: LockedState): void {
@@ -459,7 +459,9 @@ export class AgreedPlugins implements PluginTrust {
 }
 
 function runningOf(present: ActiveVersion | undefined): RunningPlugin | undefined {
-  return present?.resident === undefined ? undefined : { manifest: present.granted, resident: present.resident };
+  return present?.pluginProcess === undefined
+    ? undefined
+    : { manifest: present.granted, pluginProcess: present.pluginProcess };
 }
 
 /** Whether a retry may succeed without a change of the lock. */

@@ -8,8 +8,8 @@ import { type Manifest, strayTimeout } from "../catalogue/manifest.ts";
 import { digestOf } from "../package/bundler.ts";
 import { checkClosed } from "../package/closed-check.ts";
 import { PluginError } from "../plugin-error.ts";
-import type { RunningPlugin } from "../sandbox/residents.ts";
-import type { KnownVersions } from "./newcomer.ts";
+import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
+import type { KnownVersions } from "./known-versions.ts";
 import type { Probes } from "./probes.ts";
 import { type SignatureRules, verifySignatures } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
@@ -31,7 +31,7 @@ export interface CandidateOptions {
 export interface Baseline {
   readonly manifest: Manifest;
   /** Undefined while it is unused on this node. */
-  readonly resident: RunningPlugin["resident"] | undefined;
+  readonly pluginProcess: RunningPlugin["pluginProcess"] | undefined;
 }
 
 export class Candidates {
@@ -52,8 +52,8 @@ export class Candidates {
 
   /** Reads the manifest in a temporary process. */
   async readManifest(source: PluginSource): Promise<Manifest> {
-    const { manifest, resident } = await this.#options.start(source);
-    await resident.close();
+    const { manifest, pluginProcess } = await this.#options.start(source);
+    await pluginProcess.close();
     return manifest;
   }
 
@@ -112,7 +112,7 @@ export class Candidates {
       if (proof.good) this.#known.note(sha512);
       return proof;
     } finally {
-      await candidate.resident.close();
+      await candidate.pluginProcess.close();
     }
   }
 
@@ -127,8 +127,12 @@ export class Candidates {
     if (refusal !== undefined) return refusal;
     if (purpose === "rollback")
       return { good: true, text: "it starts and accepts the parameters that are in use.", comparisons: [] };
-    if (before?.resident === undefined)
+    if (before?.pluginProcess === undefined)
       return { good: true, text: `it starts; the present version does not run on ${nodeName}.`, comparisons: [] };
-    return await probes.compare({ manifest: before.manifest, resident: before.resident }, candidate, shadowMs);
+    return await probes.compare(
+      { manifest: before.manifest, pluginProcess: before.pluginProcess },
+      candidate,
+      shadowMs,
+    );
   }
 }

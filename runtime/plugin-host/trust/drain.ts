@@ -1,7 +1,7 @@
 // Drains replaced plugin processes: closes each once its calls have finished.
 
 import { poll } from "../../os/poll.ts";
-import type { PluginProcess } from "../sandbox/resident.ts";
+import type { PluginProcess } from "../sandbox/plugin-process.ts";
 
 /** Minimum delay, so that a caller that has just obtained the process finds it alive. */
 const MIN_DRAIN_MS = 1_000;
@@ -13,8 +13,8 @@ export class Drain {
   readonly #ending = new Set<Promise<void>>();
   #closed = false;
 
-  add(resident: PluginProcess): void {
-    const drained = this.#end(resident);
+  add(pluginProcess: PluginProcess): void {
+    const drained = this.#end(pluginProcess);
     this.#ending.add(drained);
     void drained.finally(() => this.#ending.delete(drained));
   }
@@ -25,11 +25,11 @@ export class Drain {
     await Promise.all(this.#ending);
   }
 
-  async #end(resident: PluginProcess): Promise<void> {
+  async #end(pluginProcess: PluginProcess): Promise<void> {
     const startMs = performance.now();
     const waited = (): number => performance.now() - startMs;
-    const isDrained = () => waited() >= MIN_DRAIN_MS && !resident.busy;
+    const isDrained = () => waited() >= MIN_DRAIN_MS && !pluginProcess.busy;
     await poll(() => this.#closed || isDrained(), { intervalMs: DRAIN_POLL_MS, timeoutMs: MAX_DRAIN_MS });
-    await resident.close();
+    await pluginProcess.close();
   }
 }

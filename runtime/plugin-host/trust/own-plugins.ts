@@ -3,7 +3,7 @@
 
 import type { FoundPlugin } from "../catalogue/loader.ts";
 import { PluginError } from "../plugin-error.ts";
-import type { PluginPool, RunningPlugin } from "../sandbox/residents.ts";
+import type { PluginPool, RunningPlugin } from "../sandbox/plugin-pool.ts";
 
 interface Named {
   readonly kind: string;

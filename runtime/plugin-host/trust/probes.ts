@@ -21,9 +21,9 @@ import { privateRecords } from "../capabilities/record.ts";
 import type { InstanceState, StateStore } from "../capabilities/state.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { Lifetime } from "../lifetime.ts";
-import type { RunningPlugin } from "../sandbox/residents.ts";
+import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
 import type { ArbiterSetting } from "../types.ts";
-import { configuredUses, nodeNames, parameterMismatch, type Use } from "./fit.ts";
+import { configuredUses, nodeNames, parameterMismatch, type Use } from "./parameter-fit.ts";
 import { BUSY, mismatchProof, NOT_READ, OBSERVED_STATES, proofOf } from "./proof.ts";
 import type { PluginProof, ProbeComparison } from "./types.ts";
 

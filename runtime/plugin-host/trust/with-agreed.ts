@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { API_VERSIONS } from "../catalogue/api-version.ts";
 import type { FoundPlugin } from "../catalogue/loader.ts";
 import { PluginError } from "../plugin-error.ts";
-import type { PluginPool } from "../sandbox/residents.ts";
+import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import type { PluginHostOptions } from "../types.ts";
 import { AgreedPlugins } from "./agreed.ts";
 import { OwnPlugins } from "./own-plugins.ts";

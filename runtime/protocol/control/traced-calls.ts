@@ -2,13 +2,13 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import type { TracedCall } from "../../plugin-host/calls/watch.ts";
+import type { TracedCall } from "../../plugin-host/calls/recorder.ts";
 import { count } from "../peer/kernel.ts";
 import type { Proven, Same } from "../peer/type-equality.ts";
 
 const closed = { additionalProperties: false } as const;
 
-/** One call with its capability calls; see runtime/plugin-host/calls/watch.ts. */
+/** One call with its capability calls; see runtime/plugin-host/calls/recorder.ts. */
 export const tracedCallSchema = Type.Object(
   {
     subject: Type.String(),

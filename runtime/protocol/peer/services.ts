@@ -5,7 +5,7 @@ import type { Static } from "typebox";
 import * as Type from "typebox";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { MAX_FENCE_HISTORY } from "../../services/fencer/records.ts";
-import type { FenceRecord } from "../../services/fencer/terms.ts";
+import type { FenceRecord } from "../../services/fencer/types.ts";
 import type {
   ClusterEvent,
   OperationResult,

@@ -16,7 +16,7 @@ import { holdOf } from "../../model/records/cluster-stop.ts";
 import { isBookkeeping } from "../../model/records/resource-report.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
-import type { FenceRecord } from "../fencer/terms.ts";
+import type { FenceRecord } from "../fencer/types.ts";
 import type { OperationResult } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
 import { attributeChanges } from "./attribute-changes.ts";
@@ -33,7 +33,7 @@ import {
   operationEnded,
   outageAlerts,
   quorumLost,
-} from "./facts.ts";
+} from "./events.ts";
 import { Outages } from "./outages.ts";
 import { Recipient } from "./recipient.ts";
 import { alertsSection, hasRules, isWanted, readSinks, type Sink } from "./sinks.ts";

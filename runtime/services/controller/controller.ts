@@ -4,17 +4,17 @@
 // (StatusWriter), so a failover waits for no commit, except with storage fencing (cut-off.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { isBugInjected } from "../../kernel/injected-bug.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, QuorumState } from "../../kernel/messages.ts";
-import { isBugInjected } from "../../kernel/planted-fault.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { lastWritten, momentAt } from "../../model/cib/moment.ts";
 import { type Properties, propertiesIn } from "../../model/cib/properties.ts";
 import { nodeState } from "../attributes/edits.ts";
-import { unfencingTasks } from "../fencer/cutting.ts";
 import { fenceSetup } from "../fencer/devices.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
+import { unfencingTasks } from "../fencer/storage-fencing.ts";
 import type { RequestOutcome, ServiceRequest } from "../messages.ts";
 import { admissionEdits, admittedNodes } from "../roster/admission.ts";
 import { type ControllerConfig, type ControllerContext, type ControllerEffect, nodeName } from "./effects.ts";

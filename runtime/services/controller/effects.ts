@@ -1,14 +1,14 @@
 // Configuration, effects and per-step context of the controller.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import type { BugInjection } from "../../kernel/injected-bug.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeRequest } from "../../kernel/messages.ts";
-import type { BugInjection } from "../../kernel/planted-fault.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
 import type { OperationDigest } from "../executor/history.ts";
-import type { FenceOrder, FenceRecord } from "../fencer/terms.ts";
+import type { FenceOrder, FenceRecord } from "../fencer/types.ts";
 import type { ClusterEvent, DisturbingPlan, Plan, PlanRequest, RequestOutcome, ServiceMessage } from "../messages.ts";
 import type { Schedule, ScheduleOptions } from "../scheduler/result.ts";
 import type { ConfiguredNode } from "./status/node-states.ts";

@@ -4,7 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, QuorumState } from "../../kernel/messages.ts";
-import type { FenceRecord } from "../fencer/terms.ts";
+import type { FenceRecord } from "../fencer/types.ts";
 import type { OperationResult, PlanResponse, ServiceMessage, ServiceRequest } from "../messages.ts";
 
 export type ControllerInput =

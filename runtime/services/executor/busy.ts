@@ -1,6 +1,6 @@
 // The set of resources with a running, queued or aborted operation. With hundreds of them, a step visits only those that changed.
 
-import { isIdle, type ResourceState } from "./managed.ts";
+import { isIdle, type ResourceState } from "./resource-state.ts";
 
 /** Up to this many are all visited in every step. */
 export const FEW_BUSY = 32;

@@ -1,8 +1,8 @@
 // Configuration, inputs and effects of the executor.
 
+import type { BugInjection } from "../../kernel/injected-bug.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import type { BugInjection } from "../../kernel/planted-fault.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { Operation, OperationResult, Recheck } from "../messages.ts";
 import type { OperationDigest } from "./history.ts";

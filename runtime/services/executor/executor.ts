@@ -5,24 +5,18 @@
 
 import { assert } from "../../kernel/assert.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
+import { isBugInjected } from "../../kernel/injected-bug.ts";
 import type { Machine } from "../../kernel/machine.ts";
-import { isBugInjected } from "../../kernel/planted-fault.ts";
 import { compareText } from "../../model/values/text.ts";
 import type { AgentOutcome } from "../calls.ts";
 import { ownParameters } from "../fencer/devices.ts";
 import type { Operation, OperationResult } from "../messages.ts";
 import { BusyResources } from "./busy.ts";
-import {
-  activates,
-  activeAfter,
-  checkOutcome,
-  ENDED_BEFORE,
-  NOT_PRIMARY,
-  nothingToDo,
-  promotedAfter,
-} from "./conclusions.ts";
 import type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
 import { endsRecurring, expectedRc, forgetOperation, recordPending, recordResult, withNotes } from "./history.ts";
+import { type ExitStatus, OCF_GENERIC_ERROR } from "./ocf.ts";
+import { probeAsStarted } from "./outdated.ts";
+import { Requests } from "./requests.ts";
 import {
   ABORT_GRACE_MS,
   dropQueuedRecurring,
@@ -31,10 +25,16 @@ import {
   type Recurring,
   type ResourceState,
   withoutResult,
-} from "./managed.ts";
-import { type ExitStatus, OCF_GENERIC_ERROR } from "./ocf.ts";
-import { probeAsStarted } from "./outdated.ts";
-import { Requests } from "./requests.ts";
+} from "./resource-state.ts";
+import {
+  activates,
+  activeAfter,
+  checkOutcome,
+  ENDED_BEFORE,
+  NOT_PRIMARY,
+  nothingToDo,
+  promotedAfter,
+} from "./rules.ts";
 import { agentCall, type Next, OperationRun, observedAfter } from "./run.ts";
 import { Timetable } from "./timetable.ts";
 

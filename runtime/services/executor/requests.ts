@@ -7,7 +7,7 @@ import { earliest } from "../../kernel/machine.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import type { AgentCall, AgentOutcome, PluginAbort, PluginCall } from "../calls.ts";
 import type { AgentRequest, Operation, RequestOutcome } from "../messages.ts";
-import { ABORT_GRACE_MS, isIdle, type ResourceState } from "./managed.ts";
+import { ABORT_GRACE_MS, isIdle, type ResourceState } from "./resource-state.ts";
 
 export const MAX_REQUESTS = 64;
 /** How long a request may delay an operation that the coordinator waits for. */

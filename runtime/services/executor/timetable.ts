@@ -1,8 +1,8 @@
 // Timer coalescing for recurring monitors. Waking two sleeping processes costs several times as much as a monitor, so monitors that are due at nearly the same
 // time start together, and stay aligned from then on.
 
-import type { Recurring, ResourceState } from "./managed.ts";
 import { isNative } from "./ocf.ts";
+import type { Recurring, ResourceState } from "./resource-state.ts";
 
 /** A monitor may start early or late by this share of its interval, up to `MAX_SLACK_MS`. */
 export const SLACK_SHARE = 0.05;

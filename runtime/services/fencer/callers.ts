@@ -3,10 +3,10 @@
 import type { Departure, Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { DeviceCall } from "../calls.ts";
 import type { FencerConfig, FencerEffect, Member } from "./contract.ts";
-import { isResponsible } from "./cutting.ts";
 import type { FenceDevice } from "./device.ts";
 import { canFence, deviceOn } from "./devices.ts";
-import { FENCING_LEVEL } from "./terms.ts";
+import { isResponsible } from "./storage-fencing.ts";
+import { FENCING_LEVEL } from "./types.ts";
 
 export interface PendingCall {
   readonly id: number;

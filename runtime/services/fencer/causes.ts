@@ -5,7 +5,7 @@
 
 import type { Cause } from "../transition.ts";
 import type { Callers } from "./callers.ts";
-import type { AnnouncedFence, FenceOrder, FenceRecord } from "./terms.ts";
+import type { AnnouncedFence, FenceOrder, FenceRecord } from "./types.ts";
 
 /** The cause code if nothing more is known. */
 export const LOST = "node-lost";

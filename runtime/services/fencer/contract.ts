@@ -1,15 +1,15 @@
 // Configuration, inputs and effects of the fencer.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import type { BugInjection } from "../../kernel/injected-bug.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Departure, Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { NodeIncarnation } from "../../kernel/messages.ts";
-import type { BugInjection } from "../../kernel/planted-fault.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { Cause } from "../transition.ts";
-import type { RaceDelays } from "./head-start.ts";
-import type { DevicesInUse, FenceAction, FenceOrder, FenceRecord, FencerMessage, StillAlive } from "./terms.ts";
+import type { RaceDelays } from "./fence-race.ts";
+import type { DevicesInUse, FenceAction, FenceOrder, FenceRecord, FencerMessage, StillAlive } from "./types.ts";
 
 export interface FencerConfig extends BugInjection {
   readonly self: NodeId;

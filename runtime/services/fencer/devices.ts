@@ -16,11 +16,11 @@ import { compareText, sameText } from "../../model/values/text.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
 import type { OffTiming } from "../calls.ts";
 import type { FenceDevice } from "./device.ts";
-import type { FenceAction } from "./terms.ts";
+import type { FenceAction } from "./types.ts";
 import { withWatchdogs } from "./watchdog-devices.ts";
 
 export type { FenceDevice } from "./device.ts";
-export type { FenceAction } from "./terms.ts";
+export type { FenceAction } from "./types.ts";
 
 /** Default of pcmk_off_retries and the like. */
 export const DEFAULT_ATTEMPTS = 2;

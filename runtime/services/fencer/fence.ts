@@ -8,7 +8,7 @@ import type { OffTiming } from "../calls.ts";
 import type { Cause } from "../transition.ts";
 import { type FenceAction, type FenceDevice, readDevices, readLevels, serves } from "./devices.ts";
 import type { Switching } from "./switching.ts";
-import type { AnnouncedFence, FenceOrder, FenceRecord, Task } from "./terms.ts";
+import type { AnnouncedFence, FenceOrder, FenceRecord, Task } from "./types.ts";
 
 /** Ends when it is confirmed; the power-on of a reboot is separate (power-ons.ts). */
 export interface Fence {

@@ -7,33 +7,33 @@
 // is distrusted (trust.ts). If the target turns up alive later, all members and the target itself are notified.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { isBugInjected } from "../../kernel/injected-bug.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { NodeIncarnation } from "../../kernel/messages.ts";
-import { isBugInjected } from "../../kernel/planted-fault.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
 import { Callers } from "./callers.ts";
 import { FenceCauses } from "./causes.ts";
 import type { FencerConfig, FencerEffect, FencerInput } from "./contract.ts";
-import { isStorageLevel } from "./cutting.ts";
 import { blockingUsers, type DeviceUser, queueOf } from "./device-queue.ts";
 import { deviceAttempts, deviceDelayMs, deviceTimeoutMs, type FenceDevice, readDevices } from "./devices.ts";
-import { requestTermination } from "./ending.ts";
 import { announcementOf, type Fence, formatProgress, levelOf, longest, newFence, recordOf, taskOf } from "./fence.ts";
-import { raceDelayMs } from "./head-start.ts";
+import { raceDelayMs } from "./fence-race.ts";
+import { FencedNodes, onlyWatchdogs } from "./fenced-nodes.ts";
 import { formatLeftOff, isKeptOff, noteLeftOff, powerOnsAfter } from "./left-off.ts";
-import { FencedNodes, onlyWatchdogs } from "./offs.ts";
+import { joins, type UsableLevels, usableLevels } from "./levels.ts";
 import { FencerPeers } from "./peers.ts";
 import { asPowerOn, formatPowerOn, PowerOns } from "./power-ons.ts";
 import { FenceRecords } from "./records.ts";
+import { isStorageLevel } from "./storage-fencing.ts";
 import { POLL_FIRST_MS, Switching, type SwitchResult } from "./switching.ts";
-import type { FenceOrder, FenceRecord } from "./terms.ts";
+import { requestTermination } from "./termination.ts";
 import { DeviceTrust } from "./trust.ts";
-import { joins, type UsableLevels, usableLevels } from "./ways.ts";
+import type { FenceOrder, FenceRecord } from "./types.ts";
 
 export type { FencerConfig, FencerEffect, FencerInput } from "./contract.ts";
-export type { FenceAction, FenceRecord } from "./terms.ts";
+export type { FenceAction, FenceRecord } from "./types.ts";
 
 export const MAX_FENCES = 256;
 

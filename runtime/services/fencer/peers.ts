@@ -8,7 +8,7 @@ import type { Established, FencerEffect } from "./contract.ts";
 import { deviceOn, type FenceDevice, targetName } from "./devices.ts";
 import { announcementOf, type Fence } from "./fence.ts";
 import type { PowerOn, PowerOns } from "./power-ons.ts";
-import type { FenceRecord, FencesUnderWay } from "./terms.ts";
+import type { FenceRecord, FencesUnderWay } from "./types.ts";
 
 const EMPTY_REPORT: FencesUnderWay = { causes: [], uses: [], powerOns: [] };
 /** Time for the members of a new view to report confirmations, which may cancel an inherited power-on. */

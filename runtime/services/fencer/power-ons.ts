@@ -8,7 +8,7 @@ import type { Callers } from "./callers.ts";
 import { type FenceDevice, powerOnAttempts } from "./devices.ts";
 import type { Fence } from "./fence.ts";
 import { Switching } from "./switching.ts";
-import type { PendingPowerOn } from "./terms.ts";
+import type { PendingPowerOn } from "./types.ts";
 
 export const POWER_ON_BACKOFF_MS = 500;
 

@@ -1,6 +1,6 @@
 // The fence history. Every node keeps it, so that it outlives the coordinator.
 
-import type { FenceRecord } from "./terms.ts";
+import type { FenceRecord } from "./types.ts";
 
 export const MAX_FENCE_HISTORY = 100;
 

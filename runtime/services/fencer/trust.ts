@@ -2,9 +2,9 @@
 //
 // Either the device lies or pcmk_host_map is wrong. It is not used again until its configuration changes or an operator cleans it up.
 
-import { formatCutOff, isStorageLevel } from "./cutting.ts";
 import type { FenceDevice } from "./devices.ts";
-import type { Task } from "./terms.ts";
+import { formatCutOff, isStorageLevel } from "./storage-fencing.ts";
+import type { Task } from "./types.ts";
 
 export class DeviceTrust {
   /** By device id: its configuration at that time, and the target. */

@@ -1,9 +1,9 @@
 // Applies the roster to the controller: which nodes it manages, and the CIB entries of added and removed ones.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { type BugInjection, isBugInjected } from "../../kernel/planted-fault.ts";
 import { entryOf } from "../../model/node-list.ts";
 import { type Roster, rosterOf } from "../../model/records/roster.ts";
 import { nodeState, nodeStatePath } from "../attributes/edits.ts";

@@ -1,8 +1,8 @@
 // Decides the next roster or key change on the coordinator, from a command or from the members' files.
 
+import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { type BugInjection, isBugInjected } from "../../kernel/planted-fault.ts";
 import { entryOf, isSameEntry, mergeLists } from "../../model/node-list.ts";
 import {
   isUnderWay,

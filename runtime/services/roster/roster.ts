@@ -2,11 +2,11 @@
 // Every step follows from committed state, so an interrupted change resumes by itself.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import type { BugInjection } from "../../kernel/injected-bug.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../kernel/messages.ts";
-import type { BugInjection } from "../../kernel/planted-fault.ts";
-import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
+import type { QuorumConfig } from "../../kernel/quorum/types.ts";
 import { entryOf, isSameList, type NodeList } from "../../model/node-list.ts";
 import { keyStateOf, type Roster, rosterOf } from "../../model/records/roster.ts";
 import type { ClusterEvent, RequestOutcome } from "../messages.ts";

@@ -8,15 +8,15 @@ import { upgradeCib } from "../../model/upgrade.ts";
 import { leadingInteger } from "../../model/values/score.ts";
 import { isTrue } from "../../model/values/text.ts";
 import { type RecordedCluster, Recorder } from "./explain/recorder.ts";
-import { unpackNodes, unpackRemoteNodes } from "./read/nodes.ts";
-import { unpackResources } from "./read/resources.ts";
-import { unpackStatus } from "./read/status.ts";
 import type { AssignmentLine, ScheduleOptions } from "./result.ts";
 import { recheckBy } from "./state/attributes.ts";
 import { Attributes } from "./state/graph-attributes.ts";
 import { hasReferences } from "./state/own-references.ts";
 import type { Cluster } from "./state/state.ts";
 import { findNode } from "./state/tree.ts";
+import { unpackNodes, unpackRemoteNodes } from "./unpack/nodes.ts";
+import { unpackResources } from "./unpack/resources.ts";
+import { unpackStatus } from "./unpack/status.ts";
 import { VARIANTS } from "./variants.ts";
 
 /** A partition that never had quorum must not fence: it may be the minority of a running cluster. */

@@ -22,9 +22,9 @@ import { probeBundle, probeClone, probePrimitive } from "./operations/probes.ts"
 import { createPrimitiveActions } from "./operations/role-actions.ts";
 import { updateOrdered } from "./orders/update-actions.ts";
 import { updateGroup, updateInstances } from "./orders/update-collective.ts";
-import { applyBundleLocation, applyWithBundle, assignBundle, bundleWith, withBundle } from "./places/bundle.ts";
-import { applyCloneLocation, applyWithClone, assignClone, cloneWith, withClone } from "./places/clone.ts";
-import { addColocatedScores, applyToPrimitive, colocatedWith } from "./places/colocation-scores.ts";
+import { applyBundleLocation, applyWithBundle, assignBundle, bundleWith, withBundle } from "./placement/bundle.ts";
+import { applyCloneLocation, applyWithClone, assignClone, cloneWith, withClone } from "./placement/clone.ts";
+import { addColocatedScores, applyToPrimitive, colocatedWith } from "./placement/colocation-scores.ts";
 import {
   applyGroupColocation,
   applyGroupLocation,
@@ -33,10 +33,10 @@ import {
   groupColocated,
   groupWith,
   withGroup,
-} from "./places/group.ts";
-import { assignPrimitive } from "./places/primitive.ts";
-import { lockToNode } from "./places/shutdown-locks.ts";
-import { releaseCapacity } from "./places/utilization.ts";
+} from "./placement/group.ts";
+import { assignPrimitive } from "./placement/primitive.ts";
+import { lockToNode } from "./placement/shutdown-locks.ts";
+import { releaseCapacity } from "./placement/utilization.ts";
 import { type ActiveNode, type Colocation, type Methods, type Node, type Resource, Role } from "./state/state.ts";
 import { isClone } from "./state/tree.ts";
 

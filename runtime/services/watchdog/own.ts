@@ -4,14 +4,14 @@
 // lease (kernel/watchdog). A node that loses its lease stops its resources, and is reset if that fails.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
 import { earliest } from "../../kernel/machine.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
-import { type BugInjection, isBugInjected } from "../../kernel/planted-fault.ts";
 import { effectiveQuorum } from "../../kernel/quorum/effective.ts";
-import { otherPartitionOf } from "../../kernel/quorum/rivals.ts";
-import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
+import { otherPartitionOf } from "../../kernel/quorum/other-partition.ts";
+import type { QuorumConfig } from "../../kernel/quorum/types.ts";
 import {
   deviceTimeoutMs,
   type LeaseStatus,
@@ -20,7 +20,7 @@ import {
   type WatchdogDevice,
   type WatchdogOrder,
   type WatchdogTerms,
-} from "../../kernel/watchdog/terms.ts";
+} from "../../kernel/watchdog/types.ts";
 import { lastWritten, type Moment } from "../../model/cib/moment.ts";
 import {
   isSamePromise,

@@ -7,7 +7,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { effectiveQuorum, holdsQuorumAlone } from "../../kernel/quorum/effective.ts";
-import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
+import type { QuorumConfig } from "../../kernel/quorum/types.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { nodeState, transientAttribute } from "../attributes/edits.ts";

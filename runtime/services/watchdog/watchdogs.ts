@@ -4,13 +4,13 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, QuorumState } from "../../kernel/messages.ts";
-import type { WatchdogReport } from "../../kernel/watchdog/terms.ts";
+import type { WatchdogReport } from "../../kernel/watchdog/types.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
 import type { DeviceCall } from "../calls.ts";
 import type { NodeEffect } from "../messages.ts";
+import { type WatchdogFenceConfig, type WatchdogFenceEffect, WatchdogFences } from "./fences.ts";
 import { OwnWatchdog, type OwnWatchdogConfig, type OwnWatchdogEffect } from "./own.ts";
-import { type WatchdogFenceConfig, type WatchdogFenceEffect, WatchdogFences } from "./resets.ts";
 
 export type WatchdogsInput =
   | Tick

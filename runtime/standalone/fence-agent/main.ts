@@ -10,9 +10,9 @@ import type { InProcessContext } from "../../plugin-host/capabilities/in-process
 import { openLimits } from "../../plugin-host/capabilities/limits.ts";
 import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
 import { Lifetime } from "../../plugin-host/lifetime.ts";
+import { type AgentAdapter, allOptions, genericAdapter } from "./adapter.ts";
+import { ADAPTERS } from "./adapters/all.ts";
 import { type LoadedDevice, loadDevice } from "./device.ts";
-import { type AgentAdapter, allOptions, genericAdapter } from "./face.ts";
-import { ADAPTERS } from "./faces/all.ts";
 import { metadataText } from "./metadata.ts";
 import { type AgentOption, OptionValues, readArguments, readLines } from "./options.ts";
 import { combineTargets, type Device, type PowerTimings, powerOff, powerOn, reboot, withTimeout } from "./power.ts";

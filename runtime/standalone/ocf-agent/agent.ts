@@ -18,7 +18,7 @@ export async function loadAgent(shown: string, bundle: string): Promise<LoadedAg
   const spec = isRecord(plugin) ? plugin["spec"] : undefined;
   return {
     manifest,
-    resident: {
+    pluginProcess: {
       async call(member, args, contextAt, caller) {
         const path = member.split(".");
         const owner = path.slice(0, -1).reduce<unknown>((at, name) => (isRecord(at) ? at[name] : undefined), spec);

@@ -9,8 +9,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { Lifetime } from "../../../runtime/plugin-host/lifetime.ts";
+import { PluginProcess } from "../../../runtime/plugin-host/sandbox/plugin-process.ts";
 import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
-import { PluginProcess } from "../../../runtime/plugin-host/sandbox/resident.ts";
 import { quietContext, sandboxProgram } from "./places.ts";
 
 const deno = findDeno();
@@ -62,7 +62,7 @@ test("outside, workers take whatever memory there is", { skip, timeout: 600_000 
 
 test("memory by many workers ends the process that they are in", { skip, timeout: 600_000 }, async (t) => {
   const ends: string[] = [];
-  const resident = new PluginProcess("Plugin workers", "", {
+  const pluginProcess = new PluginProcess("Plugin workers", "", {
     program: (heapMiB) => sandboxProgram(deno ?? "", IMPOSTOR, heapMiB),
     directory: folder,
     startTurn: (start) => start(),
@@ -70,13 +70,16 @@ test("memory by many workers ends the process that they are in", { skip, timeout
     onEnded: (said) => void ends.push(said),
   });
   try {
-    await resident.describe();
+    await pluginProcess.describe();
     const lifetime = Lifetime.until(AbortSignal.timeout(30_000));
     const contextOf = ({ signal }: Lifetime) => quietContext({}, signal);
-    await assert.rejects(resident.call("monitor", [], 0, { lifetime, contextOf }), /The process of Plugin workers/);
+    await assert.rejects(
+      pluginProcess.call("monitor", [], 0, { lifetime, contextOf }),
+      /The process of Plugin workers/,
+    );
     t.diagnostic(`process: ${ends.join(" ")}`);
     assert.match(ends.join(" "), /memory|SIGKILL|SIGTRAP|SIGABRT/);
   } finally {
-    await resident.close();
+    await pluginProcess.close();
   }
 });

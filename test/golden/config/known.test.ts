@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { knownText, type NamedAgent } from "../../../runtime/client/config/known-text.ts";
+import { knownText, type NamedAgent } from "../../../runtime/client/config/declarations.ts";
 import { bundledFiles, bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.ts";
 import { describeParameters } from "../../../runtime/plugin-host/catalogue/parameters.ts";
 import { ROOT } from "../../docs/pages.ts";

@@ -3,8 +3,8 @@
 
 import { join } from "node:path";
 import { md5Hex } from "../../../runtime/os/md5.ts";
+import { reportLines } from "../../../runtime/services/scheduler/explain/format-report.ts";
 import { explainReport } from "../../../runtime/services/scheduler/explain/report.ts";
-import { reportLines } from "../../../runtime/services/scheduler/explain/words.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { cibFromLines } from "../scheduler/cib-text.ts";
 import { goldenTests } from "../text.ts";

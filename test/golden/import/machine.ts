@@ -1,8 +1,8 @@
 // The machine on which the files of the tests are imported: n1, with two networks, and names for some addresses.
 
 import { BACKENDS } from "../../../runtime/cli/import/backends.ts";
-import type { LocalHost } from "../../../runtime/cli/import/machine.ts";
-import type { ImportFlags } from "../../../runtime/cli/import/work.ts";
+import type { ImportFlags } from "../../../runtime/cli/import/handlers.ts";
+import type { LocalHost } from "../../../runtime/cli/import/local-host.ts";
 
 const HOSTS: Readonly<Record<string, string>> = {
   left: "2001:db8::1 192.0.2.1",

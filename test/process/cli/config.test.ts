@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, afterEach, beforeEach, describe, test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
-import { holdEdits } from "../../../runtime/model/edits/standstill.ts";
+import { holdEdits } from "../../../runtime/model/edits/cluster-stop.ts";
 import { ROOT } from "../../docs/pages.ts";
 import { FakeNode, type Ran } from "../../unit/cli/fake-node.ts";
 

@@ -2,7 +2,7 @@
 // status still says what it said before the action, or that the action is under way.
 
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
-import { baseName } from "../../../runtime/sim/surroundings.ts";
+import { baseName } from "../../../runtime/sim/environment.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
 import { digestOf } from "./hash.ts";
 

@@ -3,8 +3,8 @@
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { WORLD_EPOCH_MS } from "../../../runtime/sim/clock.ts";
+import { baseName } from "../../../runtime/sim/environment.ts";
 import { md5Hex } from "../../../runtime/sim/hashes.ts";
-import { baseName } from "../../../runtime/sim/surroundings.ts";
 import { singleResources } from "../configuration.ts";
 import { canWrite, type Facts } from "../observations.ts";
 

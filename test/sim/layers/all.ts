@@ -1,8 +1,8 @@
 // Everything as in production: kernel, services and scheduler in one machine.
 
-import { wantedVoters } from "../../../runtime/services/judgement.ts";
 import { createNode } from "../../../runtime/services/node.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
+import { wantedVoters } from "../../../runtime/services/validation.ts";
 import { md5Hex } from "../../../runtime/sim/hashes.ts";
 import { allCheckers } from "../checkers/all.ts";
 import { filesMissing } from "../checkers/files.ts";
@@ -19,7 +19,7 @@ function whatIsMissing(facts: Facts): string | undefined {
 /** Kernel and services. */
 export const allLayers: Layer = {
   name: "all",
-  makeBrain(world, computer, incarnation, initial) {
+  createNode(world, computer, incarnation, initial) {
     const random = computer.random.fork(`brain-${incarnation}`);
     const life = `${computer.id}${`${incarnation}`.padStart(6, "0")}`.padStart(12, "0");
     const config = {

@@ -4,10 +4,10 @@
 import { createKernel, type Kernel, type KernelConfig } from "../../../runtime/kernel/kernel.ts";
 import type { KernelEffect, KernelInput } from "../../../runtime/kernel/messages.ts";
 import { toPluginCall } from "../../../runtime/services/arbiter/call.ts";
-import { createValidator, quorumUnder } from "../../../runtime/services/judgement.ts";
 import type { NodeEffect, NodeInput } from "../../../runtime/services/messages.ts";
+import { createValidator, quorumUnder } from "../../../runtime/services/validation.ts";
+import type { SimNode } from "../../../runtime/sim/environment.ts";
 import { quickHex } from "../../../runtime/sim/hashes.ts";
-import type { SimNode } from "../../../runtime/sim/surroundings.ts";
 import { kernelCheckers } from "../checkers/all.ts";
 import { membersMissing } from "../checkers/whole.ts";
 import type { Computer } from "../computer.ts";
@@ -17,7 +17,7 @@ import type { World } from "../world.ts";
 /** Membership, quorum and CIB; no services. */
 export const kernelLayer: Layer = {
   name: "kernel",
-  makeBrain(world, computer, _incarnation, initial) {
+  createNode(world, computer, _incarnation, initial) {
     const config = { self: computer.id, ...kernelConfig(world, computer) };
     return new KernelAlone(createKernel(config, initial));
   },

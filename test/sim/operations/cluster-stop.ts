@@ -1,6 +1,6 @@
 // `cluster stop` and `cluster start`, with all their options, and sometimes with the machines switched off in between.
 
-import { exitNodesEdits, holdEdits, releaseEdits } from "../../../runtime/model/edits/standstill.ts";
+import { exitNodesEdits, holdEdits, releaseEdits } from "../../../runtime/model/edits/cluster-stop.ts";
 import { holdOf } from "../../../runtime/model/records/cluster-stop.ts";
 import { activeResources } from "../../../runtime/services/controller/status/history.ts";
 import type { Random } from "../../../runtime/sim/random.ts";

@@ -3,7 +3,7 @@
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
 import { maintenanceEdits } from "../../../runtime/model/edits/cluster.ts";
-import { releaseEdits } from "../../../runtime/model/edits/standstill.ts";
+import { releaseEdits } from "../../../runtime/model/edits/cluster-stop.ts";
 import { attributeEdit } from "../../../runtime/services/attributes/edits.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
 import { membersMissing } from "../checkers/whole.ts";

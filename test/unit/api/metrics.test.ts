@@ -6,7 +6,7 @@ import { formatMetrics } from "../../../runtime/api/metrics.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { BUCKETS_MS, MAX_AGENTS, Statistics } from "../../../runtime/node/statistics.ts";
 import type { StatusReport } from "../../../runtime/protocol/control/schema.ts";
-import type { FenceRecord } from "../../../runtime/services/fencer/terms.ts";
+import type { FenceRecord } from "../../../runtime/services/fencer/types.ts";
 
 const state = (id: number, rc: number): string =>
   `<node_state id="${id}" uname="n${id}" in_ccm="true" crmd="online" join="member" expected="member"><lrm id="${id}"><lrm_resources>

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { auditedObjects } from "../../../runtime/api/call-record.ts";
+import { auditedObjects } from "../../../runtime/api/audit-record.ts";
 import { checkValueLimit, ReadThrottle } from "../../../runtime/api/read-throttle.ts";
 import { validateParams } from "../../../runtime/protocol/control/request-line.ts";
 import { API_LIMITS } from "../../../runtime/protocol/control/schema.ts";

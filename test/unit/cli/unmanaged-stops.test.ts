@@ -6,7 +6,7 @@ import { formatMetrics } from "../../../runtime/api/metrics.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
-import { holdEdits } from "../../../runtime/model/edits/standstill.ts";
+import { holdEdits } from "../../../runtime/model/edits/cluster-stop.ts";
 import { holdOf } from "../../../runtime/model/records/cluster-stop.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";
 

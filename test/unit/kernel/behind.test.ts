@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BATCH_WAIT_MS } from "../../../runtime/kernel/cib/rounds.ts";
+import { BATCH_WAIT_MS } from "../../../runtime/kernel/cib/batcher.ts";
 import type { KernelMessage } from "../../../runtime/kernel/messages.ts";
 import { PulseNet } from "../../sim/pulse-net.ts";
 import { Cluster, property, sha256 } from "./cluster.ts";

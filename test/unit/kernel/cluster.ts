@@ -18,7 +18,7 @@ import type {
   QuorumState,
   StoreRecord,
 } from "../../../runtime/kernel/messages.ts";
-import type { QuorumConfig } from "../../../runtime/kernel/quorum/terms.ts";
+import type { QuorumConfig } from "../../../runtime/kernel/quorum/types.ts";
 
 export const EMPTY: LogPosition = {
   primaryNumber: 0,

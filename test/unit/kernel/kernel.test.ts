@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BATCH_WAIT_MS } from "../../../runtime/kernel/cib/rounds.ts";
+import { BATCH_WAIT_MS } from "../../../runtime/kernel/cib/batcher.ts";
 import { elementAt, versionOf } from "../../../runtime/kernel/cib/version.ts";
 import { Cluster, nodeState, property, sha256 } from "./cluster.ts";
 

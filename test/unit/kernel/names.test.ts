@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { element } from "../../../runtime/kernel/cib/element.ts";
 import type { KernelEffect, KernelMessage } from "../../../runtime/kernel/messages.ts";
-import { findConflicts, type NodeList } from "../../../runtime/kernel/quorum/names.ts";
+import { findConflicts, type NodeList } from "../../../runtime/kernel/quorum/node-list-conflicts.ts";
 import { Cluster } from "./cluster.ts";
 
 /** The file of this node has the names of two nodes swapped. */

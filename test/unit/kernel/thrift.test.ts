@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Element, element, sameElements } from "../../../runtime/kernel/cib/element.ts";
-import { recordCompleted } from "../../../runtime/kernel/cib/recent.ts";
+import { recordCompleted } from "../../../runtime/kernel/cib/recent-requests.ts";
 import { statusOf } from "../../../runtime/kernel/cib/version.ts";
 import type { CibVersion } from "../../../runtime/kernel/messages.ts";
 import { Cluster, property } from "./cluster.ts";

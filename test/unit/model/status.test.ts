@@ -8,9 +8,9 @@ import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import type { Departure } from "../../../runtime/kernel/membership/view.ts";
 import type { QuorumState } from "../../../runtime/kernel/messages.ts";
 import { findingsOf } from "../../../runtime/model/status/check.ts";
+import { nodeLabel, resourceLabel } from "../../../runtime/model/status/format.ts";
 import { degradations } from "../../../runtime/model/status/reports.ts";
 import type { ResourceStatus } from "../../../runtime/model/status/schema.ts";
-import { nodeLabel, resourceLabel } from "../../../runtime/model/status/words.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
 

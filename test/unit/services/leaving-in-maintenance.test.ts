@@ -7,8 +7,8 @@ import { test } from "node:test";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import type { NodeId } from "../../../runtime/kernel/membership/view.ts";
-import { Shutdown } from "../../../runtime/services/leaving.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
+import { Shutdown } from "../../../runtime/services/shutdown.ts";
 import { Cluster, EPOCH_MS } from "./cluster.ts";
 
 const ALL: readonly NodeId[] = [1, 2, 3];

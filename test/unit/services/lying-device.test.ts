@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FORCED_STOP_MS } from "../../../runtime/services/survivor.ts";
+import { FORCED_STOP_MS } from "../../../runtime/services/fence-reaction.ts";
 import { Cluster, HEARD_MS } from "./cluster.ts";
 
 const SETTLE_MS = 3_000;
@@ -45,7 +45,10 @@ test("a member that is still heard after off is not off: the next device does it
   assert.deepEqual(cluster.where("web"), ["n2"], "nothing is recovered before it is silent");
   cluster.run(2_000);
   const error = cluster.events.find((event) => event.severity === "error" && event.node === "n2");
-  assert.match(error?.text ?? "", /bar said that n2 is off, but n2 was still sending heartbeats.*systole resource cleanup bar/);
+  assert.match(
+    error?.text ?? "",
+    /bar said that n2 is off, but n2 was still sending heartbeats.*systole resource cleanup bar/,
+  );
   assert.ok(cluster.whenDone({ action: "power-off", node: "n2" }), "the next device was asked");
   cluster.view([1, 3]);
   cluster.run(SETTLE_MS);

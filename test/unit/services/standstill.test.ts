@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
+import { exitNodesEdits, holdEdits, releaseEdits } from "../../../runtime/model/edits/cluster-stop.ts";
 import type { EditResult } from "../../../runtime/model/edits/plan.ts";
-import { exitNodesEdits, holdEdits, releaseEdits } from "../../../runtime/model/edits/standstill.ts";
 import { holdOf } from "../../../runtime/model/records/cluster-stop.ts";
 import { Cluster } from "./cluster.ts";
 

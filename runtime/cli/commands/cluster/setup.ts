@@ -10,9 +10,9 @@ import { parseMilliseconds } from "../../../model/values/duration.ts";
 import type { NodeConfig } from "../../../node/config/config.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../../os/bounded-read.ts";
 import { errorText, SystoleError } from "../../../os/errors.ts";
+import { callerOf } from "../../caller.ts";
 import type { CliIo } from "../../io.ts";
 import { type SessionOptions, tell, withClient } from "../../session.ts";
-import { callerOf } from "../../who-asks.ts";
 import { readAddress } from "../member/handlers.ts";
 import { type ClusterFlags, clusterSettings, mergeSettings, readSettings } from "./setup-flags.ts";
 

@@ -1,7 +1,7 @@
 // Prints the quorum state and the members.
 
 import { readStatus } from "../../../client/read-status.ts";
-import { formatQuorum } from "../../../model/status/words.ts";
+import { formatQuorum } from "../../../model/status/format.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { columns, span, wrap } from "../../render/text.ts";
 import { type SessionOptions, withClient } from "../../session.ts";

@@ -1,8 +1,8 @@
 // `systole status` and `status --watch`.
 
 import { statusWithEvents, watchStatus } from "../../../client/diagnostics/status.ts";
+import { clockTime } from "../../../model/status/format.ts";
 import type { ClusterStatus, StatusEvent } from "../../../model/status/schema.ts";
-import { clockTime } from "../../../model/status/words.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { renderStatus } from "../../render/status.ts";
 import { printable } from "../../render/text.ts";

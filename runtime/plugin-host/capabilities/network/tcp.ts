@@ -3,7 +3,7 @@
 import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { createServer, isIP, type Socket } from "node:net";
-import { normalizeHost } from "../../../../sdk/grants/spellings.ts";
+import { normalizeHost } from "../../../../sdk/grants/normalize.ts";
 import type { Connection, Endpoint, Listener, TcpClient, TcpServer, UnixClient } from "../../../../sdk/mod.ts";
 import type { CallScope } from "../call-scope.ts";
 import type { Grants, PathGrants } from "../grants.ts";

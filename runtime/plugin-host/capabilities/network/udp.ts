@@ -8,7 +8,7 @@ import { systemCode } from "../../../os/errors.ts";
 import type { Grants } from "../grants.ts";
 import { plainBytes } from "../plain-bytes.ts";
 import { resolveGranted } from "./names.ts";
-import { type MulticastRoute, setUpMulticast } from "./udp-reach.ts";
+import { type MulticastRoute, setUpMulticast } from "./udp-multicast.ts";
 
 /** Destinations whose grant is cached. Further ones are checked each time. */
 const MAX_CACHED_DESTINATIONS = 1_024;

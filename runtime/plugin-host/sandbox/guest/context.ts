@@ -2,7 +2,7 @@
 
 import type { HostCrypto, UdpSocket } from "../../../../sdk/mod.ts";
 import type { CallRequest } from "../wire.ts";
-import { type BindMethod, fromBase64, numberIn, toBase64 } from "./answers.ts";
+import { type BindMethod, fromBase64, numberIn, toBase64 } from "./requests.ts";
 import { filesOf, httpOf, programOf, socketsOf } from "./streams.ts";
 
 export interface HostLink {

@@ -3,7 +3,7 @@
 import { AgentError } from "../../../../sdk/errors.ts";
 import type { ByteReader, ByteWriter } from "../../../../sdk/mod.ts";
 import { PIECE_BYTES } from "../wire.ts";
-import { type BindMethod, fromBase64, toBase64 } from "./answers.ts";
+import { type BindMethod, fromBase64, toBase64 } from "./requests.ts";
 
 /** Pending requests per writer. The host buffers their bytes. */
 const WINDOW = 4;

@@ -3,8 +3,8 @@
 import type { HeaderPairs, HttpRequestOptions } from "../../../../sdk/mod.ts";
 import { isRecord } from "../../../kernel/objects.ts";
 import { PIECE_BYTES } from "../wire.ts";
-import { type BindMethod, fromBase64, numberIn, toBase64 } from "./answers.ts";
 import { checkBytes, RemoteReader, RemoteWriter } from "./remote-stream.ts";
+import { type BindMethod, fromBase64, numberIn, toBase64 } from "./requests.ts";
 
 /** Fits one message in base64. */
 const UPLOAD_PIECE_BYTES = 512 * 1024;

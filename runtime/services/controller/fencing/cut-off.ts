@@ -11,8 +11,8 @@ import { type Configuration, configurationAt } from "../../../model/cib/configur
 import { lastWritten, type Moment } from "../../../model/cib/moment.ts";
 import { CUT_OFF, LAST_BOOT, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
 import { WATCHDOG } from "../../../model/watchdog.ts";
-import { areStorageDevices } from "../../fencer/cutting.ts";
 import { readDevices } from "../../fencer/devices.ts";
+import { areStorageDevices } from "../../fencer/storage-fencing.ts";
 import { type ConfiguredNode, statusBoot } from "../status/node-states.ts";
 
 /** A coordinator of a lower level does not record boots, which would leave the records stale. */

@@ -5,7 +5,7 @@ import { baseId } from "../../../model/cib/resources.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import { nodeState } from "../../attributes/edits.ts";
 import { LOST } from "../../fencer/causes.ts";
-import type { FenceAction, FenceOrder } from "../../fencer/terms.ts";
+import type { FenceAction, FenceOrder } from "../../fencer/types.ts";
 import type { Cause, GraphAction } from "../../transition.ts";
 import { historyOf } from "../status/history.ts";
 import { INCARNATION } from "../status/node-states.ts";

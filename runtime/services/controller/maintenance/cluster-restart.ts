@@ -2,7 +2,7 @@
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { momentAt } from "../../../model/cib/moment.ts";
-import { clearPlacementEdits, releaseEdits } from "../../../model/edits/standstill.ts";
+import { clearPlacementEdits, releaseEdits } from "../../../model/edits/cluster-stop.ts";
 import { pendingAttributes } from "../../../model/pending-attributes.ts";
 import { holdOf, isDueToStart } from "../../../model/records/cluster-stop.ts";
 import type { ControllerContext } from "../effects.ts";

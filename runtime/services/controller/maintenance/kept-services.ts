@@ -5,8 +5,8 @@
 // unwanted probes are removed from its plan.
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
+import { isBugInjected } from "../../../kernel/injected-bug.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
-import { isBugInjected } from "../../../kernel/planted-fault.ts";
 import { type Configuration, cachedPerConfiguration, configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten } from "../../../model/cib/moment.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";

@@ -3,10 +3,10 @@
 // Operations of an aborted transition may still be running. Actions on related resources wait for them; others proceed, and fencing never waits. An identical
 // pending operation is adopted. When the last old operation of a related set ends, the plan is recomputed.
 
+import { isBugInjected } from "../../../kernel/injected-bug.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
 import type { NodeIncarnation } from "../../../kernel/messages.ts";
-import { isBugInjected } from "../../../kernel/planted-fault.ts";
 import { isFailure } from "../../executor/history.ts";
 import type { FenceRecord } from "../../fencer/fencer.ts";
 import type { Operation, OperationResult } from "../../messages.ts";
@@ -22,6 +22,7 @@ import { knowsOperation, lastCallId } from "../status/history.ts";
 import type { ConfiguredNode } from "../status/node-states.ts";
 import { RecordedResults } from "../status/recorded-results.ts";
 import { cancelEdits, forgetPendingEdits, forgetResourceEdits } from "../status/results.ts";
+import { AbortedTransitions, PreNotifications } from "./aborted.ts";
 import { clusterAction } from "./cluster-actions.ts";
 import { OperationRetries } from "./operation-retries.ts";
 import { OperationSync } from "./operation-sync.ts";
@@ -29,7 +30,6 @@ import { isProbe, metaOf, operationOf } from "./operations.ts";
 import { inheritedOperation, lateResult, type PendingOperation, PendingOperations } from "./pending-operations.ts";
 import { Probes } from "./probes.ts";
 import { TransitionRun } from "./run.ts";
-import { AbortedTransitions, PreNotifications } from "./unfinished.ts";
 import { writeResult } from "./write-result.ts";
 
 /** Allowed only in a primary view. */

@@ -9,7 +9,7 @@ import { roleText } from "../state/roles.ts";
 import { type Cluster, Flag, type Node, type Resource, Role } from "../state/state.ts";
 import { isClone, stripInstance, topResource } from "../state/tree.ts";
 import { explainActions, explainNodeActions } from "./action-explanation.ts";
-import { contributionsOn, scoreFor, whyNotOn, whyNowhere, whyUnmanaged } from "./causes/nowhere.ts";
+import { contributionsOn, scoreFor, whyNotOn, whyNowhere, whyUnmanaged } from "./causes/unassigned.ts";
 import { nodeReason } from "./reason.ts";
 import type { Contribution, Recorder } from "./recorder.ts";
 

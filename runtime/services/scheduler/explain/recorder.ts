@@ -7,7 +7,7 @@ import { given } from "../../../kernel/objects.ts";
 import { formatRoughDuration } from "../../../model/values/duration.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import type { TransitionGraph } from "../../transition.ts";
-import { compareCapacities, releaseCapacity } from "../places/utilization.ts";
+import { compareCapacities, releaseCapacity } from "../placement/utilization.ts";
 import type { Reason } from "../result.ts";
 import { ABSENT, nodeUsable, scoreOf, usableIn } from "../state/node-table.ts";
 import {

@@ -8,7 +8,6 @@ import { compareDigests, isWithoutSecrets, needsRemoteName, restartDigestOf } fr
 import { failureCount } from "../action/fail-counts.ts";
 import { operationConfig } from "../action/operation-meta.ts";
 import { newOrdering, orderOperations } from "../constraints/orderings.ts";
-import { activeRange, sortedOperations } from "../read/history-order.ts";
 import { nodeUsable } from "../state/node-table.ts";
 import {
   type Cluster,
@@ -20,6 +19,7 @@ import {
   Variant,
 } from "../state/state.ts";
 import { isActiveOn, isAnonymousClone, resourcesMatching, topResource } from "../state/tree.ts";
+import { activeRange, sortedOperations } from "../unpack/history-order.ts";
 import { reschedule, scheduleCancel } from "./recurring.ts";
 
 export function handleConfigChanges(cluster: Cluster): void {

@@ -3,8 +3,8 @@
 import { INFINITY } from "../../../model/values/score.ts";
 import { newColocation } from "../constraints/colocation.ts";
 import { newOrdering, orderOperations, orderStarts, orderStops } from "../constraints/orderings.ts";
-import { compareNumbers } from "../places/instances.ts";
-import { orderByLoad } from "../places/utilization.ts";
+import { compareNumbers } from "../placement/instances.ts";
+import { orderByLoad } from "../placement/utilization.ts";
 import { ABSENT, nodesOf } from "../state/node-table.ts";
 import { type Cluster, Order, type Replica, type Resource, Role } from "../state/state.ts";
 import { guestConnectionIn, topResource } from "../state/tree.ts";

@@ -6,8 +6,8 @@ import { fenceNode, simpleAction } from "../action/actions.ts";
 import { actionsWithKey, findActions } from "../action/find-actions.ts";
 import { orderActions } from "../action/relations.ts";
 import { newOrdering, orderActionBefore } from "../constraints/orderings.ts";
-import { findCompatible } from "../places/compatible.ts";
-import { compareNumbers } from "../places/instances.ts";
+import { findCompatible } from "../placement/compatible.ts";
+import { compareNumbers } from "../placement/instances.ts";
 import { has, remove } from "../state/node-table.ts";
 import {
   type Action,

@@ -3,9 +3,9 @@
 import { hasFlag } from "../action/action.ts";
 import { fenceNode } from "../action/actions.ts";
 import { newOrdering } from "../constraints/orderings.ts";
-import { shutdownRequested } from "../read/nodes.ts";
 import { type Action, type Cluster, Flag, type Node, Order, type Resource, Role } from "../state/state.ts";
 import { currentNode, isRemoteMachine } from "../state/tree.ts";
+import { shutdownRequested } from "../unpack/nodes.ts";
 import { isRecurring } from "./recurring.ts";
 
 type ConnectionState = "unknown" | "alive" | "resting" | "failed" | "stopped";

@@ -7,7 +7,7 @@ import { INFINITY } from "../../../model/values/score.ts";
 import { actionUuid, clearFlag, hasFlag, setFlag, setReason } from "../action/action.ts";
 import { newestAction } from "../action/find-actions.ts";
 import { orderActions } from "../action/relations.ts";
-import { withThisColocations } from "../places/colocation-scores.ts";
+import { withThisColocations } from "../placement/colocation-scores.ts";
 import {
   type Action,
   type Cluster,

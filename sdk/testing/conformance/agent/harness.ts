@@ -1,6 +1,6 @@
 // Harness for resource agent scenarios: calls the agent's functions and asserts the state of its service.
 
-import { parseMonitorResult } from "../../../monitor-answer.ts";
+import { parseMonitorResult } from "../../../monitor-result.ts";
 import type { AnyResourceAgentSpec, ResourceState } from "../../../resource-agent.ts";
 import { createFakeWorld, type FakeWorld } from "../../fakes.ts";
 import type { CallResult } from "../caller.ts";

@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { codeLoadingVariables } from "../../../../sdk/grants/steering.ts";
+import { codeLoadingVariables } from "../../../../sdk/grants/environment.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-steering-"));
 after(() => rmSync(folder, { recursive: true, force: true }));

@@ -17,7 +17,7 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 const paths = {
   initScripts: join(folder, "init.d"),
   systemctl: join(folder, "systemctl"),
-  systemdMark: join(folder, "systemd"),
+  runtimeDirectory: join(folder, "systemd"),
 };
 mkdirSync(paths.initScripts);
 
@@ -57,7 +57,7 @@ test("an init script: dead is not running, whatever it has left; a stop of what 
 
 test("a unit of systemd: its state decides; without systemd that is said", async () => {
   assert.match(JSON.stringify(await ask("systemd", "web", "start")), /does not run systemd/);
-  mkdirSync(paths.systemdMark);
+  mkdirSync(paths.runtimeDirectory);
   program(paths.systemctl, `echo "$*" >> ${folder}/asked; cat ${folder}/state.txt`);
   for (const [state, code] of [
     ["active\nSubState=running", 0],
@@ -88,7 +88,7 @@ test("while the main process of a unit lives, systemd is not asked", async () =>
 });
 
 test("a unit that runs for the cluster is ordered before the node, until it is to stop", async () => {
-  const dropIn = join(paths.systemdMark, "db.service.d", "50-systole.conf");
+  const dropIn = join(paths.runtimeDirectory, "db.service.d", "50-systole.conf");
   program(paths.systemctl, `[ $1 = show ] || echo "$1 $(cat ${dropIn} 2>/dev/null | grep -c =)" >> ${folder}/order`);
   await ask("systemd", "db", "start");
   await ask("systemd", "db", "stop");
@@ -104,7 +104,7 @@ test("no name leads elsewhere, and nothing is promoted", async () => {
 });
 
 test("the name of a unit reaches systemctl whole, colons included", async () => {
-  mkdirSync(paths.systemdMark, { recursive: true });
+  mkdirSync(paths.runtimeDirectory, { recursive: true });
   program(paths.systemctl, `echo "$*" > ${folder}/stopped`);
   await ask("systemd", "tunnel@db:5432", "stop");
   assert.equal(readFileSync(join(folder, "stopped"), "utf8"), "stop tunnel@db:5432.service\n");

@@ -10,7 +10,7 @@ import type { PluginUse } from "../../../../runtime/plugin-host/capabilities/aud
 import type { CapabilityCall } from "../../../../runtime/plugin-host/capabilities/call-trace.ts";
 import { openInstanceDeps } from "../../../../runtime/plugin-host/host.ts";
 import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
-import { openPluginPool } from "../../../../runtime/plugin-host/sandbox/residents.ts";
+import { openPluginPool } from "../../../../runtime/plugin-host/sandbox/plugin-pool.ts";
 import type { ByteReader, Context, Permissions } from "../../../../sdk/mod.ts";
 
 /** `input` is for the scenario itself; the others are for placeholders. */
@@ -74,7 +74,7 @@ export function sandboxedPlugin(permissions: Permissions) {
   const heard = {
     ...deps,
     onUse: (use: PluginUse) => void uses.push(use),
-    onWish: (wish: CapabilityCall) => void trace.push(wish),
+    onCapabilityCall: (wish: CapabilityCall) => void trace.push(wish),
   };
   let residents: ReturnType<typeof openPluginPool> | undefined;
   const load = () => {
@@ -103,9 +103,9 @@ export function sandboxedPlugin(permissions: Permissions) {
       assert.equal(residents, undefined);
       const index = scenarios.push(scenario) - 1;
       return async (parameters: Partial<Parameters> = {}, lifetime = new Lifetime()): Promise<unknown> => {
-        const { manifest, resident } = await load();
+        const { manifest, pluginProcess } = await load();
         const instance = createInstance(manifest, "r", { directory: folder, port: 1, input: [], ...parameters }, heard);
-        return await resident.call("monitor", [index], 0, instance.caller(lifetime));
+        return await pluginProcess.call("monitor", [index], 0, instance.caller(lifetime));
       };
     },
   };

@@ -30,7 +30,7 @@ export async function openSandboxed(file: string) {
     onAttribute: ignore,
     onReport: ignore,
     log: ({ text }) => void logged.push(text),
-    onWish: (request) => void requests.push(request),
+    onCapabilityCall: (request) => void requests.push(request),
   });
   after(async () => {
     await agent.close();

@@ -1,5 +1,6 @@
 // What `systole explain` advises can be typed: the commands of a change do what it says, and nothing else happens than it says.
 
+import { primitiveIds } from "../../../../runtime/model/cib/resources.ts";
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import fc from "fast-check";
@@ -7,7 +8,7 @@ import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { effectsOf } from "../../../../runtime/services/scheduler/explain/remedies/effects.ts";
-import { type Goal, isReached, primitiveIds } from "../../../../runtime/services/scheduler/explain/remedies/goal.ts";
+import { type Goal, isReached } from "../../../../runtime/services/scheduler/explain/remedies/goal.ts";
 import { neighboursOf } from "../../../../runtime/services/scheduler/explain/remedies/neighbours.ts";
 import { smallestChange } from "../../../../runtime/services/scheduler/explain/remedies/smallest-change.ts";
 import type { Planner } from "../../../../runtime/services/scheduler/explain/remedies/trials.ts";

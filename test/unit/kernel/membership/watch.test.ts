@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { MembershipEffect } from "../../../../runtime/kernel/membership/contract.ts";
 import { Membership } from "../../../../runtime/kernel/membership/membership.ts";
-import type { MembershipEffect } from "../../../../runtime/kernel/membership/terms.ts";
 
 const INTERVAL_MS = 200;
 const TIMEOUT_MS = 1_000;

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { View } from "../../../../runtime/kernel/membership/view.ts";
-import type { QuorumConfig, VoterState } from "../../../../runtime/kernel/quorum/terms.ts";
+import type { QuorumConfig, VoterState } from "../../../../runtime/kernel/quorum/types.ts";
 import { evaluateQuorum } from "../../../../runtime/kernel/quorum/votes.ts";
 
 interface Scene {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Departure, View } from "../../../../runtime/kernel/membership/view.ts";
 import { START_OVERRIDE_COMMAND } from "../../../../runtime/kernel/quorum/recovery.ts";
-import type { QuorumConfig, VoterState } from "../../../../runtime/kernel/quorum/terms.ts";
+import type { QuorumConfig, VoterState } from "../../../../runtime/kernel/quorum/types.ts";
 import { evaluateQuorum, refuseImpossible, refuseLossy } from "../../../../runtime/kernel/quorum/votes.ts";
 
 function config(nodes: number, more: Partial<QuorumConfig> = {}): QuorumConfig {

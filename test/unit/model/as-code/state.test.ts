@@ -11,9 +11,9 @@ import { type Agents, configurationOf } from "../../../../runtime/model/as-code/
 import { describeConfiguration } from "../../../../runtime/model/as-code/describe.ts";
 import { fileText } from "../../../../runtime/model/as-code/text.ts";
 import { nodeAttributeEdits } from "../../../../runtime/model/edits/cluster.ts";
+import { holdEdits } from "../../../../runtime/model/edits/cluster-stop.ts";
 import { defaultEdits, metaEdits } from "../../../../runtime/model/edits/meta.ts";
 import type { EditResult } from "../../../../runtime/model/edits/plan.ts";
-import { holdEdits } from "../../../../runtime/model/edits/standstill.ts";
 import { validateCib } from "../../../../runtime/model/validate.ts";
 import { evaluate } from "./evaluate.ts";
 

@@ -12,9 +12,9 @@ import type { EditResult } from "../../../../runtime/model/edits/plan.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { readDevices } from "../../../../runtime/services/fencer/devices.ts";
-import { quorumUnder } from "../../../../runtime/services/judgement.ts";
 import { unpackCluster } from "../../../../runtime/services/scheduler/cluster.ts";
 import { parametersOf } from "../../../../runtime/services/scheduler/state/attributes.ts";
+import { quorumUnder } from "../../../../runtime/services/validation.ts";
 import { after } from "../edits/applied.ts";
 
 const VOTES = {

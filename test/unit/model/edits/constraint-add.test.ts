@@ -7,7 +7,7 @@ import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element, element } from "../../../../runtime/kernel/cib/element.ts";
 import { FORMS } from "../../../../runtime/model/constraint-forms.ts";
-import { constraintText } from "../../../../runtime/model/constraint-words.ts";
+import { constraintText } from "../../../../runtime/model/constraint-text.ts";
 import { removeConstraint } from "../../../../runtime/model/edits/constraint.ts";
 import { addConstraint } from "../../../../runtime/model/edits/constraint-add.ts";
 import { validateCib } from "../../../../runtime/model/validate.ts";

@@ -5,7 +5,7 @@ import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { childNamed, type Element } from "../../../../runtime/kernel/cib/element.ts";
 import { createEdits } from "../../../../runtime/model/edits/create.ts";
 import { defaultEdits } from "../../../../runtime/model/edits/meta.ts";
-import { type OperationSpec, readOperations } from "../../../../runtime/model/edits/operation-words.ts";
+import { type OperationSpec, readOperations } from "../../../../runtime/model/edits/operation-syntax.ts";
 import { operationText } from "../../../../runtime/model/edits/operations.ts";
 import { type EditResult, resourcePlaces } from "../../../../runtime/model/edits/plan.ts";
 import { updateEdits } from "../../../../runtime/model/edits/update.ts";

@@ -5,8 +5,8 @@ import { test } from "node:test";
 import fc from "fast-check";
 import type { Permissions } from "systole/sdk";
 import { createGrants, permissionProblem } from "../../../../runtime/plugin-host/capabilities/grants.ts";
+import { codeLoadingVariables } from "../../../../sdk/grants/environment.ts";
 import type { GrantRequest } from "../../../../sdk/grants/requests.ts";
-import { codeLoadingVariables } from "../../../../sdk/grants/steering.ts";
 import { runs } from "../../../runs.ts";
 
 function allowed(permissions: Permissions, values: Readonly<Record<string, unknown>>, request: GrantRequest): boolean {

@@ -3,7 +3,7 @@
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../../../../runtime/services/calls.ts";
 import { Fencer, type FencerEffect, type FencerInput } from "../../../../runtime/services/fencer/fencer.ts";
-import type { FenceOrder, FencerMessage } from "../../../../runtime/services/fencer/terms.ts";
+import type { FenceOrder, FencerMessage } from "../../../../runtime/services/fencer/types.ts";
 
 export const OUTLET: OffTiming = { settleMs: 2_000, minOffMs: 5_000 };
 export const TIMEOUT_MS = 60_000;

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DeviceOutcome } from "../../../../runtime/services/calls.ts";
-import type { FenceRecord } from "../../../../runtime/services/fencer/terms.ts";
+import type { FenceRecord } from "../../../../runtime/services/fencer/types.ts";
 import { banned, device, level, OUTLET, Rig, TIMEOUT_MS } from "./rig.ts";
 
 const REFUSED: DeviceOutcome = { outcome: "error", reason: "409" };

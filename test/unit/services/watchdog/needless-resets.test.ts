@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeId } from "../../../../runtime/kernel/membership/view.ts";
-import type { WatchdogTerms } from "../../../../runtime/kernel/watchdog/terms.ts";
+import type { WatchdogTerms } from "../../../../runtime/kernel/watchdog/types.ts";
 import { promiseOfNode } from "../../../../runtime/model/watchdog.ts";
 import { Cluster } from "../cluster.ts";
 

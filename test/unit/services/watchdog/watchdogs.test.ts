@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import type { QuorumState } from "../../../../runtime/kernel/messages.ts";
-import type { QuorumConfig } from "../../../../runtime/kernel/quorum/terms.ts";
-import type { WatchdogOrder } from "../../../../runtime/kernel/watchdog/terms.ts";
+import type { QuorumConfig } from "../../../../runtime/kernel/quorum/types.ts";
+import type { WatchdogOrder } from "../../../../runtime/kernel/watchdog/types.ts";
 import type { DeviceCall, DeviceOutcome } from "../../../../runtime/services/calls.ts";
 import {
   Watchdogs,

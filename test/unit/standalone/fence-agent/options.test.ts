@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type AgentAdapter, allOptions } from "../../../../runtime/standalone/fence-agent/face.ts";
-import { apcSnmp } from "../../../../runtime/standalone/fence-agent/faces/apc-snmp.ts";
-import { ipmilan } from "../../../../runtime/standalone/fence-agent/faces/ipmilan.ts";
+import { type AgentAdapter, allOptions } from "../../../../runtime/standalone/fence-agent/adapter.ts";
+import { apcSnmp } from "../../../../runtime/standalone/fence-agent/adapters/apc-snmp.ts";
+import { ipmilan } from "../../../../runtime/standalone/fence-agent/adapters/ipmilan.ts";
 import { OptionValues, readArguments, readLines } from "../../../../runtime/standalone/fence-agent/options.ts";
 import { combineTargets, withTimeout } from "../../../../runtime/standalone/fence-agent/power.ts";
 import type { Power } from "../../../../sdk/mod.ts";

@@ -15,10 +15,10 @@ import { failureReason, targetRoleReason, ticketReason } from "../reason.ts";
 import type { Recorder } from "../recorder.ts";
 import { dependencyReason, lacksQuorum, noQuorum, whyUnrunnable } from "./dependency.ts";
 import { fencingReason } from "./fencing-cause.ts";
-import { stopAllReason, whyNotOn, whyNowhere, whyUnmanaged } from "./nowhere.ts";
 import { agentDiffers, changedParameters } from "./parameter-cause.ts";
-import { attraction, missingEverywhere } from "./place-cause.ts";
+import { attraction, missingEverywhere } from "./placement-cause.ts";
 import { roleLimit } from "./promotion-cause.ts";
+import { stopAllReason, whyNotOn, whyNowhere, whyUnmanaged } from "./unassigned.ts";
 
 /** Shared, because there is one probe for each resource and node. */
 const PROBE: Reason = { code: "probe", text: "it is not known yet whether it runs there" };

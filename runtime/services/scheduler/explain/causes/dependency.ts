@@ -12,7 +12,7 @@ import { type Effect, layers, type Origin, partsOf, plainTask, primitiveAction }
 import { idText, propertyElement } from "../option-elements.ts";
 import { nodeReason } from "../reason.ts";
 import type { Recorder } from "../recorder.ts";
-import { whyNowhere, whyUnmanaged } from "./nowhere.ts";
+import { whyNowhere, whyUnmanaged } from "./unassigned.ts";
 
 /** Maximum length of a chain of causes. */
 const MAX_DEPTH = 6;

@@ -15,7 +15,7 @@ import {
 } from "../../../../model/cib/resources.ts";
 import { commandLine } from "../../../../model/command-line.ts";
 import { findAnyNode } from "../../../../model/edits/plan.ts";
-import { NO_FENCE_DEVICE } from "../../../../model/status/words.ts";
+import { NO_FENCE_DEVICE } from "../../../../model/status/format.ts";
 import type { Reason, Schedule } from "../../result.ts";
 import { byPrimitive } from "./goal.ts";
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { reportOn } from "../../../../../../runtime/client/explain.ts";
-import { reportLines } from "../../../../../../runtime/services/scheduler/explain/words.ts";
+import { reportLines } from "../../../../../../runtime/services/scheduler/explain/format-report.ts";
 import { cibFromLines } from "../../../../../golden/scheduler/cib-text.ts";
 
 const primitive = (id: string, type = "Dummy"): string =>

@@ -1,0 +1,146 @@
+// Derives the effective settings of a corosync.conf: nodes, failure detection time and quorum options.
+
+import type { CorosyncFile, Entry } from "./corosync-file.ts";
+import { lineError } from "./findings.ts";
+import type { IpVersions } from "./local-host.ts";
+import type { FoundNode } from "./members.ts";
+
+/** Source of all defaults: corosync.conf(5) and votequorum(5). */
+const TOKEN_MS = { 2: 1_000, 3: 3_000 } as const;
+const TOKEN_COEFFICIENT_MS = 650;
+/** The range of `detectionTimeoutMs`. */
+const DETECTION_MS = { least: 50, most: 300_000 } as const;
+
+/** Corosync 3 also accepts these, so they count only if the file has no key that is new in version 3. */
+const VERSION_2_KEYS = ["totem.rrp_mode", "totem.interface.ringnumber"];
+const NEW_IN_3 = /^(system\.|totem\.(link_mode|crypto_model|knet_|interface\.(linknumber|knet_)))/;
+
+const IP_VERSIONS: ReadonlyMap<string, IpVersions> = new Map([
+  ["ipv4", [4]],
+  ["ipv6", [6]],
+  ["ipv4-6", [4, 6]],
+  ["ipv6-4", [6, 4]],
+]);
+
+/** An invalid value here would silently change the meaning of the result. */
+const NUMBERS = ["totem.token", "totem.token_coefficient", "quorum.votes", "nodelist.node.quorum_votes"];
+const RING_ADDRESS = /^nodelist\.node\.ring([0-7])_addr$/;
+
+export interface CorosyncSettings {
+  readonly nodes: readonly FoundNode[];
+  /** The file has a nodelist. */
+  readonly listed: boolean;
+  readonly generation: 2 | 3;
+  /** The numbers of the rings in which every node has an address. */
+  readonly wholeRings: readonly number[];
+  /** The number of networks. */
+  readonly rings: number;
+  readonly ipVersions: IpVersions;
+  readonly detectionMs: number;
+  readonly coefficientMs: number;
+  readonly hasDevice: boolean;
+  readonly twoNode: boolean;
+  readonly votes: number;
+  /** The last value of a key, which wins. */
+  value(path: string): string | undefined;
+  isOn(path: string): boolean;
+}
+
+/** Corosync's spellings of true. */
+export function isOn(value: string | undefined): boolean {
+  return value !== undefined && /^(1|yes|on|true)$/i.test(value);
+}
+
+export function wholeNumber(value: string | undefined): number | undefined {
+  return value !== undefined && /^\d{1,10}$/.test(value) ? Number(value) : undefined;
+}
+
+/** The ring number of a `ringN_addr` key. */
+export function ringOf({ path }: Entry): number | undefined {
+  const number = RING_ADDRESS.exec(path)?.[1];
+  return number === undefined ? undefined : Number(number);
+}
+
+function refuseWrongValues({ entries }: CorosyncFile): void {
+  for (const { line, path, key, value } of entries) {
+    if (value === "") continue;
+    if (NUMBERS.includes(path) && wholeNumber(value) === undefined)
+      throw lineError(line, `"${key}" must be a whole number. Correct it.`);
+    if (path === "totem.ip_version" && !IP_VERSIONS.has(value.toLowerCase()))
+      throw lineError(line, `"${key}" must be one of ${[...IP_VERSIONS.keys()].join(", ")}. Correct it.`);
+  }
+}
+
+/** Before version 3, each ring is an `interface` section, and the nodes need not list their addresses in it. */
+function interfaceCount({ entries }: CorosyncFile): number {
+  return new Set(entries.filter(({ path }) => path === "totem.interface.bindnetaddr").map(({ section }) => section))
+    .size;
+}
+
+/** `rings` are the sorted ring numbers in use. They need not be consecutive. */
+function nodesOf(
+  { openings, entries }: CorosyncFile,
+  rings: readonly number[],
+  defaultVotes: number | undefined,
+): FoundNode[] {
+  return openings
+    .filter(({ path }) => path === "nodelist.node")
+    .map(({ line, section }) => {
+      const own = entries.filter((entry) => entry.section === section);
+      const value = (key: string) => own.find((entry) => entry.path === `nodelist.node.${key}`)?.value || undefined;
+      const hosts = rings.map((ring) => value(`ring${ring}_addr`));
+      const name = value("name");
+      const id = wholeNumber(value("nodeid"));
+      const votes = wholeNumber(value("quorum_votes")) ?? defaultVotes;
+      return {
+        line,
+        hosts,
+        ...(name === undefined ? {} : { name }),
+        ...(id === undefined ? {} : { id }),
+        ...(votes === undefined || votes === 1 ? {} : { votes }),
+      };
+    });
+}
+
+/**
+ * `given` is the number of nodes on the command line, for a file without a nodelist. `keeps` means that Corosync stays in use, which implies version 3.
+ * @throws with the line of a value that Corosync would refuse.
+ */
+export function corosyncSettings(file: CorosyncFile, given: number, keepsTransport: boolean): CorosyncSettings {
+  refuseWrongValues(file);
+  const last = new Map(file.entries.map((entry: Entry) => [entry.path, entry.value]));
+  const value = (path: string): string | undefined => last.get(path);
+  const used = [...new Set(file.entries.flatMap((entry) => (entry.value === "" ? [] : (ringOf(entry) ?? []))))].sort();
+  const nodes = nodesOf(file, used, wholeNumber(value("quorum.votes")));
+  const wholeRings = used.filter((_, at) => nodes.every(({ hosts }) => hosts[at] !== undefined));
+  const count = nodes.length === 0 ? given : nodes.length;
+  const multicast = value("totem.transport") === undefined && last.has("totem.interface.bindnetaddr");
+  const transport = value("totem.transport");
+  const isNew = keepsTransport || transport === "knet" || file.entries.some(({ path }) => NEW_IN_3.test(path));
+  const generation = !isNew && (multicast || VERSION_2_KEYS.some((path) => last.has(path))) ? 2 : 3;
+  const hasRedundantRing = generation === 2 && value("totem.rrp_mode") !== "none";
+  const coefficientMs =
+    nodes.length >= 3
+      ? (nodes.length - 2) * (wholeNumber(value("totem.token_coefficient")) ?? TOKEN_COEFFICIENT_MS)
+      : 0;
+  const tokenMs = wholeNumber(value("totem.token")) || TOKEN_MS[generation];
+  const hasDevice = file.openings.some(({ path }) => path === "quorum.device");
+  const votes = nodes.reduce((sum, node) => sum + (node.votes ?? 1), 0) || count;
+  return {
+    nodes,
+    listed: nodes.length > 0,
+    generation,
+    wholeRings,
+    rings: Math.max(wholeRings.length, hasRedundantRing ? interfaceCount(file) : 0),
+    ipVersions:
+      IP_VERSIONS.get(value("totem.ip_version")?.toLowerCase() ?? "") ??
+      (generation === 2 || transport === "udp" ? [4] : [6, 4]),
+    detectionMs: Math.min(DETECTION_MS.most, Math.max(DETECTION_MS.least, tokenMs + coefficientMs)),
+    coefficientMs,
+    hasDevice,
+    twoNode: isOn(value("quorum.two_node")) && count === 2 && votes === 2 && !hasDevice,
+    votes,
+    value,
+    isOn: (path) => isOn(value(path)),
+  };
+}

@@ -1,0 +1,120 @@
+// Implements `systole import`: detects the format, converts the file, and reports the verdict for each line.
+
+import { existsSync } from "node:fs";
+import { TextDecoder } from "node:util";
+import { readText, TextError } from "../../compat/text.ts";
+import { writeFileAtomic } from "../../os/atomic-file.ts";
+import { errorText, invalidData, SystoleError } from "../../os/errors.ts";
+import { readInput } from "../cib-file.ts";
+import type { CliIo } from "../io.ts";
+import { printable } from "../render/text.ts";
+import type { Backend } from "./backends.ts";
+import { importCorosync } from "./corosync.ts";
+import { type Kind, kindOf } from "./detect-format.ts";
+import { findingText, type Imported } from "./findings.ts";
+import { importHaresources } from "./haresources.ts";
+import { importHeartbeat } from "./heartbeat.ts";
+import { type LocalHost, localHost } from "./local-host.ts";
+import type { GivenAddresses } from "./members.ts";
+
+export interface ImportFlags {
+  readonly out?: string;
+  readonly node?: string;
+  readonly address?: GivenAddresses;
+  readonly transport?: Backend;
+  readonly force?: true;
+  readonly json?: true;
+}
+
+/** Real files have a few kilobytes. */
+const MAX_BYTES = 1024 * 1024;
+
+/** The paths of the manual, used in the next steps when there is no --out. */
+const DEFAULT_OUTPUT: Readonly<Record<Kind, string>> = {
+  "corosync.conf": "/etc/systole/node.json",
+  "ha.cf": "/etc/systole/node.json",
+  haresources: "cib.xml",
+};
+
+/** The transport that keeps each format's own stack in use. */
+const OWN_BACKEND: Readonly<Record<Kind, Backend | undefined>> = {
+  "corosync.conf": "corosync",
+  "ha.cf": "heartbeat",
+  haresources: undefined,
+};
+
+function wrongTransportText(kind: Kind, file: string): string {
+  const own = OWN_BACKEND[kind];
+  if (own === undefined) return `${file} is a ${kind}, which says nothing of a transport. Leave out --transport.`;
+  return `${file} is a ${kind}. Use --transport ${own}, or leave it out.`;
+}
+
+/** Decodes any encoding. Old files have Latin-1 comments, but everything that matters is ASCII. */
+export function decodeFile(bytes: Uint8Array, file: string): string {
+  try {
+    return readText(bytes, MAX_BYTES);
+  } catch (error) {
+    if (!(error instanceof TextError)) throw error;
+    if (error.code !== "not-utf8") throw invalidData(error.code, `${file} ${error.message}`);
+    const isText = bytes.every((byte) => byte >= 0x20 || byte === 0x09 || byte === 0x0a || byte === 0x0d);
+    if (isText) return new TextDecoder("windows-1252").decode(bytes);
+    const says =
+      'is no text. If it is the authkey of Corosync: Systole needs a key of its own ("systole key new FILE").';
+    throw invalidData("import-unknown", `${file} ${says}`);
+  }
+}
+
+/** @throws if the text has another format, or is malformed. */
+export async function importText(
+  text: string,
+  file: string,
+  options: Pick<ImportFlags, "out" | "node" | "address" | "transport">,
+  local: LocalHost,
+): Promise<Imported & { readonly kind: Kind }> {
+  const found = kindOf(text, file, local.hostName);
+  if ("other" in found) throw invalidData("import-unknown", `${file} is ${found.other}.`);
+  const { kind } = found;
+  const out = options.out ?? DEFAULT_OUTPUT[kind];
+  const keepsTransport = options.transport !== undefined && options.transport !== "udp";
+  if (keepsTransport && options.transport !== OWN_BACKEND[kind])
+    throw invalidData("import-transport", wrongTransportText(kind, file));
+  if (kind === "haresources") return { kind, ...importHaresources(text, out, local) };
+  const request = { ...options, keepsTransport, addresses: options.address ?? new Map(), out };
+  const result = kind === "ha.cf" ? importHeartbeat(text, request, local) : importCorosync(text, request, local);
+  return { kind, ...(await result) };
+}
+
+export async function importFile(io: CliIo, file: string, options: ImportFlags): Promise<void> {
+  const called = file === "-" ? "The standard input" : file;
+  const text = decodeFile(await readInput(io, file), called);
+  const result = await importText(text, called, options, localHost());
+  const { kind, findings, gaps, content, summary, steps } = result;
+  const report = [`${called} is a ${kind}.`, ...findings.map(findingText)]
+    .map((line) => `${printable(line)}\n`)
+    .join("");
+  if (gaps.length > 0) {
+    if (!options.json) io.err(report);
+    const what = gaps.length === 1 ? "Something is missing" : `${gaps.length} things are missing`;
+    throw invalidData("import-incomplete", `${what}, so nothing was written:`, gaps.map(printable));
+  }
+  if (options.out !== undefined) write(options.out, content, options.force === true);
+  if (options.json) {
+    const where = options.out === undefined ? {} : { out: options.out };
+    io.out(`${JSON.stringify({ ok: true, file, kind, ...where, findings, steps, content })}\n`);
+    return;
+  }
+  const next = steps.map((step, at) => `  ${at + 1}. ${step}\n`).join("");
+  if (options.out === undefined) {
+    io.err(`${report}Next:\n${next}`);
+    io.out(content);
+  } else io.out(`${report}${options.out} is ${summary}. Next:\n${next}`);
+}
+
+function write(out: string, content: string, force: boolean): void {
+  if (!force && existsSync(out)) throw new SystoleError("file-exists", `${out} exists. Overwrite it with --force.`);
+  try {
+    writeFileAtomic(out, content, { mode: 0o644 });
+  } catch (error) {
+    throw new SystoleError("directory-unwritable", `${out} cannot be written: ${errorText(error)}.`);
+  }
+}

@@ -1,0 +1,67 @@
+// Implements `systole report`: collects the data and writes the archive.
+
+import { writeFileSync } from "node:fs";
+import { gzipSync } from "node:zlib";
+import { packTar } from "modern-tar";
+import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
+import { isDown } from "../commands/doctor/handlers.ts";
+import { timeOf } from "../commands/events/handlers.ts";
+import type { CliIo } from "../io.ts";
+import { type SessionOptions, tell, withClient } from "../session.ts";
+import { anonymize } from "./anonymize.ts";
+import type { ReportData } from "./data.ts";
+import { reportFiles } from "./files.ts";
+import { collectFromCluster } from "./live.ts";
+import { collectFromDisk } from "./stored.ts";
+
+const OWNER_ONLY_MODE = 0o600;
+
+export interface ReportOptions extends SessionOptions {
+  readonly since: string;
+  readonly until?: string;
+  readonly anonymous?: true;
+  readonly config: string;
+}
+
+export async function writeReport(io: CliIo, file: string | undefined, options: ReportOptions): Promise<void> {
+  const time = timeOf(options);
+  const data = await withClient(io, options, (client) => collectFromCluster(client, time)).catch((error: unknown) => {
+    if (isDown(error)) return collectFromDisk(options.config, error, time);
+    throw error;
+  });
+  const { takenEpochMs, silent } = data;
+  const directory = `systole-report-${new Date(takenEpochMs).toISOString().slice(0, 19).replace("T", "-").replaceAll(":", "")}`;
+  const files = reportFiles(data, time, directory);
+  const shown = options.anonymous ? anonymize(files, namesIn(data)) : files;
+  const path = file ?? `${directory}.tar.gz`;
+  const mtime = new Date(takenEpochMs);
+  const entries = shown.map(({ path: name, text: body }) => ({
+    header: { name, size: Buffer.byteLength(body), mode: OWNER_ONLY_MODE, mtime },
+    body,
+  }));
+  write(path, gzipSync(await packTar(entries)));
+  const nodes = data.nodes.map(({ node }) => node);
+  const text = `${path} has a report of ${nodes.join(", ")}. Its secrets are replaced by ******. Review it before you share it.`;
+  const missing = `Warning: no answer from ${silent.join(", ")}. Run "systole report" there, too.`;
+  tell(io, options, { file: path, nodes, silent }, text, silent.length === 0 ? [] : [missing]);
+}
+
+function namesIn({ cluster, nodes, silent }: ReportData): Parameters<typeof anonymize>[1] {
+  const names = [...new Set([...nodes.map(({ node }) => node), ...silent])].sort();
+  const hosts = nodes.flatMap(({ files }) =>
+    files.flatMap(({ text }) => /^ {2}"host": "([^"]+)"/m.exec(text)?.[1] ?? []),
+  );
+  return { cluster, nodes: names, hosts: [...new Set(hosts)] };
+}
+
+/** @throws SystoleError `file-exists`, `directory-unwritable`. */
+function write(path: string, bytes: Uint8Array): void {
+  try {
+    writeFileSync(path, bytes, { mode: OWNER_ONLY_MODE, flag: "wx" });
+  } catch (error) {
+    if (systemCode(error) === "EEXIST")
+      throw new SystoleError("file-exists", `${path} exists already and was left as it is. Choose another name.`);
+    const text = `No report was written: ${path} cannot be made (${errorText(error)}). Name a place with room that this user may write to.`;
+    throw new SystoleError("directory-unwritable", text);
+  }
+}

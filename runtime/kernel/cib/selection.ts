@@ -1,0 +1,163 @@
+// Selects the log, status, version and quorum verdict of a new view from the members' states. Pure, so that every member can verify the offer.
+
+import { type BugInjection, isBugInjected } from "../injected-bug.ts";
+import { compareViewIds, type NodeId, type View } from "../membership/view.ts";
+import type { KernelMessage, LogPosition, NodeIncarnation } from "../messages.ts";
+import type { ArbiterVote, QuorumConfig, QuorumVerdict } from "../quorum/types.ts";
+import { evaluateQuorum } from "../quorum/votes.ts";
+import { sanitizeElement } from "./content.ts";
+import { childNamed, type Element, withChildren } from "./element.ts";
+import { compareLogs, type LogState } from "./log.ts";
+import { compareVersions, versionOf } from "./version.ts";
+
+/** A member's contribution to the state exchange. */
+export type MemberState = Extract<KernelMessage, { type: "state" }>;
+export type MemberStates = ReadonlyMap<NodeId, MemberState>;
+
+/** The position of an empty log, which fetches everything. */
+export const EMPTY_POSITION: LogPosition = {
+  primaryNumber: 0,
+  index: 0,
+  adoptedPrimary: 0,
+  promisedPrimary: 0,
+  promisedMembers: [],
+  intact: false,
+  empty: true,
+};
+
+function byNode(states: MemberStates): [NodeId, MemberState][] {
+  return [...states].sort(([a], [b]) => a - b);
+}
+
+/** The member whose log contains every acknowledged entry. The coordinator wins ties. */
+export function holderOfBestLog(coordinator: NodeId, states: MemberStates): NodeId {
+  let best = coordinator;
+  for (const [id, { position }] of byNode(states)) {
+    const held = states.get(best)?.position ?? EMPTY_POSITION;
+    const order = Number(position.intact) - Number(held.intact) || compareLogs(position, held);
+    if (order > 0) best = id;
+  }
+  return best;
+}
+
+/** Among members from the coordinator's previous view, the one that received the most updates. */
+export function holderOfNewestStatus(coordinator: NodeId, states: MemberStates): NodeId {
+  let newest = coordinator;
+  for (const [id, state] of byNode(states)) {
+    if (sharesLastView(coordinator, states, state) && state.sequence > (states.get(newest)?.sequence ?? 0)) newest = id;
+  }
+  return newest;
+}
+
+/** Members that omitted their operation history although the selected status does not contain it. */
+export function membersNeedingFullState(coordinator: NodeId, states: MemberStates): NodeId[] {
+  const digest = states.get(holderOfNewestStatus(coordinator, states))?.statusDigest;
+  const isKnown = (state: MemberState) => state.statusDigest === digest && sharesLastView(coordinator, states, state);
+  return byNode(states).flatMap(([id, state]) => (state.brief === true && !isKnown(state) ? [id] : []));
+}
+
+function sharesLastView(coordinator: NodeId, states: MemberStates, state: MemberState): boolean {
+  const view = states.get(coordinator)?.lastView;
+  const other = state.lastView;
+  if (view === undefined || other === undefined) return false;
+  return compareViewIds(view, other) === 0 && view.proposerIncarnation === other.proposerIncarnation;
+}
+
+/**
+ * Merges the members' own node states into the coordinator's status: whole for members from another view, only newer parts for the rest (see
+ * `mergeNodeState`). No node is removed unless the status is stale.
+ */
+export function mergedStatus(
+  status: Element,
+  coordinator: NodeId,
+  states: MemberStates,
+  deps: BugInjection & {
+    readonly digestOf: (element: Element) => string;
+    readonly mergeNodeState: (recorded: Element, own: Element) => Element;
+  },
+): Element {
+  const children = withoutStaleDowns(status, coordinator, states);
+  for (const [, state] of byNode(states)) {
+    const own = state.nodeState;
+    if (own === undefined || state.brief === true) continue;
+    const at = children.findIndex((child) => child.attributes["id"] === own.attributes["id"]);
+    const recorded = children[at];
+    if (recorded === undefined) {
+      // The coordinator has all commits of a member from its own view; this one just has no entry yet.
+      if (!sharesLastView(coordinator, states, state)) children.push(own);
+      continue;
+    }
+    const isKnown = sharesLastView(coordinator, states, state) || isBugInjected(deps, "missing-incarnation-check");
+    const fresh = isKnown ? deps.mergeNodeState(recorded, own) : own;
+    if (deps.digestOf(recorded) !== deps.digestOf(fresh)) children[at] = fresh;
+  }
+  return withChildren(status, children);
+}
+
+/** A coordinator that missed a primary view cannot know who ran in it. A node recorded as down may have returned since, so it counts as unseen. */
+function withoutStaleDowns(status: Element, coordinator: NodeId, states: MemberStates): Element[] {
+  const known = states.get(coordinator)?.position.adoptedPrimary ?? 0;
+  const isStale = [...states.values()].some(({ position }) => position.adoptedPrimary > known);
+  const isDown = ({ attributes: { id, expected } }: Element) => expected === "down" && !states.has(Number(id));
+  return status.children.filter((child) => !(isStale && isDown(child)));
+}
+
+/** Sanitizes the status for feature level 1 members. They commit characters that they cannot decode in a snapshot, which would block the view forever. */
+export function statusForAll(status: Element, view: View): Element {
+  return view.members.some(({ featureLevel }) => featureLevel < 2) ? sanitizeElement(status) : status;
+}
+
+/** Exceeds every num_updates that a member has published for this configuration, so that versions never decrease. */
+export function nextNumUpdates(document: Element, states: MemberStates): number {
+  const version = versionOf(document);
+  let highest = 0;
+  for (const state of states.values()) {
+    const { numUpdates } = state.version;
+    if (compareVersions({ ...version, numUpdates }, state.version) === 0) highest = Math.max(highest, numUpdates);
+  }
+  return highest + 1;
+}
+
+/** Evaluates quorum from the members' states and from facts learned since. */
+export function evaluateStates(
+  config: QuorumConfig,
+  view: View,
+  states: MemberStates,
+  learned: {
+    readonly fenced: readonly NodeIncarnation[];
+    readonly startOverride: boolean;
+    readonly arbiter?: ArbiterVote | undefined;
+  },
+): QuorumVerdict {
+  const bootstrap = isBootstrap(config, view, states);
+  const { fenced, startOverride } = learned;
+  const members = view.members.map(({ id, incarnation }) => {
+    const { promisedPrimary, promisedMembers, intact, empty } = states.get(id)?.position ?? EMPTY_POSITION;
+    const trusted = intact || bootstrap || startOverride;
+    return { id, incarnation, promisedPrimary, promisedMembers, intact: trusted, empty, fenced, startOverride };
+  });
+  return evaluateQuorum(config, view, members, learned.arbiter);
+}
+
+/** The members with an intact store, and the highest primary number that one of them has fully adopted. */
+export function intactMembers(states: MemberStates): { readonly intact: readonly NodeId[]; readonly adopted: number } {
+  const whole = byNode(states).filter(([, { position }]) => position.intact);
+  const adopted = Math.max(0, ...whole.map(([, { position }]) => position.wholePrimary ?? 0));
+  return { intact: whole.map(([id]) => id), adopted };
+}
+
+/** Bootstrap: all configured nodes are present and none has stored a change, so nothing can be lost. */
+function isBootstrap(config: QuorumConfig, view: View, states: MemberStates): boolean {
+  const present = (id: NodeId) => view.members.some((member) => member.id === id);
+  const blank = ({ position }: MemberState) => position.empty || (position.intact && position.index === 0);
+  return config.nodes.every((node) => present(node.id)) && [...states.values()].every(blank);
+}
+
+/** Reuses the published configuration object if the log's is equal, so that consumers see no change. */
+export function shareConfiguration(log: LogState, shownCib: Element, digestOf: (element: Element) => string): LogState {
+  const shown = childNamed(shownCib, "configuration");
+  const own = childNamed(log.document, "configuration");
+  if (shown === undefined || own === undefined || shown === own || digestOf(shown) !== digestOf(own)) return log;
+  const { position, entries, recent, history } = log;
+  return { document: withChildren(log.document, [shown]), position, entries, recent, history };
+}

@@ -1,0 +1,237 @@
+// The state machine of the network thread: membership, the reliable channel and the watchdog lease. Its own thread keeps heartbeats on time when the main
+// thread is busy. It stops sending them when the main thread hangs, so a hung node is not reported alive.
+//
+// While the node is in doubt after a pause, nothing is delivered or confirmed. Pauses are hidden from the channel's clock.
+
+import { assert } from "./assert.ts";
+import { Channel, type ChannelInput } from "./channel/channel.ts";
+import { earliest, type Machine, type Tick } from "./machine.ts";
+import type { MembershipConfig, MembershipInput } from "./membership/contract.ts";
+import type { Acknowledge, Datagram, Fragment, LeaseGrant, LeaseRequest } from "./membership/datagram.ts";
+import { Membership } from "./membership/membership.ts";
+import type { BackendView } from "./membership/ring.ts";
+import type { ChainPosition, Incarnation, NodeId, View } from "./membership/view.ts";
+import type { Liveness } from "./membership/watch.ts";
+import { type LeaseEffect, WatchdogLease } from "./watchdog/lease.ts";
+import type { LeaseStatus, SbdSlotReading, WatchdogTerms } from "./watchdog/types.ts";
+
+export interface WorkerConfig extends MembershipConfig {
+  /** Maximum payload of a fragment. */
+  readonly fragmentBytes: number;
+}
+
+export type WorkerInput =
+  | Tick
+  | { readonly type: "datagram"; readonly from: NodeId; readonly link: number; readonly datagram: Datagram }
+  /** The backend's ring or quorum has changed. */
+  | { readonly type: "backend-view"; readonly view: BackendView }
+  /** The main thread's event loop is running. */
+  | { readonly type: "alive" }
+  /** A message to a member of the current view, which may be this node. Dropped for non-members. */
+  | { readonly type: "submit"; readonly to: NodeId; readonly bytes: Uint8Array }
+  /** The other configured nodes. */
+  | { readonly type: "peers"; readonly peers: readonly NodeId[] }
+  /** This node's position in the chain of primary views. */
+  | { readonly type: "chain"; readonly chain: ChainPosition }
+  /** Evicts a member. For this node itself: forms a new view of the same members. */
+  | { readonly type: "shun"; readonly node: NodeId }
+  /** Liveness query for an incarnation, answered once or twice by `watched` (membership/watch.ts). */
+  | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }
+  /** A barrier: `confirmed` follows with the same id, after any view change. Only the latest id is confirmed. */
+  | { readonly type: "confirm"; readonly id: number }
+  /** The watchdog is armed with this timeout, to be fed under these terms. */
+  | { readonly type: "watchdog"; readonly terms: WatchdogTerms; readonly timeoutMs: number }
+  | ({ readonly type: "slot" } & SbdSlotReading)
+  /** All resources have stopped: flush the channel and leave. Answered by `gone`. */
+  | { readonly type: "leave" };
+
+export type WorkerEffect =
+  | { readonly type: "send"; readonly to: NodeId; readonly link: number; readonly datagram: Datagram }
+  /** Messages delivered after this come from members of this view. */
+  | { readonly type: "view"; readonly view: View; readonly lastHeardMs: Readonly<Record<string, number>> }
+  /** Exactly once and in FIFO order, while both nodes share a chain of views. */
+  | { readonly type: "deliver"; readonly from: NodeId; readonly incarnation: Incarnation; readonly bytes: Uint8Array }
+  | { readonly type: "note"; readonly code: string; readonly text: string; readonly node?: NodeId }
+  | ({ readonly type: "watched" } & Liveness)
+  /** The main thread hangs, so heartbeats have stopped. */
+  | { readonly type: "hung"; readonly silenceMs: number }
+  | { readonly type: "confirmed"; readonly id: number }
+  | { readonly type: "feed" }
+  | ({ readonly type: "watchdog" } & LeaseStatus)
+  /** The leave was acknowledged or has timed out. */
+  | { readonly type: "gone" };
+
+/** The first step installs a singleton view. */
+export function createMembershipWorker(config: WorkerConfig): Machine<WorkerInput, WorkerEffect> {
+  assert(config.links >= 1, "membership needs at least one link");
+  assert(config.fragmentBytes >= 1, "a fragment must hold at least one byte");
+  assert(
+    config.heartbeatIntervalMs * 2 <= config.detectionTimeoutMs,
+    "the detection timeout must hold at least two heartbeat intervals; the configuration is checked before it comes here",
+  );
+  return new MembershipWorker(config);
+}
+
+class MembershipWorker implements Machine<WorkerInput, WorkerEffect> {
+  readonly #membership: Membership;
+  readonly #channel: Channel;
+  readonly #lease: WatchdogLease;
+  /** True while the main thread hangs, and after leaving. */
+  #silent = false;
+  #gone = false;
+  #pendingConfirm: number | undefined;
+  /** Deadline for draining the channel before leaving. */
+  #leaveByMs: number | undefined;
+  readonly #longestPauseMs: number;
+  readonly #links: number;
+  /** When the channel last ran, and the total time that it was paused. */
+  #workedMs: number | undefined;
+  #lostMs = 0;
+
+  constructor(config: WorkerConfig) {
+    this.#longestPauseMs = 2 * config.heartbeatIntervalMs;
+    this.#links = config.links;
+    this.#membership = new Membership(config);
+    this.#channel = new Channel(config);
+    this.#lease = new WatchdogLease({
+      id: config.self,
+      incarnation: config.incarnation,
+      injectedBug: config.injectedBug,
+    });
+  }
+
+  step(input: WorkerInput, nowMs: number): WorkerEffect[] {
+    const out: WorkerEffect[] = [];
+    // Membership sees the time first, so that a paused node knows that it is in doubt before it sends. After a hang, an input from the main thread may overtake
+    // `alive`, so it counts as one: if it were dropped, the others would wait forever.
+    const fromMain = input.type === "submit" || input.type === "confirm" || input.type === "leave";
+    const isForLease =
+      input.type === "watchdog" ||
+      input.type === "slot" ||
+      (input.type === "datagram" && isLeaseDatagram(input.datagram));
+    const seen = isForLease ? TICK : !fromMain ? input : this.#silent ? ALIVE : TICK;
+    if (seen.type === "alive") this.#silent = this.#gone;
+    if (input.type === "leave") this.#leaveByMs ??= nowMs + this.#longestPauseMs;
+    if (input.type === "confirm") this.#pendingConfirm = input.id;
+    if (!this.#silent) this.#skipPause(nowMs);
+    this.#stepMembership(seen, out, nowMs);
+    this.#stepLease(input, out, nowMs);
+    if (!this.#silent) this.#deliver(input, out, nowMs);
+    this.#leaveWhenDrained(out, nowMs);
+    return out;
+  }
+
+  #deliver(input: WorkerInput, out: WorkerEffect[], nowMs: number): void {
+    if (input.type === "submit") this.#stepChannel(input, out, nowMs);
+    else if (input.type === "datagram" && !this.#membership.inDoubt) {
+      const { from, datagram } = input;
+      if (this.#membership.isCurrentIncarnation(from, datagram.incarnation)) {
+        const isForChannel = isChannelDatagram(datagram);
+        this.#stepChannel(isForChannel ? { type: "datagram", from, datagram } : { type: "heard", from }, out, nowMs);
+      }
+    }
+    if (nowMs >= (this.#channelDeadlineMs() ?? Number.POSITIVE_INFINITY)) this.#stepChannel(TICK, out, nowMs);
+    if (this.#pendingConfirm !== undefined && !this.#membership.inDoubt) {
+      out.push({ type: "confirmed", id: this.#pendingConfirm });
+      this.#pendingConfirm = undefined;
+    }
+  }
+
+  /** A coordinator's last entries record that its resources have stopped. If the leave overtook them, the others would fence it. */
+  #leaveWhenDrained(out: WorkerEffect[], nowMs: number): void {
+    if (this.#leaveByMs === undefined || (nowMs < this.#leaveByMs && this.#channel.deadlineMs() !== undefined)) return;
+    this.#leaveByMs = undefined;
+    this.#silent = this.#gone;
+    this.#stepMembership({ type: "leave" }, out, nowMs);
+  }
+
+  deadlineMs(): number | undefined {
+    const membershipMs = this.#membership.deadlineMs();
+    if (this.#gone) return membershipMs;
+    return earliest(
+      membershipMs,
+      this.#lease.deadlineMs(),
+      this.#leaveByMs,
+      this.#silent || membershipMs === undefined ? undefined : this.#channelDeadlineMs(),
+    );
+  }
+
+  /** Also runs while the main thread hangs, so that the lease expires. */
+  #stepLease(input: WorkerInput, out: WorkerEffect[], nowMs: number): void {
+    if (this.#gone) return;
+    const context = { view: this.#membership.view, mute: this.#silent || this.#membership.inDoubt };
+    const emit = (effects: readonly LeaseEffect[]): void => {
+      for (const effect of effects) {
+        if (effect.type === "tell") this.#send(effect.to, effect.datagram, true, out);
+        else out.push(effect);
+      }
+    };
+    if (input.type === "watchdog") this.#lease.setTerms(input.terms, input.timeoutMs, nowMs);
+    if (input.type === "slot") this.#lease.readSlot(input);
+    if (input.type === "datagram" && isLeaseDatagram(input.datagram)) {
+      const { from, datagram } = input;
+      if (this.#membership.isCurrentIncarnation(from, datagram.incarnation))
+        emit(this.#lease.receive(from, datagram, context, nowMs));
+    }
+    emit(this.#lease.step(context, nowMs));
+  }
+
+  /** Steps come at least once per heartbeat interval, so a longer gap is a pause, which the channel's clock skips. */
+  #skipPause(nowMs: number): void {
+    const pauseMs = nowMs - (this.#workedMs ?? nowMs);
+    if (pauseMs > this.#longestPauseMs) this.#lostMs += pauseMs;
+    this.#workedMs = nowMs;
+  }
+
+  #channelDeadlineMs(): number | undefined {
+    const deadlineMs = this.#channel.deadlineMs();
+    return deadlineMs === undefined ? undefined : deadlineMs + this.#lostMs + ROUNDING_MS;
+  }
+
+  #stepMembership(input: MembershipInput, out: WorkerEffect[], nowMs: number): void {
+    for (const effect of this.#membership.step(input, nowMs)) {
+      out.push(effect);
+      if (effect.type === "view") this.#stepChannel({ type: "view", view: effect.view }, out, nowMs);
+      else if (effect.type === "hung" || effect.type === "gone") {
+        this.#silent = true;
+        this.#gone ||= effect.type === "gone";
+      }
+    }
+  }
+
+  #send(to: NodeId, datagram: Datagram, everywhere: boolean, out: WorkerEffect[]): void {
+    if (!everywhere) out.push({ type: "send", to, link: this.#membership.linkTo(to), datagram });
+    else for (let link = 0; link < this.#links; link += 1) out.push({ type: "send", to, link, datagram });
+  }
+
+  #stepChannel(input: ChannelInput, out: WorkerEffect[], nowMs: number): void {
+    for (const effect of this.#channel.step(input, nowMs - this.#lostMs)) {
+      switch (effect.type) {
+        case "send":
+          this.#send(effect.to, effect.datagram, effect.everywhere, out);
+          break;
+        case "deliver":
+          out.push(effect);
+          break;
+        case "broken":
+          out.push({ type: "note", code: "channel-broken", text: effect.text, node: effect.peer });
+          this.#stepMembership({ type: "shun", node: effect.peer }, out, nowMs);
+          break;
+      }
+    }
+  }
+}
+
+/** Guards against rounding: a deadline that is due on this clock must also be due on the channel's. */
+const ROUNDING_MS = 1e-6;
+
+const TICK: Tick = { type: "tick" };
+const ALIVE = { type: "alive" } as const;
+
+function isLeaseDatagram(datagram: Datagram): datagram is LeaseRequest | LeaseGrant {
+  return datagram.type === "vouch-request" || datagram.type === "vouch";
+}
+
+function isChannelDatagram(datagram: Datagram): datagram is Fragment | Acknowledge {
+  return datagram.type === "fragment" || datagram.type === "acknowledge";
+}

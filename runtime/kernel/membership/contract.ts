@@ -1,0 +1,50 @@
+// Configuration, inputs and effects of the membership state machine.
+
+import type { BugInjection } from "../injected-bug.ts";
+import type { Tick } from "../machine.ts";
+import type { Datagram } from "./datagram.ts";
+import type { BackendView } from "./ring.ts";
+import type { ChainPosition, Incarnation, NodeId, View } from "./view.ts";
+import type { Liveness } from "./watch.ts";
+
+export interface MembershipConfig extends BugInjection {
+  readonly self: NodeId;
+  readonly incarnation: Incarnation;
+  readonly featureLevel: number;
+  /** The other configured nodes; updated by the input `peers`. */
+  readonly peers: readonly NodeId[];
+  /** The number of transport links; heartbeats go out on each. */
+  readonly links: number;
+  readonly heartbeatIntervalMs: number;
+  /** Silence on all links for this long is a failure, like Corosync's token timeout. Default 1,000. */
+  readonly detectionTimeoutMs: number;
+  /** The transport has its own membership, reported by `backend-view`, which replaces the timeout (backend.ts). */
+  readonly backendViews?: boolean;
+  /** Heartbeats stop if the main thread has not been alive for this long. */
+  readonly mainSilenceMs: number;
+  /** The persisted position in the chain of primary views. View numbers start above it. */
+  readonly chain?: ChainPosition;
+}
+
+export type MembershipInput =
+  | Tick
+  | { readonly type: "datagram"; readonly from: NodeId; readonly link: number; readonly datagram: Datagram }
+  /** The backend's ring or quorum has changed. */
+  | { readonly type: "backend-view"; readonly view: BackendView }
+  | { readonly type: "alive" }
+  /** The node list has changed. Removed nodes are ignored from now on. */
+  | { readonly type: "peers"; readonly peers: readonly NodeId[] }
+  | { readonly type: "chain"; readonly chain: ChainPosition }
+  /** Evicts a live node whose channel is broken, and excludes it for a while. For this node itself: forms a new view of the same members. */
+  | { readonly type: "shun"; readonly node: NodeId }
+  /** Liveness query for an incarnation, answered once or twice by `watched` (watch.ts). */
+  | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }
+  | { readonly type: "leave" };
+
+export type MembershipEffect =
+  | { readonly type: "send"; readonly to: NodeId; readonly link: number; readonly datagram: Datagram }
+  | { readonly type: "view"; readonly view: View; readonly lastHeardMs: Readonly<Record<string, number>> }
+  | { readonly type: "note"; readonly code: string; readonly text: string; readonly node?: NodeId }
+  | ({ readonly type: "watched" } & Liveness)
+  | { readonly type: "hung"; readonly silenceMs: number }
+  | { readonly type: "gone" };

@@ -1,0 +1,35 @@
+// Computes the votes that another partition could gather without this node, for the watchdog lease.
+
+import type { NodeId } from "../membership/view.ts";
+import type { QuorumState } from "../messages.ts";
+import type { OtherPartition } from "../watchdog/types.ts";
+import type { EffectiveQuorum } from "./effective.ts";
+
+/** Must count as `evaluateQuorum` does. */
+export function otherPartitionOf(
+  quorum: EffectiveQuorum,
+  self: NodeId,
+  quorumState: QuorumState | undefined,
+): OtherPartition {
+  const { nodeVotes: all, tieBreaker } = quorum;
+  const acts = quorumState?.established === true && quorumState.primary;
+  const hasTie = tieBreaker === self || quorumState?.view.members.some(({ id }) => id === tieBreaker) === true;
+  const isEitherHalf = quorum.arbiter !== undefined || quorum.twoNode;
+  const isHalf = acts && quorumState.votes * 2 === all;
+  if (acts && (quorumState.votes * 2 < all || (isHalf && !isEitherHalf && !hasTie))) {
+    // A recovered minority (recovery.ts) stops as soon as any member is missing.
+    const others = quorumState.view.members.filter(({ id }) => id !== self);
+    return { votes: others.map(({ id }) => ({ id, votes: 1 })), all: 1, half: "any" };
+  }
+  const others = quorum.nodes.filter((node) => node.id !== self && node.votes > 0);
+  const votes = others.map(({ id, votes: count }) => ({ id, votes: count }));
+  if (quorum.deviceVotes !== undefined) {
+    // The quorum device may prefer the others, which then need that many fewer votes.
+    return { votes, all: Math.max(1, all - (quorum.expectedVotes - all)), half: "any" };
+  }
+  // The other half cannot get the arbiter's vote without a member of this one; with two_node, the other node is already off.
+  if (isEitherHalf) return { votes, all, half: isHalf ? "none" : "any" };
+  // Each engine reads its own file, so the other node may have two_node although this view does not.
+  const mayBeTwoNode = all === 2 && quorumState?.view.backendQuorate !== undefined;
+  return { votes, all, half: tieBreaker ?? (mayBeTwoNode ? "any" : "none") };
+}

@@ -1,0 +1,152 @@
+// Watchdog lease: feeds the hardware watchdog only while no other partition can have given this node up.
+//
+// With watchdog self-fencing, the others count a lost node as off after a fixed time. So each node keeps requesting a lease from the members of its view; a
+// grant counts from the time of the request. Once the members whose grants have expired could form a quorum, the watchdog is fed only if nothing runs here.
+//
+// With a shared disk (SBD), others request a reset through this node's slot. Then a clear slot within the lease is enough.
+
+import { type BugInjection, isBugInjected } from "../injected-bug.ts";
+import { earliest } from "../machine.ts";
+import type { LeaseGrant, LeaseRequest } from "../membership/datagram.ts";
+import { compareViewIds, type Incarnation, type NodeId, type View, type ViewId } from "../membership/view.ts";
+import { type LeaseStatus, leaseMs, type SbdSlotReading, type WatchdogTerms } from "./types.ts";
+
+/** Feedings per device timeout, and lease requests per lease. */
+const FEEDINGS_PER_TIMEOUT = 4;
+const REQUESTS_PER_LEASE = 8;
+
+export type LeaseEffect =
+  | { readonly type: "tell"; readonly to: NodeId; readonly datagram: LeaseRequest | LeaseGrant }
+  | { readonly type: "feed" }
+  | ({ readonly type: "watchdog" } & LeaseStatus);
+
+export interface LeaseContext {
+  readonly view: View;
+  /** This node is in doubt or hung, and grants no leases. */
+  readonly mute: boolean;
+}
+
+interface LeaseConfig extends BugInjection {
+  readonly id: NodeId;
+  readonly incarnation: Incarnation;
+}
+
+/** Inactive until it has terms. */
+export class WatchdogLease {
+  readonly #self: LeaseConfig;
+  #terms: WatchdogTerms | undefined;
+  #timeoutMs = 0;
+  /** Per peer, the request time of its latest grant. */
+  readonly #grantedMs = new Map<NodeId, number>();
+  /** The last time at which all others together had no quorum. */
+  #uncontestedMs = Number.NEGATIVE_INFINITY;
+  /** Start of the last read that found the slot clear. */
+  #slotMs = Number.NEGATIVE_INFINITY;
+  #resetRequested = false;
+  #requestMs = 0;
+  #feedMs = 0;
+  #reported: LeaseStatus | undefined;
+
+  constructor(self: LeaseConfig) {
+    this.#self = self;
+  }
+
+  /** The device is armed, and resets the machine `timeoutMs` after the last feeding. */
+  setTerms(terms: WatchdogTerms, timeoutMs: number, nowMs: number): void {
+    if (this.#terms === undefined) this.#feedMs = nowMs;
+    if (!sameView(terms.view, this.#terms?.view)) this.#requestMs = nowMs;
+    if (terms.disk !== this.#terms?.disk) this.#slotMs = Number.NEGATIVE_INFINITY;
+    this.#terms = terms;
+    this.#timeoutMs = timeoutMs;
+    this.#resetRequested ||= terms.doomed;
+  }
+
+  readSlot({ beganMs, isDoomed }: SbdSlotReading): void {
+    this.#resetRequested ||= isDoomed;
+    if (!isDoomed) this.#slotMs = Math.max(this.#slotMs, beganMs);
+  }
+
+  deadlineMs(): number | undefined {
+    return this.#terms === undefined ? undefined : earliest(this.#requestMs, this.#feedMs);
+  }
+
+  receive(
+    from: NodeId,
+    datagram: LeaseRequest | LeaseGrant,
+    { view, mute }: LeaseContext,
+    nowMs: number,
+  ): LeaseEffect[] {
+    if (!sameView(datagram.view, view.id)) return [];
+    if (datagram.type === "vouch") {
+      const isOurs = datagram.to === this.#self.incarnation && sameView(datagram.view, this.#terms?.view);
+      if (isOurs && datagram.askedMs <= nowMs)
+        this.#grantedMs.set(from, Math.max(datagram.askedMs, this.#grantedMs.get(from) ?? 0));
+      return [];
+    }
+    const { incarnation: to, askedMs } = datagram;
+    if (mute || !view.members.some(({ id, incarnation }) => id === from && incarnation === to)) return [];
+    const { incarnation } = this.#self;
+    return [{ type: "tell", to: from, datagram: { type: "vouch", incarnation, to, view: view.id, askedMs } }];
+  }
+
+  step({ view, mute }: LeaseContext, nowMs: number): LeaseEffect[] {
+    const terms = this.#terms;
+    if (terms === undefined) return [];
+    const effects: LeaseEffect[] = [];
+    const acts = sameView(view.id, terms.view);
+    if (acts && !mute && lacksQuorum(terms, terms.rivals.votes)) this.#uncontestedMs = nowMs;
+    if (nowMs >= this.#requestMs) {
+      this.#requestMs = nowMs + leaseMs(terms.totalMs, this.#timeoutMs) / REQUESTS_PER_LEASE;
+      if (acts && !mute) effects.push(...this.#requestLeases(view, nowMs));
+    }
+    const held = this.#isHeld(terms, nowMs);
+    if (nowMs >= this.#feedMs) {
+      this.#feedMs = nowMs + this.#timeoutMs / FEEDINGS_PER_TIMEOUT;
+      const isHarmless = held || terms.idle || isBugInjected(this.#self, "watchdog-always-fed");
+      if (isHarmless && !this.#resetRequested) effects.push({ type: "feed" });
+    }
+    const reported = this.#reported;
+    const status = {
+      number: terms.number,
+      held,
+      doomed: this.#resetRequested,
+      readsSlot: Number.isFinite(this.#slotMs),
+    };
+    const changed = reported?.number !== status.number || reported.held !== held || reported.doomed !== status.doomed;
+    if (changed || reported.readsSlot !== status.readsSlot) {
+      this.#reported = status;
+      effects.push({ type: "watchdog", ...this.#reported });
+    }
+    return effects;
+  }
+
+  #requestLeases(view: View, nowMs: number): LeaseEffect[] {
+    const { id: self, incarnation } = this.#self;
+    const datagram: LeaseRequest = { type: "vouch-request", incarnation, view: view.id, askedMs: Math.floor(nowMs) };
+    const others = view.members.filter(({ id }) => id !== self);
+    return others.map(({ id }) => ({ type: "tell", to: id, datagram }));
+  }
+
+  /** The lease holds while the peers with expired grants cannot form a quorum. */
+  #isHeld(terms: WatchdogTerms, nowMs: number): boolean {
+    if (terms.usesDisk && nowMs < this.#slotMs + leaseMs(terms.totalMs, this.#timeoutMs)) return true;
+    const since = ({ id }: { readonly id: NodeId }) => this.#grantedMs.get(id) ?? Number.NEGATIVE_INFINITY;
+    const silent = terms.rivals.votes.filter((node) => nowMs >= since(node) + leaseMs(terms.totalMs, this.#timeoutMs));
+    if (!lacksQuorum(terms, silent)) return false;
+    return silent.length < terms.rivals.votes.length || this.#isUncontested(terms, nowMs);
+  }
+
+  #isUncontested(terms: WatchdogTerms, nowMs: number): boolean {
+    return nowMs < this.#uncontestedMs + leaseMs(terms.totalMs, this.#timeoutMs);
+  }
+}
+
+function sameView(a: ViewId | undefined, b: ViewId | undefined): boolean {
+  return a === undefined || b === undefined ? a === b : compareViewIds(a, b) === 0;
+}
+
+function lacksQuorum({ rivals }: WatchdogTerms, nodes: WatchdogTerms["rivals"]["votes"]): boolean {
+  const votes = nodes.reduce((sum, node) => sum + node.votes, 0);
+  if (votes * 2 !== rivals.all) return votes * 2 < rivals.all;
+  return rivals.half === "none" || (rivals.half !== "any" && !nodes.some(({ id }) => id === rivals.half));
+}

@@ -1,0 +1,289 @@
+// Reconciles a configuration from a file with the running one, changing as little as possible. Generated ids, insignificant order and comments are kept, as are
+// nodes and runtime state (state.ts).
+
+import { commentText } from "../../kernel/cib/comment.ts";
+import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { filterChildren } from "../cib/sections.ts";
+import { constraintText, isConstraint } from "../constraint-text.ts";
+import { adviceOf } from "../edits/advised-timeouts.ts";
+import { idMaker, resourcePlaces } from "../edits/plan.ts";
+import { parseIntervalMs } from "../values/duration.ts";
+import { applicable, isMove, isPlain, isWritable, OPTION_SETS, stateOf } from "./state.ts";
+
+/** Prefix of generated ids. A valid user id cannot start with it. */
+const GENERATED = "\u0001";
+
+/** Marks an id as generated, and therefore replaceable. */
+export function generatedId(wanted: string): string {
+  return `${GENERATED}${wanted.replaceAll(GENERATED, "")}`;
+}
+
+export const isGeneratedId = (id: string | undefined): boolean => id === undefined || id.startsWith(GENERATED);
+
+/** Elements whose child order is insignificant. */
+const UNORDERED = new Set([...OPTION_SETS, "operations", "configuration", "crm_config", "constraints", "nodes"]);
+
+/** Meta attributes that commands toggle. They are kept unless the file sets them. */
+const TOGGLES = /^(target-role|is-managed|maintenance)$/;
+
+/** An empty section, or one of empty sets. */
+function isEmpty(element: Element, isSection: boolean): boolean {
+  if (commentText(element) !== undefined) return true;
+  const canBeEmpty = isSection || OPTION_SETS.has(element.name) || element.name === "operations";
+  return canBeEmpty && isPlain(element) && element.children.every((child) => isEmpty(child, false));
+}
+
+/** The attributes of an ordering, with defaults filled in. */
+function normalizeOrder({
+  first,
+  then,
+  ...others
+}: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
+  const { "first-action": action = "start", "then-action": next = action, kind = "Mandatory", ...rest } = others;
+  const { symmetrical = "true", ...more } = rest;
+  return { ...more, first: `${first}`, last: `${then}`, action, next, kind, symmetrical };
+}
+
+/** The attributes of a rule, with defaults filled in. The score of a nested rule has no effect. */
+function normalizeRule({ attributes, children }: Element, isNested: boolean): string {
+  const { role, score, "score-attribute": attribute, "boolean-op": operator = "and", "id-ref": other } = attributes;
+  const effect = isNested ? [] : [role?.replace("Master", "Promoted"), score, attribute];
+  return JSON.stringify([other, children.length > 1 ? operator : "", effect]);
+}
+
+/** An operation keeps its id, unless its timeout changes and the id would then misreport it as advised or not (advised-timeouts.ts). */
+function operationAttributes(wanted: Element, running: Element): Readonly<Record<string, string>> {
+  const { id, timeout } = running.attributes;
+  const advice = adviceOf(wanted);
+  // Earlier releases wrote the advice in spite of a default, and left it out of the export. Their files must not shorten a stop.
+  const isEarlier = advice !== undefined && timeout === advice && adviceOf(running) === undefined;
+  const next = withAttributes(wanted, { id: id ?? wanted.attributes["id"], ...(isEarlier && { timeout }) });
+  return next.attributes["timeout"] === timeout || adviceOf(next) === advice ? next.attributes : wanted.attributes;
+}
+
+/** Keys for matching an element without a user id: an exact key, then a looser one. */
+function matchKeys(element: Element): readonly [string, string] {
+  const { name, attributes, children } = element;
+  const twice = (mark: string): readonly [string, string] => [mark, mark];
+  if (name === "nvpair") return twice(attributes["name"] ?? "");
+  if (name === "node") return twice(attributes["uname"] ?? "");
+  if (name === "op") {
+    const { name: operation = "", interval, role = "" } = attributes;
+    return [`${operation} ${parseIntervalMs(interval)} ${role}`, `${operation} ${role}`];
+  }
+  if (name === "recipient") return [attributes["value"] ?? "", ""];
+  if (OPTION_SETS.has(name)) return twice(isPlain(element) ? "plain" : "");
+  if (!isConstraint(element)) return twice("");
+  const hasMore = children.some((child) => commentText(child) === undefined);
+  const { id, ...given } = name === "rsc_order" ? normalizeOrder(attributes) : attributes;
+  const keyOf = ({ score, ...others }: Readonly<Record<string, string>>, weight: string): string =>
+    JSON.stringify([Object.entries(others).sort(), hasMore, weight]);
+  return [keyOf(given, hasMore ? constraintText(element) : (given["score"] ?? "")), keyOf(given, "")];
+}
+
+/** A child of the new configuration and its running counterpart. */
+interface Pair {
+  readonly wanted: Element;
+  readonly running: Element | undefined;
+}
+
+/** Orders the children. `kept`: the remainders of running children that the file omits. */
+function arranged(
+  parent: string,
+  made: readonly (readonly [Element, Element | undefined])[],
+  kept: ReadonlyMap<Element, Element>,
+  before: readonly Element[],
+): Element[] {
+  const places = new Map(before.map((child, place) => [child, place]));
+  const placeOf = (running: Element | undefined): number =>
+    (running && places.get(running)) ?? Number.POSITIVE_INFINITY;
+  const all = [...made, ...[...kept].map(([running, child]) => [child, running] as const)];
+  if (UNORDERED.has(parent))
+    return all.sort((a, b) => Math.sign(placeOf(a[1]) - placeOf(b[1]) || 0)).map(([child]) => child);
+  if (parent === "resources") return all.map(([child]) => child);
+  // Order sets the precedence among elements of one name, but is insignificant between names.
+  const waiting = [...made.map(([child]) => child)];
+  const next = (name: string): Element[] => {
+    const at = waiting.findIndex((child) => child.name === name);
+    return at < 0 ? [] : waiting.splice(at, 1);
+  };
+  return [...before.flatMap((child) => kept.get(child) ?? next(child.name)), ...waiting];
+}
+
+/** Reinserts each comment before the element that it preceded. */
+function withComments(
+  children: readonly Element[],
+  origins: ReadonlyMap<Element, Element>,
+  before: readonly Element[],
+): Element[] {
+  if (!before.some((child) => commentText(child) !== undefined)) return [...children];
+  const first = new Map([...origins].map(([child, running]) => [running, child]));
+  const over = new Map<Element | undefined, Element[]>();
+  let waiting: Element[] = [];
+  for (const child of before) {
+    if (commentText(child) !== undefined) waiting.push(child);
+    else if (first.has(child)) {
+      over.set(first.get(child), waiting);
+      waiting = [];
+    }
+  }
+  return [...children.flatMap((child) => [...(over.get(child) ?? []), child]), ...waiting];
+}
+
+class Reconciler {
+  /** Resources can move between groups. */
+  readonly #resources = new Map<string, Element>();
+
+  readonly #state: ReadonlySet<Element>;
+
+  constructor(running: Element, state: ReadonlySet<Element>) {
+    this.#state = state;
+    const collect = (element: Element): void => {
+      for (const child of element.children) {
+        const { id } = child.attributes;
+        if (id !== undefined) this.#resources.set(`${child.name} ${id}`, child);
+        if (child.name !== "primitive") collect(child);
+      }
+    };
+    for (const section of childrenNamed(running, "resources")) collect(section);
+  }
+
+  reconcile({ wanted, running }: Pair, above: readonly string[]): Element {
+    const attributes = this.#attributes({ wanted, running }, above.at(-1));
+    const before = running?.children ?? [];
+    const names = [...above, wanted.name];
+    const pairs = this.#pairs(wanted.children, before);
+    const found = new Set(pairs.map((pair) => pair.running));
+    const made = pairs.map((pair) => [this.reconcile(pair, names), pair.running] as const);
+    const left = before.filter((child) => !found.has(child) && commentText(child) === undefined);
+    const kept = new Map(
+      left.flatMap((child) => {
+        const rest = this.#remainder(child, names);
+        return rest === undefined ? [] : [[child, rest] as const];
+      }),
+    );
+    const all = [...made, ...[...kept].map(([from, child]) => [child, from] as const)];
+    const origins = new Map(all.flatMap(([child, from]) => (from === undefined ? [] : [[child, from] as const])));
+    const children = withComments(arranged(wanted.name, made, kept, before), origins, before);
+    return { name: wanted.name, attributes, children };
+  }
+
+  /** The part to keep of a running element that the file omits, if any. `above`: the names of its ancestors. */
+  #remainder(child: Element, above: readonly string[]): Element | undefined {
+    if (above.includes("nodes") || this.#state.has(child) || isEmpty(child, above.length === 1)) return child;
+    if (child.name === "nvpair") {
+      const isMeta = above.includes("resources") && above.at(-1) === "meta_attributes" && !above.includes("op");
+      return isMeta && TOGGLES.test(child.attributes["name"] ?? "") ? child : undefined;
+    }
+    if (!OPTION_SETS.has(child.name) || !isWritable(child)) return undefined;
+    const children = child.children.filter((pair) => this.#remainder(pair, [...above, child.name]) !== undefined);
+    return children.some(({ name }) => name === "nvpair") ? { ...child, children } : undefined;
+  }
+
+  #attributes({ wanted, running }: Pair, parent: string | undefined): Readonly<Record<string, string>> {
+    const { id, ...given } = wanted.attributes;
+    const was = running?.attributes ?? {};
+    if (wanted.name === "node") return { ...was, ...wanted.attributes };
+    // Attributes of a namespace belong to XML, not to the configuration.
+    const foreign = Object.fromEntries(Object.entries(was).filter(([name]) => /:|^xmlns$/.test(name)));
+    if (running !== undefined && isGeneratedId(id)) {
+      if (wanted.name === "op") return { ...operationAttributes(wanted, running), ...foreign };
+      if (wanted.name === "rsc_order" && matchKeys(wanted)[0] === matchKeys(running)[0]) return was;
+      const keyOf = (rule: Element): string => normalizeRule({ ...rule, children: wanted.children }, parent === "rule");
+      if (wanted.name === "rule" && keyOf(wanted) === keyOf(running)) return was;
+    }
+    const own = isGeneratedId(id) ? (was["id"] ?? id) : id;
+    return { ...(own !== undefined && { id: own }), ...given, ...foreign };
+  }
+
+  /** Matches each child with its running counterpart, by user id first. */
+  #pairs(wanted: readonly Element[], running: readonly Element[]): Pair[] {
+    const free = new Set(running);
+    const found = new Map<Element, Element>();
+    const take = (child: Element, old: Element | undefined): void => {
+      if (old === undefined) return;
+      found.set(child, old);
+      free.delete(old);
+    };
+    // A reference, such as <resource_ref>, may occur twice with one id.
+    const byId = grouped(running, (child) => `${child.name} ${child.attributes["id"]}`);
+    for (const child of wanted) {
+      const key = `${child.name} ${child.attributes["id"]}`;
+      if (!isGeneratedId(child.attributes["id"])) take(child, byId.get(key)?.shift() ?? this.#resources.get(key));
+    }
+    for (const pass of [0, 1] as const) {
+      const candidates = [...free].filter((old) => old.name === "nvpair" || !this.#state.has(old));
+      const open = grouped(candidates, (old) => `${old.name} ${matchKeys(old)[pass]}`);
+      for (const child of wanted) {
+        if (found.has(child) || !isGeneratedId(child.attributes["id"])) continue;
+        const fitting = open.get(`${child.name} ${matchKeys(child)[pass]}`);
+        take(child, fitting?.shift());
+      }
+    }
+    for (const child of wanted) {
+      if (!found.has(child) && isGeneratedId(child.attributes["id"])) take(child, reusableSet(child, free));
+    }
+    return wanted.map((child) => ({ wanted: child, running: found.get(child) }));
+  }
+}
+
+function grouped(elements: readonly Element[], keyOf: (element: Element) => string): Map<string, Element[]> {
+  const groups = new Map<string, Element[]>();
+  for (const element of elements) {
+    const key = keyOf(element);
+    if (groups.get(key)?.push(element) === undefined) groups.set(key, [element]);
+  }
+  return groups;
+}
+
+/** Finds a set that holds only state and can take these options too. Systole's internal sets do not qualify. */
+function reusableSet(set: Element, free: Iterable<Element>): Element | undefined {
+  if (!OPTION_SETS.has(set.name) || !isPlain(set)) return undefined;
+  const isHome = (old: Element): boolean =>
+    old.name === set.name &&
+    isPlain(old) &&
+    !(old.name === "cluster_property_set" && old.attributes["id"]?.startsWith("systole-"));
+  return [...free].find(isHome);
+}
+
+function assignIds(configuration: Element): Element {
+  const chosen = (element: Element): Element => ({
+    ...element,
+    attributes: isGeneratedId(element.attributes["id"]) ? {} : element.attributes,
+    children: element.children.map(chosen),
+  });
+  const fresh = idMaker({ name: "cib", attributes: {}, children: [chosen(configuration)] });
+  const name = (element: Element): Element => {
+    const { id } = element.attributes;
+    const attributes = id?.startsWith(GENERATED)
+      ? { ...element.attributes, id: fresh(id.slice(1)) }
+      : element.attributes;
+    return { name: element.name, attributes, children: element.children.map(name) };
+  };
+  return name(configuration);
+}
+
+/** Reconciles a single element. `above`: the names of its ancestors, from <configuration> down. */
+export function reconcileElement(wanted: Element, running: Element, above: readonly string[]): Element {
+  return new Reconciler(running, new Set()).reconcile({ wanted, running }, above);
+}
+
+function withoutOrphanedMoves(configuration: Element, running: Element): Element {
+  const has = (one: Element, id = ""): boolean =>
+    resourcePlaces({ name: "cib", attributes: {}, children: [one] }).has(id);
+  const isIdle = (child: Element): boolean =>
+    isMove(child) && has(running, child.attributes["rsc"]) && !has(configuration, child.attributes["rsc"]);
+  const sections = configuration.children.map((section) => filterChildren(section, (child) => !isIdle(child)));
+  return withChildren(configuration, sections);
+}
+
+/** The new configuration, and the file's values that were ignored because agents own them. */
+export function reconcile(
+  file: Element,
+  running: Element,
+): { readonly configuration: Element; readonly ignored: readonly string[] } {
+  const { configuration: wanted, ignored } = applicable(file, running);
+  const reconciler = new Reconciler(running, stateOf(running));
+  const configuration = assignIds(withoutOrphanedMoves(reconciler.reconcile({ wanted, running }, []), running));
+  return { configuration, ignored };
+}

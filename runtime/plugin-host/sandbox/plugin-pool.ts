@@ -1,0 +1,263 @@
+// The pool of a node's plugin processes, one per plugin in use. A process starts when the CIB names its plugin or on the first call, and is then kept. An
+// unused plugin is started only briefly, to read its manifest.
+
+import { mkdirSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { given } from "../../kernel/objects.ts";
+import { referenceOf, type SandboxedKind } from "../../model/plugin-kinds.ts";
+import type { PluginsStatus } from "../../model/status/schema.ts";
+import { concurrencyLimit } from "../../os/concurrency.ts";
+import { errorText } from "../../os/errors.ts";
+import type { Trust } from "../catalogue/description.ts";
+import {
+  createLoader,
+  type FoundPlugin,
+  type Loader,
+  type LoaderOptions,
+  type PluginSource,
+} from "../catalogue/loader.ts";
+import type { Manifest } from "../catalogue/manifest.ts";
+import type { Lifetime } from "../lifetime.ts";
+import { PluginError } from "../plugin-error.ts";
+import { Drain } from "../trust/drain.ts";
+import type { PluginEvent, PluginLogLine, PluginReference, SandboxPolicy, UsedPlugin } from "../types.ts";
+import type { Debugging } from "./debugging.ts";
+import { retryLateStart } from "./late-start.ts";
+import { killLeftovers } from "./leftovers.ts";
+import { PluginProcess } from "./plugin-process.ts";
+import { type Confinement, findDeno, type GuestProgram, guestProgram, NOBODY } from "./program.ts";
+import { trustedProgram } from "./trusted-program.ts";
+
+const NO_SANDBOX = "there is no Deno for this platform, and requireSandbox is set";
+
+export interface RunningPlugin {
+  readonly manifest: Manifest;
+  readonly pluginProcess: PluginProcess;
+}
+
+export interface PluginPool {
+  /** Throws PluginError: `plugin-not-found`, or the plugin's own problem. With a lifetime, a start on a busy machine is retried until that ends. */
+  load(kind: SandboxedKind, name: string, lifetime?: Lifetime): Promise<RunningPlugin>;
+  /** Starts these plugins in the background. A failure is reported when the plugin is called. */
+  keepReady(used: readonly PluginReference[]): void;
+  /** Every plugin, usable or refused, by kind and name. */
+  all: Loader["all"];
+  configured(): Promise<readonly FoundPlugin[]>;
+  /** Restarts an entry of `trustedPlugins` from its current files. Rejects with PluginError; see Loader.reload. */
+  reload(path: string): Promise<PluginReference>;
+  /** Starts a separate process, which the caller must close. Rejects with PluginError. */
+  start(source: PluginSource): Promise<RunningPlugin>;
+  readonly trust: Trust;
+  status(): PluginsStatus;
+  /** Terminates all processes except those of `start`. */
+  close(): Promise<void>;
+}
+
+export interface PluginPoolOptions extends Omit<LoaderOptions, "evaluate"> {
+  /** The empty working directory of the processes. It is created here. */
+  readonly directory: string;
+  readonly policy: SandboxPolicy;
+  /** Supported plugin API versions. Default: this release's. */
+  readonly apis?: readonly number[];
+  readonly log: (line: PluginLogLine) => void;
+  readonly onEvent: (event: PluginEvent) => void;
+  /** Makes each process wait for a debugger. Never set on a node. */
+  readonly debugging?: Debugging;
+}
+
+function reportConfinement(
+  { description, confinement, isRoot }: GuestProgram,
+  log: PluginPoolOptions["log"],
+  onEvent: PluginPoolOptions["onEvent"],
+): void {
+  log({ level: "info", text: `Plugins run in ${description}: ${confinement}.` });
+  if (isRoot !== true) return;
+  const text = `Plugins run as root on this node: ${description}. Install setpriv (package util-linux), or allow this node to change the user of its processes.`;
+  onEvent({ kind: "plugin", code: "plugins-run-as-root", text, severity: "warning" });
+}
+
+/** Starts plugin processes, and reports their confinement. */
+function createStarter({ directory, policy, apis, log, onEvent, debugging }: PluginPoolOptions) {
+  mkdirSync(directory, { recursive: true, mode: 0o755 });
+  killLeftovers(directory);
+  const deno = policy.deno === "none" ? undefined : (policy.deno ?? findDeno());
+  const trust: Confinement = deno === undefined ? "not sandboxed" : "sandboxed";
+  const startTurn = concurrencyLimit(availableParallelism());
+  const uid = policy.uid ?? NOBODY;
+  /** A sandbox is required, but unavailable. */
+  const refused = deno === undefined && policy.requireSandbox;
+  let held = refused ? NO_SANDBOX : deno === undefined ? "Node child processes" : "Deno";
+  let warned = false;
+  const allowed = (shown: string): void => {
+    if (deno !== undefined) return;
+    if (refused) throw new PluginError("plugin-sandbox", `${shown} is not started: ${NO_SANDBOX}.`);
+    if (warned) return;
+    warned = true;
+    const text =
+      "Plugins are not sandboxed on this node: there is no Deno for this platform, so they run in unconfined Node.js processes.";
+    onEvent({ kind: "plugin", code: "not-sandboxed", text, severity: "warning" });
+  };
+  /** Includes processes that are only being evaluated. */
+  const all = new Set<PluginProcess>();
+  /** The references of those that were loaded with full trust. */
+  const trusted = new Set<string>();
+  let described = false;
+  const program = async (heapMiB: number): Promise<GuestProgram> => {
+    const found = await guestProgram(deno, {
+      uid,
+      gid: uid,
+      heapMiB,
+      wall: policy.wall ?? true,
+      ...given({ debugging }),
+    });
+    held = found.description;
+    if (!described) reportConfinement(found, log, onEvent);
+    described = true;
+    return found;
+  };
+  const start = async ({ shown, text, module, debugComments, fullTrust }: PluginSource): Promise<RunningPlugin> => {
+    if (!fullTrust) allowed(shown);
+    const pluginProcess = new PluginProcess(shown, text, {
+      program: fullTrust ? (heapMiB) => trustedProgram(module, heapMiB, debugging) : program,
+      directory,
+      startTurn,
+      log: (level, output) => log({ level, text: output, plugin: shown }),
+      onEnded: (output) => onEvent({ kind: "plugin", code: "plugin-ended", text: output, severity: "error" }),
+      onClosed: () => void all.delete(pluginProcess),
+      ...given({ apis, debugComments, fullTrust }),
+    });
+    all.add(pluginProcess);
+    const manifest = await pluginProcess.describe();
+    if (fullTrust) trusted.add(referenceOf(manifest.kind, manifest.name));
+    return { pluginProcess, manifest };
+  };
+  const confinement = (): Omit<PluginsStatus, "used"> => ({
+    confinement: refused ? "refused" : trust,
+    held,
+    ...fullTrustOf(trusted),
+  });
+  return {
+    start,
+    trust,
+    confinement,
+    closeAll: () => Promise.all([...all].map((pluginProcess) => pluginProcess.close())),
+  };
+}
+
+/** A process without a pid is being restarted. */
+function asUsed({ pluginProcess, ...used }: UsedPlugin & { readonly pluginProcess?: PluginProcess }): UsedPlugin {
+  return pluginProcess !== undefined && pluginProcess.pid === undefined ? { ...used, state: "starting" } : used;
+}
+
+function fullTrustOf(references: ReadonlySet<string>): Pick<PluginsStatus, "fullTrust"> {
+  return references.size === 0 ? {} : { fullTrust: [...references].sort() };
+}
+
+const nameOf = ({ kind, name }: Pick<Manifest, "kind" | "name">): string => `${kind} ${name}`;
+
+/** The process of each plugin that has one, by kind and name. */
+class Running {
+  readonly #plugins = new Map<string, Promise<RunningPlugin>>();
+  readonly drain = new Drain();
+
+  get(key: string): Promise<RunningPlugin> | undefined {
+    return this.#plugins.get(key);
+  }
+
+  async ensure(key: string, start: () => Promise<RunningPlugin>): Promise<RunningPlugin> {
+    const known = this.#plugins.get(key) ?? start();
+    this.#plugins.set(key, known);
+    try {
+      return await known;
+    } catch (error) {
+      if (this.#plugins.get(key) === known) this.#plugins.delete(key);
+      throw error;
+    }
+  }
+
+  /** The next call gets a new process. The old one exits after its calls. */
+  retire(key: string): void {
+    this.#plugins.get(key)?.then(
+      ({ pluginProcess }) => this.drain.add(pluginProcess),
+      () => undefined,
+    );
+    this.#plugins.delete(key);
+  }
+}
+
+/** Starts no process until one is requested. */
+export function openPluginPool(options: PluginPoolOptions): PluginPool {
+  const { start, trust, confinement, closeAll } = createStarter(options);
+  /** The plugins that the configuration names. */
+  let inUse: ReadonlySet<string> = new Set();
+  const wanted = new Map<string, UsedPlugin & { readonly pluginProcess?: PluginProcess }>();
+  const running = new Running();
+  let closed = false;
+  const ready = (one: PluginReference) =>
+    wanted.get(nameOf(one))?.state === "running" && !closed ? running.get(nameOf(one)) : undefined;
+
+  const loader = createLoader({
+    ...options,
+    async evaluate(source) {
+      const plugin = await start(source);
+      const name = nameOf(plugin.manifest);
+      // Keeps the process that was started for the evaluation, if the plugin is needed.
+      if (wanted.has(name) && running.get(name) === undefined && !closed)
+        await running.ensure(name, async () => plugin);
+      else await plugin.pluginProcess.close();
+      return { manifest: plugin.manifest, trust: source.fullTrust ? "full trust" : trust };
+    },
+  });
+
+  const loadOnce: PluginPool["load"] = async (kind, name) => {
+    const key = nameOf({ kind, name });
+    const plugin = referenceOf(kind, name);
+    if (!wanted.has(key)) wanted.set(key, { plugin, state: "starting" });
+    try {
+      const { pluginProcess, manifest } = await loadFound(kind, name, key);
+      wanted.set(key, {
+        plugin,
+        state: "running",
+        pluginProcess,
+        ...given({ cloneMeta: manifest.cloneMeta }),
+      });
+      return { pluginProcess, manifest };
+    } catch (error) {
+      // A plugin that only a preview named is not a problem of this node.
+      if (inUse.has(key)) wanted.set(key, { plugin, state: "refused", problem: errorText(error) });
+      else wanted.delete(key);
+      throw error;
+    }
+  };
+
+  const loadFound = async (kind: SandboxedKind, name: string, key: string): Promise<RunningPlugin> => {
+    const { source } = await loader.find(kind, name);
+    if (closed) throw new PluginError("plugin-not-found", `${key} is not started any more: this node is closing.`);
+    return await running.ensure(key, () => start(source));
+  };
+
+  return {
+    load: (kind, name, lifetime) =>
+      ready({ kind, name }) ?? retryLateStart(() => loadOnce(kind, name), lifetime?.signal),
+    keepReady(used) {
+      inUse = new Set(used.map(nameOf));
+      for (const [key, { state }] of wanted) if (state === "refused" && !inUse.has(key)) wanted.delete(key);
+      for (const one of used) if (!wanted.has(nameOf(one))) loadOnce(one.kind, one.name).catch(() => undefined);
+    },
+    all: (wanted) => loader.all(wanted),
+    configured: () => loader.configured(),
+    async reload(path) {
+      const one = await loader.reload(path);
+      running.retire(nameOf(one));
+      await loadOnce(one.kind, one.name);
+      return one;
+    },
+    start,
+    trust,
+    status: () => ({ ...confinement(), used: [...wanted.values()].map(asUsed) }),
+    async close() {
+      closed = true;
+      await Promise.all([running.drain.close(), closeAll()]);
+    },
+  };
+}

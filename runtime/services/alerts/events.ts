@@ -1,0 +1,181 @@
+// Builds alert events: the fields of Pacemaker's alerts, plus a message.
+
+import type { AttributeAlert, FencingAlert, NodeAlert, ResourceAlert } from "../../../sdk/mod.ts";
+import type { DepartureCause } from "../../kernel/membership/view.ts";
+import { given } from "../../kernel/objects.ts";
+import { commandLine } from "../../model/command-line.ts";
+import { degradationText } from "../../model/status/reports.ts";
+import { formatResult } from "../controller/messages.ts";
+import { expectedRc, isFailure, isFoundActive } from "../executor/history.ts";
+import { OCF_NOT_RUNNING } from "../executor/ocf.ts";
+import type { FenceRecord } from "../fencer/types.ts";
+import type { OperationResult } from "../messages.ts";
+import type { HealthChange } from "./degradations.ts";
+import type { Outage } from "./outages.ts";
+
+type CommonField = "text" | "kind" | "node";
+type Facts<Alert, Own extends keyof Alert> = Pick<Alert, Own | Extract<CommonField, keyof Alert>>;
+
+/** The part of an alert that is the same for every recipient. */
+export type AlertEvent =
+  | Facts<NodeAlert, "nodeId" | "state" | "cause" | "primary">
+  | Facts<FencingAlert, "action" | "ok" | "device" | "by" | "durationMs" | "reason">
+  | Facts<
+      ResourceAlert,
+      | "resource"
+      | "operation"
+      | "intervalMs"
+      | "rc"
+      | "targetRc"
+      | "status"
+      | "ok"
+      | "execTimeMs"
+      | "reason"
+      | "degraded"
+    >
+  | Facts<AttributeAlert, "nodeId" | "name" | "value">;
+
+export interface NamedNode {
+  readonly id: number;
+  readonly name: string;
+}
+
+const CAUSES: Readonly<Record<DepartureCause, string>> = {
+  left: "it left cleanly",
+  silent: "it stopped answering",
+  restarted: "it has started again",
+  unreachable: "not all other nodes can reach it",
+};
+
+export function nodeJoined({ id, name }: NamedNode): AlertEvent {
+  return {
+    kind: "node",
+    node: name,
+    nodeId: id,
+    state: "member",
+    primary: true,
+    text: `${name} is a member of the cluster`,
+  };
+}
+
+/** `primary`: whether the sender's partition may act. */
+export function nodeLost({ id, name }: NamedNode, cause: DepartureCause, sender: string, primary: boolean): AlertEvent {
+  const by = primary ? "" : `, says ${sender}, which has no quorum`;
+  const text = `${name} is not a member of the cluster any more (${CAUSES[cause]})${by}`;
+  return { kind: "node", node: name, nodeId: id, state: "lost", cause, primary, text };
+}
+
+export function fenceFinished(record: FenceRecord, ok: boolean): AlertEvent {
+  const { target, action, device, by, durationMs = 0, cause, text: reason = "" } = record;
+  const is = action === "on" ? "on" : "off";
+  const done = `${target} is ${is}: ${device ?? "its device"} says so after ${Math.round(durationMs)} ms`;
+  const why = reason === "" ? "no reason given" : reason;
+  const wanted = cause === undefined ? "" : ` (it was to be fenced because ${cause.text})`;
+  return {
+    kind: "fencing",
+    node: target,
+    action,
+    ok,
+    ...given({ device, by }),
+    durationMs,
+    reason,
+    text: ok ? `${done} (${action}: ${why})` : `Fencing of ${target} (${action}) has failed: ${why}${wanted}`,
+  };
+}
+
+/** Undefined for a cancelled operation, and for a probe with the expected result. */
+export function operationEnded(result: OperationResult, node: string): AlertEvent | undefined {
+  const { operation, rc, status, reason, execTimeMs } = result;
+  if (status === "cancelled") return undefined;
+  const { action, intervalMs } = operation;
+  const failed = isFailure(result);
+  if (!failed && action === "monitor" && intervalMs === 0) return undefined;
+  const text = formatResult(result, node, failed);
+  return {
+    kind: "resource",
+    node,
+    resource: operation.resource.id,
+    operation: action,
+    intervalMs,
+    rc,
+    targetRc: expectedRc(operation),
+    status,
+    ok: !failed || isFoundActive(result),
+    execTimeMs,
+    reason,
+    text: text ?? `${action} of ${operation.resource.id} on ${node} found what was expected`,
+  };
+}
+
+/** OCF exit codes of a monitor. */
+const MONITOR_CODES = { running: { healthy: 0, degraded: 190 }, promoted: { healthy: 8, degraded: 191 } } as const;
+
+/** Sent as a monitor result, so that sinks and alert agents need no new kind of alert. */
+export function healthChanged({ resource, promoted, intervalMs, degraded }: HealthChange, node: string): AlertEvent {
+  const codes = MONITOR_CODES[promoted ? "promoted" : "running"];
+  const ok = degraded === undefined;
+  return {
+    kind: "resource",
+    node,
+    resource,
+    operation: "monitor",
+    intervalMs,
+    rc: ok ? codes.healthy : codes.degraded,
+    targetRc: codes.healthy,
+    status: "done",
+    ok,
+    execTimeMs: 0,
+    reason: degraded ?? "",
+    degraded: !ok,
+    text: ok ? `${resource} is no longer degraded on ${node}` : degradationText({ resource, node, reason: degraded }),
+  };
+}
+
+export function attributeChanged({ id, name: node }: NamedNode, name: string, value: string | null): AlertEvent {
+  const text = value === null ? `${name} of ${node} is not set any more` : `${name} of ${node} is ${value}`;
+  return { kind: "attribute", node, nodeId: id, name, value, text };
+}
+
+export function quorumLost({ id, name }: NamedNode, votes: number, expectedVotes: number): AlertEvent {
+  const text = `${name} has lost quorum (${votes} of ${expectedVotes} votes)`;
+  return { kind: "node", node: name, nodeId: id, state: "member", primary: false, text };
+}
+
+/** Further simultaneous outages are only counted, in the last alert. */
+const MAX_OUTAGE_ALERTS = 5;
+
+/** Each outage is sent as a failed probe, so that sinks and alert agents need no new kind of alert. */
+export function outageAlerts(outages: readonly Outage[], node: string): AlertEvent[] {
+  const rest = outages.length - MAX_OUTAGE_ALERTS;
+  return outages.slice(0, MAX_OUTAGE_ALERTS).map(({ resource, reason }, at) => {
+    const more = rest > 0 && at === MAX_OUTAGE_ALERTS - 1 ? ` Further services that are down: ${rest}.` : "";
+    return {
+      kind: "resource",
+      node,
+      resource,
+      operation: "monitor",
+      intervalMs: 0,
+      status: "done",
+      ok: false,
+      rc: OCF_NOT_RUNNING,
+      targetRc: 0,
+      execTimeMs: 0,
+      reason,
+      text: `${resource} ${reason}. "${commandLine("resource", "why", resource)}" says why.${more}`,
+    };
+  });
+}
+
+/** The filter for `failures-only`. A successful fence counts too: a node was powered off. */
+export function isFailureAlert(event: AlertEvent): boolean {
+  switch (event.kind) {
+    case "node":
+      return event.state === "lost" ? event.cause !== "left" : !event.primary;
+    case "fencing":
+      return event.action !== "on" || !event.ok;
+    case "resource":
+      return !event.ok;
+    case "attribute":
+      return false;
+  }
+}

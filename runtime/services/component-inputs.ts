@@ -1,0 +1,54 @@
+// The components of a node by name, their inputs, and the node's interface to them (see router.ts).
+
+import type { NodeId } from "../kernel/membership/view.ts";
+import type { KernelInput, QuorumState } from "../kernel/messages.ts";
+import type { AlertsInput } from "./alerts/alerts.ts";
+import type { ArbiterMonitorInput } from "./arbiter/monitor.ts";
+import type { AttributesInput } from "./attributes/attributes.ts";
+import type { DeviceOutcome } from "./calls.ts";
+import type { ControllerInput } from "./controller/inputs.ts";
+import type { ExecutorInput } from "./executor/executor.ts";
+import type { FencerInput } from "./fencer/fencer.ts";
+import type { NodeEffect, RequestOutcome, ServiceMessage } from "./messages.ts";
+import type { UntimedEvent } from "./node-events.ts";
+import type { RosterInput } from "./roster/roster.ts";
+import type { WatchdogsInput } from "./watchdog/watchdogs.ts";
+
+export interface RouterDeps {
+  emit(effect: NodeEffect): void;
+  /** A message to this node is delivered at once. */
+  send(to: NodeId, message: ServiceMessage): void;
+  respond(to: NodeId, requestId: string, outcome: RequestOutcome): void;
+  report(event: UntimedEvent): void;
+  quorumChanged(standing: QuorumState): void;
+  deviceOutcome(id: number, outcome: DeviceOutcome): void;
+  /** Terminates the node. */
+  stepOut(code: string, text: string, farewell: boolean): void;
+}
+
+export type ComponentInput =
+  | { readonly part: "kernel"; readonly input: KernelInput }
+  | { readonly part: "controller"; readonly input: ControllerInput }
+  | { readonly part: "executor"; readonly input: ExecutorInput }
+  | { readonly part: "fencer"; readonly input: FencerInput }
+  | { readonly part: "attributes"; readonly input: AttributesInput }
+  | { readonly part: "alerts"; readonly input: AlertsInput }
+  | { readonly part: "arbiter"; readonly input: ArbiterMonitorInput }
+  | { readonly part: "watchdogs"; readonly input: WatchdogsInput }
+  | { readonly part: "roster"; readonly input: RosterInput };
+
+/** The components that request CIB changes. */
+export type Requester = "controller" | "attributes" | "arbiter" | "watchdogs" | "roster";
+
+/** In tick order. */
+export const COMPONENTS = [
+  "kernel",
+  "executor",
+  "fencer",
+  "attributes",
+  "controller",
+  "alerts",
+  "arbiter",
+  "watchdogs",
+  "roster",
+] as const;

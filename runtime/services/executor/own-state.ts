@@ -1,0 +1,123 @@
+// Builds a node's own <node_state>, and merges it into the status when a view forms.
+//
+// When a coordinator dies, uncommitted results and pending operations exist only on the nodes. The next one must know them before its first plan, or it could
+// start a resource twice. Only entries newer than the status are merged, so cleaned-up history does not return, and a pending entry survives only if the node
+// confirms it.
+//
+// A resource that the node no longer knows is removed from the status and probed again: the node clears its history at once on a cleanup, which may never be
+// committed.
+
+import { indexOfChild } from "../../kernel/cib/child-index.ts";
+import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
+import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import { RELEASE } from "../../model/status/nodes.ts";
+import { nodeState } from "../attributes/edits.ts";
+import { BOOT, INCARNATION } from "../controller/status/node-states.ts";
+import { isPending, isRecurring, PENDING_CALL_ID } from "./history.ts";
+
+interface NodeIdentity {
+  readonly self: NodeId;
+  readonly name: string;
+  readonly incarnation: Incarnation;
+  readonly boot?: string | undefined;
+  readonly version?: string | undefined;
+}
+
+export function ownNodeState(
+  cib: Element,
+  lrm: Element,
+  { self, name, incarnation, boot, version }: NodeIdentity,
+): Element {
+  const id = `${self}`;
+  const recorded = nodeState(cib, id);
+  const isCurrent = recorded?.attributes[INCARNATION] === `${incarnation}`;
+  const attributes = isCurrent ? childNamed(recorded, "transient_attributes") : undefined;
+  const reported = {
+    id,
+    uname: name,
+    in_ccm: "true",
+    crmd: "online",
+    join: "member",
+    expected: "member",
+    [INCARNATION]: `${incarnation}`,
+    ...(boot === undefined ? {} : { [BOOT]: `${incarnation}.${boot}` }),
+    ...(version === undefined ? {} : { [RELEASE]: version }),
+  };
+  return element("node_state", reported, attributes === undefined ? [lrm] : [lrm, attributes]);
+}
+
+/** Merges a member's own <node_state> into the recorded one. */
+export function mergeNodeState(recorded: Element, own: Element, options: BugInjection = {}): Element {
+  const isOtherIncarnation = recorded.attributes[INCARNATION] !== own.attributes[INCARNATION];
+  if (isOtherIncarnation && !isBugInjected(options, "missing-incarnation-check")) return own;
+  const ownResources = childNamed(childNamed(own, "lrm"), "lrm_resources");
+  const lrm = childNamed(recorded, "lrm");
+  if (lrm === undefined) {
+    const ownLrm = childNamed(own, "lrm");
+    return ownLrm === undefined ? recorded : withChildren(recorded, [...recorded.children, ownLrm]);
+  }
+  const recordedResources = childNamed(lrm, "lrm_resources");
+  const newest = newestCallId(recordedResources);
+  const resources = [...(recordedResources?.children ?? [])];
+  for (const reported of childrenNamed(ownResources, "lrm_resource")) {
+    const at = indexOfChild(recordedResources?.children ?? [], reported.name, reported.attributes["id"]);
+    const merged = newerHistory(resources[at], reported, newest);
+    if (merged === undefined) continue;
+    if (at < 0) resources.push(merged);
+    else resources[at] = merged;
+  }
+  const remembered = resources.flatMap((resource) => {
+    const reported = childNamed(ownResources, "lrm_resource", resource.attributes["id"] ?? "");
+    if (reported !== undefined) return [withoutEnded(resource, reported)];
+    return isOtherIncarnation ? [resource] : [];
+  });
+  if (recordedResources === undefined) {
+    return ownResources === undefined ? recorded : replaced(recorded, lrm, withChildren(lrm, [ownResources]));
+  }
+  return replaced(recorded, lrm, replaced(lrm, recordedResources, withChildren(recordedResources, remembered)));
+}
+
+/** Replaces pending entries by the node's own, and drops recurring ones that it no longer runs: their cancellation was never committed. */
+function withoutEnded(resource: Element, reported: Element): Element {
+  if (!resource.children.some((entry) => isPending(entry.attributes) || isRecurring(entry))) return resource;
+  const entries = resource.children.map((entry) => {
+    const own = childNamed(reported, "lrm_rsc_op", entry.attributes["id"] ?? "");
+    if (isPending(entry.attributes)) return own;
+    return isRecurring(entry) && own === undefined ? undefined : entry;
+  });
+  return withChildren(
+    resource,
+    entries.filter((entry) => entry !== undefined),
+  );
+}
+
+/** The node's history if it has newer entries, without old ones that the status has dropped. */
+function newerHistory(recorded: Element | undefined, reported: Element, newest: number): Element | undefined {
+  const isNew = (entry: Element) => callIdOf(entry) > newest || callIdOf(entry) === PENDING_CALL_ID;
+  if (!reported.children.some(isNew)) return undefined;
+  const known = new Set(recorded?.children.map((entry) => entry.attributes["id"]));
+  return withChildren(
+    reported,
+    reported.children.filter((entry) => isNew(entry) || known.has(entry.attributes["id"])),
+  );
+}
+
+function newestCallId(resources: Element | undefined): number {
+  let newest = 0;
+  for (const resource of childrenNamed(resources, "lrm_resource")) {
+    for (const entry of resource.children) newest = Math.max(newest, callIdOf(entry));
+  }
+  return newest;
+}
+
+function callIdOf(entry: Element): number {
+  return Number(entry.attributes["call-id"] ?? 0);
+}
+
+function replaced(parent: Element, child: Element, by: Element): Element {
+  return withChildren(
+    parent,
+    parent.children.map((candidate) => (candidate === child ? by : candidate)),
+  );
+}

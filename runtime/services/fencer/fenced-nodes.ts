@@ -1,0 +1,76 @@
+// Remembers fenced incarnations and their devices. If one turns up alive, its device has lied.
+
+import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import type { NodeIncarnation } from "../../kernel/messages.ts";
+import { WATCHDOG } from "../../model/watchdog.ts";
+import type { Fence } from "./fence.ts";
+import { isStorageLevel } from "./storage-fencing.ts";
+import { type DeviceTrust, formatFalseOff } from "./trust.ts";
+import type { StillAlive, Task } from "./types.ts";
+
+/** Time for a node that survived its fence to terminate. After that it is treated like any member. */
+export const SURVIVOR_MS = 15_000;
+
+interface FencedNode {
+  readonly node: NodeId;
+  readonly incarnation: Incarnation;
+  readonly level: readonly Task[];
+  aliveSinceMs: number | undefined;
+}
+
+export class FencedNodes {
+  readonly #trust: DeviceTrust;
+  readonly #fenced = new Map<string, FencedNode>();
+
+  constructor(trust: DeviceTrust) {
+    this.#trust = trust;
+  }
+
+  note(node: NodeId | undefined, { target, incarnation, levels, levelIndex: level }: Fence): void {
+    this.#fenced.set(target, { node: node ?? 0, incarnation, level: levels[level] ?? [], aliveSinceMs: undefined });
+  }
+
+  /** Handles a fenced incarnation that is still reachable. */
+  foundAlive(
+    target: string,
+    { id: node, incarnation }: NodeIncarnation,
+    nowMs: number,
+  ): readonly (StillAlive | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation })[] {
+    const off = this.#fenced.get(target);
+    if (off?.incarnation !== incarnation) return [];
+    const device = off.level.map((task) => task.device.id).join(",");
+    const about = { type: "still-alive", node, incarnation, device } as const;
+    // It stopped its resources instead of being reset.
+    if (onlyWatchdogs(off.level)) return [];
+    const isCutOff = isStorageLevel(off.level);
+    // A cut-off node must reboot first, so it is told again.
+    if (isCutOff && nowMs - (off.aliveSinceMs ?? nowMs) >= SURVIVOR_MS) off.aliveSinceMs = undefined;
+    const isFirst = off.aliveSinceMs === undefined;
+    off.aliveSinceMs ??= nowMs;
+    const isStaying = nowMs - off.aliveSinceMs >= SURVIVOR_MS;
+    if (isStaying) this.#fenced.delete(target);
+    const text = isFirst ? this.#trust.contradicted(off.level, target) : formatFalseOff(device, target);
+    const alive: StillAlive = { ...about, isStaying, text };
+    return [
+      ...(isFirst || isStaying ? [alive] : []),
+      ...(isStaying ? [] : [{ type: "watch", node, incarnation } as const]),
+    ];
+  }
+
+  /** Self-fenced members that stopped their resources instead of being reset, and have rejoined. */
+  returned(members: ReadonlyMap<NodeId, Incarnation>): readonly StillAlive[] {
+    const back = [...this.#fenced].filter(
+      ([, { node, incarnation, level }]) => onlyWatchdogs(level) && members.get(node) === incarnation,
+    );
+    return back.map(([target, { node, incarnation, level }]) => {
+      this.#fenced.delete(target);
+      const device = level.map((task) => task.device.id).join(",");
+      const text = `${target} runs nothing and is back`;
+      return { type: "still-alive", node, incarnation, device, text, isStaying: true };
+    });
+  }
+}
+
+export function onlyWatchdogs(level: readonly Task[]): boolean {
+  return level.length > 0 && level.every((task) => task.device.type === WATCHDOG);
+}

@@ -1,0 +1,59 @@
+// Selects the fencing levels that are usable now, and merges fence requests.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { Moment } from "../../model/cib/moment.ts";
+import { agentRefusal } from "../../model/fence-agents.ts";
+import { canFence, deviceOn, type FenceAction, type FenceDevice } from "./devices.ts";
+import { type Fence, levelsFor } from "./fence.ts";
+import { unfencingTasks } from "./storage-fencing.ts";
+import type { DeviceTrust } from "./trust.ts";
+import type { FenceOrder, Task } from "./types.ts";
+
+/** `refusal` explains an empty list. */
+export interface UsableLevels {
+  readonly levels: readonly (readonly Task[])[];
+  readonly refusal: string;
+}
+
+/** `callerOf` names the member that would call a device, if any may. */
+export function usableLevels(
+  cib: Element | undefined,
+  { target, action }: { readonly target: string; readonly action: FenceAction },
+  trust: DeviceTrust,
+  callerOf: (device: FenceDevice) => string | undefined,
+  moment?: Moment,
+): UsableLevels {
+  const isReachable = (device: FenceDevice): boolean => callerOf(device) !== undefined;
+  const asCalled = (device: FenceDevice): FenceDevice => deviceOn(device, callerOf(device) ?? "");
+  const unfencing = cib === undefined || action !== "on" ? [] : unfencingTasks(cib, target, moment);
+  // For a member, "on" means unfencing; an absent node cannot unfence itself.
+  if (unfencing.some(({ device }) => isReachable(device))) return { levels: [unfencing], refusal: "" };
+  const isUsable = (device: FenceDevice): boolean => isReachable(device) && canFence(asCalled(device), target);
+  const found = (cib === undefined ? [] : levelsFor(cib, target, isUsable, moment)).map((level) =>
+    level.map((task) => ({ ...task, device: asCalled(task.device) })),
+  );
+  const all = action === "on" ? found.map(withPower).filter((level) => level.length > 0) : found;
+  // A refused agent is excluded here too, because a node of an earlier release would run it.
+  const objectionTo = (level: readonly Task[]): string | undefined =>
+    level.map(({ device }) => agentRefusal(device.type)).find((text) => text !== undefined) ?? trust.objection(level);
+  const levels = all.filter((level) => objectionTo(level) === undefined);
+  const objection = all.map(objectionTo).find((text) => text !== undefined);
+  const none = `no fence device is configured for ${target} that can be used from the nodes that are here; add one, or list the node in its pcmk_host_list`;
+  return { levels, refusal: objection ?? none };
+}
+
+function withPower(level: readonly Task[]): readonly Task[] {
+  return level.filter(({ device }) => !device.cutsOff);
+}
+
+/** Merges a request into the running fence, if that satisfies it. A power-on never satisfies "off" or "reboot". */
+export function joins(running: Fence, { action, byHand }: FenceOrder): boolean {
+  if (running.action === "on" && action !== "on") return false;
+  // "off" overrides "reboot": a node that must stay down may not come back.
+  if (action === "off" && running.action === "reboot") running.action = "off";
+  if (byHand === true && running.action !== "on" && action !== "on") {
+    running.requested = running.action;
+    running.isAwaited = true;
+  }
+  return true;
+}

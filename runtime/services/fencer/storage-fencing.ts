@@ -1,0 +1,51 @@
+// Storage fencing and unfencing, as with fence_scsi (Pacemaker Explained, "Unfencing"; fence-agents' FenceAgentAPI.md).
+//
+// The machine keeps running whatever needs no storage, such as an IP address. So "off" means cut off and silent: a target that is still reachable is told to
+// terminate first. Each node unfences itself, through all such devices.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { lastWritten, type Moment } from "../../model/cib/moment.ts";
+import { fenceDevicesOf } from "../../model/cib/resources.ts";
+import { transientAttribute } from "../attributes/edits.ts";
+import { canFence, deviceOn, type FenceDevice, providesUnfencing, readDevices } from "./devices.ts";
+import type { Task } from "./types.ts";
+
+/** True if no device of this level switches power. */
+export function isStorageLevel(level: readonly Task[]): boolean {
+  return level.length > 0 && level.every(({ device }) => device.cutsOff);
+}
+
+/** The same for a record's comma-separated device ids. */
+export function areStorageDevices(cib: Element, ids: string | undefined): boolean {
+  // Disabled devices count too, because their effect remains.
+  const cutting = fenceDevicesOf(configurationAt(cib, lastWritten(cib))).filter(providesUnfencing);
+  return ids?.split(",").every((id) => cutting.some((device) => device.id === id)) === true;
+}
+
+/** False for a storage device and a node that is not unfenced yet. */
+export function mustReadOn(cib: Element, device: string, node: NodeId): boolean {
+  return !areStorageDevices(cib, device) || transientAttribute(cib, `${node}`, "#node-unfenced") !== undefined;
+}
+
+/** The devices that must unfence a node. */
+export function unfencingTasks(cib: Element, target: string, moment?: Moment): Task[] {
+  const devices = readDevices(cib, moment)
+    .map((device) => deviceOn(device, target))
+    .filter((device) => device.cutsOff && canFence(device, target));
+  return devices.map((device) => ({ device, level: 0 }));
+}
+
+/**
+ * A node unfences itself; other nodes do everything else. Only a node that is registered with the device can cut another off, because only it can
+ * distinguish a fenced node from storage that has lost all registrations.
+ */
+export function isResponsible(name: string, device: FenceDevice, target: string, want: "off" | "on"): boolean {
+  if (!device.cutsOff) return name !== target;
+  return canFence(device, name) && (name === target) === (want === "on");
+}
+
+export function formatCutOff(devices: string, target: string): string {
+  return `${devices} has cut ${target} off from its storage, but ${target} still runs. It is terminating all its services now. Reboot ${target}: it runs no services before that`;
+}

@@ -1,0 +1,28 @@
+// Tells a target that is cut off from its storage but still reachable to terminate, and waits for its silence.
+
+import type { NodeIncarnation } from "../../kernel/messages.ts";
+import type { FencerEffect } from "./contract.ts";
+import { type Fence, levelOf } from "./fence.ts";
+import { SURVIVOR_MS } from "./fenced-nodes.ts";
+import { formatCutOff, isStorageLevel } from "./storage-fencing.ts";
+
+/** Undefined for power fencing, or after the time limit. A coordinator that is its own target terminates, and the next one fences it. */
+export function requestTermination(
+  fence: Fence,
+  { id: node, incarnation }: NodeIncarnation,
+  isSelf: boolean,
+  nowMs: number,
+): readonly FencerEffect[] | undefined {
+  const level = levelOf(fence);
+  if (!isStorageLevel(level)) return undefined;
+  const isFirst = fence.endsByMs === undefined;
+  fence.endsByMs ??= nowMs + SURVIVOR_MS;
+  if (nowMs >= fence.endsByMs) return undefined;
+  fence.phase = "silence";
+  const device = level.map((task) => task.device.id).join(",");
+  const text = formatCutOff(device, fence.target);
+  return [
+    ...(isFirst ? [{ type: "still-alive", node, incarnation, device, text, isStaying: false } as const] : []),
+    ...(isSelf ? [] : [{ type: "watch", node, incarnation } as const]),
+  ];
+}

@@ -1,0 +1,170 @@
+// Graceful shutdown: decides when a node that was asked to stop may leave, and whether it leaves cleanly.
+
+import type { Element } from "../kernel/cib/element.ts";
+import { type BugInjection, isBugInjected } from "../kernel/injected-bug.ts";
+import { earliest } from "../kernel/machine.ts";
+import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
+import { propertiesOf } from "../model/cib/properties.ts";
+import { mustExit } from "../model/records/cluster-stop.ts";
+import { nodeState, transientAttribute } from "./attributes/edits.ts";
+import type { Scheduler } from "./controller/effects.ts";
+import { formatLeaving } from "./controller/messages.ts";
+import { activeResources } from "./controller/status/history.ts";
+import { busyNodes, INCARNATION, isLeaving } from "./controller/status/node-states.ts";
+import type { Router } from "./router.ts";
+import type { ScheduleOptions } from "./scheduler/result.ts";
+
+/** How long a leaving node waits for its queued alerts. */
+export const LAST_ALERTS_MS = 2_000;
+
+/** Shutdown requests within this time are planned together, so that services do not move to a node that stops a moment later. */
+export const STOPPED_TOGETHER_MS = 1000;
+
+export interface ShutdownConfig extends BugInjection {
+  readonly self: NodeId;
+  readonly incarnation: Incarnation;
+  readonly schedule: Scheduler;
+}
+
+/** How a node exits. Without `farewell`, the others fence it before they recover anything. */
+export interface NodeExit {
+  readonly code: number;
+  readonly text: string;
+  readonly farewell: boolean;
+  /** Kill the services that are still running. */
+  readonly withServices?: boolean;
+}
+
+export interface ShutdownDeps {
+  readonly kernel: Pick<Router["kernel"], "cib" | "standing">;
+  readonly controller: Pick<Router["controller"], "mayLeave">;
+  readonly executor: Pick<Router["executor"], "active" | "inFlight">;
+  readonly alerts: Pick<Router["alerts"], "busy">;
+  readonly watchdogs: Pick<Router["watchdogs"], "wouldStrand">;
+}
+
+export class Shutdown {
+  readonly #config: ShutdownConfig;
+  readonly #name: string;
+  readonly #deps: ShutdownDeps;
+  #requestedMs: number | undefined;
+  /** Since when only alerts delay the exit. */
+  #lastAlertsSinceMs: number | undefined;
+  readonly #options: () => ScheduleOptions;
+  /** Caches whether the plan for this CIB stops something here. */
+  #planned: { readonly cib: Element; readonly isBusy: boolean } | undefined;
+
+  constructor(config: ShutdownConfig, name: string, deps: ShutdownDeps, options: () => ScheduleOptions) {
+    this.#config = config;
+    this.#name = name;
+    this.#deps = deps;
+    this.#options = options;
+  }
+
+  /** Returns false if a shutdown was already requested. */
+  begin(nowMs: number): boolean {
+    if (this.#requestedMs !== undefined) return false;
+    this.#requestedMs = nowMs;
+    return true;
+  }
+
+  /** True if `systole cluster stop` requires this node to shut down, and it has not begun. */
+  get isDue(): boolean {
+    const { self, incarnation } = this.#config;
+    return this.#requestedMs === undefined && mustExit(this.#deps.kernel.cib, self, incarnation);
+  }
+
+  /** The coordinator clears the shutdown request of a node that it has lost, so a node that returns must repeat it. */
+  get isForgotten(): boolean {
+    if (this.#requestedMs === undefined) return false;
+    const { kernel } = this.#deps;
+    const id = `${this.#config.self}`;
+    const state = nodeState(kernel.cib, id)?.attributes;
+    const isOnline = state?.["in_ccm"] === "true" && state[INCARNATION] === `${this.#config.incarnation}`;
+    return isOnline && (transientAttribute(kernel.cib, id, "shutdown") ?? "0") === "0";
+  }
+
+  deadlineMs(nowMs: number): number | undefined {
+    return this.isDue ? nowMs : earliest(this.#escalationMs(), this.#lastAlertsMs(nowMs));
+  }
+
+  /**
+   * Only the coordinator can release a node, through its <node_state> and after probing it: the node cannot know what an earlier incarnation left running.
+   * Without a release it exits uncleanly, and at once if no other node depends on it.
+   */
+  decide(nowMs: number): NodeExit | undefined {
+    const { kernel, executor, watchdogs } = this.#deps;
+    const isRequested = this.#requestedMs !== undefined;
+    const state = nodeState(kernel.cib, `${this.#config.self}`);
+    const isAdmitted = state?.attributes[INCARNATION] === `${this.#config.incarnation}`;
+    const isReleased = isAdmitted && isLeaving(state);
+    if (!isReleased && !isRequested) return undefined;
+    const standing = kernel.standing?.established === true ? kernel.standing : undefined;
+    const { active } = executor;
+    const isIdle = this.#runsOnlyWhatStays(active) && this.#lastAlertsAreOut(nowMs);
+    const skipsStops = isRequested && isBugInjected(this.#config, "leave-with-resources");
+    if (skipsStops || (standing !== undefined && isReleased && isIdle && !watchdogs.wouldStrand)) {
+      return { code: 0, text: formatLeaving(this.#name, active), farewell: true };
+    }
+    if (!isRequested) return undefined;
+    const others = standing?.view.members.filter(({ id }) => id !== this.#config.self);
+    const isCountedOn =
+      isAdmitted && others?.every(({ id, incarnation }) => mustExit(kernel.cib, id, incarnation)) !== true;
+    if (standing?.primary === false && !isCountedOn && isIdle) {
+      const text = `${this.#name} has no quorum, and no other node depends on it, so it stops at once`;
+      return { code: 0, text, farewell: false };
+    }
+    return (this.#escalationMs() ?? Number.POSITIVE_INFINITY) > nowMs ? undefined : this.#escalate(active);
+  }
+
+  /** In maintenance, services may keep running, provided that the status lists them for the others. */
+  #runsOnlyWhatStays(active: readonly string[]): boolean {
+    const { kernel, controller, executor } = this.#deps;
+    if (active.length === 0) return true;
+    const id = `${this.#config.self}`;
+    if (
+      executor.inFlight.length > 0 ||
+      !(isLeaving(nodeState(kernel.cib, id)) || controller.mayLeave(this.#config.self))
+    )
+      return false;
+    const known = new Set(activeResources(kernel.cib, id));
+    return active.every((resource) => known.has(resource)) && !this.#hasToStop(kernel.cib, id);
+  }
+
+  /** Maintenance may have ended since the release; then the coordinator will stop the services first. */
+  #hasToStop(cib: Element, id: string): boolean {
+    if (this.#planned?.cib !== cib) {
+      this.#planned = { cib, isBusy: busyNodes(this.#config.schedule(cib, this.#options()).graph).has(id) };
+    }
+    return this.#planned.isBusy;
+  }
+
+  #escalate(active: readonly string[]): NodeExit {
+    const waited = this.#deps.watchdogs.wouldStrand
+      ? "a node that loses quorum with it has not disarmed its watchdog"
+      : "the coordinator has not released it";
+    const still = active.length === 0 ? waited : `${active.join(", ")} may still run there`;
+    const text = `The time for a graceful shutdown (shutdown-escalation) is over and ${still}; ${this.#name} stops now. The other nodes will fence it before they start its resources.`;
+    return { code: 1, text, farewell: false };
+  }
+
+  #escalationMs(): number | undefined {
+    if (this.#requestedMs === undefined) return undefined;
+    const { nowEpochSeconds, timeZoneOffsetMinutes: zoneMinutes = 0 } = this.#options();
+    return (
+      this.#requestedMs + propertiesOf(this.#deps.kernel.cib, { nowEpochSeconds, zoneMinutes }).shutdownEscalationMs
+    );
+  }
+
+  /** The end of the wait for alerts, while it lasts. */
+  #lastAlertsMs(nowMs: number): number | undefined {
+    const untilMs = this.#lastAlertsSinceMs === undefined ? undefined : this.#lastAlertsSinceMs + LAST_ALERTS_MS;
+    return untilMs !== undefined && untilMs > nowMs ? untilMs : undefined;
+  }
+
+  #lastAlertsAreOut(nowMs: number): boolean {
+    if (!this.#deps.alerts.busy) return true;
+    this.#lastAlertsSinceMs ??= nowMs;
+    return this.#lastAlertsMs(nowMs) === undefined;
+  }
+}

@@ -1,0 +1,175 @@
+// Derives the quorum settings from a CIB, and validates new configurations, for the kernel.
+
+import { childNamed, type Element } from "../kernel/cib/element.ts";
+import type { ConfigurationProblem, QuorumState } from "../kernel/messages.ts";
+import { given } from "../kernel/objects.ts";
+import type { QuorumConfig, QuorumNode } from "../kernel/quorum/types.ts";
+import { evaluateQuorum, refuseImpossible, refuseLossy } from "../kernel/quorum/votes.ts";
+import { overCapacity } from "../model/capacity.ts";
+import { literalValue } from "../model/cib/attribute-sets.ts";
+import { configurationAt } from "../model/cib/configuration.ts";
+import { lastWritten, type Moment } from "../model/cib/moment.ts";
+import { propertiesOf } from "../model/cib/properties.ts";
+import { fenceDevicesOf } from "../model/cib/resources.ts";
+import { addedRefusedAgent } from "../model/fence-agents.ts";
+import { createConfigurationCheck, problemText } from "../model/validate.ts";
+import { watchdogUse } from "../model/watchdog.ts";
+import type { WantedVoters } from "./controller/effects.ts";
+import {
+  ARBITER,
+  committedArbiter,
+  committedVoters,
+  formatVoters,
+  parseVoters,
+  VOTERS,
+  type Votes,
+  votersText,
+  votesBetween,
+} from "./controller/voters.ts";
+
+/** The cluster property that overrides the expected votes of the configuration files. */
+export const EXPECTED_VOTES = "systole-expected-votes";
+
+/** The quorum settings from the node's configuration file. */
+export type VoteSettings = Omit<QuorumConfig, "fencing" | "arbiter">;
+
+/** Combines the node's settings with the CIB's voters, expected votes, arbiter and fencing. */
+export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastWritten(cib)): QuorumConfig {
+  const committed = expectedVotesText(cib);
+  // A malformed value can only come from an old store, and is ignored.
+  const expected = committed !== undefined && /^\d{1,5}$/.test(committed) ? { expectedVotes: Number(committed) } : {};
+  const arbiter = given({ arbiter: committedArbiter(cib) });
+  return { ...settings, nodes: votersUnder(cib, settings), ...expected, fencing: hasFencing(cib, moment), ...arbiter };
+}
+
+/** Refreshes the vote count for display: it dates from view formation, and a newly added node gets its vote later. */
+export function recounted(standing: QuorumState, cib: Element, settings: VoteSettings): QuorumState {
+  if (!standing.primary) return standing;
+  // In a primary view, every member has the whole log.
+  const whole = {
+    promisedPrimary: standing.primaryNumber,
+    promisedMembers: standing.view.members,
+    intact: true,
+    empty: false,
+  };
+  const states = standing.view.members.map(({ id, incarnation }) => ({
+    id,
+    incarnation,
+    ...whole,
+    fenced: [],
+    startOverride: false,
+  }));
+  const { primary, votes, expectedVotes, reason } = evaluateQuorum(quorumUnder(cib, settings), standing.view, states);
+  return primary && expectedVotes !== standing.expectedVotes ? { ...standing, votes, expectedVotes, reason } : standing;
+}
+
+/** The voters according to this node's configuration. */
+export function wantedVoters(settings: VoteSettings, arbiter?: WantedVoters["arbiter"]): WantedVoters {
+  return {
+    // A getter, because the node list may change.
+    get votes() {
+      return wantedVotes(settings);
+    },
+    expectedVotes: (cib) => quorumUnder(cib, settings).expectedVotes,
+    ...given({ arbiter }),
+  };
+}
+
+function wantedVotes(settings: VoteSettings): Votes {
+  return new Map(settings.nodes.map(({ id, votes }) => [id, votes]));
+}
+
+/** The nodes with their committed votes, or the configured ones if the CIB has none. */
+function votersUnder(cib: Element, settings: VoteSettings): readonly QuorumNode[] {
+  const committed = committedVoters(cib);
+  const { nodes } = settings;
+  if (committed === undefined) return nodes;
+  const others = [...committed.keys()].filter((id) => !nodes.some((node) => node.id === id));
+  const all: Omit<QuorumNode, "votes">[] = [...nodes, ...others.map((id) => ({ id, name: `node ${id}` }))].sort(
+    (a, b) => a.id - b.id,
+  );
+  return all.map((node) => ({ ...node, votes: committed.get(node.id) ?? 0 }));
+}
+
+/** Refuses a change of more than one vote. */
+function refusedVoters(next: Element, previous: Element, settings: VoteSettings): string | undefined {
+  const [before, after] = [votersText(previous), votersText(next)];
+  if (before === after || settings.acceptLoss) return undefined;
+  const wanted = wantedVotes(settings);
+  const from = committedVoters(previous) ?? wanted;
+  const to = after === undefined ? wanted : parseVoters(after);
+  const how = `The cluster changes it by itself after "nodes" in the configuration files, one vote at a time: change these files on all nodes, and start the nodes again one after the other.`;
+  if (to === undefined) return `${VOTERS} is "${after}", and should be ids with votes, such as "1:1 2:1 3:1". ${how}`;
+  if (votesBetween(from, to) <= (after === undefined ? 0 : 1)) return undefined;
+  return `${VOTERS} would go from "${before ?? formatVoters(wanted)}" to "${after ?? formatVoters(wanted)}", more than one vote at once, which could give both sides of a partition a majority (split brain). ${how}`;
+}
+
+/** The arbiter's vote must not change together with the voter list, nor the list while the arbiter has a vote. */
+function refusedArbiter(next: Element, previous: Element, settings: VoteSettings): string | undefined {
+  const [before, after] = [committedArbiter(previous), committedArbiter(next)];
+  const sameVoters = votersText(previous) === votersText(next);
+  if (settings.acceptLoss || (before === after && (before === undefined || sameVoters))) return undefined;
+  if (sameVoters && (before === undefined || after === undefined)) return undefined;
+  const what =
+    before === after || !sameVoters
+      ? `${VOTERS} and ${ARBITER} would count together what one of them may change at a time`
+      : `${ARBITER} would go from "${before}" to "${after}", to another register at once`;
+  return `${what}, which could give both sides of a partition a majority (split brain). The cluster changes both by itself, after "nodes" and "quorum.arbiter" in the configuration files.`;
+}
+
+function impossibleVotes(cib: Element, settings: VoteSettings): string | undefined {
+  const wanted = expectedVotesText(cib);
+  if (wanted === undefined) return undefined;
+  if (!/^\d{1,5}$/.test(wanted)) return `${EXPECTED_VOTES} is "${wanted}". Use a whole number of at least 1.`;
+  return refuseImpossible(quorumUnder(cib, settings));
+}
+
+/** Read literally, without rules: all nodes must count alike, whatever their release and clock. */
+function expectedVotesText(cib: Element): string | undefined {
+  return literalValue(
+    childNamed(childNamed(cib, "configuration"), "crm_config"),
+    "cluster_property_set",
+    EXPECTED_VOTES,
+  );
+}
+
+function hasFencing(cib: Element, moment: Moment): boolean {
+  if (!propertiesOf(cib, moment).fencingEnabled) return false;
+  return watchdogUse(cib, moment) !== undefined || fenceDevicesOf(configurationAt(cib, moment)).length > 0;
+}
+
+/** Creates the validator for replacing `previous` by `next`. */
+export function createValidator(
+  settings: VoteSettings,
+  now?: () => Moment,
+): (next: Element, previous: Element) => ConfigurationProblem[] {
+  const check = createConfigurationCheck();
+  return (next, previous) => problemsOf(next, previous, settings, check, now?.());
+}
+
+function problemsOf(
+  next: Element,
+  previous: Element,
+  settings: VoteSettings,
+  check: ReturnType<typeof createConfigurationCheck>,
+  moment: Moment | undefined,
+): ConfigurationProblem[] {
+  const configuration = childNamed(next, "configuration");
+  if (configuration === undefined)
+    return [{ code: "empty", text: "There is no <configuration> in it. Give a whole CIB." }];
+  const tooMany = overCapacity(next, previous, settings.nodes.length);
+  const problems = check(configuration, childNamed(previous, "configuration")).map((problem) => ({
+    code: problem.code,
+    text: problemText(problem),
+  }));
+  if (tooMany !== undefined) return [...problems, { code: "too-large", text: tooMany }];
+  const agent = addedRefusedAgent(next, previous);
+  if (agent !== undefined) return [...problems, { code: "invalid-value", text: agent }];
+  const impossible = impossibleVotes(next, settings);
+  if (impossible !== undefined) return [...problems, { code: "invalid-option", text: impossible }];
+  const voters = refusedVoters(next, previous, settings) ?? refusedArbiter(next, previous, settings);
+  if (voters !== undefined) return [...problems, { code: "config-voters", text: voters }];
+  const lossy = refuseLossy(quorumUnder(next, settings, moment));
+  const wasLossy = refuseLossy(quorumUnder(previous, settings, moment)) !== undefined;
+  return lossy === undefined || wasLossy ? problems : [...problems, { code: "config-lossy", text: lossy }];
+}

@@ -1,0 +1,153 @@
+// Implements the virtual fence device `systole:watchdog`, which waits instead of switching.
+//
+// A node that has promised self-fencing runs nothing once a quorate partition has been without it for the promised time. Each new view restarts the wait,
+// because one of its members may have granted a lease until then. A target that is still a member is first told to reset.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { type BugInjection, isBugInjected } from "../../kernel/injected-bug.ts";
+import { earliest } from "../../kernel/machine.ts";
+import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import type { QuorumState } from "../../kernel/messages.ts";
+import { given } from "../../kernel/objects.ts";
+import type { SbdSlotOrder } from "../../kernel/watchdog/types.ts";
+import { sameText } from "../../model/values/text.ts";
+import { formatUnarmed, promiseOfNode, type WatchdogPromise } from "../../model/watchdog.ts";
+import type { DeviceCall, DeviceOutcome } from "../calls.ts";
+
+/** Allows for clock drift. */
+const DRIFT = 1.02;
+
+export type WatchdogFenceEffect =
+  | { readonly type: "outcome"; readonly id: number; readonly outcome: DeviceOutcome }
+  /** Tells a member to reset. */
+  | { readonly type: "reset"; readonly node: NodeId; readonly incarnation: Incarnation }
+  | SbdSlotOrder;
+
+interface Wait {
+  readonly callId: number;
+  readonly node: NodeId;
+  /** The target incarnation. */
+  incarnation: Incarnation | undefined;
+  readonly totalMs: number;
+  /** When the SBD message was written; undefined until then. */
+  writtenMs: number | undefined;
+  /** Undefined while the wait is suspended. */
+  untilMs: number | undefined;
+}
+
+export interface WatchdogFenceConfig extends BugInjection {
+  readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
+}
+
+export class WatchdogFences {
+  readonly #config: WatchdogFenceConfig;
+  #cib: Element;
+  #quorumState: QuorumState | undefined;
+  readonly #waits = new Map<number, Wait>();
+  /** The power state to report for each node. */
+  readonly #power = new Map<NodeId, "on" | "off">();
+
+  constructor(config: WatchdogFenceConfig, cib: Element) {
+    this.#config = config;
+    this.#cib = cib;
+  }
+
+  setCib(cib: Element): void {
+    this.#cib = cib;
+  }
+
+  deadlineMs(): number | undefined {
+    return earliest(...[...this.#waits.values()].map(({ untilMs }) => untilMs));
+  }
+
+  call(call: DeviceCall, own: { readonly problem?: string | undefined; readonly isDoomed: boolean }, nowMs: number) {
+    const respond = (outcome: DeviceOutcome): WatchdogFenceEffect[] => [{ type: "outcome", id: call.id, outcome }];
+    if (call.verb === "identity") return respond({ outcome: "identity" });
+    if (call.verb === "check")
+      return respond(own.problem === undefined ? { outcome: "done" } : { outcome: "error", reason: own.problem });
+    const { target = "" } = call;
+    const node = this.#config.nodes.find(({ name }) => sameText(name, target));
+    const promise = node === undefined ? undefined : promiseOfNode(this.#cib, `${node.id}`);
+    if (node === undefined || promise === undefined) {
+      return respond({ outcome: "error", reason: formatUnarmed(target) });
+    }
+    if (call.verb === "power") return respond({ outcome: "power", power: this.#power.get(node.id) ?? "on" });
+    this.#power.set(node.id, "on");
+    // A reset node starts by itself.
+    if (call.want === "on") return respond({ outcome: "done" });
+    if (own.isDoomed) return respond({ outcome: "error", reason: "this node is about to be reset itself" });
+    return this.#wait(call.id, node, promise, nowMs);
+  }
+
+  #wait(
+    callId: number,
+    { id: node, name }: { readonly id: NodeId; readonly name: string },
+    { totalMs, disk }: WatchdogPromise,
+    nowMs: number,
+  ): WatchdogFenceEffect[] {
+    const lastSeen = this.#lastIncarnation(node);
+    const writtenMs = disk === undefined ? nowMs : undefined;
+    const wait: Wait = { callId, node, incarnation: lastSeen, totalMs, writtenMs, untilMs: undefined };
+    this.#waits.set(callId, wait);
+    const order: WatchdogFenceEffect[] =
+      disk === undefined ? [] : [{ type: "slot-write", callId, disk, node: name, ...given({ incarnation: lastSeen }) }];
+    return [...order, ...this.#restartWait(wait, nowMs)];
+  }
+
+  /** The SBD write has finished or failed. */
+  written(callId: number, problem: string | undefined, nowMs: number): WatchdogFenceEffect[] {
+    const wait = this.#waits.get(callId);
+    if (wait === undefined) return [];
+    wait.writtenMs = nowMs;
+    if (problem === undefined) return this.#restartWait(wait, nowMs);
+    this.#waits.delete(callId);
+    return [{ type: "outcome", id: callId, outcome: { outcome: "error", reason: problem } }];
+  }
+
+  abort(callId: number): void {
+    this.#waits.delete(callId);
+  }
+
+  setStanding(standing: QuorumState, nowMs: number): WatchdogFenceEffect[] {
+    const before = this.#quorumState;
+    this.#quorumState = standing;
+    for (const { id } of standing.view.members) this.#power.delete(id);
+    const isSame = before?.view === standing.view && before.established && before.quorate === standing.quorate;
+    return isSame ? [] : [...this.#waits.values()].flatMap((wait) => this.#restartWait(wait, nowMs));
+  }
+
+  #restartWait(wait: Wait, nowMs: number): WatchdogFenceEffect[] {
+    const standing = this.#quorumState;
+    wait.untilMs = undefined;
+    if (standing?.established !== true || !standing.quorate || wait.writtenMs === undefined) return [];
+    const member = standing.view.members.find(({ id }) => id === wait.node);
+    if (member === undefined) {
+      wait.untilMs = nowMs + (isBugInjected(this.#config, "watchdog-not-awaited") ? 0 : wait.totalMs * DRIFT);
+      return [];
+    }
+    const { incarnation } = member;
+    wait.incarnation ??= incarnation;
+    // After an armed watchdog, no new incarnation starts before a reboot.
+    if (incarnation > wait.incarnation) wait.untilMs = nowMs;
+    else return [{ type: "reset", node: wait.node, incarnation }];
+    return [];
+  }
+
+  #lastIncarnation(node: NodeId): Incarnation | undefined {
+    const standing = this.#quorumState;
+    const incarnations = [standing?.view.members, standing?.view.departures, standing?.missing].flatMap(
+      (list) => list?.filter(({ id }) => id === node).map(({ incarnation }) => incarnation) ?? [],
+    );
+    return incarnations.length === 0 ? undefined : Math.max(...incarnations);
+  }
+
+  /** Completes the waits that have expired. */
+  wake(nowMs: number): WatchdogFenceEffect[] {
+    const over = [...this.#waits.values()].filter(({ untilMs }) => untilMs !== undefined && untilMs <= nowMs);
+    return over.map(({ callId, node }) => {
+      this.#waits.delete(callId);
+      this.#power.set(node, "off");
+      return { type: "outcome", id: callId, outcome: { outcome: "done" } };
+    });
+  }
+}

@@ -1,0 +1,55 @@
+// The end by force finds what hides from the node that has started it, also from its earlier life, and nobody else.
+
+import assert from "node:assert/strict";
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { killNodeProcesses } from "../../../../runtime/os/processes/kill-all.ts";
+import { claimNode } from "../../../../runtime/os/processes/marks.ts";
+import { processFacts } from "../../../../runtime/os/processes/proc.ts";
+
+const MARKS = join(import.meta.dirname, "../../../../runtime/os/processes/marks.ts");
+/** Leaves its session and its environment; says who it is. */
+const HIDDEN = "env -i setsid sh -c 'echo $$; exec sleep 1000' & wait";
+
+/** A node with this state directory that has started a service; it ends as soon as that runs. */
+async function earlierLife(stateDirectory: string): Promise<number> {
+  const program = `import { spawn } from "node:child_process";
+    import { claimNode } from ${JSON.stringify(MARKS)};
+    claimNode(${JSON.stringify(stateDirectory)});
+    const shell = spawn("sh", ["-c", ${JSON.stringify(HIDDEN)}], { detached: true, stdio: ["ignore", "pipe", "ignore"] });
+    shell.stdout.once("data", (line) => { process.stdout.write(line, () => process.exit(0)); });`;
+  const node = spawn(process.execPath, ["--import", "tsx", "--input-type=module", "-e", program], {
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  return await saidPid(node);
+}
+
+async function saidPid(child: ChildProcess): Promise<number> {
+  assert.ok(child.stdout);
+  return Number(String((await once(child.stdout, "data"))[0]));
+}
+
+function isAlive(pid: number): boolean {
+  return processFacts(pid)?.ended === false;
+}
+
+const folder = mkdtempSync(join(tmpdir(), "systole-forced-end-"));
+const skip = claimNode(folder) === undefined ? "missing: Linux with the package koffi" : false;
+test.after(() => rmSync(folder, { recursive: true, force: true }));
+
+test("what this life and an earlier one have started is killed, and nothing of another node", { skip }, async () => {
+  const foreign = await earlierLife(join(folder, "another"));
+  const before = await earlierLife(folder);
+  const now = await saidPid(spawn("sh", ["-c", HIDDEN], { detached: true, stdio: ["ignore", "pipe", "ignore"] }));
+  try {
+    assert.deepEqual([before, now, foreign].map(isAlive), [true, true, true]);
+    await killNodeProcesses(folder);
+    assert.deepEqual([before, now, foreign].map(isAlive), [false, false, true]);
+  } finally {
+    process.kill(foreign, "SIGKILL");
+  }
+});

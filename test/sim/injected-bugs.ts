@@ -1,0 +1,355 @@
+// The bugs that can be injected into the product (runtime/kernel/injected-bug.ts): what each is, and under what it shows. `seeds` is
+// within how many seeds some checker must speak; no checker knows of any of them. Every change of the product shifts the random streams, so
+// the dials aim at the situation: a row that only a lucky seed finds will fail one day.
+
+import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
+import { calmed, type Dials, NO_FAULTS, NO_OPERATIONS, reduced, withoutProbes, workingDevice } from "./dials.ts";
+import type { Setup } from "./setups.ts";
+
+/** A bug, and the scenario that exposes it. */
+export interface BugScenario {
+  /** What the product does wrong, in a sentence. */
+  readonly text: string;
+  readonly layer: "kernel" | "all";
+  readonly nodes: number;
+  /** Where it differs from datagrams, a majority and power switches. */
+  readonly setup?: Partial<Setup>;
+  readonly minutes: number;
+  readonly seeds: number;
+  /** Which checker must speak, where others would for another reason. */
+  readonly checker?: string;
+  /** What must be there for the bug to be made at all. */
+  readonly turn?: (dials: Dials) => Dials;
+}
+
+const kernel = { layer: "kernel", nodes: 5, minutes: 3, seeds: 30 } as const;
+const all = { layer: "all", nodes: 5, minutes: 3, seeds: 20 } as const;
+const halves = { layer: "kernel", nodes: 4, setup: { quorum: "arbiter" }, minutes: 5, seeds: 30 } as const;
+const twoNode = { nodes: 2, setup: { quorum: "twoNode" } } as const;
+const watchdogs = { ...all, setup: { fencing: "watchdog" } } as const;
+/** Nothing fails, and no operation is under way, but what a row adds. */
+const quiet = (dials: Dials): Dials => ({ ...calmed(reduced(dials)), calm: false, operationWeights: NO_OPERATIONS });
+/** The product's own store on simulated files. */
+const realStore = (dials: Dials): Dials => ({ ...dials, disk: { ...dials.disk, realStore: true } });
+/** The same, and bits rot all the time. Changes are rare, so that the end of a log is old enough to rot. */
+const rottenStore = (dials: Dials): Dials => ({
+  ...dials,
+  disk: { ...dials.disk, realStore: true, syncMs: 1, slowRate: 0 },
+  network: { ...dials.network, lossRate: 0 },
+  changeIntervalMs: 2_000,
+  faultIntervalMs: 3_000,
+  faultWeights: { ...NO_FAULTS, "bit-rot": 1 },
+  restartMs: 100,
+});
+/** The same, where writes take so long that the power goes in the midst of them. */
+const slowStore = (dials: Dials): Dials => ({
+  ...dials,
+  disk: { ...dials.disk, realStore: true, syncMs: 80 },
+  changeIntervalMs: 150,
+  faultIntervalMs: 3_000,
+  faultWeights: { ...NO_FAULTS, "power-loss": 2, "rack-loss": 0.5, crash: 0.5, "bit-rot": 0.2 },
+  powerOnMs: 3_000,
+});
+/** Stores are lost often while another node is behind. */
+const lostStores = (dials: Dials): Dials => ({
+  ...dials,
+  faultIntervalMs: 3_000,
+  faultWeights: { ...NO_FAULTS, "store-lost": 2, isolation: 2, "power-loss": 2 },
+  powerOnMs: 3_000,
+});
+/** All start again while one of them is behind. */
+const restartsOfAll = (dials: Dials): Dials => ({
+  ...dials,
+  changeIntervalMs: 400,
+  faultIntervalMs: 5_000,
+  faultLength: 1,
+  faultWeights: { ...NO_FAULTS, isolation: 2, "crash-all": 1 },
+  restartMs: 3_000,
+});
+
+/** Nodes without power switches hang for long. */
+const hangingWatchdogs = (dials: Dials): Dials => ({
+  ...quiet(dials),
+  faultIntervalMs: 20_000,
+  faultLength: 10,
+  faultWeights: { ...NO_FAULTS, "main-hang": 1 },
+});
+
+/** Writes take long, so that some wait while another is under way, and views change all the time. */
+const slowDisks = (dials: Dials): Dials => ({
+  ...dials,
+  disk: { ...dials.disk, realStore: false, syncMs: 60, slowRate: 0.2, slowMs: 400 },
+  changeIntervalMs: 60,
+  faultIntervalMs: 2_500,
+  faultLength: 0.5,
+  faultWeights: { ...NO_FAULTS, isolation: 1, partition: 1, pause: 1, "slow-path": 1, crash: 0.5 },
+});
+/** A good arbiter, bad disks: the register is written, and the view is over before any disk has its number. */
+const voteInVain = (dials: Dials): Dials => ({
+  ...dials,
+  network: { ...dials.network, lossRate: 0 },
+  disk: { ...dials.disk, realStore: false, syncMs: 300, slowRate: 0.3, slowMs: 700 },
+  changeIntervalMs: 400,
+  faultIntervalMs: 2_000,
+  faultLength: 0.6,
+  faultWeights: { ...NO_FAULTS, partition: 3, isolation: 0.3, crash: 0.3, "crash-at-effect": 0.3 },
+  arbiter: {
+    delayMs: 5,
+    lossRate: 0,
+    lateRate: 0,
+    lateMs: 0,
+    failRate: 0,
+    calmMs: 1e9,
+    troubleMs: 0,
+    forgetRate: 0,
+    waitForAll: false,
+  },
+});
+/** Cuts last little longer than it takes to notice them, so that both sides may have been asked for one change each. */
+const shortCuts = (dials: Dials): Dials => ({
+  ...dials,
+  changeIntervalMs: 800,
+  faultIntervalMs: 4_000,
+  faultLength: 0.4,
+  faultWeights: { ...NO_FAULTS, isolation: 1, partition: 1 },
+});
+/**
+ * Of two computers one goes down and stays off while the other goes on; then that one goes too, and the first comes back alone and has the
+ * time to fence the other.
+ */
+const oneAfterTheOther = (dials: Dials): Dials => ({
+  ...quiet(dials),
+  stonithAction: "off",
+  changeIntervalMs: 5_000,
+  faultIntervalMs: 30_000,
+  faultWeights: { ...NO_FAULTS, "power-loss": 1 },
+  powerOnMs: 30_000,
+});
+/** The quorum device lets one node alone go on; computers are off so long that often one is alone, and then another one. */
+const strongDevice = (dials: Dials): Dials => ({
+  ...dials,
+  rings: { tokenMs: 200, lagMs: 5, doubtRate: 0, doubtMs: 1, votes: { device: 2, mindMs: 60_000, shiftRate: 0 } },
+  devices: { ...workingDevice(dials.devices), durationMs: 50, bannedNodes: 0, rideThroughMs: 0 },
+  disk: { ...dials.disk, syncMs: 1, slowRate: 0 },
+  faultIntervalMs: 8_000,
+  faultWeights: { ...NO_FAULTS, "power-loss": 1 },
+  powerOnMs: 15_000,
+});
+
+/** Only few nodes can use the device, which often answers late; and coordinators come and go. */
+const lateDevices = (dials: Dials): Dials => ({
+  ...dials,
+  devices: { ...dials.devices, bannedNodes: 3, lateRate: 0.4, lateMs: 15_000, hangRate: 0, failRate: 0 },
+  faultIntervalMs: 2_500,
+  restartMs: 300,
+  powerOnMs: 3_000,
+  faultWeights: { ...NO_FAULTS, crash: 3, isolation: 1, pause: 1, partition: 1, freeze: 0.5 },
+});
+/** The device says "off" of everything, and nodes are silent for a while and go on. */
+const lyingDevice = (dials: Dials): Dials => ({
+  ...dials,
+  devices: { ...dials.devices, readsOff: true, durationMs: 50, failRate: 0, hangRate: 0, lateRate: 0, bannedNodes: 0 },
+  agents: { ...dials.agents, failRate: 0, hangRate: 0, lieRate: 0, durationMs: 50 },
+  faultIntervalMs: 20_000,
+  faultLength: 1,
+  faultWeights: { ...NO_FAULTS, pause: 1 },
+});
+
+/** A node loses its network and its path to the shared disk, for longer than its watchdog takes. */
+const lostSwitch = (dials: Dials): Dials => ({
+  ...quiet(dials),
+  faultIntervalMs: 40_000,
+  faultLength: 3,
+  faultWeights: { ...NO_FAULTS, "disk-path": 1 },
+});
+/** Nodes are removed, and after a restart of all another one coordinates. */
+const removalsAndRestarts = (dials: Dials): Dials => ({
+  ...quiet(dials),
+  faultIntervalMs: 30_000,
+  faultWeights: { ...NO_FAULTS, "crash-all": 1 },
+  operationIntervalMs: 15_000,
+  operationWeights: { ...NO_OPERATIONS, "member-remove": 1 },
+});
+/** All processes end, and one comes back long after the others. */
+const unseenNodes = (dials: Dials): Dials => ({
+  ...quiet(dials),
+  faultIntervalMs: 25_000,
+  faultWeights: { ...NO_FAULTS, "crash-all": 1 },
+  restartMs: 8_000,
+  operationWeights: { ...NO_OPERATIONS, "member-add-again": 1 },
+});
+const upgradesWithoutProbes = (dials: Dials): Dials => ({
+  ...withoutProbes(quiet(dials)),
+  operationWeights: { ...NO_OPERATIONS, "keep-services": 1 },
+});
+
+/** Frozen minorities last long, and their services fail, so that their plans move some from one node to another. */
+const frozenMinorities = (dials: Dials): Dials => ({
+  ...quiet(dials),
+  primitives: 8,
+  noQuorumPolicy: "freeze",
+  devices: { ...dials.devices, failRate: 1 },
+  changeIntervalMs: 1e9,
+  faultIntervalMs: 2_000,
+  faultLength: 3,
+  faultWeights: { ...NO_FAULTS, partition: 1, "resource-dies": 4, "agents-fail": 2 },
+});
+
+/** All bugs. */
+export const INJECTED_BUGS: Readonly<Record<InjectedBug, BugScenario>> = {
+  "ack-before-persist": { ...kernel, text: "a member says that it has stored a change when it has only received it" },
+  "ack-by-coordinator-alone": { ...kernel, text: "a change counts as stored when the coordinator has it" },
+  "adopt-not-persisted": { ...kernel, text: "a log is taken over under a primary number that never reaches the disk" },
+  "promise-not-persisted": { ...kernel, text: "a primary number is promised in memory only" },
+  "client-table-lost": { ...kernel, text: "what was carried out before is not looked up by the request's id" },
+  "open-requests-forgotten": {
+    ...kernel,
+    turn: slowDisks,
+    text: "a request that is under way is carried out again when it is asked again",
+  },
+  "coordinators-log-wins": {
+    ...kernel,
+    nodes: 3,
+    turn: restartsOfAll,
+    text: "the coordinator takes its own log for the best one",
+  },
+  "old-data-unchecked": { ...kernel, turn: shortCuts, text: "logs count as equal when they are equally long" },
+  "arbiter-timeout-taken-as-granted": {
+    ...halves,
+    nodes: 2,
+    text: "a half goes on when the arbiter has not answered in time",
+  },
+  "arbiter-conflict-ignored": {
+    ...halves,
+    nodes: 2,
+    text: "a half goes on when the other one was faster at the arbiter",
+  },
+  "register-base-ignored": {
+    ...halves,
+    seeds: 60,
+    turn: voteInVain,
+    text: "who belongs to the registered half takes the vote, even if an earlier half has gone on without him",
+  },
+  "register-lineage-ignored": {
+    ...halves,
+    nodes: 2,
+    text: "a half takes the arbiter's vote whatever the other one has done with it",
+  },
+  "damaged-store-votes": { ...kernel, nodes: 3, turn: lostStores, text: "a member whose store was lost counts a vote" },
+  "quorum-off-by-one": { ...kernel, text: "half of the votes are a quorum" },
+  "quorum-of-the-living": { ...kernel, text: "the votes are counted against those of the members that are here" },
+  "waiting-writes-kept": {
+    ...kernel,
+    turn: slowDisks,
+    text: "what waited for the disk when the view changed is written in the next one",
+  },
+  "wait-for-all-ignored": {
+    ...all,
+    ...twoNode,
+    minutes: 10,
+    turn: oneAfterTheOther,
+    text: "one of two nodes goes on after a start without having seen the other",
+  },
+  "stale-view-accepted": { ...kernel, text: "an install is obeyed whatever its number, and whether accepted or not" },
+  "tie-broken-by-each": { ...kernel, text: "of members of one seniority each takes itself for the coordinator" },
+  "device-starts-cluster": {
+    ...all,
+    nodes: 3,
+    setup: { backend: "engine", quorum: "quorumDevice" },
+    minutes: 6,
+    turn: strongDevice,
+    text: "the vote of a quorum device counts when a whole cluster starts",
+  },
+  "duplicate-piece-taken": { ...kernel, text: "a piece of a message that comes twice is put in twice" },
+  "survivor-does-not-wait": { ...kernel, ...twoNode, text: "one of two nodes goes on alone before the other is off" },
+  "fsync-skipped": { ...kernel, turn: realStore, text: "the store says that records are on the disk without a sync" },
+  "snapshot-not-synced": {
+    ...kernel,
+    turn: realStore,
+    text: "the store renames a snapshot that may not be on the disk yet",
+  },
+  "checksum-unchecked": {
+    ...kernel,
+    turn: slowStore,
+    text: "a frame of the store is read whatever its checksum says",
+  },
+  "mark-not-synced": {
+    ...kernel,
+    nodes: 3,
+    turn: rottenStore,
+    text: "what the store knows of its log never reaches the disk",
+  },
+  "damaged-log-believed": {
+    ...kernel,
+    turn: realStore,
+    text: "a log with a hole is taken for one with a torn end",
+  },
+  "aborted-call-not-awaited": { ...all, text: "the next call of an agent does not wait for one that was aborted" },
+  "failed-action-confirmed": { ...all, text: "an action that failed counts as done in the plan" },
+  "fence-done-on-request": { ...all, text: "a fence counts when the device says that it has switched" },
+  "recovery-before-fence": { ...all, text: "what waits for a fence goes on when the fence was asked for" },
+  "late-answer-believed": {
+    ...all,
+    turn: lateDevices,
+    text: "what a device answered to an earlier life of the coordinator counts for a call of the present one",
+  },
+  "survivor-unnoticed": {
+    ...all,
+    turn: lyingDevice,
+    checker: "twice-in-one-view",
+    text: "a node that is heard after its fence counts as off all the same",
+  },
+  "watchdog-always-fed": { ...watchdogs, turn: hangingWatchdogs, text: "a watchdog is fed whoever counts on the node" },
+  "watchdog-not-awaited": {
+    ...watchdogs,
+    turn: hangingWatchdogs,
+    text: "a node counts as off as soon as it should be reset by its watchdog",
+  },
+  "leave-with-resources": { ...all, text: "a node leaves cleanly while something runs on it" },
+  "stale-coordinator-goes-on": { ...all, text: "a coordinator does not step down, and nodes obey it" },
+  "status-not-rebuilt": { ...all, text: "the status after a merge is that of the coordinator alone" },
+  "action-without-quorum": {
+    ...all,
+    minutes: 1,
+    turn: frozenMinorities,
+    text: "nobody asks whether the view is primary before something is started",
+  },
+  "missing-incarnation-check": {
+    ...all,
+    text: "what an earlier life of a node has reported counts for the present one",
+  },
+  "watchdog-ignores-backend-quorum": {
+    ...all,
+    nodes: 2,
+    setup: { backend: "engine", quorum: "engineTwoNode", fencing: "sharedDisk" },
+    minutes: 3,
+    turn: lostSwitch,
+    text: "the watchdog is fed without regard to the engine's two_node",
+  },
+  "node-list-forgotten": {
+    ...all,
+    nodes: 4,
+    turn: removalsAndRestarts,
+    checker: "removed-node-fenced",
+    text: "a node that was away when another one was removed keeps its old list of nodes, and acts on it",
+  },
+  "unseen-node-taken-as-down": {
+    ...all,
+    nodes: 3,
+    minutes: 2,
+    turn: unseenNodes,
+    text: "member add of a listed node that nobody has seen since the cluster started makes it count as down",
+  },
+  "kept-services-not-probed": {
+    ...all,
+    nodes: 3,
+    minutes: 2,
+    turn: upgradesWithoutProbes,
+    text: "services that a node has left running are not probed where enable-startup-probes is false",
+  },
+};
+
+/** Whether there is a bug of that name. */
+export function isInjectableBug(name: string): name is InjectedBug {
+  return name in INJECTED_BUGS;
+}

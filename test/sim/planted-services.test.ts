@@ -1,6 +1,0 @@
-// Bugs in the services are found: see find-bugs.ts.
-
-import { describe } from "node:test";
-import { testBugsOf } from "./find-planted.ts";
-
-describe("a bug in the services is found", () => testBugsOf("all"));

@@ -1,0 +1,57 @@
+// The demonstration waits for as long as something moves.
+
+import assert from "node:assert/strict";
+import { afterEach, beforeEach, mock, test } from "node:test";
+import { onTimeout } from "../../../../runtime/cli/demo/idle-timeout.ts";
+
+beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "setInterval"] }));
+afterEach(() => mock.timers.reset());
+
+function passMinutes(minutes: number, eachSecond: () => void): void {
+  for (let second = 0; second < minutes * 60; second += 1) {
+    eachSecond();
+    mock.timers.tick(1_000);
+  }
+}
+
+test("patience ends a minute after the last move, however late that is", () => {
+  let [moved, ended] = [0, false];
+  onTimeout(
+    () => moved,
+    () => {
+      ended = true;
+    },
+  );
+  passMinutes(5, () => {
+    moved += 1;
+  });
+  assert.equal(ended, false);
+  passMinutes(2, () => undefined);
+  assert.equal(ended, true);
+});
+
+test("what moves for ever and gets nowhere ends, too; what was forgotten does not end", () => {
+  let [moved, ended] = [0, false];
+  const move = (): number => {
+    moved += 1;
+    return moved;
+  };
+  const forget = onTimeout(move, () => assert.fail("it was forgotten"));
+  forget();
+  onTimeout(move, () => {
+    ended = true;
+  });
+  passMinutes(21, () => undefined);
+  assert.equal(ended, true);
+});
+
+test("a number is a time", () => {
+  let ended = false;
+  onTimeout(100, () => {
+    ended = true;
+  });
+  mock.timers.tick(99);
+  assert.equal(ended, false);
+  mock.timers.tick(1);
+  assert.equal(ended, true);
+});

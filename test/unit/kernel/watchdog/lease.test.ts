@@ -1,0 +1,188 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { View } from "../../../../runtime/kernel/membership/view.ts";
+import { type LeaseEffect, WatchdogLease } from "../../../../runtime/kernel/watchdog/lease.ts";
+import { leaseMs, type OtherPartition, type WatchdogTerms } from "../../../../runtime/kernel/watchdog/types.ts";
+
+const TOTAL_MS = 15_000;
+const TIMEOUT_MS = 3_000;
+const LEASE_MS = leaseMs(TOTAL_MS, TIMEOUT_MS);
+
+function viewOf(number: number, ...ids: number[]): View {
+  const members = ids.map((id) => ({ id, incarnation: 1, featureLevel: 2, primaryNumber: 1, seniority: 1 }));
+  return { id: { number, proposer: 1 }, members, departures: [] };
+}
+
+function votesOf(...ids: number[]): OtherPartition {
+  return { votes: ids.map((id) => ({ id, votes: 1 })), all: ids.length + 1, half: "none" };
+}
+
+/** The keeper of node 1, and others that vouch for it while they are said to. */
+class Bench {
+  nowMs = 1_000;
+  readonly keeper = new WatchdogLease({ id: 1, incarnation: 1 });
+  view = viewOf(1, 1, 2, 3);
+  vouching: readonly number[] = [2, 3];
+  answersAfterMs = 0;
+  lastFedMs = Number.NEGATIVE_INFINITY;
+  held: boolean | undefined;
+  #number = 0;
+  readonly #waiting: { readonly atMs: number; readonly from: number; readonly effect: LeaseEffect }[] = [];
+
+  terms(changes: Partial<WatchdogTerms> = {}): void {
+    this.#number += 1;
+    const terms = {
+      totalMs: TOTAL_MS,
+      rivals: votesOf(2, 3),
+      view: this.view.id,
+      idle: false,
+      usesDisk: false,
+      doomed: false,
+    };
+    this.keeper.setTerms({ ...terms, number: this.#number, ...changes }, TIMEOUT_MS, this.nowMs);
+    this.run(0);
+  }
+
+  /** Lets time pass, with a step every 10 ms. */
+  run(forMs: number): void {
+    for (const untilMs = this.nowMs + forMs; ; this.nowMs += 10) {
+      this.#answer();
+      for (const effect of this.keeper.step({ view: this.view, mute: false }, this.nowMs)) {
+        if (effect.type === "feed") this.lastFedMs = this.nowMs;
+        else if (effect.type === "watchdog") this.held = effect.held;
+        else if (this.vouching.includes(effect.to))
+          this.#waiting.push({ atMs: this.nowMs + this.answersAfterMs, from: effect.to, effect });
+      }
+      if (this.nowMs >= untilMs) return;
+    }
+  }
+
+  #answer(): void {
+    for (const waiting of this.#waiting.filter(({ atMs }) => atMs <= this.nowMs)) {
+      this.#waiting.splice(this.#waiting.indexOf(waiting), 1);
+      if (waiting.effect.type !== "tell") continue;
+      const { view, incarnation: to, askedMs } = waiting.effect.datagram;
+      const vouch = { type: "vouch", incarnation: 1, to, view, askedMs } as const;
+      this.keeper.receive(waiting.from, vouch, { view: this.view, mute: false }, this.nowMs);
+    }
+  }
+
+  /** When the device resets this machine if nothing more happens. */
+  get resetAtMs(): number {
+    return this.lastFedMs + TIMEOUT_MS;
+  }
+}
+
+test("A node that the others vouch for is fed, and one of three that falls silent changes nothing", () => {
+  const bench = new Bench();
+  bench.terms();
+  bench.run(60_000);
+  assert.equal(bench.held, true);
+  bench.vouching = [2];
+  bench.run(60_000);
+  assert.equal(bench.held, true);
+  assert.ok(bench.resetAtMs > bench.nowMs);
+});
+
+test("A node that nobody vouches for any more is reset within the total, and not before the lease is over", () => {
+  const bench = new Bench();
+  bench.terms();
+  bench.run(30_000);
+  bench.vouching = [];
+  const cutMs = bench.nowMs;
+  bench.run(30_000);
+  assert.equal(bench.held, false);
+  assert.ok(bench.resetAtMs <= cutMs + TOTAL_MS, `reset ${bench.resetAtMs - cutMs} ms after the cut`);
+  assert.ok(bench.resetAtMs >= cutMs + LEASE_MS / 2);
+});
+
+test("An answer counts from the moment of the question, however late it comes", () => {
+  const bench = new Bench();
+  bench.terms();
+  bench.run(5_000);
+  bench.answersAfterMs = LEASE_MS - 1_500;
+  bench.run(5_000);
+  const cutMs = bench.nowMs;
+  bench.vouching = [];
+  bench.run(40_000);
+  assert.ok(bench.resetAtMs <= cutMs + TOTAL_MS, `reset ${bench.resetAtMs - cutMs} ms after the last answer was given`);
+});
+
+test("In another view than the primary one, answers extend nothing", () => {
+  const bench = new Bench();
+  bench.terms();
+  bench.run(5_000);
+  bench.view = viewOf(2, 1, 2, 3);
+  bench.run(LEASE_MS + 1_000);
+  assert.equal(bench.held, false);
+  bench.terms();
+  bench.run(100);
+  assert.equal(bench.held, true);
+});
+
+test("A node on which nothing runs is fed without anybody, and a doomed one never", () => {
+  const bench = new Bench();
+  bench.vouching = [];
+  bench.terms({ idle: true });
+  bench.run(60_000);
+  assert.equal(bench.held, false);
+  assert.ok(bench.resetAtMs > bench.nowMs);
+  const doomedMs = bench.nowMs;
+  bench.terms({ idle: true, doomed: true });
+  bench.terms({ idle: true });
+  bench.run(10_000);
+  assert.ok(bench.resetAtMs <= doomedMs + TIMEOUT_MS);
+});
+
+test("Half of the votes: what the others could do with them decides", () => {
+  const cases = [
+    { half: "none", vouching: [], held: true },
+    { half: "any", vouching: [], held: false },
+    { half: "any", vouching: [2], held: true },
+    { half: 2, vouching: [], held: false },
+    { half: 1, vouching: [], held: true },
+  ] as const;
+  for (const { half, vouching, held } of cases) {
+    const bench = new Bench();
+    bench.view = viewOf(1, 1, 2);
+    bench.vouching = vouching;
+    bench.terms({ view: bench.view.id, rivals: { ...votesOf(2), half } });
+    bench.run(30_000);
+    assert.equal(bench.held, held, `half ${half}, ${vouching.length} vouch`);
+  }
+});
+
+test("A node vouches only for a member of its own view, in the life that is in it, and not while it is in doubt", () => {
+  const keeper = new WatchdogLease({ id: 1, incarnation: 1 });
+  const view = viewOf(4, 1, 2);
+  const ask = (from: number, incarnation: number, about: View, mute = false) =>
+    keeper.receive(from, { type: "vouch-request", incarnation, view: about.id, askedMs: 7 }, { view, mute }, 1_000);
+  assert.equal(ask(2, 1, view).length, 1);
+  assert.deepEqual(
+    [ask(2, 2, view), ask(3, 1, view), ask(2, 1, viewOf(3, 1, 2)), ask(2, 1, view, true)],
+    [[], [], [], []],
+  );
+});
+
+test("With a shared disk, a slot without a message is enough; a message dooms the node, whoever vouches for it", () => {
+  const bench = new Bench();
+  bench.vouching = [];
+  bench.terms({ usesDisk: true });
+  for (let second = 0; second < 60; second += 1) {
+    bench.keeper.readSlot({ beganMs: bench.nowMs, isDoomed: false });
+    bench.run(1_000);
+  }
+  assert.equal(bench.held, true);
+  const lastReadMs = bench.nowMs - 1_000;
+  bench.run(30_000);
+  assert.equal(bench.held, false);
+  assert.ok(bench.resetAtMs <= lastReadMs + TOTAL_MS);
+
+  const other = new Bench();
+  other.terms({ usesDisk: true });
+  other.run(10_000);
+  const doomedMs = other.nowMs;
+  other.keeper.readSlot({ beganMs: other.nowMs, isDoomed: true });
+  other.run(30_000);
+  assert.ok(other.resetAtMs <= doomedMs + TIMEOUT_MS);
+});

@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { eachInSteps, ITEMS_PER_STEP } from "../../../runtime/model/steps.ts";
+import { MAX_SLICE_MS, runInSlices, SLICE_MS } from "../../../runtime/os/concurrency.ts";
+
+test("long work lets other work come in between when it has had its turn, and not before", async () => {
+  const done: number[] = [];
+  const items = Array.from({ length: 5 * ITEMS_PER_STEP }, (_, at) => at);
+  const other = new Promise((resolve) => setImmediate(() => resolve(done.length)));
+  const steps = eachInSteps(items, (item) => done.push(item));
+  await runInSlices(steps, () => (done.length / ITEMS_PER_STEP) * (SLICE_MS / 2));
+  assert.equal(await other, 2 * ITEMS_PER_STEP);
+  assert.deepEqual(done, items);
+});
+
+test("on a busy thread it gets as much time as the others, within a bound", async () => {
+  let nowMs = 0;
+  let ownMs = 0;
+  const turnsMs: number[] = [];
+  const othersMs = [25, 1_000, 0, 0];
+  function* work() {
+    while (othersMs.length > 0) {
+      if (ownMs === 0) setImmediate(other);
+      nowMs += 1;
+      ownMs += 1;
+      yield;
+    }
+  }
+  function other() {
+    turnsMs.push(ownMs);
+    ownMs = 0;
+    nowMs += othersMs.shift() ?? 0;
+  }
+  await runInSlices(work(), () => nowMs);
+  assert.deepEqual(turnsMs, [SLICE_MS, 25, MAX_SLICE_MS, SLICE_MS]);
+});

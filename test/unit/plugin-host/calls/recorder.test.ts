@@ -1,0 +1,67 @@
+// What an author sees of the calls of a plugin: all of them with their deeds while somebody asks, nothing that is endless, and nothing when nobody asks.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { CallRecorder } from "../../../../runtime/plugin-host/calls/recorder.ts";
+
+const web = { subject: "web", plugin: "ocf:systole:shop" };
+const deed = { resource: "web", name: "run", args: ["shopctl", ["status"]], tookMs: 2 };
+
+test("a call is told with its deeds, their results and denials, to who asks for this plugin", async () => {
+  const watch = new CallRecorder();
+  await watch.follow("resource-agent", "monitor", web, Promise.resolve({ outcome: "done" }));
+  const { last, calls } = await watch.after("resource-agent", "shop");
+  assert.deepEqual(calls, [], "nobody had asked yet");
+
+  const news = watch.after("resource-agent", "shop", last);
+  const other = { subject: "db", plugin: "ocf:heartbeat:shop" };
+  await watch.follow("resource-agent", "start", other, Promise.resolve({ outcome: "done" }));
+  const call = Promise.resolve().then(() => {
+    watch.addCapabilityCall({ ...deed, result: { code: 0 } });
+    watch.addCapabilityCall({ ...deed, failure: { denied: true, text: "no" } });
+    return { outcome: "state", state: "failed", reason: "dark" };
+  });
+  await watch.follow("resource-agent", "monitor", web, call);
+  const [seen, ...more] = (await news).calls;
+  assert.deepEqual(more, []);
+  assert.deepEqual([seen?.verb, seen?.outcome, seen?.reason, seen?.good], ["monitor", "failed", "dark", false]);
+  const text = 'run("shopctl", ["status"])';
+  assert.deepEqual(seen?.deeds, [
+    { text, tookMs: 2, result: "{ code: 0 }" },
+    { text, tookMs: 2, failure: { denied: true, text: "no" } },
+  ]);
+});
+
+test("long texts and endless deeds are cut", async () => {
+  const watch = new CallRecorder();
+  const { last } = await watch.after("resource-agent", "shop");
+  const call = Promise.resolve().then(() => {
+    for (let count = 0; count < 1_000; count += 1) watch.addCapabilityCall({ ...deed, result: "x".repeat(100_000) });
+    return { outcome: "done" };
+  });
+  await watch.follow("resource-agent", "start", web, call);
+  const [seen] = (await watch.after("resource-agent", "shop", last)).calls;
+  assert.equal((seen?.deeds.length ?? 0) + (seen?.more ?? 0), 1_000);
+  assert.ok(JSON.stringify(seen).length < 200_000);
+});
+
+test("a call has the lines of its resource and of its plugin's console, in the order of its deeds", async () => {
+  const watch = new CallRecorder();
+  const { last } = await watch.after("resource-agent", "shop");
+  const plugin = "Plugin ocf:systole:shop";
+  watch.log({ level: "info", text: "loaded", plugin });
+  const call = Promise.resolve().then(() => {
+    watch.addCapabilityCall(deed);
+    watch.log({ level: "warn", text: "logged", plugin: "agents/shop", resource: "web" });
+    watch.log({ level: "info", text: "printed", plugin });
+    watch.log({ level: "info", text: "of another plugin", plugin: "Plugin ocf:systole:db" });
+    watch.log({ level: "info", text: "of another resource", plugin: "agents/db", resource: "db" });
+    return { outcome: "done" };
+  });
+  await watch.follow("resource-agent", "start", web, call);
+  assert.deepEqual((await watch.after("resource-agent", "shop", last)).calls[0]?.log, [
+    { level: "info", text: "loaded", afterDeeds: 0 },
+    { level: "warn", text: "logged", afterDeeds: 1 },
+    { level: "info", text: "printed", afterDeeds: 1 },
+  ]);
+});

@@ -1,0 +1,171 @@
+// Fence devices that switch no power: who calls them, and each way in which a node could wrongly count as off through them.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseXml } from "../../../../runtime/compat/xml.ts";
+import type { DeviceOutcome } from "../../../../runtime/services/calls.ts";
+import { SURVIVOR_MS } from "../../../../runtime/services/fencer/fenced-nodes.ts";
+import { Fencer, type FencerEffect, type FencerInput } from "../../../../runtime/services/fencer/fencer.ts";
+
+type Effect<Type extends FencerEffect["type"]> = Extract<FencerEffect, { type: Type }>;
+
+function cutting(id: string, map = ""): string {
+  const hosts = map === "" ? "" : `<nvpair id="${id}-h" name="pcmk_host_map" value="${map}"/>`;
+  return `<primitive id="${id}" class="stonith" type="fence_scsi"><meta_attributes id="${id}-m"><nvpair id="${id}-p" name="provides" value="unfencing"/></meta_attributes><instance_attributes id="${id}-i">${hosts}</instance_attributes></primitive>`;
+}
+
+const POWER = `<primitive id="power" class="stonith" type="fence_apc"/>`;
+
+/** A fencer on n1; n1 to n3 are members in their first life. */
+class Bench {
+  nowMs = 1_000;
+  readonly effects: FencerEffect[] = [];
+  readonly fencer: Fencer;
+
+  constructor(resources: string, more = "") {
+    let id = 0;
+    const nodes = [1, 2, 3].map((number) => ({ id: number, name: `n${number}` }));
+    this.fencer = new Fencer({ self: 1, nodes, random: () => 0.5, nextCallId: () => ++id });
+    const xml = `<cib><configuration><resources>${resources}</resources>${more}</configuration></cib>`;
+    this.give({ type: "cib", cib: parseXml(xml) });
+    this.give({ type: "members", members: nodes.map((node) => ({ id: node.id, incarnation: 1 })) });
+  }
+
+  give(input: FencerInput): void {
+    this.effects.push(...this.fencer.step(input, this.nowMs));
+  }
+
+  fence(target: string, action: "off" | "on" | "reboot" = "off"): void {
+    this.give({ type: "fence", target, action, timeoutMs: 60_000, delayMs: 0, why: "a stop failed" });
+  }
+
+  answer(...outcomes: readonly DeviceOutcome[]): void {
+    for (const outcome of outcomes) {
+      const last = this.all("plugin-call").at(-1);
+      assert.ok(last);
+      this.give({ type: "plugin-outcome", kind: "fence-device", by: last.node, id: last.call.id, outcome });
+    }
+  }
+
+  all<Type extends FencerEffect["type"]>(type: Type): Effect<Type>[] {
+    return this.effects.filter((effect): effect is Effect<Type> => effect.type === type);
+  }
+
+  get log(): string[] {
+    return this.all("plugin-call").map(
+      ({ node, call }) => `n${node} ${call.device.id} ${call.verb} ${call.want ?? ""} ${call.target}`,
+    );
+  }
+}
+
+const DONE = { outcome: "done" } as const;
+const OFF = { outcome: "power", power: "off" } as const;
+const ON = { outcome: "power", power: "on" } as const;
+
+test("a node lets itself in through all such devices, and through no power switch", () => {
+  const bench = new Bench(cutting("disk1") + POWER + cutting("disk2"));
+  bench.fence("n3", "on");
+  bench.answer(DONE, ON);
+  assert.equal(bench.all("fence-outcome").length, 0, "one of two is not enough");
+  bench.answer(DONE, ON);
+  const calls = ["setPower on", "power "].map((words) => (id: string) => `n3 ${id} ${words} n3`);
+  assert.deepEqual(
+    bench.log,
+    ["disk1", "disk2"].flatMap((id) => calls.map((call) => call(id))),
+  );
+  assert.equal(bench.all("fence-outcome")[0]?.ok, true);
+  assert.equal(bench.all("plugin-call")[0]?.call.device.parameters["provides"], "unfencing");
+});
+
+test("nodes let themselves in at the same time, although one agent cuts off one node after the other", () => {
+  const bench = new Bench(cutting("disk"));
+  for (const target of ["n1", "n2", "n3"]) bench.fence(target, "on");
+  assert.deepEqual(bench.log, ["n1 disk setPower on n1", "n2 disk setPower on n2", "n3 disk setPower on n3"]);
+});
+
+test("a node that is away is switched on with its power", () => {
+  const bench = new Bench(cutting("disk") + POWER);
+  bench.give({ type: "members", members: [{ id: 1, incarnation: 1 }] });
+  bench.fence("n3", "on");
+  assert.deepEqual(bench.log, ["n1 power setPower on n3"]);
+});
+
+test("no off: the agent claims it, and the node is still let in", () => {
+  const bench = new Bench(cutting("disk"));
+  bench.fence("n3");
+  bench.answer(DONE, ON);
+  assert.deepEqual(bench.all("fence-outcome"), []);
+});
+
+test("no off: it is cut off and still heard; it is told to end, and counts as off when it is silent", () => {
+  const bench = new Bench(cutting("disk"));
+  bench.fence("n3", "reboot");
+  bench.answer(DONE, OFF);
+  for (let count = 0; count < 3; count += 1) {
+    bench.give({ type: "watched", node: 3, incarnation: 1, heard: true });
+    bench.nowMs += 1_600;
+  }
+  assert.deepEqual(bench.all("fence-outcome"), []);
+  assert.deepEqual(
+    bench.all("still-alive").map(({ node, isStaying }) => [node, isStaying]),
+    [[3, false]],
+  );
+  assert.equal(bench.all("watch").length, 4, "it is listened to all the time");
+  bench.give({ type: "watched", node: 3, incarnation: 1, heard: false });
+  assert.equal(bench.all("fence-outcome")[0]?.ok, true);
+  assert.deepEqual(bench.log, ["n1 disk setPower off n3", "n1 disk power  n3"], "nobody lets it in again");
+});
+
+test("no off: it does not end; the next device has its turn, and nobody says that the first one has lied", () => {
+  const bench = new Bench(cutting("disk") + cutting("other"));
+  bench.fence("n3");
+  bench.answer(DONE, OFF);
+  bench.give({ type: "watched", node: 3, incarnation: 1, heard: true });
+  bench.nowMs += SURVIVOR_MS;
+  bench.give({ type: "watched", node: 3, incarnation: 1, heard: true });
+  assert.equal(bench.log.at(-1), "n1 other setPower off n3");
+  assert.deepEqual(bench.all("fence-outcome"), []);
+  assert.deepEqual(bench.fencer.trust.problems, []);
+});
+
+test("no off: the coordinator itself is cut off; it ends, and the next one fences it", () => {
+  const bench = new Bench(cutting("disk"));
+  bench.fence("n1");
+  bench.answer(DONE, OFF);
+  assert.deepEqual(bench.log, ["n2 disk setPower off n1", "n2 disk power  n1"]);
+  assert.equal(bench.all("still-alive")[0]?.node, 1);
+  assert.deepEqual([...bench.all("fence-outcome"), ...bench.all("watch")], []);
+});
+
+test("no off: the power switch of the same level has not switched", () => {
+  const level = `<fencing-topology><fencing-level id="l" target="n3" index="1" devices="disk,power"/></fencing-topology>`;
+  const bench = new Bench(cutting("disk") + POWER, level);
+  bench.fence("n3", "reboot");
+  bench.answer(DONE, OFF, DONE, ON);
+  assert.deepEqual([...bench.all("fence-outcome"), ...bench.all("watch")], []);
+  bench.nowMs += 1_000;
+  bench.give({ type: "tick" });
+  bench.answer(OFF);
+  bench.give({ type: "watched", node: 3, incarnation: 1, heard: false });
+  assert.equal(bench.all("fence-outcome")[0]?.ok, true);
+  assert.equal(bench.log.at(-1), "n1 power setPower on n3", "only its power is switched on again");
+});
+
+test("no off by the word of a node that the device is not there for: it could not tell forgetful storage", () => {
+  const bench = new Bench(cutting("disk", "n2:2;n3:3"));
+  bench.fence("n3");
+  assert.deepEqual(bench.log, ["n2 disk setPower off 3"]);
+});
+
+test("no node is let in outside of a primary view, and what is under way ends with that view", () => {
+  const bench = new Bench(cutting("disk"));
+  bench.fence("n1", "on");
+  bench.give({ type: "established", coordinator: 1, primary: false });
+  bench.fence("n1", "on");
+  const happened = bench.effects.flatMap((effect) => {
+    if (effect.type === "fence-outcome") return [effect.record.state];
+    return effect.type === "plugin-call" || effect.type === "plugin-abort" ? [effect.type] : [];
+  });
+  assert.deepEqual(happened, ["plugin-call", "plugin-abort", "failed", "failed"]);
+  assert.equal(bench.fencer.deadlineMs(), undefined);
+});
