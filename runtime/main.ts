@@ -23,7 +23,7 @@ import { KeyFiles } from "./node/config/key-files.ts";
 import { NodeSettings } from "./node/config/node-settings.ts";
 import { freeMiB, watchDiskSpace } from "./node/diagnostics/disk-space.ts";
 import { watchForeignManagers } from "./node/diagnostics/foreign-cluster-manager.ts";
-import { examine } from "./node/diagnostics/health-check.ts";
+import { checkMachine } from "./node/diagnostics/health-check.ts";
 import { KnownSecrets } from "./node/diagnostics/known-secrets.ts";
 import { collectNodeReport } from "./node/diagnostics/node-report.ts";
 import { Redactor } from "./node/diagnostics/redactor.ts";
@@ -294,7 +294,7 @@ async function assemble(
     self: self.id,
     version: SYSTOLE_VERSION,
     redact: (text) => secrets.redact(text),
-    checkHealth: (cib) => examine(config, cib),
+    checkHealth: (cib) => checkMachine(config, cib),
     nodeReport: (cib, plans) => collectNodeReport({ config, plugins, redactor, cib, plans, version: SYSTOLE_VERSION }),
     settings,
   });

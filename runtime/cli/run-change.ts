@@ -12,7 +12,7 @@ import { askYes } from "./confirm.ts";
 import { type CliIo, renderOptions } from "./io.ts";
 import { FORCE_SWITCHOVER } from "./options.ts";
 import { describeChanges } from "./render/changes.ts";
-import { type ChangeOptions, tell, withClient } from "./session.ts";
+import { type ChangeOptions, printResult, withClient } from "./session.ts";
 
 /** A command's deviations from the standard output. */
 export interface ChangeView {
@@ -91,11 +91,16 @@ export async function printApplied(
   const data = view.data?.(applied) ?? { changed, summary, notes, version, ...(warnings.length > 0 && { warnings }) };
   const lines = view.lines?.(applied) ?? [...warnings, summary, ...notes];
   if (!flags.wait)
-    return tell(io, flags, { ...data, ...(deferred.length > 0 && { deferred }) }, [...lines, ...deferred].join("\n"));
+    return printResult(
+      io,
+      flags,
+      { ...data, ...(deferred.length > 0 && { deferred }) },
+      [...lines, ...deferred].join("\n"),
+    );
   if (!flags.json) io.out(`${lines.join("\n")}\n`);
   const result = await applied.settled(applyOptions(io, flags));
   const text = view.next === undefined ? result : `${result}\n${view.next}`;
-  tell(io, flags, { ...data, [view.settledKey ?? "now"]: result }, text);
+  printResult(io, flags, { ...data, [view.settledKey ?? "now"]: result }, text);
 }
 
 export async function printPreview(io: CliIo, flags: ChangeOptions, change: Change): Promise<void> {
@@ -106,7 +111,7 @@ export async function printPreview(io: CliIo, flags: ChangeOptions, change: Chan
   const notes = preview.notes.filter((note) => note.startsWith("Warning:"));
   const report = { ...data, interruptions, changed: false, version, ...(notes.length > 0 && { notes }) };
   const shown = edits.length === 0 ? [summary] : lines;
-  tell(io, flags, report, "Nothing was changed (--plan).", [...warnings, ...notes, ...shown]);
+  printResult(io, flags, report, "Nothing was changed (--plan).", [...warnings, ...notes, ...shown]);
 }
 
 /** A veto is only a warning here, and the plan is still shown. */

@@ -49,7 +49,7 @@ export async function withClient<T>(
 }
 
 /** Prints `lines` and then `text`; with --json, `data` instead. */
-export function tell(
+export function printResult(
   io: CliIo,
   options: SessionOptions,
   data: object,

@@ -11,7 +11,7 @@ import { askYes } from "../confirm.ts";
 import { CommandExit } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { applyChange, previewChange, printApplied, renderPreview } from "../run-change.ts";
-import { type ChangeOptions, type SessionOptions, tell, withClient } from "../session.ts";
+import { type ChangeOptions, printResult, type SessionOptions, withClient } from "../session.ts";
 
 /** Lets monitoring and CI tell a difference from a failure. */
 const DIFFERS = 2;
@@ -37,7 +37,13 @@ export async function planConfiguration(io: CliIo, options: SessionOptions, file
   const text = isSame
     ? `The cluster is as ${file} says.`
     : `The cluster differs from ${file}. To make it the same: systole config apply ${file}`;
-  tell(io, options, { ...data, same: isSame, version: preview.version }, text, isSame ? preview.warnings : lines);
+  printResult(
+    io,
+    options,
+    { ...data, same: isSame, version: preview.version },
+    text,
+    isSame ? preview.warnings : lines,
+  );
   if (!isSame) throw new CommandExit(DIFFERS);
 }
 

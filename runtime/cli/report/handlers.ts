@@ -7,7 +7,7 @@ import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 import { isDown } from "../commands/doctor/handlers.ts";
 import { timeOf } from "../commands/events/handlers.ts";
 import type { CliIo } from "../io.ts";
-import { type SessionOptions, tell, withClient } from "../session.ts";
+import { printResult, type SessionOptions, withClient } from "../session.ts";
 import { anonymize } from "./anonymize.ts";
 import type { ReportData } from "./data.ts";
 import { reportFiles } from "./files.ts";
@@ -43,7 +43,7 @@ export async function writeReport(io: CliIo, file: string | undefined, options: 
   const nodes = data.nodes.map(({ node }) => node);
   const text = `${path} has a report of ${nodes.join(", ")}. Its secrets are replaced by ******. Review it before you share it.`;
   const missing = `Warning: no answer from ${silent.join(", ")}. Run "systole report" there, too.`;
-  tell(io, options, { file: path, nodes, silent }, text, silent.length === 0 ? [] : [missing]);
+  printResult(io, options, { file: path, nodes, silent }, text, silent.length === 0 ? [] : [missing]);
 }
 
 function namesIn({ cluster, nodes, silent }: ReportData): Parameters<typeof anonymize>[1] {

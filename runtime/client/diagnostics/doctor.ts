@@ -6,7 +6,7 @@ import { nodeRisks } from "../../model/status/risks.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { loadConfig } from "../../node/config/config.ts";
 import { readKeyFile } from "../../node/config/key.ts";
-import { examine } from "../../node/diagnostics/health-check.ts";
+import { checkMachine } from "../../node/diagnostics/health-check.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
@@ -139,7 +139,7 @@ export async function checkHealthOffline(cause: Error, file: string): Promise<re
   try {
     const config = loadConfig(file);
     readKeyFile(config.keyFile);
-    const findings = await examine(config, element("cib"));
+    const findings = await checkMachine(config, element("cib"));
     const node = config.self.name;
     return [{ ...here(cause.message, "systemctl start systole"), node }, ...findings.map((one) => ({ node, ...one }))];
   } catch (problem) {

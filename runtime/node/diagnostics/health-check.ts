@@ -25,7 +25,7 @@ const MAX_LINKS_TRIED = 64;
 export type CheckedNode = Pick<NodeConfig, "self" | "nodes" | "stateDirectory" | "watchdog">;
 
 /** Runs all checks concurrently. Never rejects: a check that fails is omitted. */
-export async function examine(node: CheckedNode, cib: Element): Promise<readonly Finding[]> {
+export async function checkMachine(node: CheckedNode, cib: Element): Promise<readonly Finding[]> {
   const unit = unitFindings((args) => output("systemctl", ...args), ownUnit());
   const parts = [
     checkDiskSpace(node.stateDirectory),

@@ -4,7 +4,7 @@ import { backup, type RestoreOptions, restore } from "../../../client/backup.ts"
 import { formatVersion } from "../../../kernel/cib/version.ts";
 import { formatInstant } from "../../../model/values/iso8601.ts";
 import type { CliIo } from "../../io.ts";
-import { type SessionOptions, tell, withClient } from "../../session.ts";
+import { printResult, type SessionOptions, withClient } from "../../session.ts";
 
 export async function runBackup(
   io: CliIo,
@@ -15,7 +15,7 @@ export async function runBackup(
   const { node, cluster, version, changes, primary } = result;
   const warning = `${node} has no quorum: newer changes may exist elsewhere. Take another backup where "systole status" shows quorum.`;
   const text = `${file} has configuration ${formatVersion(version)} of cluster ${cluster} and ${formatChanges(changes)}. It has secrets: keep it as you keep the cluster key.`;
-  tell(io, options, { file, ...result }, text, primary ? [] : [warning]);
+  printResult(io, options, { file, ...result }, text, primary ? [] : [warning]);
 }
 
 export interface RestoreFlags extends RestoreOptions {
@@ -31,7 +31,7 @@ export async function runRestore(io: CliIo, options: RestoreFlags, file: string,
     ...(aside === undefined ? [] : [`The previous data is in ${aside}.`]),
   ];
   const next = `Restore it on all other nodes too before you start any: a node that keeps an old store can undo the restore.`;
-  tell(io, options, result, next, lines);
+  printResult(io, options, result, next, lines);
 }
 
 function formatChanges(count: number): string {

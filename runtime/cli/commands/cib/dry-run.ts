@@ -7,7 +7,7 @@ import { childNamed } from "../../../kernel/cib/element.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { describeChanges } from "../../render/changes.ts";
 import { previewChange, renderPreview } from "../../run-change.ts";
-import { type ChangeOptions, tell } from "../../session.ts";
+import { type ChangeOptions, printResult } from "../../session.ts";
 
 export function renderDiff(io: CliIo, { before, after }: CibPair) {
   const [old, next] = [before, after].map((cib) => childNamed(cib, "configuration"));
@@ -21,5 +21,5 @@ export async function printDryRun(io: CliIo, flags: ChangeOptions, change: Chang
   const { lines, data } = preview ? await renderPreview(io, preview) : { lines: diff.lines, data: {} };
   const report = { changes: diff.plain, warnings, ...data, interruptions: preview?.interruptions };
   const text = `Nothing was changed (${flags.plan ? "--plan" : "--dry-run"}).`;
-  tell(io, flags, { ...report, changed: false, version: draft.version }, text, [...(warnings ?? []), ...lines]);
+  printResult(io, flags, { ...report, changed: false, version: draft.version }, text, [...(warnings ?? []), ...lines]);
 }

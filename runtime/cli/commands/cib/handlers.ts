@@ -15,7 +15,7 @@ import { SystoleError } from "../../../os/errors.ts";
 import { readCibFile, refuse, refuseInvalid } from "../../cib-file.ts";
 import type { CliIo } from "../../io.ts";
 import { applyChange, printApplied } from "../../run-change.ts";
-import { type ChangeOptions, type SessionOptions, tell, withClient } from "../../session.ts";
+import { type ChangeOptions, printResult, type SessionOptions, withClient } from "../../session.ts";
 import { printDryRun, renderDiff } from "./dry-run.ts";
 import { isNumber } from "./history.ts";
 
@@ -93,7 +93,7 @@ export async function recover(io: CliIo, options: SessionOptions & { readonly ac
     quorumState?.primary === false
       ? `Accepted, but that alone is not enough yet. ${quorumState.reason}`
       : "The cluster may start from the stores that are here. See what it does with systole status.";
-  tell(io, options, { accepted: true }, text);
+  printResult(io, options, { accepted: true }, text);
 }
 
 export async function verifyFile(io: CliIo, options: { readonly json?: true }, file: string): Promise<void> {

@@ -5,7 +5,7 @@ import { type StopOptions, stopCluster } from "../../../client/cluster/stop.ts";
 import { askForName } from "../../confirm.ts";
 import type { CliIo } from "../../io.ts";
 import { applyChange, applyOptions, printApplied, printPreview } from "../../run-change.ts";
-import { type ChangeOptions, tell, withClient } from "../../session.ts";
+import { type ChangeOptions, printResult, withClient } from "../../session.ts";
 
 export interface StopFlags extends ChangeOptions, StopOptions {}
 
@@ -22,7 +22,7 @@ export async function runStop(io: CliIo, flags: StopFlags): Promise<void> {
     const effect = `${services.length} services of the cluster ${cluster} stop${flags.keepNodes ? "" : ", and then all nodes"}.`;
     if (!flags.yes) await askForName(io, "the cluster's name", cluster, effect, "nothing was stopped");
     const { nodes, summary } = await stop.apply(applyOptions(io, flags));
-    tell(io, flags, { services, leftRunning, nodes }, summary);
+    printResult(io, flags, { services, leftRunning, nodes }, summary);
   });
 }
 

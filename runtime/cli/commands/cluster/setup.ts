@@ -12,7 +12,7 @@ import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../../os/bounded-read.
 import { errorText, SystoleError } from "../../../os/errors.ts";
 import { callerOf } from "../../caller.ts";
 import type { CliIo } from "../../io.ts";
-import { type SessionOptions, tell, withClient } from "../../session.ts";
+import { printResult, type SessionOptions, withClient } from "../../session.ts";
 import { readAddress } from "../member/handlers.ts";
 import { type ClusterFlags, clusterSettings, mergeSettings, readSettings } from "./setup-flags.ts";
 
@@ -42,7 +42,7 @@ export async function runInit(io: CliIo, options: InitFlags, cluster: string): P
   const node = config.self.name;
   const lines = [`The cluster ${cluster} runs, with ${node} as its first node. ${formatLaunch(config, launched)}`];
   const next = `Run this on ${config.quorum.twoNode ? "the second" : "each further"} machine, within an hour:\n  systole cluster join ${token}`;
-  tell(io, options, { cluster, node, file: config.file, token, untilEpochMs }, next, lines);
+  printResult(io, options, { cluster, node, file: config.file, token, untilEpochMs }, next, lines);
 }
 
 export async function runJoin(io: CliIo, options: JoinFlags, argument: string | undefined): Promise<void> {
@@ -53,7 +53,7 @@ export async function runJoin(io: CliIo, options: JoinFlags, argument: string | 
   const { cluster, file, self } = config;
   const text = `${self.name} belongs to ${cluster} now, which has ${launched.members} nodes here.`;
   const lines = [formatLaunch(config, launched), ...notes, ...twoNodeNotes(config)];
-  tell(io, options, { cluster, node: self.name, file, nodes: launched.members }, text, lines);
+  printResult(io, options, { cluster, node: self.name, file, nodes: launched.members }, text, lines);
 }
 
 export async function runInvite(io: CliIo, options: SessionOptions & { readonly for: string }): Promise<void> {
@@ -62,7 +62,12 @@ export async function runInvite(io: CliIo, options: SessionOptions & { readonly 
     throw new SystoleError("usage", `"${options.for}" is not a duration. Write one such as 10min or 2h.`);
   const done = await withClient(io, options, (session) => invite(session, forMs));
   const until = new Date(done.untilEpochMs).toISOString().replace("T", " ").slice(0, 16);
-  tell(io, options, done, `Run this on each new machine, until ${until} UTC:\n  systole cluster join ${done.token}`);
+  printResult(
+    io,
+    options,
+    done,
+    `Run this on each new machine, until ${until} UTC:\n  systole cluster join ${done.token}`,
+  );
 }
 
 function machineOptions({ node, address = [], dir }: MachineFlags, settings: readonly Setting[]): MachineOptions {
@@ -74,7 +79,7 @@ function launchOptions(io: CliIo): LaunchOptions {
 }
 
 function printWritten(io: CliIo, options: MachineFlags, { file }: NodeConfig, notes: readonly string[]): void {
-  tell(io, options, { file }, `${file} is written. Start the node: systole node ${file}`, notes);
+  printResult(io, options, { file }, `${file} is written. Start the node: systole node ${file}`, notes);
 }
 
 function formatLaunch({ file }: NodeConfig, { logFile }: LaunchedNode): string {

@@ -13,7 +13,7 @@ import { askForName } from "../../confirm.ts";
 import type { CliIo } from "../../io.ts";
 import { printable } from "../../render/text.ts";
 import { applyOptions } from "../../run-change.ts";
-import { type SessionOptions, tell, withClient } from "../../session.ts";
+import { printResult, type SessionOptions, withClient } from "../../session.ts";
 
 /** BMCs, which lose power together with their server. */
 const BMC_TYPES = /^(systole:(ipmi|redfish)|fence_(ipmilan\w*|idrac|drac5?|ilo\w*|imm|redfish|amt\w*))$/;
@@ -37,7 +37,7 @@ export async function runFence(io: CliIo, options: FenceFlags, name: string): Pr
   const summary = await withClient(io, options, (session) =>
     fence(session, name, Object.assign(applyOptions(io, options), { action, confirmNode })),
   );
-  tell(io, options, { summary }, summary);
+  printResult(io, options, { summary }, summary);
 }
 
 export async function runConfirm(io: CliIo, options: FenceFlags, name: string): Promise<void> {
@@ -48,7 +48,7 @@ export async function runConfirm(io: CliIo, options: FenceFlags, name: string): 
   const summary = await withClient(io, options, (session) =>
     confirmFenced(session, name, Object.assign(applyOptions(io, options), { confirmNode })),
   );
-  tell(io, options, { summary }, summary);
+  printResult(io, options, { summary }, summary);
 }
 
 export async function showFencing(io: CliIo, options: SessionOptions): Promise<void> {

@@ -6,7 +6,7 @@ import { given } from "../../../kernel/objects.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { columns, span } from "../../render/text.ts";
-import { type SessionOptions, tell, withClient } from "../../session.ts";
+import { printResult, type SessionOptions, withClient } from "../../session.ts";
 
 export interface AddFlags extends SessionOptions {
   readonly address: readonly string[];
@@ -34,7 +34,7 @@ export async function runList(io: CliIo, options: SessionOptions): Promise<void>
     span(here ? "here" : "not here"),
     span(links.map(({ address, port }) => `${address} port ${port}`).join(", ")),
   ]);
-  tell(io, options, { members }, columns(rows, "  ", renderOptions(io)).join("\n"));
+  printResult(io, options, { members }, columns(rows, "  ", renderOptions(io)).join("\n"));
 }
 
 function absentLines(absent: readonly string[]): string[] {
@@ -52,17 +52,17 @@ export async function runAdd(io: CliIo, options: AddFlags, name: string): Promis
   const node = { name, links: options.address.map(readAddress), ...given({ votes }) };
   const done = await withClient(io, options, (session) => addMember(session, node));
   const next = `${name} belongs to the cluster now, with the id ${done.id}. Start it with the same configuration file, except for "node", and the same key.`;
-  tell(io, options, done, next, absentLines(done.absent));
+  printResult(io, options, done, next, absentLines(done.absent));
 }
 
 export async function runRemove(io: CliIo, options: SessionOptions, node: string): Promise<void> {
   const done = await withClient(io, options, (session) => removeMember(session, node));
   const text = `${node} does not belong to the cluster any more. Its files are still on its machine: delete them, or never start it again with them.`;
-  tell(io, options, done, text, absentLines(done.absent));
+  printResult(io, options, done, text, absentLines(done.absent));
 }
 
 export async function changeKey(io: CliIo, options: SessionOptions & { readonly fingerprint?: string }): Promise<void> {
   const done = await withClient(io, options, (session) => rotateKey(session, options.fingerprint));
   const text = `${done.nodes.join(", ")} have a new key, fingerprint ${done.fingerprint}. The old key is no longer valid.`;
-  tell(io, options, done, text);
+  printResult(io, options, done, text);
 }

@@ -16,7 +16,7 @@ import { SystoleError } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
 import { printOne, printPairs } from "../../render/pairs.ts";
 import { applyOptions, runChange, withVetoHint } from "../../run-change.ts";
-import { type ChangeOptions, tell, withClient } from "../../session.ts";
+import { type ChangeOptions, printResult, withClient } from "../../session.ts";
 
 export function runStandby(io: CliIo, flags: ChangeOptions, node: string | undefined): Promise<void> {
   return runChange(io, flags, (session) => standby(session, node));
@@ -48,10 +48,10 @@ export async function runStop(io: CliIo, flags: StopNodeFlags): Promise<void> {
     const { node, leftRunning: kept, settled } = await withVetoHint(flags, stopNode(session, options));
     const keeps = `${kept.join(", ")} ${kept.length === 1 ? "keeps" : "keep"} running, unmanaged`;
     const stopping = `${node} is stopping${kept.length === 0 ? "" : `; ${keeps}`}.`;
-    if (!flags.wait) return tell(io, flags, { node, stopped: false }, stopping);
+    if (!flags.wait) return printResult(io, flags, { node, stopped: false }, stopping);
     const first = keepServices ? "its services keep running" : "its resources move away first";
     if (!flags.json) io.err(`${keepServices || kept.length === 0 ? `${node} is stopping: ${first}.` : stopping}\n`);
-    tell(io, flags, { node, stopped: true }, await settled(options));
+    printResult(io, flags, { node, stopped: true }, await settled(options));
   });
 }
 
@@ -102,7 +102,7 @@ export async function runSetAttribute(
   const summary = await withClient(io, flags, (session) =>
     setTransientAttribute(session, node, name, value, { dampeningMs, signal: io.interrupted() }),
   );
-  tell(io, flags, { summary }, summary);
+  printResult(io, flags, { summary }, summary);
 }
 
 function usage(text: string): SystoleError {

@@ -8,7 +8,7 @@ import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../../os/bounded-read.
 import { errorText, SystoleError } from "../../../os/errors.ts";
 import { fingerprintOf, signDigest } from "../../../plugin-host/trust/signature.ts";
 import type { CliIo } from "../../io.ts";
-import { tell } from "../../session.ts";
+import { printResult } from "../../session.ts";
 
 export interface SignFlags {
   readonly key: string;
@@ -30,7 +30,7 @@ export async function writeBundle(
     throw new SystoleError("directory-unwritable", `The bundle cannot be written to ${file}: ${errorText(error)}.`);
   }
   const text = `${file} has the bundle, ${bytes.length} bytes, ${sha512}.`;
-  tell(io, options, { file, sha512, bytes: bytes.length, ...given({ version }) }, text);
+  printResult(io, options, { file, sha512, bytes: bytes.length, ...given({ version }) }, text);
 }
 
 export async function signPlugin(io: CliIo, options: SignFlags, spec: string): Promise<void> {
@@ -40,7 +40,7 @@ export async function signPlugin(io: CliIo, options: SignFlags, spec: string): P
   if (options.out !== undefined) writeFileSync(options.out, `${signature}\n`);
   const text =
     options.out === undefined ? signature : `${options.out} has the signature of ${sha512} by ${fingerprint}.`;
-  tell(io, options, { sha512, signature, key: fingerprint }, text);
+  printResult(io, options, { sha512, signature, key: fingerprint }, text);
 }
 
 function readPrivateKey(file: string): { readonly privateKey: KeyObject; readonly fingerprint: string } {

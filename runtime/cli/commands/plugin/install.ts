@@ -18,7 +18,7 @@ import { refused, SystoleError } from "../../../os/errors.ts";
 import { askYes } from "../../confirm.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { applyOptions } from "../../run-change.ts";
-import { type ChangeOptions, type SessionOptions, tell, withClient } from "../../session.ts";
+import { type ChangeOptions, printResult, type SessionOptions, withClient } from "../../session.ts";
 import { reviewLines, verificationLines } from "./format-review.ts";
 
 /** The flags of all these commands; each has a subset. */
@@ -37,7 +37,7 @@ export interface PluginFlags extends ChangeOptions {
 
 export async function runAdd(io: CliIo, flags: PluginFlags, spec: string): Promise<void> {
   const signed = await signedBundle(flags, spec);
-  printResult(io, flags, await withApproval(io, flags, (session, options) => addPlugin(session, signed, options)));
+  printInstalled(io, flags, await withApproval(io, flags, (session, options) => addPlugin(session, signed, options)));
 }
 
 export async function runUpdate(io: CliIo, flags: PluginFlags, spec: string): Promise<void> {
@@ -45,25 +45,25 @@ export async function runUpdate(io: CliIo, flags: PluginFlags, spec: string): Pr
   const signed = await signedBundle(flags, spec);
   const update = (session: Session, options: PluginOptions) =>
     updatePlugin(session, signed, Object.assign(options, { canaryMs }));
-  printResult(io, flags, await withApproval(io, flags, update));
+  printInstalled(io, flags, await withApproval(io, flags, update));
 }
 
 export async function runApprove(io: CliIo, flags: PluginFlags, name: string): Promise<void> {
-  printResult(io, flags, await withApproval(io, flags, (session, options) => approvePlugin(session, name, options)));
+  printInstalled(io, flags, await withApproval(io, flags, (session, options) => approvePlugin(session, name, options)));
 }
 
 export async function runRollback(io: CliIo, flags: PluginFlags, name: string): Promise<void> {
   const { warnings, ...done } = await withApproval(io, flags, (session, options) =>
     rollbackPlugin(session, name, options),
   );
-  tell(io, flags, done, done.summary, warnings);
+  printResult(io, flags, done, done.summary, warnings);
 }
 
 export async function runRemove(io: CliIo, flags: PluginFlags, name: string): Promise<void> {
   const { warnings, ...done } = await withApproval(io, flags, (session, options) =>
     removePlugin(session, name, options),
   );
-  tell(io, flags, done, [done.summary, ...warnings].join("\n"));
+  printResult(io, flags, done, [done.summary, ...warnings].join("\n"));
 }
 
 export async function runVerify(io: CliIo, flags: SessionOptions, name: string | undefined): Promise<void> {
@@ -117,10 +117,10 @@ export function withApproval<Result>(
 }
 
 /** Prints the review too, unless a prompt has shown it. */
-function printResult(io: CliIo, flags: PluginFlags, { review, warnings: _, ...done }: PluginResult): void {
+function printInstalled(io: CliIo, flags: PluginFlags, { review, warnings: _, ...done }: PluginResult): void {
   const lines = review !== undefined && (flags.yes || flags.pending) ? linesOf(io, flags, review) : [];
   const offer = review?.candidate?.offer;
   const identity = offer && { kind: offer.plugin.kind, name: offer.plugin.name, sha512: offer.sha512 };
   const text = offer && !done.changed ? `${done.summary}\nThis node has the plugin now.` : done.summary;
-  tell(io, flags, { ...done, ...identity }, text, lines);
+  printResult(io, flags, { ...done, ...identity }, text, lines);
 }

@@ -4,7 +4,7 @@ import * as library from "../../../client/resources/action.ts";
 import { given } from "../../../kernel/objects.ts";
 import { askForName } from "../../confirm.ts";
 import type { CliIo } from "../../io.ts";
-import { type SessionOptions, tell, withClient } from "../../session.ts";
+import { printResult, type SessionOptions, withClient } from "../../session.ts";
 
 export interface ActionFlags extends SessionOptions {
   readonly node?: string;
@@ -18,7 +18,7 @@ export async function listActions(io: CliIo, options: SessionOptions, id: string
     `${resource} ${name}: ${summary}`,
     ...(warning === undefined ? [] : [`  Warning: ${warning}`]),
   ]);
-  tell(io, options, { actions }, lines.length === 0 ? `"${id}" offers no actions.` : lines.join("\n"));
+  printResult(io, options, { actions }, lines.length === 0 ? `"${id}" offers no actions.` : lines.join("\n"));
 }
 
 export async function runAction(io: CliIo, options: ActionFlags, id: string, name: string): Promise<void> {
@@ -39,5 +39,5 @@ export async function runAction(io: CliIo, options: ActionFlags, id: string, nam
       },
     }),
   );
-  tell(io, options, result, result.summary);
+  printResult(io, options, result, result.summary);
 }

@@ -8,7 +8,7 @@ import { type CliIo, renderOptions } from "../../io.ts";
 import { renderResources } from "../../render/status.ts";
 import { runChange } from "../../run-change.ts";
 import { type SelectionFlags, selectionOf } from "../../selection.ts";
-import { type ChangeOptions, type SessionOptions, tell, withClient } from "../../session.ts";
+import { type ChangeOptions, printResult, type SessionOptions, withClient } from "../../session.ts";
 
 export async function listResources(io: CliIo, options: SessionOptions): Promise<void> {
   const status = await withClient(io, options, (client) => readStatus(client));
@@ -63,5 +63,5 @@ export async function cleanupResources(io: CliIo, options: ManyFlags, ids: reado
   const summary = await withClient(io, options, (session) =>
     control.cleanupResources(session, selector, io.interrupted()),
   );
-  tell(io, options, { summary }, summary);
+  printResult(io, options, { summary }, summary);
 }
