@@ -47,9 +47,9 @@ import { takeServiceManager } from "./os/sd-notify.ts";
 import { lockStateDirectory } from "./os/state-directory.ts";
 import { findGroups } from "./os/system-names.ts";
 import { localZone, momentNow } from "./os/time-zone.ts";
-import { type Audit, openAudit } from "./plugin-host/capabilities/audit.ts";
-import { createPluginHost } from "./plugin-host/host.ts";
-import type { ClusterView } from "./plugin-host/types.ts";
+import { type Audit, openAudit } from "./plugin-host/audit.ts";
+import type { ClusterView } from "./plugin-host/contracts.ts";
+import { createPluginHost } from "./plugin-host/mod.ts";
 import { createNode, type NodeMachine } from "./services/node.ts";
 import { createValidator, quorumUnder, wantedVoters } from "./services/validation.ts";
 

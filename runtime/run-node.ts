@@ -10,7 +10,7 @@ import { adoptOrphans } from "./os/orphans.ts";
 import { killNodeProcesses } from "./os/processes/kill-all.ts";
 import { claimNode } from "./os/processes/marks.ts";
 import { raisePriority } from "./os/scheduling-priority.ts";
-import { prepareControlGroups } from "./plugin-host/sandbox/cgroup.ts";
+import { prepareControlGroups } from "./plugin-host/mod.ts";
 
 /** Time for files and sockets to close before the exit. */
 const CLOSE_TIMEOUT_MS = 2_000;

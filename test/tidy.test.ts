@@ -153,7 +153,21 @@ test("imports go one way", () => {
   assert.deepEqual(wrong, []);
 });
 
-/** The scheduler's folders and files, lowest first; those of one line do not know one another. */
+/** Several, so that a command, the network thread and an exported agent each load only what they need. */
+const PLUGIN_HOST_ENTRIES = [
+  ...["mod", "contracts", "plugin-error", "release", "signatures", "audit", "cib-support", "manifests"],
+  ...["describing", "bundling", "sandboxing", "transports", "in-process", "agent-operations"],
+].map((name) => `runtime/plugin-host/${name}.ts`);
+
+test("other layers import the plugin host only through its entry points", () => {
+  const wrong = sources
+    .filter(({ path }) => layer(path) !== "plugin-host")
+    .flatMap((source) => source.imports.map(({ specifier }) => [source.path, target(source, specifier) ?? ""] as const))
+    .filter(([, to]) => layer(to) === "plugin-host" && !PLUGIN_HOST_ENTRIES.includes(to));
+  assert.deepEqual(wrong, []);
+});
+
+/** The scheduler's directories and files, lowest first; those of one line do not know one another. */
 const SCHEDULER = "runtime/services/scheduler/";
 const STAGES = [
   ["result.ts"],

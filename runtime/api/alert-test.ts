@@ -9,7 +9,7 @@ import type { NodeHost } from "../node/node-host.ts";
 import { epochMs } from "../os/clock.ts";
 import { SystoleError } from "../os/errors.ts";
 import { localZone } from "../os/time-zone.ts";
-import type { PluginHost } from "../plugin-host/types.ts";
+import type { PluginHost } from "../plugin-host/contracts.ts";
 import type { AlertTestResult } from "../protocol/control/alert-test.ts";
 import { alertsSection, readSinks, type Sink } from "../services/alerts/sinks.ts";
 import { formatTimestamp } from "../services/alerts/timestamp.ts";

@@ -7,7 +7,7 @@ import { type ErrorCode, errorText, SystoleError, systemCode } from "../os/error
 import { setGroupAcl } from "../os/native.ts";
 import { DEFAULT_SOCKET } from "../os/paths.ts";
 import type { Group } from "../os/system-names.ts";
-import { reserveSocket } from "../plugin-host/capabilities/network/reserved-sockets.ts";
+import { reserveSocket } from "../plugin-host/mod.ts";
 
 /** How long an existing socket may take to accept a connection. */
 const PROBE_TIMEOUT_MS = 1_000;

@@ -42,7 +42,7 @@ export async function readCibDocument(io: CliIo, file: string): Promise<CibDocum
 
 /** An archive from `systole report` is accepted in place of a CIB. */
 async function cibInReport(tar: string, file: string): Promise<string> {
-  const { readTar } = await import("../plugin-host/package/tarball.ts");
+  const { readTar } = await import("../plugin-host/bundling.ts");
   const { PluginError } = await import("../plugin-host/plugin-error.ts");
   try {
     const entries = await readTar(Buffer.from(tar), file);

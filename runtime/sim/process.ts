@@ -188,7 +188,7 @@ export class Process implements ProcessFacts {
   }
 
   #performWorkerEffect(effect: WorkerEffect, atMs: number): void {
-    const { network, codec: codec, wire } = this.#environment;
+    const { network, codec, wire } = this.#environment;
     switch (effect.type) {
       case "send":
         network.send(this.#computer.id, effect.to, effect.link, wire?.datagram(effect.datagram) ?? effect.datagram);

@@ -85,7 +85,7 @@ export class ClusterHarness implements SimEnvironment {
     this.names = names;
     const ids = this.names.map(({ id }) => id);
     this.network = new Network(this.queue, this.random.fork("network"), this.dials.network, ids);
-    this.codec = new HandleCodec(this.random.fork("codec"));
+    this.codec = new HandleCodec(this.random.fork("mailbag"));
     this.calls = new VirtualCalls(this.queue, this.random.fork("calls"));
     this.arbiter = scenario.arbiter && pluginArbiter(this.calls, scenario.arbiter, parameters.arbiter);
     const createComponents = this.#componentFactory(parameters);

@@ -110,7 +110,7 @@ export class World implements Facts {
     const ids = Array.from({ length: dials.nodes + (this.hasServices ? 1 : 0) }, (_, index) => index + 1);
     this.network = new Network(this.queue, random.fork("network"), dials.network, ids);
     this.wire = wire;
-    this.codec = wire ?? new HandleCodec(random.fork("codec"));
+    this.codec = wire ?? new HandleCodec(random.fork("mailbag"));
     this.nodes = ids.map((id) => new Computer(this, id, `n${id}`));
     this.members = this.nodes.slice(0, dials.nodes);
     this.fewestVoters = dials.nodes;

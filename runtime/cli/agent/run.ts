@@ -11,14 +11,13 @@ import { parseMilliseconds } from "../../model/values/duration.ts";
 import { nowMs } from "../../os/clock.ts";
 import { invalidData, SystoleError } from "../../os/errors.ts";
 import { lockStateDirectory } from "../../os/state-directory.ts";
-import type { PluginSource } from "../../plugin-host/catalogue/loader.ts";
-import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
-import { missingParameters, readParameters } from "../../plugin-host/catalogue/parameters.ts";
+import { runOperation } from "../../plugin-host/agent-operations.ts";
+import type { PluginSource } from "../../plugin-host/describing.ts";
+import type { Manifest } from "../../plugin-host/manifests.ts";
+import { missingParameters, readParameters } from "../../plugin-host/manifests.ts";
 import { PluginError } from "../../plugin-host/plugin-error.ts";
-import type { Debugging } from "../../plugin-host/sandbox/debugging.ts";
-import { describeInSandbox } from "../../plugin-host/sandbox/describe.ts";
-import { openStandaloneAgent, type StandaloneAgent } from "../../plugin-host/standalone-agent.ts";
-import { runOperation } from "../../plugin-host/standalone-operation.ts";
+import type { Debugging } from "../../plugin-host/sandboxing.ts";
+import { describeInSandbox, openStandaloneAgent, type StandaloneAgent } from "../../plugin-host/sandboxing.ts";
 import type { AgentCall, AgentOutcome, RequestVerb } from "../../services/calls.ts";
 import {
   type ExitStatus,

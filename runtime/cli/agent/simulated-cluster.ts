@@ -7,7 +7,7 @@ import Type, { type Static } from "typebox";
 import { Compile } from "typebox/compile";
 import type { RunningInstance } from "../../../sdk/mod.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import type { ClusterView } from "../../plugin-host/types.ts";
+import type { ClusterView } from "../../plugin-host/contracts.ts";
 
 const FILE = "node.json";
 

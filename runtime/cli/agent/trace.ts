@@ -3,8 +3,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { ocfResultText } from "../../model/cib/ocf-codes.ts";
 import type { Report as MonitorReport } from "../../model/records/resource-report.ts";
-import { type CapabilityCall, formatValue } from "../../plugin-host/capabilities/call-trace.ts";
-import type { PluginEvent, PluginLogLine } from "../../plugin-host/types.ts";
+import type { PluginEvent, PluginLogLine } from "../../plugin-host/contracts.ts";
+import { type CapabilityCall, formatValue } from "../../plugin-host/sandboxing.ts";
 import type { AgentOutcome } from "../../services/calls.ts";
 import type { ExitStatus } from "../../services/executor/ocf.ts";
 import { type CliIo, renderOptions } from "../io.ts";

@@ -6,7 +6,7 @@ import { exportConfiguration, loadConfiguration } from "../../client/config/file
 import { configurationTypes } from "../../client/config/types.ts";
 import { formatVersion } from "../../kernel/cib/version.ts";
 import { refused } from "../../os/errors.ts";
-import { redact } from "../../plugin-host/catalogue/redact.ts";
+import { redact } from "../../plugin-host/cib-support.ts";
 import { askYes } from "../confirm.ts";
 import { CommandExit } from "../failure.ts";
 import type { CliIo } from "../io.ts";

@@ -1,7 +1,7 @@
 // Builds the example CIB element for a plugin's documentation, with its required parameters.
 
 import { escapeXml } from "../../compat/xml.ts";
-import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
+import type { PluginDescription } from "../../plugin-host/contracts.ts";
 
 /** `apiToken` becomes `API-TOKEN`. */
 function placeholder(name: string): string {

@@ -3,7 +3,7 @@
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { errorText, refused, SystoleError } from "../../os/errors.ts";
-import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
+import type { PluginDescription } from "../../plugin-host/contracts.ts";
 import { describeFile } from "../commands/plugin/file.ts";
 import type { CliIo } from "../io.ts";
 import { manPage, manPageName } from "./man-page.ts";

@@ -1,7 +1,7 @@
 // Renders a plugin's documentation as Markdown.
 
-import { isFlag } from "../../plugin-host/capabilities/grants.ts";
-import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
+import type { PluginDescription } from "../../plugin-host/contracts.ts";
+import { isFlag } from "../../plugin-host/manifests.ts";
 import { PERMISSION_MEANINGS } from "../commands/plugin/format-review.ts";
 import { printable } from "../render/text.ts";
 import { exampleXml } from "./example-xml.ts";

@@ -2,7 +2,7 @@
 
 import { formatXml } from "../../compat/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
-import { SYSTEM_PATHS } from "../../plugin-host/classes/system-services.ts";
+import { SYSTEM_PATHS } from "../../plugin-host/describing.ts";
 import { changed, type Finding, type Imported, type Judgement, taken, unneeded, unsupported } from "./findings.ts";
 import { type Service, serviceOf } from "./haresources-agents.ts";
 import { parseWordLines, type WordLine } from "./heartbeat-file.ts";

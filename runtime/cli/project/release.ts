@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import Type, { type Static } from "typebox";
 import { Value } from "typebox/value";
 import { errorText, SystoleError } from "../../os/errors.ts";
-import { releaseFile } from "../../plugin-host/package/release-file.ts";
+import { releaseFile } from "../../plugin-host/release.ts";
 
 export const RELEASE_ROOT = dirname(releaseFile("package.json", "../package.json"));
 

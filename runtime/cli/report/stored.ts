@@ -16,9 +16,13 @@ import { STORE_DIRECTORY } from "../../node/store/backup.ts";
 import { realFiles } from "../../node/store/files.ts";
 import { recover } from "../../node/store/recover.ts";
 import { SystoleError } from "../../os/errors.ts";
-import { bundledManifest } from "../../plugin-host/catalogue/bundled.ts";
-import { type AgentSources, redactArbiter, secretNames } from "../../plugin-host/catalogue/secret-names.ts";
-import { OcfAgents } from "../../plugin-host/classes/installed-ocf-agents.ts";
+import {
+  type AgentSources,
+  bundledManifest,
+  OcfAgents,
+  redactArbiter,
+  secretNames,
+} from "../../plugin-host/describing.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import { describeHistory, type ReportData, type ReportTime } from "./data.ts";
 

@@ -13,12 +13,14 @@ import { foundNamed, surveyConfiguration } from "../../model/validate/structure.
 import { validateCib } from "../../model/validate.ts";
 import { ALERT_DIRECTORIES } from "../../node/config/config.ts";
 import { AGENT_DIRECTORIES, FENCE_DIRECTORIES } from "../../os/paths.ts";
-import { bundledManifest } from "../../plugin-host/catalogue/bundled.ts";
-import { needsPacemaker } from "../../plugin-host/catalogue/replacements.ts";
-import { checkUse } from "../../plugin-host/catalogue/use-check.ts";
-import { InstalledFenceAgents } from "../../plugin-host/classes/installed-fence-agents.ts";
-import { OcfAgents } from "../../plugin-host/classes/installed-ocf-agents.ts";
-import { SYSTEM_PATHS } from "../../plugin-host/classes/system-services.ts";
+import {
+  bundledManifest,
+  checkUse,
+  InstalledFenceAgents,
+  needsPacemaker,
+  OcfAgents,
+  SYSTEM_PATHS,
+} from "../../plugin-host/describing.ts";
 import { votersText } from "../../services/controller/voters.ts";
 
 type Exists = (path: string) => boolean;

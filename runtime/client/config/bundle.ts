@@ -6,9 +6,7 @@ import { SourceMap } from "node:module";
 import { basename, dirname, join, resolve } from "node:path";
 import type { PluginBuild } from "esbuild";
 import { errorText } from "../../os/errors.ts";
-import { moduleProblem } from "../../plugin-host/package/closed.ts";
-import { buildProblem, readOwnFile } from "../../plugin-host/package/own-file.ts";
-import { releaseModule } from "../../plugin-host/package/release-module.ts";
+import { buildProblem, moduleProblem, readOwnFile, releaseModule } from "../../plugin-host/bundling.ts";
 
 const CONFIG = "systole/config";
 const READING = "systole/reading";

@@ -1,7 +1,7 @@
 // Generates TypeScript declarations for agents, fence devices and options from their metadata.
 
 import { CLUSTER_PROPERTIES, RESOURCE_META } from "../../model/validate/options.ts";
-import type { ParameterDescription } from "../../plugin-host/catalogue/description.ts";
+import type { ParameterDescription } from "../../plugin-host/contracts.ts";
 
 export interface NamedAgent {
   readonly name: string;

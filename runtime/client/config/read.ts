@@ -3,8 +3,7 @@
 import { inflateSync } from "node:zlib";
 import { isRecord } from "../../kernel/objects.ts";
 import { type ClusterDocument, ConfigFileError, readDocument } from "../../model/as-code/document.ts";
-import { loadOnce } from "../../plugin-host/sandbox/load-once.ts";
-import { GuestFailure, GuestGone } from "../../plugin-host/sandbox/session.ts";
+import { GuestFailure, GuestGone, loadOnce } from "../../plugin-host/sandboxing.ts";
 import { type BundledConfiguration, bundleConfiguration, ConfigurationFault } from "./bundle.ts";
 
 /** More than a CIB may have. */

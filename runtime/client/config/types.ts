@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { shortName } from "../../model/agent-names.ts";
 import { refused } from "../../os/errors.ts";
-import { releaseFile } from "../../plugin-host/package/release-file.ts";
+import { releaseFile } from "../../plugin-host/release.ts";
 import { findAgent } from "../agents.ts";
 import type { Connection } from "../connection.ts";
 import { queryCib } from "../session.ts";

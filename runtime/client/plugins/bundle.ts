@@ -5,10 +5,8 @@ import { basename, resolve } from "node:path";
 import { given } from "../../kernel/objects.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../os/bounded-read.ts";
 import { errorText, invalidData, refused } from "../../os/errors.ts";
-import { type Bundle, bundlePackage, digestOf } from "../../plugin-host/package/bundler.ts";
-import { refuseOpenBundle } from "../../plugin-host/package/closed.ts";
-import { MAX_BUNDLE_BYTES } from "../../plugin-host/package/limits.ts";
-import { openPackage } from "../../plugin-host/package/source.ts";
+import { type Bundle, bundlePackage, digestOf, openPackage, refuseOpenBundle } from "../../plugin-host/bundling.ts";
+import { MAX_BUNDLE_BYTES } from "../../plugin-host/contracts.ts";
 import { PluginError } from "../../plugin-host/plugin-error.ts";
 
 export interface PluginBundle extends Bundle {

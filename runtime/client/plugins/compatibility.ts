@@ -1,8 +1,8 @@
 // Detects plugins that need this release while older nodes are members. Such a node gives the plugin a `ctx` without the newer members,
 // so a stop that uses one fails there, and the node is fenced.
 
-import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
-import { isTree, parseModule, type Tree } from "../../plugin-host/package/parse-module.ts";
+import { isTree, parseModule, type Tree } from "../../plugin-host/bundling.ts";
+import type { PluginDescription } from "../../plugin-host/contracts.ts";
 import type { Connection } from "../connection.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
 

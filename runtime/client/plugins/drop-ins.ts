@@ -3,7 +3,7 @@
 import { given } from "../../kernel/objects.ts";
 import type { DropIn } from "../../model/status/schema.ts";
 import { refused } from "../../os/errors.ts";
-import { digestOf } from "../../plugin-host/package/bundler.ts";
+import { digestOf } from "../../plugin-host/bundling.ts";
 import type { Connection } from "../connection.ts";
 import type { SignedBundle } from "./bundle.ts";
 

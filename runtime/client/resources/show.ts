@@ -11,7 +11,7 @@ import { WATCHDOG } from "../../model/watchdog.ts";
 import { orThrow } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { momentNow } from "../../os/time-zone.ts";
-import { redact } from "../../plugin-host/catalogue/redact.ts";
+import { redact } from "../../plugin-host/cib-support.ts";
 import { unpackCluster } from "../../services/scheduler/cluster.ts";
 import { agentsBelow, knownAgents } from "../config/known-agents.ts";
 import type { Connection } from "../connection.ts";

@@ -15,8 +15,8 @@ import { didYouMean } from "../../model/nearest.ts";
 import { readFileBounded, TooLargeError } from "../../os/bounded-read.ts";
 import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 import { AGENT_DIRECTORIES, DEFAULT_SOCKET, FENCE_DIRECTORIES } from "../../os/paths.ts";
-import { readTrustedKey, type SignatureRules } from "../../plugin-host/trust/signature.ts";
-import type { ArbiterSetting } from "../../plugin-host/types.ts";
+import type { ArbiterSetting } from "../../plugin-host/contracts.ts";
+import { readTrustedKey, type SignatureRules } from "../../plugin-host/signatures.ts";
 import { type ConfigFile, configSchema } from "../../protocol/config-schema.ts";
 import type { WatchdogSettings } from "../fencing/watchdog-device.ts";
 

@@ -7,12 +7,11 @@ import { join } from "node:path";
 import { PLUGIN_ERRORS } from "../../../sdk/errors.ts";
 import { referenceOf } from "../../model/plugin-kinds.ts";
 import { SystoleError } from "../../os/errors.ts";
-import { importTransport } from "../../plugin-host/catalogue/loader.ts";
-import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
-import { readParameters } from "../../plugin-host/catalogue/parameters.ts";
-import { resolveSecrets } from "../../plugin-host/catalogue/secret-references.ts";
+import { importTransport } from "../../plugin-host/describing.ts";
+import type { Manifest } from "../../plugin-host/manifests.ts";
+import { readParameters, resolveSecrets } from "../../plugin-host/manifests.ts";
+import { openPluginPool } from "../../plugin-host/mod.ts";
 import { PluginError } from "../../plugin-host/plugin-error.ts";
-import { openPluginPool } from "../../plugin-host/sandbox/plugin-pool.ts";
 import { transportLoader } from "../../plugin-host/transports.ts";
 import type { NodeConfig } from "./config.ts";
 

@@ -6,7 +6,7 @@
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibChange, LogSnapshot, PastChange } from "../../kernel/messages.ts";
 import { isDistinctive, secretsInParameter, secretsInRecipient, withoutMarked } from "../../model/secrets.ts";
-import { Redactor } from "../../plugin-host/catalogue/redact.ts";
+import { Redactor } from "../../plugin-host/cib-support.ts";
 import { BOUNDS } from "../../protocol/peer/kernel.ts";
 
 /** After this many new secrets, those that have left the history are forgotten. */

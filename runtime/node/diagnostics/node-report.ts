@@ -9,7 +9,7 @@ import { BLOT, isSecretName, withoutMarked } from "../../model/secrets.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { runCommand } from "../../os/programs/run.ts";
-import type { PluginHost } from "../../plugin-host/types.ts";
+import type { PluginHost } from "../../plugin-host/contracts.ts";
 import type { NodeReportFile } from "../../protocol/peer/node-report.ts";
 import type { DisturbingPlan } from "../../services/messages.ts";
 import type { NodeConfig } from "../config/config.ts";

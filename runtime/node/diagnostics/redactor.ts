@@ -2,8 +2,8 @@
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { type CibRedactor, createCibRedactor, isDistinctive } from "../../model/secrets.ts";
-import { redact } from "../../plugin-host/catalogue/redact.ts";
-import type { PluginHost } from "../../plugin-host/types.ts";
+import { redact } from "../../plugin-host/cib-support.ts";
+import type { PluginHost } from "../../plugin-host/contracts.ts";
 import type { KnownSecrets } from "./known-secrets.ts";
 
 export type SecretSource = Pick<PluginHost, "secretNames">;

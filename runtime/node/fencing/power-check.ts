@@ -8,8 +8,8 @@ import { formatUnarmed, promiseByName, WATCHDOG } from "../../model/watchdog.ts"
 import { runClock } from "../../os/clock.ts";
 import type { MachineIdentity } from "../../os/machine-identity.ts";
 import { momentNow } from "../../os/time-zone.ts";
-import { BMC_BUSY } from "../../plugin-host/calls/bmcs.ts";
-import type { PluginHost } from "../../plugin-host/types.ts";
+import type { PluginHost } from "../../plugin-host/contracts.ts";
+import { BMC_BUSY } from "../../plugin-host/mod.ts";
 import { POWER_CHECK_TIMEOUT_MS, type PowerReading } from "../../protocol/peer/power-status.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { canFence, deviceOn, type FenceDevice, targetName } from "../../services/fencer/devices.ts";

@@ -7,7 +7,7 @@ import type { ChangeOutcome, ChangeRequest } from "../../kernel/messages.ts";
 import { metaEdits } from "../../model/edits/meta.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
 import { momentNow } from "../../os/time-zone.ts";
-import type { PluginHost } from "../../plugin-host/types.ts";
+import type { PluginHost } from "../../plugin-host/contracts.ts";
 import { PROVIDES, readDevices, UNFENCING } from "../../services/fencer/devices.ts";
 
 export interface UnfencingDevicesOptions {

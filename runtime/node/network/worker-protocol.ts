@@ -5,7 +5,7 @@ import type { TransportPeer } from "../../../sdk/mod.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../../kernel/membership/view.ts";
 import type { WorkerConfig } from "../../kernel/membership-worker.ts";
 import type { WatchdogOrder, WatchdogReport } from "../../kernel/watchdog/types.ts";
-import type { PluginLogLine } from "../../plugin-host/types.ts";
+import type { PluginLogLine } from "../../plugin-host/contracts.ts";
 import type { RosterHostInput, RosterOrder } from "../../services/roster/contract.ts";
 import type { WatchdogSettings } from "../fencing/watchdog-device.ts";
 import type { ClusterKeys } from "./encryption.ts";

@@ -12,7 +12,7 @@ import { isLarge } from "../../model/capacity.ts";
 import { statusSteps } from "../../model/status.ts";
 import { epochMs } from "../../os/clock.ts";
 import { runInSlices } from "../../os/concurrency.ts";
-import { resourcesOf } from "../../plugin-host/catalogue/used.ts";
+import { resourcesOf } from "../../plugin-host/cib-support.ts";
 import { nodeStatePath } from "../../services/attributes/edits.ts";
 import type { NodeMachine } from "../../services/node.ts";
 import { digestAhead } from "./digests.ts";

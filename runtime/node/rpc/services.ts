@@ -4,7 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import type { Log } from "../../os/log.ts";
 import { thisMachine } from "../../os/machine-identity.ts";
-import type { PluginHost } from "../../plugin-host/types.ts";
+import type { PluginHost } from "../../plugin-host/contracts.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 import type { NodeReportFile } from "../../protocol/peer/node-report.ts";
 import type { PowerReading } from "../../protocol/peer/power-status.ts";

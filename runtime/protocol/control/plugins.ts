@@ -3,9 +3,8 @@
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import { PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
-import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
-import { MAX_BUNDLE_BYTES } from "../../plugin-host/package/limits.ts";
-import type { PluginOffer, PluginProof, PluginVerification } from "../../plugin-host/trust/types.ts";
+import type { PluginDescription, PluginOffer, PluginProof, PluginVerification } from "../../plugin-host/contracts.ts";
+import { MAX_BUNDLE_BYTES } from "../../plugin-host/contracts.ts";
 import type { Proven, Same } from "../peer/type-equality.ts";
 
 const closed = { additionalProperties: false } as const;

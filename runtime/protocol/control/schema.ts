@@ -9,7 +9,7 @@ import type { Static, TSchema } from "typebox";
 import * as Type from "typebox";
 import { SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
 import { type ClusterStatus, ClusterStatusSchema, DropInSchema } from "../../model/status/schema.ts";
-import { MAX_SHADOW_MS } from "../../plugin-host/package/limits.ts";
+import { MAX_SHADOW_MS } from "../../plugin-host/contracts.ts";
 import { agentRequestSchema } from "../peer/agent-requests.ts";
 import { sha512 } from "../peer/bundle.ts";
 import { eventQuerySchema } from "../peer/events.ts";

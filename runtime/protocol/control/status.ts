@@ -4,7 +4,7 @@ import type { Static } from "typebox";
 import * as Type from "typebox";
 import { KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
 import { DropInSchema, MoveSchema, type PluginsStatus } from "../../model/status/schema.ts";
-import type { CallInFlight } from "../../plugin-host/types.ts";
+import type { CallInFlight } from "../../plugin-host/contracts.ts";
 import { count, elementSchema, incarnation, nodeId, quorumStateSchema } from "../peer/kernel.ts";
 import { fenceRecordSchema } from "../peer/services.ts";
 import type { Proven, Same } from "../peer/type-equality.ts";

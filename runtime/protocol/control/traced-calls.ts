@@ -2,7 +2,7 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import type { TracedCall } from "../../plugin-host/calls/recorder.ts";
+import type { TracedCall } from "../../plugin-host/contracts.ts";
 import { count } from "../peer/kernel.ts";
 import type { Proven, Same } from "../peer/type-equality.ts";
 

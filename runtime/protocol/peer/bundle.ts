@@ -2,7 +2,7 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import { MAX_BUNDLE_BYTES, MAX_SHADOW_MS } from "../../plugin-host/package/limits.ts";
+import { MAX_BUNDLE_BYTES, MAX_SHADOW_MS } from "../../plugin-host/contracts.ts";
 import type { Immutable } from "./type-equality.ts";
 
 /** First feature level that knows the `purpose` of a trial. */

@@ -1,7 +1,7 @@
 // Adapts the options of a ClusterLabs fence agent to the parameters and targets of a fence device plugin.
 
-import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
-import { describeParameters } from "../../plugin-host/catalogue/parameters.ts";
+import type { Manifest } from "../../plugin-host/manifests.ts";
+import { describeParameters } from "../../plugin-host/manifests.ts";
 import { type AgentOption, COMMON, type OptionValues, PLUG } from "./options.ts";
 
 export interface DeviceRequest {

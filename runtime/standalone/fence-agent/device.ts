@@ -2,9 +2,7 @@
 
 import { AgentError, type FenceDeviceSpec, type Plugin } from "../../../sdk/mod.ts";
 import { isRecord } from "../../kernel/objects.ts";
-import { API_VERSIONS } from "../../plugin-host/catalogue/api-version.ts";
-import { checkManifest, type Manifest } from "../../plugin-host/catalogue/manifest.ts";
-import { summarize } from "../../plugin-host/catalogue/summary.ts";
+import { API_VERSIONS, checkManifest, type Manifest, summarize } from "../../plugin-host/manifests.ts";
 
 export interface LoadedDevice {
   readonly plugin: Plugin<"fence-device", FenceDeviceSpec>;

@@ -5,11 +5,15 @@ import { setTimeout as wait } from "node:timers/promises";
 import { AgentError } from "../../../sdk/mod.ts";
 import { MAX_CREDENTIAL_BYTES, readStreamBounded } from "../../os/bounded-read.ts";
 import { errorText } from "../../os/errors.ts";
-import { createInstance, type InstanceDeps, inProcessContextOf } from "../../plugin-host/calls/instance.ts";
-import type { InProcessContext } from "../../plugin-host/capabilities/in-process.ts";
-import { openLimits } from "../../plugin-host/capabilities/limits.ts";
-import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
-import { Lifetime } from "../../plugin-host/lifetime.ts";
+import type { InProcessContext } from "../../plugin-host/in-process.ts";
+import {
+  createInstance,
+  type InstanceDeps,
+  inProcessContextOf,
+  Lifetime,
+  openLimits,
+} from "../../plugin-host/in-process.ts";
+import type { Manifest } from "../../plugin-host/manifests.ts";
 import { type AgentAdapter, allOptions, genericAdapter } from "./adapter.ts";
 import { ADAPTERS } from "./adapters/all.ts";
 import { type LoadedDevice, loadDevice } from "./device.ts";

@@ -2,11 +2,9 @@
 
 import { AgentError } from "../../../sdk/mod.ts";
 import { isRecord } from "../../kernel/objects.ts";
-import type { AgentSource } from "../../plugin-host/calls/agents.ts";
-import { inProcessContextOf } from "../../plugin-host/calls/instance.ts";
-import { API_VERSIONS } from "../../plugin-host/catalogue/api-version.ts";
-import { checkManifest } from "../../plugin-host/catalogue/manifest.ts";
-import { summarize } from "../../plugin-host/catalogue/summary.ts";
+import type { AgentSource } from "../../plugin-host/agent-operations.ts";
+import { inProcessContextOf } from "../../plugin-host/in-process.ts";
+import { API_VERSIONS, checkManifest, summarize } from "../../plugin-host/manifests.ts";
 
 export type LoadedAgent = Awaited<ReturnType<AgentSource["load"]>>;
 

@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import type { RunningInstance } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import type { ClusterView } from "../../plugin-host/types.ts";
+import type { ClusterView } from "../../plugin-host/contracts.ts";
 
 /** Half of Pacemaker's default timeout of an operation: a tool that hangs leaves the agent time to report it. */
 const TOOL_TIMEOUT_MS = 10_000;

@@ -2,8 +2,8 @@
 // Source: OCF Resource Agent API 1.1; ra-api-1.dtd.
 
 import { escapeXml } from "../../compat/xml.ts";
-import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
-import { describeParameters } from "../../plugin-host/catalogue/parameters.ts";
+import type { Manifest } from "../../plugin-host/manifests.ts";
+import { describeParameters } from "../../plugin-host/manifests.ts";
 
 const DOCUMENT_TYPE = `<!DOCTYPE resource-agent SYSTEM "ra-api-1.dtd" [
  <!ATTLIST parameter unique-group CDATA #IMPLIED reloadable (1|0) #IMPLIED>

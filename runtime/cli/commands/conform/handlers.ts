@@ -10,8 +10,8 @@ import { Value } from "typebox/value";
 import { type Finding, formatFinding } from "../../../../sdk/testing/conformance/finding.ts";
 import { orPluginFailure } from "../../../client/plugins/bundle.ts";
 import { EXIT, SystoleError } from "../../../os/errors.ts";
-import { releaseFile } from "../../../plugin-host/package/release-file.ts";
-import { openPackage } from "../../../plugin-host/package/source.ts";
+import { openPackage } from "../../../plugin-host/bundling.ts";
+import { releaseFile } from "../../../plugin-host/release.ts";
 import type { CliIo } from "../../io.ts";
 import type { TrustFlags } from "../plugin/file.ts";
 

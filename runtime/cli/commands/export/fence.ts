@@ -2,9 +2,8 @@
 
 import { SYSTOLE_VERSION } from "../../../kernel/release.ts";
 import { SystoleError } from "../../../os/errors.ts";
-import type { Manifest } from "../../../plugin-host/catalogue/manifest.ts";
-import { digestOf } from "../../../plugin-host/package/bundler.ts";
-import { standaloneScript } from "../../../plugin-host/package/standalone.ts";
+import { digestOf, standaloneScript } from "../../../plugin-host/bundling.ts";
+import type { Manifest } from "../../../plugin-host/manifests.ts";
 import { genericAdapter } from "../../../standalone/fence-agent/adapter.ts";
 import { ADAPTERS } from "../../../standalone/fence-agent/adapters/all.ts";
 import { loadDevice } from "../../../standalone/fence-agent/device.ts";

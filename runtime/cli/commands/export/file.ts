@@ -8,7 +8,7 @@ import { didYouMean } from "../../../model/nearest.ts";
 import type { SandboxedKind } from "../../../model/plugin-kinds.ts";
 import { writeFileAtomic } from "../../../os/atomic-file.ts";
 import { errorText, SystoleError } from "../../../os/errors.ts";
-import { bundledFiles } from "../../../plugin-host/catalogue/bundled.ts";
+import { bundledFiles } from "../../../plugin-host/describing.ts";
 import { PluginError } from "../../../plugin-host/plugin-error.ts";
 
 export interface ExportFlags {

@@ -1,8 +1,7 @@
 // Exports a resource agent plugin as a single-file OCF agent.
 
 import { SYSTOLE_VERSION } from "../../../kernel/release.ts";
-import { digestOf } from "../../../plugin-host/package/bundler.ts";
-import { standaloneScript } from "../../../plugin-host/package/standalone.ts";
+import { digestOf, standaloneScript } from "../../../plugin-host/bundling.ts";
 import { loadAgent } from "../../../standalone/ocf-agent/agent.ts";
 import type { runAgent } from "../../../standalone/ocf-agent/main.ts";
 import type { CliIo } from "../../io.ts";

@@ -6,7 +6,7 @@ import { bundlePlugin } from "../../../client/plugins/bundle.ts";
 import { given } from "../../../kernel/objects.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../../os/bounded-read.ts";
 import { errorText, SystoleError } from "../../../os/errors.ts";
-import { fingerprintOf, signDigest } from "../../../plugin-host/trust/signature.ts";
+import { fingerprintOf, signDigest } from "../../../plugin-host/signatures.ts";
 import type { CliIo } from "../../io.ts";
 import { printResult } from "../../session.ts";
 

@@ -9,13 +9,10 @@ import { given } from "../../../kernel/objects.ts";
 import { didYouMean } from "../../../model/nearest.ts";
 import { KINDS } from "../../../model/plugin-kinds.ts";
 import { SystoleError } from "../../../os/errors.ts";
-import { bundledFiles } from "../../../plugin-host/catalogue/bundled.ts";
-import { describePlugin } from "../../../plugin-host/catalogue/describe.ts";
-import type { PluginDescription } from "../../../plugin-host/catalogue/description.ts";
-import { type PluginSource, trustOf } from "../../../plugin-host/catalogue/loader.ts";
-import { openPackage } from "../../../plugin-host/package/source.ts";
-import { trustedSource } from "../../../plugin-host/package/trusted.ts";
-import { describeInSandbox } from "../../../plugin-host/sandbox/describe.ts";
+import { openPackage, trustedSource } from "../../../plugin-host/bundling.ts";
+import type { PluginDescription } from "../../../plugin-host/contracts.ts";
+import { bundledFiles, describePlugin, type PluginSource, trustOf } from "../../../plugin-host/describing.ts";
+import { describeInSandbox } from "../../../plugin-host/sandboxing.ts";
 
 /** `name` is derived from the file name, because the manifest has not been read yet. */
 export interface PluginModule {

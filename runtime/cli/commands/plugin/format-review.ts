@@ -13,7 +13,7 @@ import {
   patternsOf,
   permissionChanges,
 } from "../../../model/records/plugin-lock.ts";
-import { isFlag } from "../../../plugin-host/capabilities/grants.ts";
+import { isFlag } from "../../../plugin-host/manifests.ts";
 import type { ApiResult } from "../../../protocol/control/schema.ts";
 import { columns, line, type RenderOptions, type Span, span, wrap } from "../../render/text.ts";
 

@@ -3,7 +3,7 @@
 import type { Command } from "commander";
 import { readFileBounded } from "../../../os/bounded-read.ts";
 import { errorText, refused } from "../../../os/errors.ts";
-import { proposePermissions } from "../../../plugin-host/capabilities/audit.ts";
+import { proposePermissions } from "../../../plugin-host/audit.ts";
 import type { CliIo } from "../../io.ts";
 import { verb } from "../../options.ts";
 

@@ -1,11 +1,11 @@
 // What `systole explain` advises can be typed: the commands of a change do what it says, and nothing else happens than it says.
 
-import { primitiveIds } from "../../../../runtime/model/cib/resources.ts";
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import fc from "fast-check";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
+import { primitiveIds } from "../../../../runtime/model/cib/resources.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { effectsOf } from "../../../../runtime/services/scheduler/explain/remedies/effects.ts";
 import { type Goal, isReached } from "../../../../runtime/services/scheduler/explain/remedies/goal.ts";

@@ -1,0 +1,14 @@
+// Opening, bundling and checking of plugin packages.
+
+export { type Bundle, bundlePackage, digestOf } from "./package/bundler.ts";
+export { moduleProblem, refuseOpenBundle } from "./package/closed.ts";
+export { codeFrame } from "./package/code-frame.ts";
+export { buildProblem, readOwnFile } from "./package/own-file.ts";
+export { isTree, parseModule, type Tree } from "./package/parse-module.ts";
+export { releaseModule } from "./package/release-module.ts";
+export { openPackage } from "./package/source.ts";
+export { standaloneScript } from "./package/standalone.ts";
+export { INJECTED_GLOBALS, STANDARD_DIRECTORY, standardModule } from "./package/standard-modules.ts";
+export { readTar } from "./package/tarball.ts";
+export { trustedSource } from "./package/trusted.ts";
+export { isSandboxGlobal } from "./sandbox/guest/lockdown.ts";

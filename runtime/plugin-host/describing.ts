@@ -1,0 +1,11 @@
+// Descriptions of plugins and installed agents, and configuration checks, without a node.
+
+export { bundledFiles, bundledManifest } from "./catalogue/bundled.ts";
+export { describePlugin } from "./catalogue/describe.ts";
+export { importTransport, type PluginSource, trustOf } from "./catalogue/loader.ts";
+export { needsPacemaker } from "./catalogue/replacements.ts";
+export { type AgentSources, redactArbiter, secretNames } from "./catalogue/secret-names.ts";
+export { checkUse } from "./catalogue/use-check.ts";
+export { InstalledFenceAgents } from "./classes/installed-fence-agents.ts";
+export { OcfAgents } from "./classes/installed-ocf-agents.ts";
+export { SYSTEM_PATHS } from "./classes/system-services.ts";

@@ -1,0 +1,6 @@
+// Runs a plugin in the caller's process. Bundled into every exported agent.
+
+export { createInstance, type InstanceDeps, inProcessContextOf } from "./calls/instance.ts";
+export type { InProcessContext } from "./capabilities/in-process.ts";
+export { openLimits } from "./capabilities/limits.ts";
+export { Lifetime } from "./lifetime.ts";

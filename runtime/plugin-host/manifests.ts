@@ -1,0 +1,8 @@
+// Validation of plugin manifests, parameters and permissions.
+
+export { isFlag } from "./capabilities/grants.ts";
+export { API_VERSIONS } from "./catalogue/api-version.ts";
+export { checkManifest, type Manifest } from "./catalogue/manifest.ts";
+export { describeParameters, missingParameters, readParameters } from "./catalogue/parameters.ts";
+export { resolveSecrets } from "./catalogue/secret-references.ts";
+export { summarize } from "./catalogue/summary.ts";

@@ -1,0 +1,8 @@
+// The plugin host, as a node runs it.
+
+export { BMC_BUSY } from "./calls/bmcs.ts";
+export { reserveSocket } from "./capabilities/network/reserved-sockets.ts";
+export { createPluginHost } from "./host.ts";
+export { outcomeOf } from "./outcome.ts";
+export { prepareControlGroups } from "./sandbox/cgroup.ts";
+export { openPluginPool } from "./sandbox/plugin-pool.ts";

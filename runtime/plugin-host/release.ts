@@ -1,0 +1,3 @@
+// Paths of the release's files.
+
+export { releaseFile } from "./package/release-file.ts";

@@ -1,0 +1,3 @@
+// Signing and verification of plugin bundles.
+
+export { fingerprintOf, readTrustedKey, type SignatureRules, signDigest } from "./trust/signature.ts";
