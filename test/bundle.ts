@@ -1,22 +1,22 @@
-// Bundles test files, so that each loads in a fraction of a second: most of them import hundreds of modules, and to read these one by one costs
-// more than the tests. What a module says of itself (`import.meta.url`) stays true.
+// Bundles test files so that each loads in a fraction of a second: most import hundreds of modules, and loading these one by one costs more than the tests.
+// Each module keeps its own `import.meta.url`.
 
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build, type Metafile, type Plugin } from "esbuild";
 
-/** Stands in for import.meta, which would speak of the bundle. */
+/** Replaces import.meta, which would refer to the bundle. */
 const META = { url: "__ownUrl", dirname: "__ownFolder", filename: "__ownFile" } as const;
 
-/** These load as they are: the kits find the file of a plugin by its code, and tests of whole clusters spend their time elsewhere. */
+/** Not bundled: the kits locate a plugin's file from its code, and tests of whole clusters spend their time elsewhere. */
 const WHOLE = /\/test\/((conformance|interop|sim)\/|process\/[^/]+$)/;
 
-/** An import whose file is known only when it runs: that can be TypeScript. */
+/** An import whose target is known only at run time, and may be TypeScript. */
 const LATE_IMPORT = /\bimport\((?!["'`)])/;
 const TYPESCRIPT = `import "tsx";`;
 
-/** Notes in `loaders` which modules load others late. */
+/** Records in `loaders` the modules that have such imports. */
 function keepMeta(root: string, loaders: Set<string>): Plugin {
   return {
     name: "import.meta",
@@ -26,7 +26,7 @@ function keepMeta(root: string, loaders: Set<string>): Plugin {
         if (LATE_IMPORT.test(text)) loaders.add(relative(root, path));
         if (!text.includes("import.meta.")) return undefined;
         const [url, folder, file] = [pathToFileURL(path).href, dirname(path), path].map((own) => JSON.stringify(own));
-        // On the first line: the others keep their numbers.
+        // Inserted on the first line, to preserve line numbers.
         const own = `const ${META.url} = ${url}, ${META.dirname} = ${folder}, ${META.filename} = ${file};`;
         return { contents: `${own} ${text}`, loader: "ts" };
       });
@@ -44,7 +44,7 @@ function reaches(from: string, wanted: ReadonlySet<string>, inputs: Metafile["in
   return false;
 }
 
-/** Writes what is to be run for each test file into `folder`, which has to be in the project. Returns the test file of each of these. */
+/** Writes the file to run for each test file into a directory, which must be inside the project. Returns the test file of each. */
 export async function bundleTests(
   files: readonly string[],
   root: string,

@@ -1,4 +1,4 @@
-// Matches events by code and fields. Their sentences are for people and may be reworded at any time.
+// Matches events by code and fields, because their texts may be reworded at any time.
 
 import type { ClusterEvent } from "../runtime/services/messages.ts";
 

@@ -15,15 +15,15 @@ import { SUITES, TEST_DIRECTORY, testFiles } from "./suites.ts";
 
 const ROOT = dirname(TEST_DIRECTORY);
 
-/** Files that run at once, for each core: many of them wait most of the time, for other processes or for a timer. */
+/** Concurrent files per core: many of them mostly wait for other processes or for timers. */
 const FILES_PER_CORE = 2;
 
-/** A file that does not end within this time is stuck, on a busy machine, too. */
+/** A file that runs longer is stuck, even on a busy machine. */
 const FILE_TIMEOUT_MS = 1_500_000;
 
 const SLOWEST_SHOWN = 10;
 
-/** Begins the reason of a test for which another kernel would be needed, or another way to start it. */
+/** Prefix of the skip reason of a test that needs another kernel, or other boot options. */
 const KERNEL = "not on this kernel: ";
 
 interface Skipped {
@@ -55,7 +55,7 @@ const directory = join(ROOT, `dist.tests.${process.pid}`);
 process.once("exit", () => rmSync(directory, { recursive: true, force: true }));
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));
 const bundles = await bundleTests(files, ROOT, directory);
-// What the runner starts gets these: bundles need no loader.
+// Child processes of the runner inherit these; bundles need no loader.
 process.execArgv = ["--enable-source-maps"];
 
 /** The test file of a bundle, or of a location in a source. */

@@ -22,7 +22,7 @@ const SLOW = [
   "sim/split.test.ts",
 ];
 
-/** In `npm test` all the same: the failover of three real nodes, and the example of the README. */
+/** Slow, but part of `npm test`: the failover of three real nodes, and the example of the README. */
 const SMOKE = ["process/demo.test.ts", "process/readme.test.ts"];
 
 /** Code that may read the date or the time zone. Kernel, model and services have no clock, which test/tidy.test.ts checks. */
@@ -66,7 +66,7 @@ function dependsOnSize(file: string): boolean {
     const text = readFileSync(join(TEST_DIRECTORY, module), "utf8");
     for (const [, specifier = ""] of text.matchAll(/^(?:import|export|\}).* from "(\.[^"]+\.ts)";$/gm)) {
       const imported = join(dirname(module), specifier);
-      // Test files also hold the source of plugins as text, with imports that lead nowhere.
+      // Test files also hold plugin sources as strings, whose imports do not resolve.
       if (!imported.startsWith("..") && existsSync(join(TEST_DIRECTORY, imported))) modules.add(imported);
     }
   }

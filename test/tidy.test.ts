@@ -1,5 +1,4 @@
-// The laws of the house, read from the syntax tree of every source file. Each is stated in CONTRIBUTING.md;
-// a law that is not checked here is only a wish.
+// Checks the project's conventions on the syntax tree of every source file. Each is stated in CONTRIBUTING.md; only those checked here are enforced.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -67,7 +66,7 @@ const tests = filesBelow("test")
   .map(read);
 const byPath = new Map([...sources, ...tests].map((source) => [source.path, source]));
 
-/** The file in the project that an import means; undefined for a package or a builtin. */
+/** The project file to which an import resolves; undefined for a package or a builtin. */
 function target(from: Source, specifier: string): string | undefined {
   if (specifier === "systole/sdk") return "sdk/mod.ts";
   if (specifier === "systole/sdk/testing") return "sdk/testing/mod.ts";
@@ -137,7 +136,7 @@ function packageName(specifier: string): string {
     .join("/");
 }
 
-test("imports go one way", () => {
+test("imports go only to lower layers", () => {
   const wrong: string[] = [];
   for (const source of sources) {
     for (const { specifier, typeOnly } of source.imports) {
@@ -167,7 +166,7 @@ test("other layers import the plugin host only through its entry points", () => 
   assert.deepEqual(wrong, []);
 });
 
-/** The scheduler's directories and files, lowest first; those of one line do not know one another. */
+/** The scheduler's directories and files, lowest first; those on one line do not import one another. */
 const SCHEDULER = "runtime/services/scheduler/";
 const STAGES = [
   ["result.ts"],
@@ -185,7 +184,7 @@ const STAGES = [
   ["schedule.ts"],
 ];
 
-test("a stage of the scheduler imports only what stands below it", () => {
+test("a stage of the scheduler imports only lower stages", () => {
   const partOf = (path: string) => path.slice(SCHEDULER.length).split("/")[0] ?? "";
   const heightOf = (part: string) => STAGES.findIndex((parts) => parts.includes(part));
   const wrong: string[] = [];
@@ -201,7 +200,7 @@ test("a stage of the scheduler imports only what stands below it", () => {
   assert.deepEqual(wrong, []);
 });
 
-test("no file imports itself, by whatever way round, not for a type either", () => {
+test("there are no import cycles, not even of types", () => {
   const state = new Map<string, "open" | "done">();
   const cycles: string[] = [];
   const visit = (path: string, trail: readonly string[]): void => {
@@ -222,7 +221,7 @@ test("no file imports itself, by whatever way round, not for a type either", () 
   assert.deepEqual(cycles, []);
 });
 
-test("kernel, model and services import nothing that touches the world", () => {
+test("kernel, model and services import nothing that does I/O", () => {
   const wrong: string[] = [];
   for (const source of sources) {
     const pure = PURE_PACKAGES[layer(source.path)];
@@ -241,7 +240,7 @@ const IMPURE = new Set([
   ...["Promise", "Date", "performance", "process", "console", "globalThis", "crypto", "Buffer"],
 ]);
 
-/** Names used as values (not as property names) that a pure file may not know. */
+/** Names used as values (not as property names) that are forbidden in a pure file. */
 function impureUses(source: Source): string[] {
   const found: string[] = [];
   const report = (what: string, start: number): void => {
@@ -281,13 +280,13 @@ function impureUses(source: Source): string[] {
   return found;
 }
 
-test("kernel, model and services know no clock, no chance, no waiting", () => {
+test("kernel, model and services use no clock, randomness or timers", () => {
   const pure = sources.filter((source) => PURE_PACKAGES[layer(source.path)] !== undefined);
   assert.ok(pure.length > 10);
   assert.deepEqual(pure.flatMap(impureUses), []);
 });
 
-test("the check for impure names sees what it should see", () => {
+test("the check for impure names detects them", () => {
   const text =
     "const a = Date.now(); const b = { Date: 1 }; b.Date; export async function f() { await Math.random(); }";
   const parsed = parseSync("probe.ts", text);
@@ -300,7 +299,7 @@ test("the check for impure names sees what it should see", () => {
   ]);
 });
 
-/** `node:zlib` computes only, too: Heartbeat's daemons compress. */
+/** `node:zlib` does no I/O either, and Heartbeat's daemons compress their messages. */
 const PLUGIN_BUILTINS = ["node:crypto", "node:buffer", "node:zlib"];
 const EFFECTS = new Set([
   "fetch",
@@ -314,7 +313,7 @@ const EFFECTS = new Set([
 ]);
 
 // Templates go through the bundler, and may use the standard APIs. The release's plugins are built without it.
-test("the release's plugins touch the world through ctx only", () => {
+test("the bundled plugins do I/O only through ctx", () => {
   const wrong: string[] = [];
   for (const source of sources.filter(({ path }) => layer(path) === "plugins")) {
     for (const { specifier } of source.imports) {
@@ -329,7 +328,7 @@ test("the release's plugins touch the world through ctx only", () => {
   assert.deepEqual(wrong, []);
 });
 
-/** Files that go through attribute sets without asking which value is in effect, and why they may. */
+/** Files that may iterate over attribute sets without resolving the effective value, each with its reason. */
 const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
   "runtime/compat/simulate/history-edit.ts": "edits the status as crm_simulate does",
   "runtime/compat/simulate/status-edit.ts": "edits the status as crm_simulate does",
@@ -348,7 +347,7 @@ const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
 
 const PAIR_ELEMENTS: readonly unknown[] = ["nvpair", "instance_attributes", "meta_attributes", "cluster_property_set"];
 
-/** Whether it looks for attribute sets or their pairs among the children of an element. */
+/** Whether a file selects attribute sets or their pairs among the children of an element. */
 function selectsPairs({ program }: Source): boolean {
   let found = false;
   new Visitor({
@@ -374,7 +373,7 @@ test("only model/ and the scheduler interpret attribute sets", () => {
   assert.deepEqual(obsolete, [], "these need no exception any more");
 });
 
-test("time is given to work by withDeadline only", () => {
+test("deadlines are set only with withDeadline", () => {
   const wrong = sources.flatMap(({ path, text }) =>
     [...text.matchAll(/^(?!\s*(?:\/\/|\*|\/\*)).*\bAbortSignal\s*\.\s*(timeout|any)\b/gm)].map(
       ([, name]) => `${path} uses AbortSignal.${name}: runtime/os/deadline.ts says what is wrong with it`,
@@ -389,7 +388,7 @@ test("a fixed time limit has a comment with its reason", () => {
   assert.deepEqual(found, []);
 });
 
-test("a function fits one screen and a file has one reason to exist", () => {
+test("functions and files stay within their line limits", () => {
   const long: string[] = [];
   for (const source of sources) {
     const lines = source.text.split("\n").length - 1;
@@ -398,7 +397,7 @@ test("a function fits one screen and a file has one reason to exist", () => {
     const literals: Span[] = [];
     new Visitor({ ObjectExpression: (node) => void literals.push(node) }).visit(source.program);
     const measure = (node: Span): void => {
-      // One table of members is read at a glance, however long it is.
+      // A single table of members is easy to read, however long it is.
       const inside = literals.filter(({ start, end }) => start > node.start && end < node.end);
       const length = linesOf(node) - Math.max(0, ...inside.map((literal) => linesOf(literal) - 1));
       if (length > MAX_FUNCTION_LINES) {
@@ -433,7 +432,7 @@ test("no object literal is spread into another, which only evades the formatter"
   assert.deepEqual(found, []);
 });
 
-test("private members are written with #, which holds at run time too", () => {
+test("private members use #, which is also enforced at run time", () => {
   const worded = sources.filter((source) => /^ +(private|protected) (?!constructor)/m.test(source.text));
   assert.deepEqual(
     worded.map((source) => source.path),
@@ -441,7 +440,7 @@ test("private members are written with #, which holds at run time too", () => {
   );
 });
 
-test("every source file opens with what it is for", () => {
+test("every source file begins with a header comment", () => {
   const silent = sources.filter((source) => !/^(#!.*\n)?(\/\/|\/\*)/.test(source.text));
   assert.deepEqual(
     silent.map((source) => source.path),
@@ -449,7 +448,7 @@ test("every source file opens with what it is for", () => {
   );
 });
 
-test("what is exported is used", () => {
+test("every export is used", () => {
   const imported = new Set<string>();
   for (const source of [...sources, ...tests]) {
     const names = /(?:import|export)\s+(?:type\s+)?\{([^}]*)\}\s*from\s*["']([^"']+)["']/g;
@@ -500,7 +499,7 @@ test("a plugin's file name is its name, and it has a conformance run", () => {
   assert.deepEqual(problems, []);
 });
 
-test("no path of a machine and no registry host is in the project", () => {
+test("the project contains no machine-specific path and no registry host", () => {
   const wrong: string[] = [];
   for (const path of ["runtime", "sdk", "plugins", "templates", "test", ".ci"].flatMap(filesBelow)) {
     if (path === "test/tidy.test.ts") continue;
@@ -518,7 +517,7 @@ interface LockedPackage {
   readonly optionalDependencies?: Readonly<Record<string, string>>;
 }
 
-test("the lock file is whole, and names no download host", () => {
+test("the lock file is complete, and names no download host", () => {
   const lock: { readonly packages: Readonly<Record<string, LockedPackage>> } = JSON.parse(
     readFileSync(join(ROOT, "package-lock.json"), "utf8"),
   );

@@ -36,7 +36,7 @@ export class ChangeCheck {
     if (!edits.some(mayAffectAgents) || this.#admitted.has(id)) return undefined;
     const { host } = this.#deps;
     const { adminEpoch, epoch } = versionOf(host.cib);
-    // The coordinator refuses it as stale, which tells the client to make it again.
+    // The coordinator refuses it as stale, so the client rebuilds it and retries.
     if (base?.adminEpoch === adminEpoch && base.epoch < epoch) return undefined;
     const problems = await this.#blockingProblems(host.cib, edits);
     const [first] = problems;

@@ -1,4 +1,4 @@
-// Builds the response of `fencing` from the power readings of all members.
+// Builds the result of the API method `fencing`: the power state of each node, as all members read it through their fence devices.
 
 import type { NodeId } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";

@@ -1,4 +1,4 @@
-// Waits for changes of the cluster, driven by the node's pushes.
+// Waits for cluster changes: wakes on the node's push notifications, and polls as a fallback.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Connection } from "./connection.ts";
@@ -30,7 +30,7 @@ export async function* watch(connection: Connection, options: WatchOptions): Asy
       const startedMs = performance.now();
       yield;
       if (signal?.aborted || performance.now() > untilMs) return;
-      // Reading a large CIB costs the node time that it needs for the work, so it gets as much again.
+      // Reading a large CIB costs the node CPU time, so pause at least as long as the last iteration took.
       await sleep(Math.max(throttleMs, performance.now() - startedMs));
       const delayMs = Math.min(untilMs, startedMs + recheckMs, dueAtMs?.() ?? untilMs) - performance.now();
       await sleep(Math.max(0, delayMs), undefined, { signal: pushed.signal }).catch(() => {});

@@ -132,7 +132,7 @@ function marks(name: string, sign: string | undefined, hasBlank: boolean): boole
 interface Syntax {
   /** The quote around both name and value. */
   readonly openQuote: string | undefined;
-  /** What separates the pairs of a list: `a=1;password=x;b=2`. */
+  /** The separator between the pairs of a list: `a=1;password=x;b=2`. */
   readonly delimiter: string | undefined;
   readonly isJson: boolean;
   /** The quote around a whole command, whose end is also that of the value. */

@@ -1,7 +1,7 @@
 // Admission control for client changes, on the coordinator, so that no client of any release can bypass it.
 //
-// A replaced configuration keeps the current safety state (model/safety-state.ts). An edit aimed directly at that state is refused, because ignoring it would
-// report a false success.
+// A replaced configuration keeps the current safety state (model/records/safety-state.ts). An edit aimed directly at that state is refused, because ignoring it
+// would report a false success.
 
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";

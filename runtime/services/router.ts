@@ -27,7 +27,7 @@ export type { RouterDeps as Surroundings } from "./component-inputs.ts";
 /** Loop guard. */
 export const MAX_DELIVERIES_PER_STEP = 1_000_000;
 
-/** Members of this level terminate when told that they survived their fence; older ones stay and are probed again. */
+/** Members of this feature level terminate when notified that they survived their fence; older ones stay and are probed again. */
 const LEVEL_OF_SURVIVORS = 2;
 
 export class Router extends Components {
@@ -37,7 +37,7 @@ export class Router extends Components {
   /** An incarnation that leaves services running withdraws its watchdog promise or is reset. So if the promise still stands, it left nothing. */
   readonly #startedEmpty: boolean;
   #nowMs = 0;
-  /** Incarnations that were read as off but are alive, and have not been told yet. */
+  /** Incarnations that were read as off but are alive, and have not been notified yet. */
   readonly #survivors = new Map<NodeId, { readonly incarnation: Incarnation; readonly device: string }>();
 
   constructor(config: NodeMachineConfig, initial: KernelInitial, deps: RouterDeps) {

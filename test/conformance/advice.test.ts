@@ -1,4 +1,4 @@
-// Advice of the agent kit: it is given, and breaks no rule.
+// The agent kit gives advice without reporting a violation.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,14 +1,14 @@
-// Programs that agents run, in memory.
+// In-memory fakes of the programs that agents run.
 
 import type { RunResult } from "systole/sdk";
 import type { ScriptedRun } from "systole/sdk/testing";
 
-/** A `ping` that gets an answer from these hosts. */
+/** A `ping` that gets replies from these hosts. */
 export function reachable(...hosts: readonly string[]): Readonly<Record<string, ScriptedRun>> {
   return { ping: (args) => ({ code: hosts.includes(args.at(-1) ?? "") ? 0 : 1 }) };
 }
 
-/** As systemctl of systemd 252 answers. */
+/** Mimics systemctl of systemd 252. */
 export function fakeSystemctl(active = "inactive", file = "disabled") {
   const states = new Map<string | undefined, string>();
   return {

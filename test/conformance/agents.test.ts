@@ -1,4 +1,4 @@
-// What single agents of the release promise besides the laws of the kit.
+// Behaviour of individual bundled agents beyond the rules of the kit.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -19,7 +19,7 @@ import { mountWorld } from "./mount-fake.ts";
 
 const READY_URL = "http://127.0.0.1:8080/ready";
 
-test("filesystem says in time what keeps it busy, and never unmounts lazily", async () => {
+test("filesystem names the processes that keep it busy before the timeout, and never unmounts lazily", async () => {
   const world = mountWorld({ 100: "SIGTERM", 200: "never" });
   const params = { device: "/dev/sdb1", directory: "/srv/data", options: "", killAfter: 5_000 };
   await filesystem.spec.start(world.context(params));
@@ -34,7 +34,7 @@ test("filesystem says in time what keeps it busy, and never unmounts lazily", as
   );
 });
 
-test("ip-address tells the neighbours again when a node came back, and only then", async () => {
+test("ip-address repeats its announcement only when a node has rejoined", async () => {
   const world = createFakeWorld({ commands: fakeIp("eth0"), others: { node2: {}, node3: {} } });
   const params = { address: "192.0.2.10/24", device: "eth0", source: false, announceFor: 0 };
   const told = async () => {
@@ -53,7 +53,7 @@ test("ip-address tells the neighbours again when a node came back, and only then
   assert.equal(await told(), 0);
 });
 
-test("ip-address does not start what another node has found to be its own address", async () => {
+test("ip-address refuses an address that another node has reported as its own", async () => {
   const world = createFakeWorld({ commands: fakeIp("eth0"), others: { node2: {} } });
   const context = (address: string) => world.context({ address, device: "eth0", source: false, announceFor: 0 });
   world.others.set("node2", new Map([[`own-address-${context("").resource}`, "192.0.2.2"]]));
@@ -61,7 +61,7 @@ test("ip-address does not start what another node has found to be its own addres
   await ipAddress.spec.start(context("192.0.2.20/24"));
 });
 
-test("http-check takes only the answer that is wanted", async () => {
+test("http-check accepts only the expected response", async () => {
   const asked = async (answers: readonly object[], wanted: object) => {
     const left = [...answers];
     const answer = () => (left.length > 1 ? left.shift() : left[0]) ?? {};
@@ -81,14 +81,14 @@ test("http-check takes only the answer that is wanted", async () => {
   assert.equal(await asked(failing, { tries: 3 }), "running");
 });
 
-test("process asks for a monitor within a second of its start", async () => {
+test("process requests a monitor within a second of its start", async () => {
   const world = createFakeWorld();
   const params = { program: "server", arguments: [], directory: "/", environment: [], killAfter: 5_000 };
   await processAgent.spec.start(world.context({ ...params, stopSignal: "SIGTERM" as const }));
   assert.ok(world.rechecks.some((afterMs) => afterMs < 1_000));
 });
 
-test("ping counts hosts that answer, and takes the attribute back", async () => {
+test("ping counts the reachable hosts, and removes its attribute", async () => {
   const world = createFakeWorld({ commands: reachable("192.0.2.1", "192.0.2.3") });
   const hosts = ["192.0.2.1", "192.0.2.2", "192.0.2.3"];
   const params = { hosts, multiplier: 100, attribute: "pingd", dampening: 0, attempts: 2, timeout: 1_000 };
@@ -130,12 +130,12 @@ for (const agent of [nginx, haproxy]) {
     await agent.spec.start(context());
     await agent.spec.reload?.(context());
     assert.deepEqual([looks, world.signals.length], [[], 1]);
-    // Now 7 is the old one, and it stays.
+    // Now 7 is the old worker, and it does not exit.
     await assert.rejects(async () => await agent.spec.reload?.(context()), /still runs with its old configuration/);
   });
 }
 
-test("nginx runs in the foreground, also when its configuration says so itself", async () => {
+test("nginx runs in the foreground, also when its configuration already sets that", async () => {
   const refusal = { code: 1, stderr: 'nginx: [emerg] "daemon" directive is duplicate in /etc/x.conf:2' };
   for (const [said, words] of [
     [false, ["-c", "/etc/x.conf", "-g", "daemon off;"]],
@@ -147,7 +147,7 @@ test("nginx runs in the foreground, also when its configuration says so itself",
   }
 });
 
-test("systemd-unit refuses what starts at each boot, and leaves no failure behind", async () => {
+test("systemd-unit refuses a unit that is enabled at boot, and leaves no failed state behind", async () => {
   const params = { unit: "postfix.service" };
   const enabled = createFakeWorld({ commands: fakeSystemctl("inactive", "enabled") });
   await assert.rejects(systemdUnit.spec.start(enabled.context(params)), /Run: systemctl disable postfix.service/);
@@ -160,7 +160,7 @@ test("systemd-unit refuses what starts at each boot, and leaves no failure behin
   assert.equal(await systemdUnit.spec.monitor(failed.context(params)), "stopped");
 });
 
-test("systemd-unit does not take the process of another unit for the one that the resource has now", async () => {
+test("systemd-unit does not mistake the process of another unit for that of the resource's current unit", async () => {
   const show = (words: readonly string[]) => ({
     stdout: words.includes("old.service") ? "ActiveState=active\nMainPID=77\n" : "ActiveState=inactive\nMainPID=0\n",
   });
@@ -173,7 +173,7 @@ test("systemd-unit does not take the process of another unit for the one that th
 
 test("systemd-unit does not leave a start waiting for a unit that was active only for an instant", async () => {
   const params = { unit: "db.service" };
-  /** The unit fails after it was shown active so often. */
+  /** The unit fails after this many polls have shown it active. */
   const failingAfter = (looks: number) => {
     const states = ["inactive", ...Array.from({ length: looks }, () => "active")];
     const systemctl = (words: readonly string[]) => ({

@@ -1,5 +1,4 @@
-// What ships: each plugin of the release is built into one closed file that is what its name says and imports nothing but
-// what Node itself brings.
+// Each bundled plugin is built into one self-contained file that matches its name and imports only Node's built-in modules.
 
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
@@ -11,15 +10,15 @@ import { checkManifest } from "../../runtime/plugin-host/catalogue/manifest.ts";
 import { summarize } from "../../runtime/plugin-host/catalogue/summary.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-/** TypeBox whole would be 170 kB; a plugin that grows beyond this has pulled something in. */
+/** All of TypeBox would be 170 kB; a plugin that exceeds this has pulled in a dependency. */
 const LARGEST_PLUGIN_BYTES = 112 * 1024;
 
-test("every plugin is built, closed, small, and what its name says", {
+test("every plugin is built, self-contained and small, and matches its name", {
   skip: existsSync(`${ROOT}dist/.built`) ? false : "missing: dist (npm run build)",
 }, async () => {
   for (const kind of readdirSync(`${ROOT}plugins`)) {
     for (const entry of readdirSync(`${ROOT}plugins/${kind}`)) {
-      // A folder with what several plugins have in common is none.
+      // A directory of shared code is not a plugin.
       if (!entry.endsWith(".ts") && !existsSync(`${ROOT}plugins/${kind}/${entry}/mod.ts`)) continue;
       const name = entry.replace(/\.ts$/, "");
       const file = `${ROOT}dist/plugins/${kind}/${name}.mjs`;

@@ -1,4 +1,4 @@
-// The bundled fence devices against what real BMCs and libvirt are known to do.
+// The bundled fence devices against known quirks of real BMCs and libvirt.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,7 +14,7 @@ const ADDRESS = "192.0.2.7";
 const ORIGIN = `https://${ADDRESS}:443`;
 const LOGIN = { addresses: [ADDRESS], username: "admin", password: "secret", answerTimeout: 1_000 };
 
-/** `instead` may answer in the place of the BMC, which takes each path with or without a slash at its end. */
+/** `instead` may respond in place of the BMC, which accepts each path with or without a trailing slash. */
 function redfishContext(
   bmc: FakeRedfish,
   instead: (url: string, options: FetchOptions) => Partial<FetchResult> | undefined,
@@ -28,7 +28,7 @@ function redfishContext(
   return { ...createFakeWorld().context({ ...LOGIN, port: 443 }), fetch };
 }
 
-test("redfish follows redirects to the same path with a slash, for sessions and actions, too", async () => {
+test("redfish follows redirects to the same path with a trailing slash, also for sessions and actions", async () => {
   for (const status of [301, 302, 307, 308]) {
     for (const origin of ["", ORIGIN, `https://${ADDRESS}:8443`]) {
       const bmc = new FakeRedfish({ wantsSession: true });
@@ -44,7 +44,7 @@ test("redfish follows redirects to the same path with a slash, for sessions and 
   }
 });
 
-test("redfish follows no redirect to another host, out of /redfish/, or in a circle", async () => {
+test("redfish follows no redirect to another host, out of /redfish/, or in a loop", async () => {
   const locations = [
     "https://192.0.2.8/redfish/v1/Systems/",
     "//192.0.2.8/redfish/",
@@ -61,7 +61,7 @@ test("redfish follows no redirect to another host, out of /redfish/, or in a cir
   }
 });
 
-test('redfish sends ForceOff although the BMC says "Off": OpenBMC says so of a host that has power', async () => {
+test("redfish sends ForceOff although the BMC reports \"Off\", as OpenBMC does for a host that has power", async () => {
   const bmc = new FakeRedfish();
   bmc.says.set("1", "Off");
   await redfish.spec.setPower(
@@ -72,7 +72,7 @@ test('redfish sends ForceOff although the BMC says "Off": OpenBMC says so of a h
   assert.equal(bmc.outlets.truth("1"), "off");
 });
 
-test("redfish forgives a refused ForceOff only if the power reads off", async () => {
+test("redfish tolerates a refused ForceOff only if the power reads off", async () => {
   const bmc = new FakeRedfish();
   const ctx = redfishContext(bmc, (_url, { method }) => (method === "POST" ? { status: 409 } : undefined));
   await assert.rejects(redfish.spec.setPower(ADDRESS, "off", ctx), /409/);
@@ -82,7 +82,7 @@ test("redfish forgives a refused ForceOff only if the power reads off", async ()
 
 type IpmiParameters = Static<typeof ipmi.spec.parameters>;
 
-/** Places in a datagram of RMCP+, and payload types. */
+/** Offsets in an RMCP+ datagram, and payload types. */
 const [TYPE, SECOND_BYTE] = [5, 17];
 const [OPEN_REQUEST, OPEN_RESPONSE] = [0x10, 0x11];
 
@@ -119,7 +119,7 @@ test("ipmi opens a session with the privilege that ipmitool writes", async () =>
   assert.deepEqual(written, [2, 3, 0]);
 });
 
-test("ipmi takes a wrong checksum only under a right HMAC", async () => {
+test("ipmi accepts a wrong checksum only with a valid HMAC", async () => {
   const alter = (message: Uint8Array) => message.with(-1, (message.at(-1) ?? 0) ^ 1);
   const contextOf = (cipherSuite: "17" | "3" | "1") => {
     const bmc = new FakeBmc({ suites: [cipherSuite], alter });
@@ -132,7 +132,7 @@ test("ipmi takes a wrong checksum only under a right HMAC", async () => {
   await assert.rejects(ipmi.spec.power(ADDRESS, contextOf("1")), /stopped answering/);
 });
 
-test("a BMC is found on whichever address of its name answers, and the session stays there", async () => {
+test("a BMC is found on whichever address of its name responds, and the session stays there", async () => {
   const bmc = new FakeBmc();
   const ctx = ipmiContext((bytes) => bmc.hear(bytes), { addresses: ["bmc.example.org"] });
   const silent: string[] = [];
@@ -162,7 +162,7 @@ function shutOff(reason: string, managedSave: string) {
   return createFakeWorld({ commands: { virsh } }).context({ uri: "qemu:///system" });
 }
 
-test("libvirt reads no machine as off that can resume", async () => {
+test("libvirt does not report a machine that can resume as off", async () => {
   for (const [reason, managedSave, power] of [
     ["saved", "yes", "unknown"],
     ["failed", "yes", "unknown"],

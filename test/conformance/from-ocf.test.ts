@@ -1,4 +1,4 @@
-// A project that begins with an OCF agent: its types hold, it passes its own test, and it works with the real agent.
+// A project generated from an OCF agent type-checks, passes its own test, and works with the real agent.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -77,7 +77,7 @@ test("parameters have the types of the metadata", () => {
   inProject("node_modules/typescript/bin/tsc", "--noEmit", "-p", ".");
 });
 
-test("it passes the laws of every agent", () => {
+test("it passes the agent conformance rules", () => {
   assert.match(inProject("--import", "tsx", "--test", "--test-reporter=tap", "my-lamp.test.ts"), /# fail 0/);
 });
 
@@ -107,7 +107,7 @@ test("it works with the real agent", async () => {
   assert.equal(existsSync(file), false);
 });
 
-test("what is no OCF agent of this machine is refused, and nothing is written", async () => {
+test("an OCF agent that is not installed is refused, and nothing is written", async () => {
   const refuse = (kind: string, reference: string) => createFromOcf(kind, "other", folder, reference, root);
   await assert.rejects(refuse("resource-agent", "ocf:home:candle"), { code: "not-found" });
   await assert.rejects(refuse("resource-agent", "ocf:home:../home/lamp"), { code: "request-invalid" });

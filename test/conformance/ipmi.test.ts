@@ -1,4 +1,4 @@
-// The driver `ipmi` against a BMC that refuses, is busy, loses, doubles and garbles: it says what is wrong, and never a false "off".
+// The `ipmi` driver against a BMC that refuses, is busy, or drops, duplicates and corrupts responses: it names the problem, and never reports a false "off".
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,7 +17,7 @@ type Wire = (reply: Uint8Array) => readonly Uint8Array[];
 
 const untouched: Wire = (reply) => [reply];
 
-/** A context in which the BMC listens at `ADDRESS`; what it answers passes the wire. */
+/** A context in which the BMC listens at `ADDRESS`; its responses pass through the wire function. */
 function contextWith(bmc: FakeBmc, changes: Partial<Parameters> = {}, wire = untouched) {
   const world = createFakeWorld({ peers: { [`${ADDRESS}:623`]: (bytes) => bmc.hear(bytes).flatMap(wire) } });
   const usual: Parameters = {
@@ -37,7 +37,7 @@ const power = async (bmc: FakeBmc, changes?: Partial<Parameters>, wire?: Wire) =
 const switchOff = async (bmc: FakeBmc, changes?: Partial<Parameters>, wire?: Wire) =>
   await ipmi.spec.setPower(ADDRESS, "off", contextWith(bmc, changes, wire));
 
-test("each cipher suite switches, and only 17 and 3 are taken by themselves", async () => {
+test("each cipher suite works, and only 17 and 3 are chosen automatically", async () => {
   for (const suite of ["0", "1", "2", "3", "17"] as const) {
     const bmc = new FakeBmc({ suites: [suite] });
     await switchOff(bmc, { cipherSuite: suite });
@@ -49,18 +49,18 @@ test("each cipher suite switches, and only 17 and 3 are taken by themselves", as
   }
 });
 
-test("a BMC knows the machine that it is in", async () => {
+test("a BMC reports the UUID of its machine", async () => {
   const { uuid = "" } = (await ipmi.spec.identity?.(ADDRESS, contextWith(new FakeBmc()))) ?? {};
   assert.match(uuid, /^[0-9a-f]{32}$/);
 });
 
-test("a BMC with a key of its own wants both", async () => {
+test("a BMC with a BMC key needs both the key and the password", async () => {
   const bmc = new FakeBmc({ bmcKey: "key" });
   assert.equal(await power(bmc, { bmcKey: "key" }), "on");
   await assert.rejects(power(new FakeBmc({ bmcKey: "key" })), /refuses the password.*bmcKey/);
 });
 
-test("each thing that is wrong has a sentence of its own", async () => {
+test("each problem has its own error message", async () => {
   const wrong: readonly (readonly [string, BmcOptions, Partial<Parameters>, RegExp])[] = [
     ["not-configured", {}, { password: "other" }, /refuses the password of "admin"/],
     ["not-configured", {}, { username: "nobody" }, /has no user "nobody"/],
@@ -77,13 +77,13 @@ test("each thing that is wrong has a sentence of its own", async () => {
     await assert.rejects(power(new FakeBmc(options), changes), { code, message });
 });
 
-test("a BMC that is busy for a moment is asked again", async () => {
+test("a request to a briefly busy BMC is retried", async () => {
   const bmc = new FakeBmc({ refusals: [0xc0, 0xc3] });
   await switchOff(bmc);
   assert.deepEqual([bmc.power, bmc.switched], ["off", [0]]);
 });
 
-test("whichever answer is lost, doubled or late, it is switched once", async () => {
+test("the power is switched once, whichever response is lost, duplicated or late", async () => {
   const replies = 6;
   for (let lost = 1; lost <= replies; lost += 1) {
     const bmc = new FakeBmc();
@@ -104,7 +104,7 @@ test("whichever answer is lost, doubled or late, it is switched once", async () 
   assert.deepEqual(bmc.switched, [0]);
 });
 
-test("an answer that is too short says nothing about the power", async () => {
+test("a truncated response yields no power state", async () => {
   const short = new FakeBmc({
     alter: (message) => (message[5] === 0x01 ? Uint8Array.from([...message.subarray(0, 7), 0]) : message),
   });

@@ -1,16 +1,16 @@
-// A Linux `mount` in memory, for the conformance run of agents/filesystem: what it mounts stands in /proc/self/mountinfo.
+// A Linux `mount` in memory, for the conformance run of agents/filesystem. Its mounts appear in /proc/self/mountinfo.
 
 import { createFakeWorld, type FakeWorld } from "systole/sdk/testing";
 
 const MOUNTINFO = "/proc/self/mountinfo";
 const ROOT = "20 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw,errors=remount-ro\n";
 
-/** Of a partition of /dev/sdb. */
+/** The minor number of a partition of /dev/sdb. */
 function minorOf(path = ""): number | undefined {
   return /^\/dev\/sdb\d+$/.test(path) ? 16 + Number(path.slice("/dev/sdb".length)) : undefined;
 }
 
-/** A machine with a root filesystem and the programs around mounts. `users`: pids that keep it busy until they get that signal. */
+/** A machine with a root filesystem and the mount tools. `users`: pids that keep the mount busy until they get that signal. */
 export function mountWorld(users: Readonly<Record<string, "SIGTERM" | "never">> = {}): FakeWorld {
   const left = new Map(Object.entries(users));
   const world = createFakeWorld({

@@ -1,12 +1,12 @@
-// What a broken device or wire can make of an answer.
+// Corrupts responses as a broken device or network would.
 
 import type { Random } from "../../runtime/sim/random.ts";
 import { runs } from "../runs.ts";
 
-/** How many answers are garbled in one test; SYSTOLE_MUTATIONS for more. */
+/** The number of corrupted responses per test; override with SYSTOLE_MUTATIONS. */
 export const MUTATIONS = Number(process.env["SYSTOLE_MUTATIONS"] ?? runs(3_000));
 
-/** Changes, cuts or lengthens. */
+/** Modifies, truncates or extends the bytes. */
 export function mutated(bytes: Uint8Array, random: Random): Uint8Array {
   const changed = Array.from(bytes);
   for (let left = random.integer(1, 3); left > 0; left -= 1) {

@@ -1,5 +1,4 @@
-// The driver `pdu` against power switches of every model that it knows, and against answers that are lost or garbled: it switches the outlet
-// that was meant, and never says a false "off".
+// The `pdu` driver against every supported model, and against lost or corrupted responses: it switches the intended outlet, and never reports a false "off".
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -35,7 +34,7 @@ function contextWith(
   return world.context<Static<typeof pdu.spec.parameters>>({ ...usual, ...protocols, ...login });
 }
 
-test("each model is found, and its outlets are those that were meant", async () => {
+test("each model is detected, and the intended outlets are switched", async () => {
   for (const [model, { mib }] of MODELS.entries()) {
     const device = new FakePdu({ model });
     for (const target of ["3", "outlet3"]) {
@@ -48,7 +47,7 @@ test("each model is found, and its outlets are those that were meant", async () 
   }
 });
 
-test("a user is asked for by its passwords, also right after the switch has started", async () => {
+test("a user authenticates with its passwords, also right after the PDU has booted", async () => {
   for (const hasStarted of [false, true]) {
     const device = new FakePdu({ hasStarted }, USER);
     await pdu.spec.setPower("1", "off", contextWith(device, LOGIN));
@@ -56,7 +55,7 @@ test("a user is asked for by its passwords, also right after the switch has star
   }
 });
 
-test("a name that two outlets have is none", async () => {
+test("a name that two outlets share is refused", async () => {
   const device = new FakePdu({ names: ["web", "db", "db", ""] });
   await assert.rejects(
     async () => await pdu.spec.setPower("db", "off", contextWith(device)),

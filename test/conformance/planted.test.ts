@@ -1,4 +1,4 @@
-// Plugins with a mistake each, as authors make them. The kits must name the rule that the mistake breaks, first of all, and the place in the author's file.
+// Plugins with one typical bug each. The kits must name the violated rule first, and the location in the author's file.
 
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
@@ -27,7 +27,7 @@ async function load<Plugin, Setup>(file: string): Promise<Planted<Plugin, Setup>
   return await import(pathToFileURL(file).href);
 }
 
-/** The rule is named first, and the place is in the file. */
+/** Asserts that the rule is named first, and that the location is in the file. */
 function expectFinding(report: ConformanceReport, breaks: string, file: string): void {
   const findings = findingsIn(report);
   assert.deepEqual(
@@ -38,7 +38,7 @@ function expectFinding(report: ConformanceReport, breaks: string, file: string):
   assert.equal(findings[0]?.at?.replace(/:\d+:\d+$/, ""), relative(process.cwd(), file));
 }
 
-/** One test for each plugin of a folder. */
+/** One test for each plugin in a directory. */
 function tryAll<Plugin, Setup>(
   folder: string,
   what: string,

@@ -190,7 +190,7 @@ testFenceDevice(http, {
   },
 });
 
-test("http reads and switches the same plug, or nothing", async () => {
+test("http reads and switches the same plug, or refuses", async () => {
   const paths = { powerPath: "/status", onPath: "/on?{target}", offPath: "/off?{target}" };
   const params = {
     server: PLUGS,
@@ -212,7 +212,7 @@ test("http reads and switches the same plug, or nothing", async () => {
   await assert.rejects(read("3"), /neither onText nor offText/);
 });
 
-test("http says neither on nor off of an answer that has both or none in it", async () => {
+test("http reports neither on nor off for a response that matches both texts or neither", async () => {
   const texts = { onText: "ON", offText: "OFF", powerPath: "/", onPath: "/", offPath: "/" };
   const params = { server: PLUGS, method: "GET", contentType: "text/plain", ...texts } as const;
   const read = async (text: string) => {
@@ -236,7 +236,7 @@ testFenceDevice(libvirt, {
   },
 });
 
-/** As virsh 9 answers. */
+/** Mimics virsh 9. */
 function fakeVirsh(machines: Map<string, string>, words: readonly string[]): Partial<RunResult> {
   const [command, name = ""] = [words[0], words.at(-1)];
   const refused = (text: string) => ({ code: 1, stderr: `error: Requested operation is not valid: ${text}\n` });
@@ -298,7 +298,7 @@ testAlertSink(syslog, {
   world: () => createFakeWorld({ endpoints: { "2001:db8::9:514/udp": () => {} } }),
 });
 
-test("syslog writes messages of RFC 5424, with counted octets over a stream", async () => {
+test("syslog writes RFC 5424 messages, with octet counting over a stream", async () => {
   const heard: string[] = [];
   const hear = (bytes: Uint8Array) => void heard.push(new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes));
   const world = createFakeWorld({ endpoints: { "192.0.2.9:601/tcp": hear, "192.0.2.9:514/udp": hear } });
@@ -351,7 +351,7 @@ test("webhook posts the whole alert, signed, with its delivery id and token", as
   });
 });
 
-test("webhook: an answer that is no success is none, and without a URL there is nothing to try again", async () => {
+test("webhook fails on an unsuccessful response, and does not retry without a URL", async () => {
   for (const status of [199, 302, 404, 500]) {
     const world = createFakeWorld({ urls: { [HOOK]: () => ({ status, text: "no\n" }) } });
     const delivered = async () => await webhook.spec.deliver(exampleAlerts().node, world.context({ url: HOOK }));
@@ -375,7 +375,7 @@ test("webhook: an answer that is no success is none, and without a URL there is 
 
 const REGISTER = "https://third.example.net:7800/registers/shop";
 
-/** A server of registers with strong tags, as RFC 9110 has it. */
+/** A register server with strong entity tags (RFC 9110). */
 function fakeRegister() {
   let held: string | undefined;
   let count = 0;
@@ -397,7 +397,7 @@ function fakeRegister() {
 
 testArbiter(httpRegister, { parameters: { url: REGISTER, token: "t0ken" }, world: fakeRegister });
 
-test("http-register takes no answer in doubt for one", async () => {
+test("http-register rejects ambiguous responses", async () => {
   const params = { url: REGISTER };
   const context = (answer: object) => createFakeWorld({ urls: { [REGISTER]: () => answer } }).context(params);
   for (const status of [201, 204, 301, 403, 410, 500]) {
@@ -411,14 +411,14 @@ test("http-register takes no answer in doubt for one", async () => {
   }
 });
 
-test("process-power switches on by the program that it is given", async () => {
+test("process-power powers on with the configured program", async () => {
   const world = createFakeWorld({ commands: { "/usr/bin/start-node": () => ({}) } });
   const params = { marker: "M", value: "{node}", onProgram: "/usr/bin/start-node", onArguments: ["--node", "{node}"] };
   await processPower.spec.setPower("n1", "on", world.context(params));
   assert.deepEqual(world.commands, ["/usr/bin/start-node --node n1"]);
 });
 
-test("process-power says nothing of another machine's nodes", async () => {
+test("process-power reports no power state for the nodes of another machine", async () => {
   const world = createFakeWorld();
   const context = () => world.context({ marker: "M", value: "{node}", bootId: "another-boot", onArguments: [] });
   assert.equal(await processPower.spec.power("n1", context()), "unknown");

@@ -37,7 +37,7 @@ const RECORD: ReplicationRecord = {
 /** A primary whose timeline began at offset 400, in its second segment. */
 const UPSTREAM = { database: "7", history: "00000002", forks: "1\t0/190", oldest: "0".repeat(16), segmentBytes: 256 };
 
-/** node1. `answers`: by a text in the command, instead of the scripted server's. */
+/** node1. `answers` override the scripted server's, keyed by a substring of the command. */
 function instance(record: Partial<ReplicationRecord> = {}, params: Partial<Parameters> = {}) {
   const world = postgresWorld();
   world.record.value = JSON.stringify({ ...RECORD, ...record });
@@ -150,7 +150,7 @@ test("a standby with half a record of the old timeline makes the primary switch 
   assert.match(ran("pg_switch_wal").join(), /host=node2 .* < 512$/);
 });
 
-test("a primary whose node is away is not taken for one of 5ee2072", async () => {
+test("a primary whose node is offline is not mistaken for one of 5ee2072", async () => {
   const { world, context, addPeer, stored, changeReading } = instance({ inSync: [] });
   addPeer("node2", "promoted");
   await spec.start(context());
@@ -235,7 +235,7 @@ test("postmaster.pid: a server that the cluster has not started is a failure, an
   assert.deepEqual([ran("pg_ctl "), ran("rm -f")], [[], ["rm -f /data/postmaster.pid"]]);
 });
 
-test("a start whose query fails because the server is ending is judged by that end", async () => {
+test("a start whose query fails because the server is exiting is judged by that exit", async () => {
   const { world, answers, context } = instance();
   const ctx = context();
   answers.set("json_build_object", { code: 2, stderr: "FATAL: the database system is in recovery mode" });

@@ -1,4 +1,4 @@
-// The driver `redfish` against a BMC that refuses, is busy and answers nonsense: it says what is wrong, and never a false "off".
+// The `redfish` driver against a BMC that refuses, is busy or returns garbage: it names the problem, and never reports a false "off".
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -21,14 +21,14 @@ function contextWith(bmc: FakeRedfish, changes: Partial<Parameters> = {}) {
 const power = async (bmc: FakeRedfish, changes?: Partial<Parameters>, target = ADDRESS) =>
   await redfish.spec.power(target, contextWith(bmc, changes));
 
-test("a BMC that wants a session gets one, and it is ended", async () => {
+test("a session is opened for a BMC that requires one, and closed afterwards", async () => {
   const bmc = new FakeRedfish({ wantsSession: true });
   await redfish.spec.setPower(ADDRESS, "off", contextWith(bmc));
   assert.equal(await power(bmc), "off");
   assert.deepEqual([bmc.resets, bmc.openSessions], [["1 ForceOff"], 0]);
 });
 
-test("a wrong password is heard once in each call but the first, and a right one is taken again", async () => {
+test("a wrong password is sent once in each call after the first, and a correct one works again", async () => {
   for (const wantsSession of [false, true]) {
     let heard = 0;
     const bmc = new FakeRedfish({ wantsSession });
@@ -70,7 +70,7 @@ test("of several systems, one has to be named", async () => {
   );
 });
 
-test("a BMC knows the machine that it is in, and its system is looked for once", async () => {
+test("a BMC reports the identity of its machine, and its system is looked up once", async () => {
   const asked: string[] = [];
   const bmc = new FakeRedfish();
   const urls = Object.entries(bmc.urls(`https://${ADDRESS}:443`)).map(([url, answer]) => {
@@ -89,7 +89,7 @@ test("a BMC knows the machine that it is in, and its system is looked for once",
   assert.deepEqual(asked, ["/redfish/v1/Systems", system, system]);
 });
 
-test("each thing that is wrong has a sentence of its own", async () => {
+test("each problem has its own error message", async () => {
   let busy = 2;
   const briefly: RedfishOptions = { alter: (answer) => (--busy >= 0 ? { status: 503 } : answer) };
   assert.equal(await power(new FakeRedfish(briefly)), "on");
@@ -107,7 +107,7 @@ test("each thing that is wrong has a sentence of its own", async () => {
   await assert.rejects(async () => await redfish.spec.setPower(ADDRESS, "off", contextWith(weak)), /cannot switch/);
 });
 
-test("states between on and off are neither", async () => {
+test("transitional power states are neither on nor off", async () => {
   for (const state of ["PoweringOff", "PoweringOn", "Paused", "off", "", "toString"]) {
     const bmc = new FakeRedfish();
     bmc.says.set("1", state);

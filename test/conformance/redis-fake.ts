@@ -22,7 +22,7 @@ export interface FakeRedis {
   replicas: Record<string, number>;
   /** Commands that it does not know. */
   renamed: readonly string[];
-  /** The commands that it has accepted, but those that only read or log in. */
+  /** The accepted commands, except reads and logins. */
   readonly commands: string[];
 }
 
@@ -80,7 +80,7 @@ function execute(redis: FakeRedis, [name = "", ...words]: readonly string[]): st
   return "+OK\r\n";
 }
 
-/** A node whose server answers while the daemon lives. A new process keeps the data that the test has set. */
+/** A node whose server responds while the daemon runs. A new process keeps the data that the test has set. */
 export function redisWorld(options: FakeWorldOptions = {}): { readonly world: FakeWorld; readonly redis: FakeRedis } {
   const redis: FakeRedis = {
     upstream: undefined,

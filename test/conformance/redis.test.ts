@@ -1,4 +1,4 @@
-// Which Redis server may be promoted or overwritten, on two nodes in memory.
+// Promotion and resynchronisation rules of the Redis agent, on two nodes in memory.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -46,7 +46,7 @@ function twoNodes() {
       await spec.monitor(context());
       return (world.promotionScores.at(-1) ?? 0) > 0;
     };
-    /** As from the append-only file: the data stays, and the replication state is gone. */
+    /** Restarts from the append-only file: the data stays, and the replication state is lost. */
     const restart = async (data: Partial<typeof redis> = {}): Promise<void> => {
       await spec.stop(context());
       Object.assign(redis, { replicationId: newReplicationId(), offset: 0, replicas: {} }, data);
@@ -221,7 +221,7 @@ function useClock(t: TestContext): (seconds: number) => void {
   };
 }
 
-test("a copy that is out of sync says what it lacks; a loss is advised only when no copy can qualify", async (t) => {
+test("an out-of-sync copy reports what it lacks; accepting a loss is advised only when no copy can qualify", async (t) => {
   const pass = useClock(t);
   const { one, two, setPrimary, losePrimary } = await replicating();
   pass(10);
@@ -366,7 +366,7 @@ test("a replica stays eligible when its primary was restarted by hand", async ()
   assert.equal(await two.isEligible(), true);
 });
 
-test("after a failover by hand nobody is promoted until an operator chooses", async () => {
+test("after a manual failover no copy is promoted until an operator chooses", async () => {
   const { one, two, setPrimary } = await replicating();
   await spec.stop(one.context());
   promoteByHand(two.redis, 30);

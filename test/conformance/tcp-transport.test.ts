@@ -1,4 +1,4 @@
-// The kit's rules for transports over connections catch the usual mistakes, and the template's frames survive any cutting.
+// The kit's rules for stream transports catch the usual mistakes, and the template's framing survives any segmentation.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -67,7 +67,7 @@ for (const [mistake, rules] of [
   });
 }
 
-test("frames give the same datagrams wherever the stream is cut", () => {
+test("frames give the same datagrams wherever the stream is split", () => {
   const datagrams = fc.array(fc.uint8Array({ maxLength: 600, size: "max" }), { maxLength: 6 });
   const property = fc.property(
     datagrams,

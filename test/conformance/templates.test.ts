@@ -1,4 +1,4 @@
-// Each template becomes a project, as `npm run new` makes it: its own test passes, its types hold, and a node can load it.
+// Each template becomes a project, as with `npm run new`: it passes its own test, it type-checks, and a node can load it.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -54,7 +54,7 @@ for (const { kind, template, directory } of ALL) {
     const project = join(folder, name);
     before(() => createProject(kind, name, folder, template));
 
-    test("bears its name everywhere", async () => {
+    test("has its name everywhere", async () => {
       const tested = readdirSync(join(TEMPLATES, directory)).find((file) => file.endsWith(".test.ts")) ?? "";
       for (const file of [`${name}.ts`, `${name}.test.ts`, "README.md", "package.json"]) {
         const text = readFileSync(join(project, file), "utf8");
@@ -133,7 +133,7 @@ test("the types of a plugin's files are those of the sandbox", async () => {
   assert.deepEqual([...new Set(flagged)], FAILS, printed);
 });
 
-test("a project carries Systole, and names neither a registry's package of that name nor a path of this machine", async () => {
+test("a project vendors Systole, and names neither a registry's package of that name nor a local path", async () => {
   const project = await createProject("alert", "carried", folder);
   const spec = manifestOf(project).devDependencies["systole"] ?? "";
   assert.match(spec, /^file:vendor\/[^/]+\.tgz$/);
@@ -157,7 +157,7 @@ test("vendoring again replaces the project's copy of Systole, and nothing else",
   await assert.rejects(vendorRelease(join(project, "vendor")), { code: "not-found" });
 });
 
-test("a wrong kind, a wrong name and a folder with something in it are refused, and nothing is written", async () => {
+test("an invalid kind, an invalid name and a non-empty directory are refused, and nothing is written", async () => {
   const count = readdirSync(folder).length;
   await assert.rejects(createProject("agent", "x", folder), {
     code: "request-invalid",

@@ -1,4 +1,4 @@
-// A transport with views of its own keeps the laws of the kit.
+// A transport that provides its own views passes the kit's rules.
 
 import { testTransport } from "systole/sdk/testing";
 import ringTransport from "./ring-transport.ts";

@@ -1,4 +1,4 @@
-// The end of each page in docs/agents/: parameters, times and permissions, written from what the agent itself says.
+// Generates the end of each page in docs/agents/ from the agent's manifest: parameters, timeouts and permissions.
 
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -10,17 +10,17 @@ import { describeParameters } from "../../runtime/plugin-host/catalogue/paramete
 import { summarize } from "../../runtime/plugin-host/catalogue/summary.ts";
 import { ROOT } from "./pages.ts";
 
-/** Where the written part of a page begins. */
+/** Marks the start of the generated part of a page. */
 export const BEGIN =
   "<!-- Written by the program from here on. After a change of the agent: npm run golden -- --rewrite -->";
 
-/** All agents of the release, by name. */
+/** All bundled agents, by name. */
 export async function readAgents(): Promise<ReadonlyMap<string, Manifest>> {
   const folder = join(ROOT, "plugins/agents");
   const agents = new Map<string, Manifest>();
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const file = join(folder, entry.name, ...(entry.isDirectory() ? ["mod.ts"] : []));
-    // A folder with what several agents have in common.
+    // A directory of shared code.
     if (!existsSync(file)) continue;
     const module: unknown = await import(pathToFileURL(file).href);
     if (typeof module !== "object" || module === null || !("default" in module))
@@ -39,7 +39,7 @@ function code(text: string): string {
   return text === "" ? "" : `\`${cell(text)}\``;
 }
 
-/** What stands for a type where the description does not say it. */
+/** Labels of types, used where the description does not state the type. */
 const TYPES: Readonly<Record<string, string>> = {
   duration: "a duration, such as `20s`",
   integer: "an integer",
@@ -58,7 +58,7 @@ function parameterTable(manifest: Manifest): string {
   return ["| parameter | description | default |", "|---|---|---|", ...rows].join("\n");
 }
 
-/** Permissions as an operator reads them. */
+/** Labels of permissions for operators. */
 const PERMISSIONS: Readonly<Record<string, string>> = {
   run: "run a program",
   daemon: "start a daemon",
@@ -89,7 +89,7 @@ function timeoutText({ timeouts }: Manifest): string {
   return `Recommended timeouts: ${words.join(", ")}.`;
 }
 
-/** The written part of the agent's page. */
+/** The generated part of the agent's page. */
 export function agentReference(manifest: Manifest): string {
   return [
     BEGIN,

@@ -1,4 +1,4 @@
-// Each agent of the release has a page: its tables are those of the agent, and its examples can run.
+// Each bundled agent has a page whose tables match the agent and whose examples are valid.
 
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";

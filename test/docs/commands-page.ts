@@ -1,4 +1,4 @@
-// Writes docs/commands.md from the program's own definitions of its commands.
+// Generates docs/commands.md from the command definitions.
 
 import type { Argument, Command, Option } from "commander";
 import { ALIASES } from "../../runtime/cli/aliases.ts";
@@ -8,7 +8,7 @@ import { createProgram } from "../../runtime/cli/program.ts";
 import { simulateCommand } from "../../runtime/cli/simulate/command.ts";
 import { EXIT } from "../../runtime/os/errors.ts";
 
-/** Told once for all commands. */
+/** Documented once for all commands. */
 const COMMON = ["--json", "--socket", "--reason", "--plan"];
 
 const OPENING = `# Commands
@@ -28,7 +28,7 @@ const OPENING = `# Commands
 | \`--yes\` | Does not ask before services stop or move. Only a person at a terminal is asked that, and not with \`--json\`. But a command that has you type a name, such as \`cluster stop\` or \`fence\`, needs \`--yes\` in a script: without a terminal it exits with 64. |
 | \`--help\` | Prints the help of the command. |`;
 
-/** Nothing is printed and nothing is asked: only definitions are read. */
+/** No output and no prompts: only the definitions are read. */
 export const SILENT: CliIo = {
   out: () => {},
   err: () => {},
@@ -50,11 +50,11 @@ interface Found {
   readonly command: Command;
 }
 
-/** Each command that does something, by its whole name. */
+/** Each command that has an action, by its full name. */
 function commandsBelow(command: Command, above: string): Found[] {
   return command.commands.flatMap((member) => {
     const name = `${above} ${member.name()}`;
-    // The program loads this one late, and has only its name before.
+    // The program loads this command lazily, and knows only its name until then.
     const whole = name === "systole simulate" ? simulateCommand(SILENT) : member;
     const isFamily = whole.commands.length > 0 && whole.registeredArguments.length === 0;
     return [...(isFamily ? [] : [{ name, command: whole }]), ...commandsBelow(whole, name)];
@@ -91,7 +91,7 @@ function table(heading: string, rows: readonly string[]): string[] {
   return rows.length === 0 ? [] : [[`| ${heading} | |`, "|---|---|", ...rows].join("\n")];
 }
 
-/** What the help says below the options: examples as a block, the rest as it is. */
+/** The help text below the options: examples as a code block, the rest unchanged. */
 function closing(command: Command): string[] {
   let text = "";
   const writeOut = (more: string): void => {
@@ -146,7 +146,7 @@ function aliases(): string {
   return ["## Aliases", "An alias takes the arguments and options of its command.", table].join("\n\n");
 }
 
-/** The page as it is to be. */
+/** The expected content of the page. */
 export function commandsPage(): string {
   const found = commandsBelow(createProgram(SILENT), "systole");
   const anchor = (name: string): string => name.replaceAll(" ", "-");

@@ -1,4 +1,4 @@
-// docs/commands.md is what the program writes. `npm run golden -- --rewrite` writes it anew.
+// docs/commands.md matches the program. `npm run golden -- --rewrite` regenerates it.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";

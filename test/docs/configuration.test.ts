@@ -1,4 +1,4 @@
-// docs/configuration.md has every key of a node's file, with its type and default, and no other.
+// docs/configuration.md lists exactly the keys of a node's configuration file, with their types and defaults.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,7 +26,7 @@ function either(words: readonly string[]): string {
   return `${words.slice(0, -1).join(", ")} or ${words.at(-1)}`;
 }
 
-/** A bound of a schema, which its type does not tell of. */
+/** A constraint of a schema that its TypeScript type does not expose. */
 function option(schema: TSchema, name: string): unknown {
   return Object.entries(schema).find(([is]) => is === name)?.[1];
 }
@@ -64,13 +64,13 @@ function keysOf(schema: TSchema, above: string): Key[] {
 
 const keys = keysOf(configSchema, "");
 
-test("each key stands on the page once, with its type", () => {
+test("each key appears on the page once, with its type", () => {
   assert.ok(keys.length > 40);
   assert.deepEqual([...rows.keys()].sort(), keys.map(({ key }) => key).sort());
   for (const { key, type } of keys) assert.equal(rows.get(key)?.type, type, key);
 });
 
-/** What a node makes of a file with nothing but the keys that are required. */
+/** The parsed form of a file that has only the required keys. */
 const smallest = parseConfig(
   JSON.stringify({
     cluster: "shop",

@@ -1,4 +1,4 @@
-// docs/conformance.md lists the rules as the kit has them. With --rewrite the lists are written again.
+// docs/conformance.md lists the rules of the kit. --rewrite regenerates the lists.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-// What a page points to is there: other pages, their headings, files of the project.
+// Link targets in the documentation exist: pages, headings and project files.
 
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
@@ -8,12 +8,12 @@ import { allPages, type Page, ROOT, readPage } from "./pages.ts";
 
 const pages = allPages();
 
-/** A page without its blocks of code. */
+/** A page without its code blocks. */
 function prose({ text }: Page): string {
   return text.replace(/^```[\s\S]*?^```$/gm, "");
 }
 
-/** The names by which the headings of a page are linked to, as web sites that show Markdown make them. */
+/** The anchors of a page's headings, as Markdown renderers generate them. */
 function anchorsOf(text: string): Set<string> {
   const headings = text.replace(/^```[\s\S]*?^```$/gm, "").matchAll(/^#+ (.+)$/gm);
   return new Set(

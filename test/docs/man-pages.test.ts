@@ -1,4 +1,4 @@
-// The manual pages can be read by man without a warning, and each command has one.
+// man renders the manual pages without warnings, and each command has a page.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -11,7 +11,7 @@ import { skipIfQuick } from "../runs.ts";
 
 const pages = manPages();
 
-test("there is a page for each word of the program, and for both kinds of settings", () => {
+test("there is a page for each top-level command, and for both kinds of settings", () => {
   for (const name of [
     "systole.1",
     "systole-resource.1",
@@ -28,7 +28,7 @@ test("there is a page for each word of the program, and for both kinds of settin
 
 const hasMan = spawnSync("man", ["--version"]).status === 0 && spawnSync("groff", ["--version"]).status === 0;
 
-test("man has nothing to complain of", { skip: skipIfQuick || (!hasMan && "man or groff is not installed") }, (t) => {
+test("man prints no warnings", { skip: skipIfQuick || (!hasMan && "man or groff is not installed") }, (t) => {
   const folder = mkdtempSync(join(tmpdir(), "systole-man-"));
   t.after(() => rmSync(folder, { recursive: true }));
   for (const [name, text] of pages) {
@@ -36,7 +36,7 @@ test("man has nothing to complain of", { skip: skipIfQuick || (!hasMan && "man o
     writeFileSync(file, text);
     const { status, stdout, stderr } = spawnSync("man", ["--warnings", "-E", "UTF-8", "-l", "-Tutf8", file], {
       encoding: "utf8",
-      // man forbids its helpers what a preloaded library may want.
+      // man's sandbox denies its helpers system calls that a preloaded library may need.
       env: { ...process.env, MANWIDTH: "80", LC_ALL: "C.UTF-8", LD_PRELOAD: "" },
     });
     assert.equal(status, 0, `${name}: ${stderr}`);

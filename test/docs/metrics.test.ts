@@ -1,4 +1,4 @@
-// docs/metrics.md has every metric, and no other.
+// docs/metrics.md lists exactly the existing metrics.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,7 @@ import { connectApi } from "../../runtime/client/connection.ts";
 import { FakeNode } from "../unit/cli/fake-node.ts";
 import { readPage } from "./pages.ts";
 
-test("each metric stands on the page", async (t) => {
+test("each metric appears on the page", async (t) => {
   const node = await FakeNode.start();
   t.after(() => node.stop());
   const client = await connectApi(node.socket);

@@ -1,4 +1,4 @@
-// Writes docs/options.md from the options that the program knows.
+// Generates docs/options.md from the option definitions.
 
 import {
   OPERATION_META_DESCRIPTIONS,
@@ -43,7 +43,7 @@ function section(
   ].join("\n\n");
 }
 
-/** The page as it is to be. */
+/** The expected content of the page. */
 export function optionsPage(): string {
   const sections = [
     section(["Cluster", "Set them with `systole property set NAME VALUE`."], CLUSTER_PROPERTIES, PROPERTY_DESCRIPTIONS),

@@ -1,4 +1,4 @@
-// docs/options.md is what the program writes, and the defaults on it are those that hold. `npm run golden -- --rewrite` writes it anew.
+// docs/options.md matches the program, and its defaults are the effective ones. `npm run golden -- --rewrite` regenerates it.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -21,7 +21,7 @@ test("the page has every option", () => {
   assert.equal(readFileSync(file, "utf8"), optionsPage(), 'write it anew with "npm run golden -- --rewrite"');
 });
 
-/** What the cluster makes of one property. */
+/** The effective settings when one property is set. */
 function read(name: string, value: string): unknown {
   const pair = `<nvpair id="p" name="${name}" value="${value}"/>`;
   const cib = parseXml(
@@ -31,7 +31,7 @@ function read(name: string, value: string): unknown {
   return typed;
 }
 
-test("a default on the page changes nothing, and another value does", () => {
+test("setting a documented default changes nothing, and another value does", () => {
   const nothing = read("unknown", "x");
   for (const [name, { without }] of Object.entries(PROPERTY_DESCRIPTIONS)) {
     if (without !== undefined) assert.deepEqual(read(name, without), nothing, name);
@@ -46,7 +46,7 @@ test("a default on the page changes nothing, and another value does", () => {
   }
 });
 
-test("defaults are allowed values, and other names lead to an option with a meaning", () => {
+test("defaults are valid values, and aliases lead to a documented option", () => {
   const all = [
     [PROPERTY_DESCRIPTIONS, CLUSTER_PROPERTIES],
     [RESOURCE_META_DESCRIPTIONS, RESOURCE_META],

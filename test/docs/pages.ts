@@ -1,24 +1,24 @@
-// The pages of the documentation, and the blocks of code in them.
+// Reads the documentation pages and their code blocks.
 //
-// A comment that readers do not see may stand on the line above a block, with one of these words:
+// A hidden comment on the line above a block may hold one of these directives:
 //   not run: REASON     a command that a test machine cannot run, or that another test runs
 //   plan only: REASON   commands that are run with --plan, so that their parameters are checked and nothing happens
 //   file: NAME          the block is a file of that name for the commands below it
-//   with: PATH ...      these files of the project lie beside the commands below it
+//   with: PATH ...      these project files are in the working directory of the commands below it
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** The folder of the project. */
+/** The project's root directory. */
 export const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 
 export const GENERATED = "<!-- Generated. To update it: npm run golden -- --rewrite -->";
 
-/** A block between two lines of ```. */
+/** A fenced code block. */
 export interface Block {
-  /** The line of the page on which its text begins, from 1 on. */
+  /** The line of the page on which its text begins (1-based). */
   readonly line: number;
   readonly language: string;
   readonly text: string;
@@ -26,7 +26,7 @@ export interface Block {
 }
 
 export interface Page {
-  /** From the folder of the project on, such as docs/start.md. */
+  /** Relative to the project's root, such as docs/start.md. */
   readonly path: string;
   readonly text: string;
   readonly blocks: readonly Block[];
@@ -43,7 +43,6 @@ export function allPages(): readonly Page[] {
   return ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", ...inDocs].map(readPage);
 }
 
-/** One page. */
 export function readPage(path: string): Page {
   const text = readFileSync(join(ROOT, path), "utf8");
   return { path, text, blocks: blocksOf(path, text) };

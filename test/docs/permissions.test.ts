@@ -15,7 +15,7 @@ test("each permission has a row", () => {
   );
 });
 
-/** By the beginning of their rows. */
+/** Keyed by the beginning of their rows. */
 const USES: Readonly<Record<string, (limits: InstanceLimits, count: number) => unknown>> = {
   programs: (limits) => limits.acquire("run"),
   "HTTP requests": (limits) => limits.acquire("fetch"),
@@ -30,7 +30,7 @@ const USES: Readonly<Record<string, (limits: InstanceLimits, count: number) => u
   "different names": (limits, count) => limits.countName(`name-${count}`),
 };
 
-test("each count is where the host begins to refuse", () => {
+test("each documented count is the limit that the host enforces", () => {
   for (const [row, use] of Object.entries(USES)) {
     const most = Number(new RegExp(`^\\| ${row}[^|]*\\| (\\d+)`, "m").exec(text)?.[1]);
     const limits = openLimits(

@@ -75,7 +75,7 @@ function nameOf(declaration: Node): string {
 
 const spelled = (name: Node): string => (name.type === "Identifier" ? name.name : "");
 
-/** All that a file of declarations exports, in the order in which each file declares it. */
+/** All exports of a declaration file, in the order in which each file declares them. */
 export function exportsOf(file: string): Exported[] {
   const module = read(file);
   const from = (source: string) => exportsOf(join(dirname(file), source.replace(/\.js$/, ".d.ts")));

@@ -1,4 +1,4 @@
-// Writes docs/sdk.md from the types of the package and from the tables of the bundler and the sandbox.
+// Generates docs/sdk.md from the package's types and from the tables of the bundler and the sandbox.
 
 import { builtinModules } from "node:module";
 import { basename, dirname, join } from "node:path";

@@ -1,4 +1,4 @@
-// docs/sdk.md is what the built types say. `npm run golden -- --rewrite` writes it anew.
+// docs/sdk.md matches the built types. `npm run golden -- --rewrite` regenerates it.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";

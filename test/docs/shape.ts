@@ -1,7 +1,7 @@
-// Whether a program's output is what a page shows, but for what differs from run to run: numbers, times, digests, user and host, and the width of columns.
-// A line "…" on the page stands for any lines, and "…" within a line for any text.
+// Compares a program's output with a page, ignoring what varies between runs: numbers, times, digests, user and host, and column widths.
+// A line "…" on the page matches any lines, and "…" within a line matches any text.
 
-/** A line without what differs from run to run. */
+/** Normalises the parts of a line that vary between runs. */
 function shapeOf(line: string): string {
   return line
     .replace(/sha512-[\w+/=]+/g, "sha512-N")
@@ -18,7 +18,7 @@ function sameLine(shown: string, printed: string): boolean {
   return new RegExp(`^${parts.join(".*")}$`).test(shapeOf(printed));
 }
 
-/** Are these lines of a page what was printed? */
+/** Whether these lines of a page match the output. */
 export function sameShape(shown: readonly string[], printed: readonly string[]): boolean {
   const [first, ...rest] = shown;
   if (first === undefined) return printed.length === 0;

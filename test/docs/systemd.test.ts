@@ -1,4 +1,4 @@
-// docs/systemd.md shows the unit as it is, and explains only lines that it has.
+// docs/systemd.md shows the current unit, and explains only lines that it has.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// Golden texts: a file of cases, each a title, an input and the output that belongs to it. A test computes the output anew;
-// SYSTOLE_GOLDEN_REWRITE=1 (`npm run golden -- --rewrite`) writes what it computed, to be looked at with `git diff`.
+// Runs golden files. Each case has a title, an input and the expected output.
+// SYSTOLE_GOLDEN_REWRITE=1 (`npm run golden -- --rewrite`) stores the actual output, for review with `git diff`.
 //
 //   === title
 //   input lines

@@ -1,4 +1,4 @@
-// Every consumer of the CIB comes to the scheduler's answer, on documents with scores, rules, id-ref, templates and defaults.
+// Checks that every consumer of the CIB agrees with the scheduler, on documents with scores, rules, id-ref, templates and defaults.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -180,7 +180,7 @@ function assertAgreement(cib: Element, moment: Moment): void {
   }
 }
 
-test("all consumers agree with the scheduler, while time passes for one and the same document", () => {
+test("all consumers agree with the scheduler as time passes for an unchanged document", () => {
   const property = fc.property(cibs, fc.array(moments, { minLength: 3, maxLength: 3 }), (cib, times) => {
     for (const moment of times) assertAgreement(cib, moment);
   });

@@ -1,4 +1,4 @@
-// The reader of command lines and the writer of scripts, against bash itself.
+// Tests the command-line parser and the script writer against bash.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -16,12 +16,12 @@ const BASH = "/bin/bash";
 const skip = !existsSync(BASH) && "bash is not installed";
 const SEED = 30;
 
-// With files in it, a glob that was taken literally shows.
+// The directory has files, so that a glob that was taken literally is detected.
 const directory = mkdtempSync(join(tmpdir(), "systole-commands-"));
 for (const name of ["a", "b", "ab", ","]) writeFileSync(join(directory, name), "");
 after(() => rmSync(directory, { recursive: true }));
 
-/** Runs each script, in which `show` prints its arguments and no program can be found. Returns what each showed. */
+/** Runs each script with an empty search path and a `show` that prints its arguments. Returns the output of each. */
 function showInBash(scripts: readonly string[], shell = BASH): string[][] {
   const show = `PATH=/nonexistent; show() { for word; do printf '%s\\0' "$word"; done; }`;
   const lines = scripts.map((script) => `eval '${script.replaceAll("'", "'\\''")}' </dev/null; printf '\\1'`);
@@ -65,7 +65,7 @@ test("a command that runs without a shell gets the arguments that bash would giv
     assert.deepEqual(args, shown[index], JSON.stringify(script));
 });
 
-/** Source text before and after a value, and the arguments that this shows. */
+/** Source text before and after a value, and the expected arguments. */
 const PLACES: readonly (readonly [string, string, (value: string) => string[]])[] = [
   ["show ", " && :", (value) => [value]],
   ["show <&0 x", "y z", (value) => [`x${value}y`, "z"]],

@@ -1,5 +1,5 @@
-// Whatever the group of a corosync daemon brings, a node goes on and keeps nothing of it. Half of the broken messages have a seal that is right, and a quarter
-// only a right head, so that they get to the parts behind it. SYSTOLE_MUTATIONS=1000000 is the long run.
+// Fuzzes the input from a corosync daemon's group: the node keeps running and retains no memory. Half of the malformed messages are correctly encrypted, and a
+// quarter have only a valid header, so that they reach the later stages. SYSTOLE_MUTATIONS=1000000 is the long run.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,7 +14,7 @@ import { CONVERSATION, type Heard, listen } from "../unit/plugins/comms/corosync
 import { keptBytes, MOST_GROWTH_BYTES } from "./memory.ts";
 
 const RUNS = Number(process.env["SYSTOLE_MUTATIONS"] ?? runs(20_000));
-/** Between two turns in which what was begun can end. */
+/** Messages between two event loop turns, in which pending work can finish. */
 const TURN = 1_000;
 
 const codec = createDatagramCodec();
@@ -49,7 +49,7 @@ const sealOf = (self: number, incarnation: number): DatagramCipher =>
     peers: [1, 2, 3].filter((id) => id !== self),
   });
 
-/** Numbers of the daemon as no daemon would tell them. */
+/** Corrupts the numbers that the daemon reports. */
 function strange(numbers: Uint32Array, random: Random): Uint32Array {
   return numbers.map((number) => (random.chance(0.8) ? number : random.integer(0, 2 ** 32 - 1)));
 }

@@ -1,5 +1,5 @@
-// Whatever comes from the network, the member among Heartbeat's daemons goes on, answers little, and writes little. Half of the broken messages have a digest that is
-// right, so that they get to the parts behind it. SYSTOLE_MUTATIONS=1000000 is the long run.
+// Fuzzes the network input of a member of a Heartbeat cluster: it keeps running, and its replies and output stay bounded. Half of the malformed messages have a
+// valid digest, so that they reach the later stages. SYSTOLE_MUTATIONS=1000000 is the long run.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
@@ -17,13 +17,13 @@ import { KEYS, optionsOf } from "../unit/plugins/heartbeat/lan.ts";
 import { keptBytes, MOST_GROWTH_BYTES } from "./memory.ts";
 
 const RUNS = Number(process.env["SYSTOLE_MUTATIONS"] ?? runs(20_000));
-/** What one message may cause: the answer to a request for many, and what was due anyway. */
+/** Effects that one message may cause: the reply to a request for many messages, plus what was already due. */
 const MOST_EFFECTS = 600;
-/** So many messages, at the most, does the younger one hear. */
+/** The short-lived member receives at most this many messages. */
 const LIFE = 100;
-/** Between two turns in which zlib lets go of what it could not unpack. */
+/** Messages between two event loop turns, in which zlib frees its failed streams. */
 const TURN = 1_000;
-/** The list of all nodes, of whom there are 256 at most. */
+/** The list of all nodes, at most 256. */
 const LONGEST_FIELD = 257 * 65;
 
 const CORPUS: readonly Uint8Array[] = [
@@ -38,7 +38,7 @@ const CORPUS: readonly Uint8Array[] = [
   ),
 ];
 
-/** Numbers and lengths at which code goes wrong. */
+/** Boundary values for numbers and lengths. */
 const ODD = [
   "0",
   "-1",
@@ -73,7 +73,7 @@ function damage(bytes: Uint8Array, random: Random): Buffer {
   return result;
 }
 
-/** Puts a right digest to a broken message, in its own form. */
+/** Adds a valid digest to a malformed message, in that message's format. */
 function guard(broken: Buffer, random: Random): Uint8Array {
   if (random.chance(0.05))
     return writeDatagram([{ name: "_compressed_payload", type: BINARY, value: deflateSync(broken) }], KEYS);
@@ -85,7 +85,7 @@ function guard(broken: Buffer, random: Random): Uint8Array {
   return Buffer.concat([Buffer.from(">>>\n"), lines, Buffer.from(`auth=${sign(KEYS, lines)}\n<<<\n`)]);
 }
 
-/** A whole message with values that make no sense. */
+/** A well-formed message with invalid values. */
 function nonsense(random: Random): Uint8Array {
   const types = [
     "status",
@@ -117,7 +117,7 @@ function nonsense(random: Random): Uint8Array {
 test(`${RUNS} broken messages stop nobody, each is counted, and none is kept`, async () => {
   const random = new Random("heartbeat");
   const begin = () => new Members({ ...optionsOf("ts1", ["n1", "n2"]), mayJoin: true });
-  // One lives as long as the test. The other does not yet know the highest generation that anybody has made up.
+  // One member lasts for the whole test. The other does not yet know the highest forged generation.
   const all = [begin(), begin()];
   const countDrop = createDrops();
   const outcomes = new Map<Drop | "read", number>();

@@ -1,4 +1,4 @@
-// Whatever is in a file, `systole import` ends with a result that the node or the cluster accepts, or with a sentence.
+// Fuzzes `systole import`: it ends with a result that the node or the cluster accepts, or with an error message.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -79,7 +79,7 @@ const addresses = fc.constantFrom(
   new Map([["n2", ["192.0.2.2", "198.51.100.2"]]]),
 );
 
-/** The import of these bytes; undefined after a sentence. */
+/** Imports these bytes; undefined if they were refused with a message. */
 async function outcome(bytes: Uint8Array, address: ReadonlyMap<string, readonly string[]>) {
   try {
     const text = decodeFile(bytes, "FILE");
@@ -91,7 +91,7 @@ async function outcome(bytes: Uint8Array, address: ReadonlyMap<string, readonly 
   }
 }
 
-test("any file gives a good result or a sentence", async () => {
+test("any file gives a valid result or an error message", async () => {
   let results = 0;
   await fc.assert(
     fc.asyncProperty(document, addresses, async (input, address) => {
@@ -113,7 +113,7 @@ test("any file gives a good result or a sentence", async () => {
   assert.ok(results > runs(50), `only ${results} files were good`);
 });
 
-test("any bytes give a sentence", async () => {
+test("random bytes give an error message", async () => {
   await fc.assert(
     fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
       await outcome(bytes, new Map());

@@ -1,9 +1,9 @@
-// Whether something is kept of each broken message.
+// Leak detection for the fuzz tests.
 
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-/** Above it, something is kept of each message: 1,000,000 of them are hundreds of MB. */
+/** More growth means a leak per message: 1,000,000 messages take hundreds of MB. */
 export const MOST_GROWTH_BYTES = 24 * 2 ** 20;
 
 /** Objects and buffers that are still in use. */

@@ -1,4 +1,4 @@
-// The promotion rules on random histories of one primary: whoever may be promoted has every acknowledged commit.
+// Tests the promotion rules on random histories of one primary: every promotable node has every acknowledged commit.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -87,7 +87,7 @@ test("each reason to refuse a promotion, and each way to qualify", () => {
   assert.equal(verdict({ accepted: "a" }, { a: at(0, "1", "8") }), undefined);
 });
 
-test("the first promotion needs one database, and word of every node", () => {
+test("the first promotion needs one database, and a report from every node", () => {
   assert.equal(firstRefusalOf(at(5), new Map([["b", at(5)]]), []), undefined);
   assert.equal(firstRefusalOf(at(5), new Map([["b", at(1, "1", "8")]]), [])?.code, "foreign");
   assert.equal(firstRefusalOf(at(5), new Map([["b", at(1, "3")]]), [])?.code, "behind");

@@ -1,6 +1,5 @@
-// The resources as they really are on one computer, and the agents through which Systole sees and changes them. Calls take
-// time; some fail, some hang until they are aborted, some claim what they did not do. What a call changes, it changes at some
-// moment before it answers, so a crash in between leaves behind what nobody has heard of.
+// The true state of the resources on one machine, and their simulated agents. Calls take time; some fail, some hang until they are aborted, and some falsely
+// report success. A call takes effect at some point before it returns, so a crash in between leaves unreported changes.
 
 import type { AgentCall, AgentOutcome } from "../../runtime/services/calls.ts";
 import { baseName } from "../../runtime/sim/environment.ts";
@@ -9,7 +8,7 @@ import type { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import type { AgentDials } from "./dials.ts";
 
-/** Between the abort of a hanging call and its end: the host's kill after grace. */
+/** Time from the abort of a hanging call to its end: the host's kill after the grace period. */
 const KILL_GRACE_MS = 50;
 
 interface RunningCall {
@@ -18,7 +17,7 @@ interface RunningCall {
   ended: boolean;
 }
 
-/** Everybody's eyes: told of every change of the truth, and of every call that begins. */
+/** Observer of every change of the true state, and of every call that begins. */
 export interface AgentWatch {
   changed(resource: string, state: ResourceState): void;
   began(resource: string, call: AgentCall, others: readonly AgentCall[]): void;
@@ -32,13 +31,13 @@ export class Agents {
   readonly #watch: AgentWatch;
   readonly #states = new Map<string, ResourceState>();
   readonly #calls = new Map<number, RunningCall>();
-  /** Calls of a life of Systole that is over. */
+  /** Calls of an incarnation that has ended. */
   readonly #orphans = new Set<RunningCall>();
-  /** Running, and the buggy agent says they are not. */
+  /** Running resources that the buggy agent reports as stopped. */
   readonly #denied = new Set<string>();
   /** A fault makes every change fail here. */
   failing = false;
-  /** Faults are over: no failing, no hanging, no lying. */
+  /** Set after the faults: no failures, hangs or false reports. */
   honest = false;
   calls = 0;
 
@@ -53,7 +52,7 @@ export class Agents {
     return this.#states.get(resource) ?? "stopped";
   }
 
-  /** Names of what runs here, well or badly; in the order of their names. */
+  /** Sorted names of the active resources, healthy or failed. */
   active(): string[] {
     return [...this.#states]
       .filter(([, state]) => state !== "stopped")
@@ -67,7 +66,7 @@ export class Agents {
     this.#watch.changed(resource, state);
   }
 
-  /** The power has gone, or everything was killed: nothing runs any more. */
+  /** Stops all resources, after a power loss or a kill. */
   killed(): void {
     this.#endCalls(() => false);
     for (const orphan of this.#orphans) orphan.ended = true;
@@ -75,10 +74,7 @@ export class Agents {
     for (const name of this.active()) this.set(name, "stopped");
   }
 
-  /**
-   * Systole has ended here, and nobody hears of its calls any more. Resources stay as they are; some of the calls end with it, and some go on,
-   * as programs do whose parent has died.
-   */
+  /** Systole has exited, and the outcomes of its calls are lost. Resources keep their state. Some calls end with it, and others continue as orphans. */
   processEnded(): void {
     this.#endCalls(() => this.#random.chance(0.5));
   }
@@ -132,7 +128,7 @@ export class Agents {
     running.answer(outcome);
   }
 
-  /** What a changing call will make of the resource, and say of it; undefined for one that only looks. */
+  /** The resulting state and the reported outcome of a call; undefined for a read-only call. */
   #change(call: AgentCall): { state: ResourceState; outcome: AgentOutcome } | undefined {
     const wanted = WANTED[call.verb];
     if (wanted === undefined) return call.verb === "monitor" ? undefined : this.#noChange(call);
@@ -143,7 +139,7 @@ export class Agents {
         const state = this.#random.chance(0.5) ? before : call.verb === "start" ? "failed" : before;
         return { state, outcome: { outcome: "error", code: "generic", reason: `${call.verb} failed, as it was to` } };
       }
-      // A stop that lies kills data whatever anyone does; a start that lies must be found out.
+      // A false stop corrupts data whatever the cluster does; a false start must be detected.
       if (call.verb !== "stop" && call.verb !== "demote" && this.#random.chance(this.#dials.lieRate)) {
         return { state: before, outcome: { outcome: "done" } };
       }
@@ -174,7 +170,7 @@ export class Agents {
   }
 }
 
-/** What a verb leaves behind when all goes well. */
+/** The state after each verb has succeeded. */
 const WANTED: Readonly<Record<string, ResourceState>> = {
   start: "running",
   stop: "stopped",

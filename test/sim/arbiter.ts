@@ -1,13 +1,12 @@
-// The arbiter of a simulated cluster: a register at a third place, which some nodes cannot reach for a while, which is down for a while,
-// and which does what it was asked when nobody waits for the answer any more. It may lose all that it holds, but never goes back to
-// what it held before, and never lies.
+// The arbiter of a simulated cluster: a register at a third site. It is at times unreachable or down, and may execute a request after the caller has timed out.
+// It may lose all its data, but never reverts to an earlier value and never lies.
 
 import type { ArbiterCall, ArbiterOutcome } from "../../runtime/kernel/messages.ts";
 import { formatLineage } from "../../runtime/kernel/quorum/lineage.ts";
 import type { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 
-/** The register's name where the cluster has agreed on it before the beginning. */
+/** The register's name if the cluster starts with an agreed arbiter. */
 export const REGISTER = "sim";
 const AGREED = formatLineage({
   cluster: "sim",
@@ -18,27 +17,26 @@ const AGREED = formatLineage({
   claim: "founding",
 });
 
-/** How good the arbiter is, and the way to it. All times in milliseconds. */
+/** Reliability of the arbiter and its network. All times in milliseconds. */
 export interface ArbiterDials {
-  /** Each way, in the mean. */
+  /** Mean one-way delay. */
   readonly delayMs: number;
   /** How often a request, or an answer, is lost. */
   readonly lossRate: number;
-  /** How often a request arrives much later, and by how much in the mean. */
+  /** Share of requests that arrive much later, and their mean delay. */
   readonly lateRate: number;
   readonly lateMs: number;
-  /** How often it says that it failed, having done it or not. */
+  /** Share of requests that report failure, whether executed or not. */
   readonly failRate: number;
-  /** Between two troubles, and how long one lasts, in the mean. */
+  /** Mean time between two outages, and their mean length. */
   readonly calmMs: number;
   readonly troubleMs: number;
-  /** How often a trouble costs it what it holds; only where the cluster sets it up again. */
+  /** Share of outages that lose the data. Only where the cluster sets the arbiter up again. */
   readonly forgetRate: number;
-  /** Two nodes wait for one another after a start all the same. */
+  /** Two nodes still wait for each other after a start. */
   readonly waitForAll: boolean;
 }
 
-/** Draws an arbiter. */
 export function drawArbiter(random: Random): ArbiterDials {
   return {
     delayMs: random.pick([1, 20, 200, 600]),
@@ -53,7 +51,7 @@ export function drawArbiter(random: Random): ArbiterDials {
   };
 }
 
-/** The register, and the ways to it. */
+/** The register and its network paths. */
 export class Arbiter {
   readonly #queue: EventQueue;
   readonly #random: Random;
@@ -78,13 +76,13 @@ export class Arbiter {
     this.#nodes = nodes;
   }
 
-  /** Troubles begin. */
+  /** Starts the outages. */
   begin(note: (text: string) => void): void {
     this.#active = true;
     this.#later(note);
   }
 
-  /** And end, for good. */
+  /** Ends the outages permanently. */
   heal(): void {
     this.#active = false;
     this.#cut = [];
@@ -107,7 +105,7 @@ export class Arbiter {
     });
   }
 
-  /** One answer for each call, at its deadline at the latest. What is on its way arrives all the same. */
+  /** Answers each call once, by its deadline. A request in flight still arrives afterwards. */
   perform(from: number, call: ArbiterCall, timeoutMs: number, answer: (outcome: ArbiterOutcome) => void): void {
     this.calls += 1;
     let answered = false;

@@ -1,4 +1,4 @@
-// The committed configurations of a run: what operators have saved, and what the history of changes would show them.
+// The committed configurations of a run, as operators have saved them or would see them in the change history.
 
 import { childNamed, type Element } from "../../runtime/kernel/cib/element.ts";
 
@@ -12,7 +12,7 @@ export class Archive {
   /** Oldest first, one for each epoch. */
   readonly #documents: Element[] = [];
 
-  /** Takes a committed CIB; false when it is old news, or still without resources. */
+  /** Adds a committed CIB; false if it is not new, or has no resources yet. */
   add(cib: Element): boolean {
     const last = this.#documents.at(-1);
     if (last !== undefined && epochOf(cib) <= epochOf(last)) return false;
@@ -21,7 +21,7 @@ export class Archive {
     return true;
   }
 
-  /** A backup was restored: epochs after it will be given again. */
+  /** A backup was restored: later epochs will be reused. */
   rewind(cib: Element): void {
     const later = this.#documents.findIndex((document) => epochOf(document) > epochOf(cib));
     if (later >= 0) this.#documents.length = later;

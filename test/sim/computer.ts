@@ -1,5 +1,5 @@
-// One computer: its power, clocks, disk and resources, and Systole's process, which a supervisor starts again when it has ended.
-// Resources outlive the process; nothing but the disk outlives the power.
+// A simulated machine: power, clocks, disk, resources, and Systole's process, which a supervisor restarts when it exits.
+// Resources survive the process; only the disk survives a power loss.
 
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import type { LogSnapshot } from "../../runtime/kernel/messages.ts";
@@ -18,7 +18,7 @@ import { Sinks } from "./sinks.ts";
 import { StoreDisk } from "./store-disk.ts";
 import type { World } from "./world.ts";
 
-/** From power on to the start of Systole, in the mean. */
+/** Mean time from power on to the start of Systole. */
 const BOOT_MS = 3_000;
 const RETRY_MS = 1_000;
 
@@ -28,7 +28,6 @@ interface Restoring {
   restored?: LogSnapshot;
 }
 
-/** One computer. */
 export class Computer implements NodeFacts {
   readonly id: NodeId;
   readonly name: string;
@@ -38,19 +37,19 @@ export class Computer implements NodeFacts {
   readonly agents: Agents;
   readonly settings: Settings;
   readonly watchdog: Watchdog;
-  /** Absent: nobody is told of anything. */
+  /** Absent: no alerts are configured. */
   readonly sinks: Sinks | undefined;
   readonly #world: World;
   #power: "on" | "off" = "off";
   #process: Process | undefined;
   #incarnation = 0;
   #restoring: Restoring | undefined;
-  /** Counts what would start the process, so that what is outdated does nothing. */
+  /** Generation of the scheduled start, so that an outdated one does nothing. */
   #plan = 0;
   boots = 0;
-  /** An operator has stopped Systole here: nobody starts it again, until the operator does or the machine boots. */
+  /** An operator has stopped Systole. It stays stopped until the operator starts it or the machine boots. */
   staysStopped = false;
-  /** An operator has taken Systole off it for good, and its name out of the files. */
+  /** An operator has uninstalled Systole and removed the node from the files. */
   isRetired = false;
   /** Its store was wiped, and it has not been in a primary view since. */
   isNew = false;
@@ -124,7 +123,7 @@ export class Computer implements NodeFacts {
     }
   }
 
-  /** Starts the process then, unless something else is decided before. */
+  /** Starts the process after a delay, unless that is superseded. */
   startAfter(delayMs: number): void {
     this.#plan += 1;
     const plan = this.#plan;
@@ -145,7 +144,7 @@ export class Computer implements NodeFacts {
     this.#plan += 1;
   }
 
-  /** Makes a new machine of it. */
+  /** Resets it to a new machine. */
   wipe(): void {
     this.switchPower("off", "by an operator, to set it up");
     this.isRetired = false;
@@ -197,7 +196,7 @@ export class Computer implements NodeFacts {
 
   start(): void {
     if (this.staysStopped || this.settings.file === undefined) return;
-    // Before a machine that its watchdog is about to reset, Systole does not start.
+    // Systole does not start on a machine that its watchdog is about to reset.
     if (this.#power === "off" || this.#process !== undefined || this.watchdog.isArmed) return;
     if (this.#restoring !== undefined) {
       this.#goOnRestoring(this.#restoring);
@@ -217,7 +216,7 @@ export class Computer implements NodeFacts {
     });
   }
 
-  /** Systole's process is gone. The supervisor starts it again, a while later. */
+  /** Systole's process has exited. The supervisor restarts it after a delay. */
   processEnds(clean: boolean, why: string): void {
     const process = this.#process;
     if (process === undefined) return;

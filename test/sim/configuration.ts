@@ -1,6 +1,5 @@
-// The configuration of a simulated cluster: some primitives, a group, a clone, a promotable clone, constraints between them and
-// a fence device, as an operator would write them; and the registers in which operators leave numbered values, so that
-// a change that is lost or comes back shows.
+// The configuration of a simulated cluster: primitives, a group, a clone, a promotable clone, constraints and a fence device. It also has registers, to which
+// operators write numbered values, so that a lost or reapplied change is detected.
 
 import { childNamed, childrenNamed, type Element, element } from "../../runtime/kernel/cib/element.ts";
 import type { CibPath } from "../../runtime/kernel/messages.ts";
@@ -17,7 +16,7 @@ export interface NodeName {
 export const FENCE_DEVICE = "power";
 /** Registers that operators write. */
 export const REGISTERS = 4;
-/** The first of them are properties of which Systole knows that no plan depends on them; a change of the others makes a new plan. */
+/** The first registers are properties that Systole knows not to affect plans. A change of the others causes a new plan. */
 const REGISTERS_WITHOUT_PLAN = 2;
 
 /** The set of properties that the cluster writes. */
@@ -34,7 +33,7 @@ export function primitiveNames(dials: Dials): string[] {
   return Array.from({ length: dials.primitives }, (_, index) => `service${index + 1}`);
 }
 
-/** Everything of which at most one may be active. */
+/** Resources that may be active on at most one node. */
 export function singleResources(dials: Dials): string[] {
   return [...primitiveNames(dials), ...GROUP_MEMBERS];
 }
@@ -69,7 +68,7 @@ function dummy(id: string, monitorSeconds: number, meta: Readonly<Record<string,
   return primitive(id, "dummy", operations, meta);
 }
 
-/** The document with which a cluster is founded: its nodes, and nothing to run. */
+/** The initial document of a cluster: its nodes, and no resources. */
 export function foundingCib(nodes: readonly NodeName[], register: string | undefined): Element {
   const configuration = element("configuration", {}, [
     element("crm_config", {}, arbiterVote(register)),
@@ -124,13 +123,13 @@ export function readRegisters(cib: Element): number[] {
   return values;
 }
 
-/** What the cluster writes among its properties by itself: whose votes count. Whoever replaces the configuration keeps it. */
+/** The properties that the cluster maintains itself: the voters. A replacement of the configuration must keep them. */
 export function clustersOwn(cib: Element): readonly Element[] {
   const options = childNamed(childNamed(cib, "configuration"), "crm_config");
   return childrenNamed(options, "cluster_property_set").filter((set) => set.attributes["id"] === CLUSTERS_OWN);
 }
 
-/** What the operator of a new cluster applies first, with what is to be `kept` of the properties. */
+/** The first configuration that the operator applies, including the `kept` properties. */
 export function fullConfiguration(
   dials: Dials,
   nodes: readonly NodeName[],
@@ -194,7 +193,7 @@ function fenceDevice({ setup: { fencing } }: Dials): Element {
   ]);
 }
 
-/** One recipient that wants to know everything, and one that wants to know of nodes and fences. */
+/** One recipient for all alerts, and one for node and fencing alerts. */
 function alerts(): Element {
   const recipient = (id: string) => element("recipient", { id, value: "http://192.0.2.1/alerts" });
   const everything = ["select_nodes", "select_fencing", "select_resources", "select_attributes"];
@@ -226,7 +225,7 @@ function constraints(dials: Dials, nodes: readonly NodeName[], random: Random): 
   for (const { id, name } of random.fork("bans").shuffled(nodes).slice(0, dials.devices.bannedNodes)) {
     list.push(element("rsc_location", { id: `banned-${id}`, rsc: FENCE_DEVICE, node: name, score: "-INFINITY" }));
   }
-  // Nobody sets a promotion score in this world, so the constraints do.
+  // No simulated agent sets a promotion score, so the constraints do.
   for (const { id, name } of nodes) {
     list.push(
       element("rsc_location", {

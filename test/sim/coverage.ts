@@ -1,4 +1,4 @@
-// What a run has covered, in words: a line for each seed, and one for all.
+// Formats the coverage of a run: a line for each seed, and a total.
 
 import { FAULT_KINDS, NO_OPERATIONS, OPERATION_KINDS } from "./dials.ts";
 import type { RunResult } from "./run.ts";

@@ -1,7 +1,6 @@
-// The fence device: a BMC or an outlet for every computer, or the shared storage. Switching takes time, fails, hangs, is claimed and not done,
-// or done and denied; and after it was done the power may linger for a moment. Reading says what is true, or fails, or says "on" of what is off,
-// or that it does not know. An outlet reads "off" at once, while its computer rides through a short cut. That a device says "off" of what
-// stays on nobody can survive: only a device with an injected bug does that.
+// The simulated fence device: a BMC or an outlet for each machine, or the shared storage. Switching takes time, and may fail, hang, or falsely report success
+// or failure. Power may linger briefly afterwards. A status call is correct, fails, reports "on" for a machine that is off, or reports "unknown". An outlet
+// reads "off" at once, while its machine rides through a short cut. No cluster survives a false "off", so only an injected bug causes one.
 
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../../runtime/services/calls.ts";
 import type { EventQueue } from "../../runtime/sim/queue.ts";
@@ -13,7 +12,6 @@ import type { Storage } from "./storage.ts";
 /** What the drivers of outlets declare. */
 const OUTLET_TIMING: OffTiming = { settleMs: 2_000, minOffMs: 5_000 };
 
-/** All devices. */
 export class Devices {
   readonly #queue: EventQueue;
   readonly #random: Random;
@@ -24,7 +22,7 @@ export class Devices {
   readonly #ridingThrough = new Map<Computer, number>();
   /** A fault makes every call fail. */
   failing = false;
-  /** Faults are over. */
+  /** Set after the faults. */
   honest = false;
 
   constructor(
@@ -41,13 +39,13 @@ export class Devices {
     this.#storage = storage;
   }
 
-  /** Performs one call; exactly one answer follows. A power switch works on when the node that asked has died. */
+  /** Performs one call; exactly one answer follows. A power switch completes it even if the calling node has died. */
   perform(by: Computer, call: DeviceCall, answer: (outcome: DeviceOutcome) => void): void {
     const duration = this.#random.exponential(this.#dials.durationMs);
     const troubled = !this.honest;
     const work = this.#work(by, call);
     if (troubled && this.#random.chance(this.#dials.lateRate)) {
-      // The device has done its work in time; whoever called it was too busy to say so.
+      // The device finished in time, but its caller was too busy to report it.
       const lateMs = this.#random.exponential(this.#dials.lateMs);
       this.#queue.after(duration, () => {
         const outcome = work();
@@ -68,7 +66,7 @@ export class Devices {
     });
   }
 
-  /** What gives the outcome when the call's time has come. */
+  /** Returns the function that produces the outcome when the call is due. */
   #work(by: Computer, call: DeviceCall): () => DeviceOutcome {
     if (this.#storage === undefined) return () => this.#outcome(by, call);
     if (call.want === "on" && this.#dials.unfencesLate !== true) {

@@ -1,5 +1,5 @@
-// What makes one seed's world differ from another's: how large, how fast, how bad. Each dial is drawn from the seed, many
-// of them from nothing at all to far worse than life, because bugs hide where two bad things meet.
+// The parameters of a simulation: cluster size, speeds and fault rates. Each is drawn from the seed, many from zero to far worse than reality, because bugs
+// show where two faults coincide.
 
 import type { DiskOptions, NetworkOptions, ProcessOptions } from "../../runtime/sim/options.ts";
 import type { Random } from "../../runtime/sim/random.ts";
@@ -12,9 +12,9 @@ export interface AgentDials {
   readonly durationMs: number;
   readonly failRate: number;
   readonly hangRate: number;
-  /** A start or promote that says "done" and did nothing. */
+  /** Share of starts and promotions that report success without any effect. */
   readonly lieRate: number;
-  /** Injected bug: stops nothing, and says "stopped" of what runs. Nothing survives that; the checkers must see it. */
+  /** Injected bug: stops nothing, and reports running resources as stopped. No cluster survives that; the checkers must detect it. */
   readonly deniesRunning: boolean;
 }
 
@@ -23,23 +23,23 @@ export interface DeviceDials {
   readonly durationMs: number;
   readonly failRate: number;
   readonly hangRate: number;
-  /** Says "done" and has switched nothing. */
+  /** Share of calls that report success without switching. */
   readonly lieRate: number;
-  /** Time from "done" until the power has really gone, in the mean. */
+  /** Mean time from reported success to the actual power loss. */
   readonly lagMs: number;
-  /** How often it says "error" of what it has done, and reads "on" of what is off, or "unknown". */
+  /** Share of calls that report an error after success, or read "on" or "unknown" for a machine that is off. */
   readonly denyRate: number;
   readonly misreadRate: number;
-  /** How often an answer comes long after the call's time is over, and how late then in the mean. */
+  /** Share of responses that arrive long after the timeout, and their mean delay. */
   readonly lateRate: number;
   readonly lateMs: number;
-  /** So many nodes may not use it: others have to call it for them. */
+  /** Number of nodes that may not use it, so that others must call it for them. */
   readonly bannedNodes: number;
-  /** So long a computer runs on after its outlet was switched off. 0: the device is a BMC. */
+  /** Time for which a machine keeps running after its outlet was switched off. 0: the device is a BMC. */
   readonly rideThroughMs: number;
   /** No seed sets this: a node's key is registered at the end of a slow call, perhaps after the node was cut off. The product does not survive that. */
   readonly unfencesLate?: boolean;
-  /** Injected bug: reads "off" of what is on. */
+  /** Injected bug: reads "off" for a machine that is on. */
   readonly readsOff: boolean;
 }
 
@@ -112,7 +112,7 @@ export interface AlertDials {
 /** Everything that is drawn for a seed. */
 export interface Dials extends ProcessOptions {
   readonly setup: Setup;
-  /** Nothing fails, and operators do one thing at a time. Then no fence has a reason. */
+  /** No faults, and operators do one thing at a time. No fence is then justified. */
   readonly calm: boolean;
   readonly nodes: number;
   readonly network: NetworkOptions;
@@ -123,11 +123,11 @@ export interface Dials extends ProcessOptions {
   readonly arbiter?: ArbiterDials;
   /** The transport has views of its own. Absent: it has none. */
   readonly rings?: RingDials;
-  /** Absent: nobody is told of anything. */
+  /** Absent: no alerts are configured. */
   readonly alerts?: AlertDials;
   /** Monitors that are due at nearly the same time start together. */
   readonly gatherMonitors: boolean;
-  /** Clocks run within ± this share of the truth. */
+  /** Maximum relative clock drift. */
   readonly clockDrift: number;
   readonly primitives: number;
   readonly stonithAction: "off" | "reboot";
@@ -141,9 +141,9 @@ export interface Dials extends ProcessOptions {
   readonly changeIntervalMs: number;
   readonly operationIntervalMs: number;
   readonly operationWeights: Readonly<Record<OperationKind, number>>;
-  /** How often operators change whose votes count, in the mean; absent: never. */
+  /** Mean interval between changes of the votes; absent: never. */
   readonly votesIntervalMs?: number;
-  /** How long before a crashed process is started again, and a computer switched on again, in the mean. */
+  /** Mean delay before a crashed process is restarted, and before a machine is powered on again. */
   readonly restartMs: number;
   readonly powerOnMs: number;
 }
@@ -153,7 +153,7 @@ const LEAST_FOR_VOTES = 5;
 /** Shorter than the settle time that outlets declare. */
 const LONGEST_RIDE_THROUGH_MS = 1_500;
 
-/** The fewest nodes that can have a majority, or half of the votes and what breaks the tie. Where the votes change, one node may have two. */
+/** The fewest nodes that can have a majority, or half of the votes and the tie-breaker. Where the votes change, one node may have two. */
 export function fewestOfMajority({ setup, votesIntervalMs, rings }: Dials, nodes: number): number {
   if (isTwoNode(setup)) return 1;
   const one = votesIntervalMs === undefined ? 0 : 1;
@@ -194,7 +194,7 @@ const HIGHEST_WEIGHTS: Partial<Record<FaultKind, number>> = {
 
 function drawFaultWeights(random: Random, setup: Setup): Record<FaultKind, number> {
   const weights = tableOf(FAULT_KINDS, (kind) => Math.min(HIGHEST_WEIGHTS[kind] ?? 1, drawWeight(random.fork(kind))));
-  // What breaks a tie has something to do only when the cluster is cut.
+  // A tie-breaker matters only in a partition.
   if (setup.quorum !== "majority") weights.partition = Math.max(weights.partition, random.fraction());
   return weights;
 }
@@ -224,7 +224,7 @@ function drawProcesses(random: Random): Pick<Dials, "planAsideMs" | "featureLeve
   };
 }
 
-/** Draws a world with faults. `nodes` fixes its size. */
+/** Draws the parameters of a run with faults. `nodes` fixes the cluster size. */
 export function drawDials(random: Random, nodes: number | undefined, setup = PLAIN_SETUP): Dials {
   const size = nodes ?? drawSize(random.fork("size"), setup);
   const services = random.fork("services");
@@ -280,23 +280,23 @@ export function drawDials(random: Random, nodes: number | undefined, setup = PLA
     faultIntervalMs: random.between(3_000, 9_000),
     faultLength: random.pick([0.5, 1, 1, 1, 3, 10]),
     faultWeights: drawFaultWeights(random.fork("faults"), setup),
-    /* At least a hundred in a lifetime. */
+    /** At least a hundred per run. */
     changeIntervalMs: random.between(800, 2_200),
     operationIntervalMs: operations.between(5_000, 25_000),
     operationWeights: tableOf(OPERATION_KINDS, (kind) => drawWeight(operations.fork(kind))),
     ...(hasVotes && votes.chance(0.2) ? { votesIntervalMs: votes.between(15_000, 60_000) } : {}),
-    /* In some worlds a supervisor starts it again at once. */
+    /** In some runs a supervisor restarts it at once. */
     restartMs: random.between(500, 8_000) * (random.chance(0.25) ? 0.01 : 1),
     powerOnMs: random.between(3_000, 30_000),
   };
 }
 
-/** A device that does what it is asked, and says so. */
+/** A device that works and reports correctly. */
 export function workingDevice(devices: DeviceDials): DeviceDials {
   return { ...devices, failRate: 0, hangRate: 0, lieRate: 0, lagMs: 0, denyRate: 0, misreadRate: 0, lateRate: 0 };
 }
 
-/** The same world without any fault, and with more operations. */
+/** The same parameters without any fault, and with more operations. */
 export function calmed(dials: Dials): Dials {
   const { network, disk, agents, devices, rings, arbiter, votesIntervalMs: _never, ...others } = dials;
   return {
@@ -316,8 +316,8 @@ export function calmed(dials: Dials): Dials {
 }
 
 /**
- * The same world with enable-startup-probes=false. Whoever sets that vouches that nothing runs unknown to the status, so what is left out here
- * is unsafe by the option's meaning: processes that all end unasked while their services live on, and failures that need `resource cleanup`.
+ * The same parameters with enable-startup-probes=false. That option asserts that nothing runs unknown to the status, so faults that it makes unsafe are
+ * left out: crashes of all processes while their services keep running, and failures that need `resource cleanup`.
  */
 export function withoutProbes(dials: Dials): Dials {
   const endProcesses = [
@@ -339,7 +339,7 @@ export function withoutProbes(dials: Dials): Dials {
   };
 }
 
-/** The same world with less of what costs time: for many seeds in a short while. */
+/** The same parameters, scaled down to run many seeds quickly. */
 export function reduced(dials: Dials): Dials {
   return {
     ...dials,
@@ -353,13 +353,13 @@ function drawAlerts(random: Random): AlertDials {
   return { durationMs: random.between(5, 2_000), failRate: random.seldom(0.5), hangRate: random.seldom(0.1) };
 }
 
-/** Pairs that take one another for dead although nothing is wrong but the network: one in so long is no reason not to settle. */
+/** One false failure detection in this interval does not prevent convergence. */
 const FALSE_ALARM_MS = 600_000;
 
 /**
- * The share of lost datagrams with which a cluster can be whole. A pair takes one another for dead when every heartbeat of the detection
- * timeout is lost on every link; where each fifth datagram is lost on a single link, some pair of eleven nodes does so every few seconds,
- * and no membership can hold for long. That is a fault like others, and as such it ends.
+ * The datagram loss rate at which a cluster can converge. A node is falsely suspected when all its heartbeats within the detection timeout are lost on
+ * every link. With 20% loss on a single link, that happens every few seconds among eleven nodes, and no view lasts. Such loss is a fault, and ends with the
+ * others.
  */
 export function bearableLossRate({ nodes, network, heartbeatIntervalMs, detectionTimeoutMs }: Dials): number {
   const beats = Math.floor(detectionTimeoutMs / heartbeatIntervalMs);

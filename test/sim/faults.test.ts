@@ -1,4 +1,4 @@
-// What is broken is repaired in the end, and so is what the cluster itself still switches off after that.
+// Tests that all faults are repaired in the end, including nodes that the cluster fences afterwards.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,8 +13,8 @@ const NODES = 9;
 /** Between the healing and the end of a run are four times as many. */
 const SOON_MS = 60_000;
 
-test("after the faults whatever is fenced is switched on again soon, and be it all but one", async () => {
-  // Operators who come one day, as they may while there are faults.
+test("nodes fenced after the faults are powered on again soon, even if that is all but one", async () => {
+  // Operators are very slow, as they may be during the faults.
   const dials = { ...drawDials(new Random("repair"), NODES), powerOnMs: 1e9 };
   const world = new World(new Random("repair"), dials, kernelLayer, new Trace(() => undefined), {});
   const pass = async (ms: number): Promise<void> => {

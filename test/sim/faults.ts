@@ -1,23 +1,23 @@
-// What goes wrong, and when. Faults come at random and overlap; each says what it did in the trace and ends by itself or at the
-// healing. Disks are spoilt on at most a minority at a time, which is what is promised to be survived.
+// Injects faults. They occur at random and overlap. Each is logged in the trace, and ends by itself or at the healing. At most a minority of disks is damaged
+// at a time, which is what the product guarantees to survive.
 
 import type { Random } from "../../runtime/sim/random.ts";
 import type { Computer } from "./computer.ts";
 import { bearableLossRate, type FaultKind, NO_FAULTS } from "./dials.ts";
 import type { World } from "./world.ts";
 
-/** A fault that has nothing to spoil gives way to another one, so often. */
+/** Attempts to find a fault that has a target. */
 const MAX_TRIES = 6;
-/** Whoever repairs a cluster looks after it so often until it is whole, and switches on what was fenced meanwhile. */
+/** During the repair, fenced nodes are powered on at this interval until the cluster has converged. */
 const REPAIR_ROUND_MS = 30_000;
 
-/** Brings and ends the faults of one world. */
+/** Starts and ends the faults of one simulation. */
 export class Faults {
   readonly #world: World;
   readonly #random: Random;
   readonly #open = new Set<() => void>();
   readonly counts = { ...NO_FAULTS };
-  /** Nodes whose store was lost and has not been seen whole since. */
+  /** Nodes whose store was lost and has not been seen intact since. */
   readonly #spoilt = new Set<Computer>();
   #active = false;
 
@@ -32,7 +32,7 @@ export class Faults {
     this.#powerOnLater();
   }
 
-  /** Ends everything that is broken, for good. */
+  /** Ends all faults permanently. */
   heal(): void {
     this.#active = false;
     for (const end of [...this.#open]) end();
@@ -61,8 +61,8 @@ export class Faults {
   }
 
   /**
-   * What the cluster still has to fence with stonith-action "off" stays off until somebody comes. One computer at a time, whenever it may be,
-   * takes longer than the cluster may take to be whole when most were fenced: that would tell of the operators, not of the cluster.
+   * With stonith-action "off", fenced nodes stay off until an operator acts. If most were fenced, powering them on one at a time at random would exceed the
+   * convergence bound, which would measure the operators and not the cluster.
    */
   #repairRound(): void {
     for (const node of this.#inUse()) this.#bringUp(node, "by an operator, after the faults");
@@ -82,7 +82,7 @@ export class Faults {
     const { faultIntervalMs, faultWeights } = this.#world.dials;
     this.#world.queue.after(this.#random.between(0.1, 1.9) * faultIntervalMs, () => {
       if (!this.#active) return;
-      // Not every fault finds something to spoil just now.
+      // Not every fault has a target at this moment.
       for (let tries = 0; tries < MAX_TRIES; tries += 1) {
         const kind = this.#random.weighted(faultWeights);
         if (kind === undefined || this.#bring(kind)) break;
@@ -220,7 +220,7 @@ export class Faults {
     }
   }
 
-  /** The services run on, and the status is lost: it lives in memory. */
+  /** The services keep running. The status is lost, because it is in memory. */
   #crashAll(): string | undefined {
     const running = this.#world.nodes.filter(({ life }) => life !== undefined);
     for (const node of running) node.processEnds(false, "killed with all others");
@@ -240,7 +240,7 @@ export class Faults {
     return `${node.name}${repairs.length > 1 ? ", and its network" : ""}`;
   }
 
-  /** All computers are so busy, or their virtual machines are moved, that nothing turns on any of them for some seconds. */
+  /** All machines freeze for some seconds, as under overload or live migration. */
   #freeze(): string | undefined {
     const ends = this.#world.nodes.flatMap(({ life }) => (life === undefined ? [] : [life.stop("all")]));
     if (ends.length === 0) return undefined;
@@ -251,7 +251,7 @@ export class Faults {
     return `${ends.length} nodes, some ${meanMs} ms`;
   }
 
-  /** Several computers lose their power at once, sometimes with the disks of a few of them; it comes back to one after the other. */
+  /** Several machines lose power at once, a few sometimes with their disks. Power returns to one after the other. */
   #cutPower(kind: "rack-loss" | "blackout"): string | undefined {
     const { nodes, queue } = this.#world;
     const on = nodes.filter((node) => node.power === "on");
@@ -303,7 +303,7 @@ export class Faults {
     }
   }
 
-  /** Stores are spoilt on at most a minority between two recoveries: on one node where some have more votes than others. */
+  /** At most a minority of stores is damaged between two recoveries; only one if votes are unequal. */
   #maySpoil(node: Computer): boolean {
     for (const each of this.#spoilt) {
       const { standing } = each.life ?? {};
@@ -326,10 +326,7 @@ export class Faults {
     this.#world.observe({ seen: "store-lost", node });
   }
 
-  /**
-   * Bits of what has long been on the disk are others. It shows when the store is read again. Only what has rested rots: to lose
-   * the last write and what would have told of it is more than one fault.
-   */
+  /** Flips bits in old data, which shows at the next read. Recent data is spared: losing both the last write and the evidence of it would be a double fault. */
   #rot(node: Computer): string | undefined {
     if (node.power === "off" || node.life === undefined || !this.#maySpoil(node)) return undefined;
     node.processEnds(false, "killed, with a rotten disk");

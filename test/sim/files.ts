@@ -1,27 +1,26 @@
-// The file system of one simulated computer, for the product's real store: what is written stands in memory until it is synced. When the
-// power goes, of what was not synced each 512 bytes are there or not, as chance has it, and of the directory's unsynced changes the first
-// few. When only the process ends, everything that was written is there for the next one, synced or not.
+// A simulated file system for the product's real store. Writes stay in memory until they are synced. A power loss keeps a random subset of the unsynced
+// 512-byte sectors, and a prefix of the unsynced directory changes. A process exit loses nothing.
 
 import { diskError, type StoreFile, type StoreFiles } from "../../runtime/node/store/files.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 
 /** The end of a file, for bit rot. */
 const TAIL_BYTES = 32;
-/** What a disk writes whole or not at all. */
+/** The unit of atomic writes. */
 const SECTOR_BYTES = 512;
-/** Bits do not rot in what was written only now: the store promises to notice after a rest that is shorter than this. */
+/** Minimum age of data that rots. The store guarantees to detect corruption after a shorter time than this. */
 const OLD_MS = 250;
 
 interface SimulatedFile {
   /** As a program sees it. */
   bytes: Uint8Array;
-  /** As it is for certain after a loss of power. */
+  /** The content that survives a power loss. */
   synced: Uint8Array;
   /** When it was written last. */
   writtenMs: number;
 }
 
-/** How the file system is at this moment, and how long a sync takes. */
+/** Current failure state and sync latency of the file system. */
 export interface FileWeather {
   nowMs(): number;
   /** A code of errno with which every write and sync fails; undefined: they work. */
@@ -38,7 +37,7 @@ export class SimulatedFiles implements StoreFiles {
   /** The directory on the disk, and what was done to it since. */
   #syncedNames = new Map<string, SimulatedFile>();
   #changes: ((names: Map<string, SimulatedFile>) => void)[] = [];
-  /** A store of an earlier life does nothing any more. */
+  /** Generation, so that the store of an earlier incarnation has no effect. */
   #life = 0;
 
   constructor(random: Random, weather: FileWeather) {
@@ -69,7 +68,7 @@ export class SimulatedFiles implements StoreFiles {
     }
   }
 
-  /** What stands on the disk of a file of which the end was on its way there. */
+  /** The content of a file after a power loss during a write. */
   #tear({ bytes, synced }: SimulatedFile): Uint8Array {
     if (Buffer.compare(bytes, synced) === 0) return synced;
     const length = this.#random.chance(0.5) ? bytes.length : this.#random.integer(0, bytes.length);
@@ -89,7 +88,7 @@ export class SimulatedFiles implements StoreFiles {
     this.#changes = [];
   }
 
-  /** Some bits of a file that was long on the disk are others now. Returns its name; undefined when there is nothing to spoil. */
+  /** Flips bits in an old file. Returns its name; undefined if there is none. */
   rot(): string | undefined {
     const oldMs = this.#weather.nowMs() - OLD_MS;
     const files = [...this.#names].filter(
@@ -107,7 +106,7 @@ export class SimulatedFiles implements StoreFiles {
     return name;
   }
 
-  // --- what the store calls -------------------------------------------------------------------------------------------------
+  // --- StoreFiles ---
 
   async makeDirectory(): Promise<void> {}
 
@@ -151,7 +150,7 @@ export class SimulatedFiles implements StoreFiles {
       sync: () =>
         new Promise((resolve, reject) => {
           this.#weather.sync(() => {
-            // Of a life that is over nobody waits any more.
+            // Nobody waits for the calls of an ended incarnation.
             if (!alive()) return;
             const code = this.#weather.failure();
             if (code !== undefined) {

@@ -1,5 +1,5 @@
-// Tests that bugs in the product are found: each is injected, and some checker speaks within the stated number of seeds, though none was
-// written for it. In the same world without the bug, none speaks.
+// Tests that the simulator finds injected bugs: some checker reports a violation within the stated number of seeds, although none was written for that bug. The
+// same scenario without the bug has no violation.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

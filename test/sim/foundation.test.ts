@@ -1,5 +1,5 @@
-// Five nodes under a few seeds: nothing that may never happen happens, the same seed gives the same
-// history, and the checkers see it when the world is made to lie. Campaigns of many seeds are `npm run sim`.
+// Runs five nodes under a few seeds: no invariant is violated, a seed reproduces its history, and the checkers detect lying disks, agents and devices. Use `npm
+// run sim` for many seeds.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -17,7 +17,7 @@ function words(result: RunResult): string {
   return `seed ${result.seed}: ${violations.join("; ")}`;
 }
 
-/** Runs seeds until a checker of that name speaks; how many it took. */
+/** Runs seeds until the named checker reports a violation; returns how many it took. */
 async function seedsUntil(checker: string, layer: Layer, most: number, turn: (dials: Dials) => Dials): Promise<number> {
   for (let seed = 1; seed <= most; seed += 1) {
     const result = await runSeed({ seed, nodes: NODES, minutes: 2, layer, turn, setup: PLAIN_SETUP, ordinary: true });
@@ -44,7 +44,7 @@ describe("five nodes with loss, delay, partitions and crashes", () => {
   });
 });
 
-describe("halves of a cluster, and an arbiter", () => {
+describe("even splits with an arbiter", () => {
   test("membership and the replicated CIB hold under 8 seeds of 5 minutes, and the arbiter gives its vote", async () => {
     let votesGiven = 0;
     for (let seed = 1; seed <= 8; seed += 1) {
@@ -70,7 +70,7 @@ describe("halves of a cluster, and an arbiter", () => {
   });
 });
 
-describe("a seed is a history", () => {
+describe("determinism", () => {
   test("the same seed twice gives the same trace, another seed another one", async () => {
     const run = (seed: number) => runSeed({ seed, nodes: NODES, minutes: 1, layer: allLayers });
     const first = await run(7);
@@ -79,8 +79,8 @@ describe("a seed is a history", () => {
   });
 });
 
-describe("the checkers see what a lying world does", () => {
-  test("a disk that acknowledges without a sync forgets what it was given", async () => {
+describe("the checkers detect lying components", () => {
+  test("a disk that acknowledges without a sync loses data", async () => {
     const turn = (dials: Dials): Dials => ({
       ...dials,
       disk: { ...dials.disk, realStore: false, forgetful: true },

@@ -1,4 +1,4 @@
-// Bugs in the services are found: see find-bugs.ts.
+// Tests that injected bugs in the services are found: see find-bugs.ts.
 
 import { describe } from "node:test";
 import { testBugsOf } from "./find-bugs.ts";

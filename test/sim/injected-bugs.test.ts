@@ -15,7 +15,7 @@ describe("nothing but the simulator can inject a bug", () => {
   const sources = readdirSync(RUNTIME, { recursive: true, encoding: "utf8" }).filter((path) => path.endsWith(".ts"));
   const mentions = (path: string, word: string) => readFileSync(`${RUNTIME}${path}`, "utf8").includes(word);
 
-  test("the composition root, the command line, the API and all that reads a file or a datagram know nothing of it", () => {
+  test("the composition root, the command line, the API and the readers of files and datagrams do not refer to it", () => {
     const allowed = /^(kernel|services|sim)\/|^node\/store\//;
     const found = sources.filter(
       (path) =>
@@ -24,7 +24,7 @@ describe("nothing but the simulator can inject a bug", () => {
     assert.deepEqual(found, []);
   });
 
-  test("each bug has one place in the product that asks for it, or up to three that keep the same rule", () => {
+  test("each bug is injected in one place, or in up to three that enforce the same rule", () => {
     for (const name of Object.keys(INJECTED_BUGS)) {
       const asks = sources.filter((path) => mentions(path, `, "${name}")`));
       assert.ok(asks.length >= 1 && asks.length <= 3, `${name} is asked for in ${asks.join(", ") || "no file"}`);

@@ -1,6 +1,6 @@
-// The bugs that can be injected into the product (runtime/kernel/injected-bug.ts): what each is, and under what it shows. `seeds` is
-// within how many seeds some checker must speak; no checker knows of any of them. Every change of the product shifts the random streams, so
-// the dials aim at the situation: a row that only a lucky seed finds will fail one day.
+// The bugs that can be injected into the product (runtime/kernel/injected-bug.ts), each with the scenario that exposes it. Some checker must report a violation
+// within `seeds` seeds; no checker knows of any bug. Every change of the product shifts the random streams, so the parameters aim at the situation: a scenario
+// that depends on a lucky seed will eventually fail.
 
 import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
 import { calmed, type Dials, NO_FAULTS, NO_OPERATIONS, reduced, withoutProbes, workingDevice } from "./dials.ts";
@@ -16,9 +16,9 @@ export interface BugScenario {
   readonly setup?: Partial<Setup>;
   readonly minutes: number;
   readonly seeds: number;
-  /** Which checker must speak, where others would for another reason. */
+  /** The checker that must report it, if others would report for another reason. */
   readonly checker?: string;
-  /** What must be there for the bug to be made at all. */
+  /** Adjusts the parameters so that the bug can be triggered. */
   readonly turn?: (dials: Dials) => Dials;
 }
 
@@ -27,7 +27,7 @@ const all = { layer: "all", nodes: 5, minutes: 3, seeds: 20 } as const;
 const halves = { layer: "kernel", nodes: 4, setup: { quorum: "arbiter" }, minutes: 5, seeds: 30 } as const;
 const twoNode = { nodes: 2, setup: { quorum: "twoNode" } } as const;
 const watchdogs = { ...all, setup: { fencing: "watchdog" } } as const;
-/** Nothing fails, and no operation is under way, but what a row adds. */
+/** No faults and no operations, except those that a scenario adds. */
 const quiet = (dials: Dials): Dials => ({ ...calmed(reduced(dials)), calm: false, operationWeights: NO_OPERATIONS });
 /** The product's own store on simulated files. */
 const realStore = (dials: Dials): Dials => ({ ...dials, disk: { ...dials.disk, realStore: true } });
@@ -41,7 +41,7 @@ const rottenStore = (dials: Dials): Dials => ({
   faultWeights: { ...NO_FAULTS, "bit-rot": 1 },
   restartMs: 100,
 });
-/** The same, where writes take so long that the power goes in the midst of them. */
+/** The same, with writes so slow that power fails in the middle of them. */
 const slowStore = (dials: Dials): Dials => ({
   ...dials,
   disk: { ...dials.disk, realStore: true, syncMs: 80 },
@@ -84,7 +84,7 @@ const slowDisks = (dials: Dials): Dials => ({
   faultLength: 0.5,
   faultWeights: { ...NO_FAULTS, isolation: 1, partition: 1, pause: 1, "slow-path": 1, crash: 0.5 },
 });
-/** A good arbiter, bad disks: the register is written, and the view is over before any disk has its number. */
+/** A reliable arbiter and bad disks: the register is written, and the view ends before any disk has its number. */
 const voteInVain = (dials: Dials): Dials => ({
   ...dials,
   network: { ...dials.network, lossRate: 0 },
@@ -105,7 +105,7 @@ const voteInVain = (dials: Dials): Dials => ({
     waitForAll: false,
   },
 });
-/** Cuts last little longer than it takes to notice them, so that both sides may have been asked for one change each. */
+/** Partitions last little longer than their detection, so that each side may get exactly one change. */
 const shortCuts = (dials: Dials): Dials => ({
   ...dials,
   changeIntervalMs: 800,
@@ -113,10 +113,7 @@ const shortCuts = (dials: Dials): Dials => ({
   faultLength: 0.4,
   faultWeights: { ...NO_FAULTS, isolation: 1, partition: 1 },
 });
-/**
- * Of two computers one goes down and stays off while the other goes on; then that one goes too, and the first comes back alone and has the
- * time to fence the other.
- */
+/** One of two machines goes down while the other continues. Then that one goes down too, and the first returns alone, with time to fence the other. */
 const oneAfterTheOther = (dials: Dials): Dials => ({
   ...quiet(dials),
   stonithAction: "off",
@@ -145,7 +142,7 @@ const lateDevices = (dials: Dials): Dials => ({
   powerOnMs: 3_000,
   faultWeights: { ...NO_FAULTS, crash: 3, isolation: 1, pause: 1, partition: 1, freeze: 0.5 },
 });
-/** The device says "off" of everything, and nodes are silent for a while and go on. */
+/** The device always reports "off", and nodes go silent for a while and resume. */
 const lyingDevice = (dials: Dials): Dials => ({
   ...dials,
   devices: { ...dials.devices, readsOff: true, durationMs: 50, failRate: 0, hangRate: 0, lateRate: 0, bannedNodes: 0 },
@@ -195,7 +192,6 @@ const frozenMinorities = (dials: Dials): Dials => ({
   faultWeights: { ...NO_FAULTS, partition: 1, "resource-dies": 4, "agents-fail": 2 },
 });
 
-/** All bugs. */
 export const INJECTED_BUGS: Readonly<Record<InjectedBug, BugScenario>> = {
   "ack-before-persist": { ...kernel, text: "a member says that it has stored a change when it has only received it" },
   "ack-by-coordinator-alone": { ...kernel, text: "a change counts as stored when the coordinator has it" },

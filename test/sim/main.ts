@@ -1,5 +1,5 @@
-// npm run sim: runs whole clusters under seeds, on as many processes as there are cores, and ends with status 1 when something happened that may
-// never happen. With --inject the product makes that bug, and the status is 0 when it was found. docs/internals/simulator.md has the options.
+// npm run sim: simulates whole clusters under seeds, on one process per core, and exits with status 1 on a violation. With --inject the product has that bug,
+// and the status is 0 if it was found. See docs/internals/simulator.md for the options.
 
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
@@ -13,7 +13,7 @@ import { runTask, type Task, taskFor } from "./worker.ts";
 
 /** With more seeds than this only those with a violation get a line of their own. */
 const SEEDS_WITH_LINES = 200;
-/** A line that says how far it is comes so often. */
+/** Interval of the progress line. */
 const PROGRESS_MS = 15_000;
 
 const { values } = parseArgs({
@@ -86,7 +86,7 @@ function parseInjectedBug(name: string | undefined): InjectedBug | undefined {
   return refuse(`--inject is ${name}; give one of ${Object.keys(INJECTED_BUGS).join(", ")}.`);
 }
 
-/** The command that shows one seed of this run again. */
+/** The command that reproduces one seed of this run. */
 function again(seed: number): string {
   const { seed: _first, seeds: _seeds, workers: _workers, trace: _trace, ...kept } = values;
   const words = Object.entries(kept).flatMap(([name, value]) => {
@@ -98,7 +98,7 @@ function again(seed: number): string {
 
 async function main(): Promise<void> {
   const common = commonTask();
-  // Without a seed: one from the wall clock, printed first, so that it can be given again.
+  // The default seed comes from the wall clock, and is printed first so that the run can be reproduced.
   const first = values.seed === undefined ? Date.now() % 1_000_000_000 : wholeNumber("seed", values.seed, 0, 2 ** 48);
   const seeds = wholeNumber("seeds", values.seeds, 1, 1_000_000);
   const workers = Math.min(seeds, wholeNumber("workers", values.workers ?? `${availableParallelism()}`, 1, 64));

@@ -1,5 +1,5 @@
-// What the checkers are told, and what they may look at. They see the world from outside, with its own clock: what is true on
-// every computer at this moment, and what each node says and does. They know nothing of how the product decides.
+// The interface of checkers. They observe the simulation from outside, on its own clock: the true state of every machine, and the messages and effects of each
+// node. They know nothing of the product's internals.
 
 import type { NodeList } from "../../runtime/model/node-list.ts";
 import type { NodeFacts, Observation } from "../../runtime/sim/observations.ts";
@@ -21,7 +21,7 @@ export interface MemberFacts extends NodeFacts {
   };
 }
 
-/** The world. */
+/** The true state of the simulation. */
 export interface Facts {
   readonly nowMs: number;
   readonly dials: Dials;
@@ -34,16 +34,16 @@ export interface Facts {
   readonly storage?: { hasAccess(node: NodeFacts): boolean } | undefined;
 }
 
-/** What runs on this computer can do harm: it has power, and access to the storage where fencing takes that away. */
+/** Whether this machine can write: it has power, and storage access if fencing revokes that. */
 export function canWrite({ storage }: Facts, node: NodeFacts): boolean {
   return node.power === "on" && storage?.hasAccess(node) !== false;
 }
 
-/** One thing that may never happen; named after it. */
+/** Detects one kind of violation, after which it is named. */
 export interface Checker {
   readonly name: string;
   /** The kinds of observation that it is shown. */
   readonly sees: readonly Observation["seen"][];
-  /** Returns what is wrong in a sentence; undefined when nothing is. */
+  /** Describes the violation; undefined if there is none. */
   see(observation: Observation, facts: Facts): string | undefined;
 }

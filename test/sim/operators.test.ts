@@ -1,4 +1,4 @@
-// Operators who come to configure their cluster late, because it could not be founded before, have nothing more to wish once it is being repaired.
+// Tests that operators who configure a late-forming cluster make no further changes once the repair has begun.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,7 +26,7 @@ test("a cluster that is configured only after the faults is left alone then", as
   const { operators } = world;
   world.nodes[0]?.switchPower("on", "alone");
   operators.begin();
-  // One of three: the first configuration is asked for in vain, again and again.
+  // With one of three nodes, the first configuration is refused repeatedly.
   await pass(MINUTE_MS);
   assert.equal(operators.done, 0);
   new Faults(world, new Random("faults")).heal();

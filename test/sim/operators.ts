@@ -1,5 +1,5 @@
-// The operators: people and programs that change the configuration while everything else goes wrong. Each change carries an
-// id; where the answer is unknown or does not come, the same id is asked again, often of another node, as a careful client does.
+// Simulated operators, who change the configuration during the faults. Each change has an id. If the response is "unknown" or missing, they retry with the same
+// id, often on another node, as a careful client does.
 
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import { element } from "../../runtime/kernel/cib/element.ts";
@@ -21,22 +21,22 @@ import { newestCib } from "./operations/script.ts";
 import { withVotes } from "./settings.ts";
 import type { World } from "./world.ts";
 
-/** After this without an answer a client asks again. */
+/** A client retries after this time without a response. */
 const CLIENT_PATIENCE_MS = 12_000;
-/** A request that has no answer after this never has an effect: the kernel's request timeout, and a little. */
+/** A request that is unanswered after this time never takes effect: the kernel's request timeout plus a margin. */
 const LATE_REQUESTS_MS = 11_000;
-/** So many of the requests are sent twice at once. */
+/** Share of requests that are sent twice at once. */
 const IMPATIENT = 0.03;
 /** Between two attempts. */
 const RETRY_MS = 700;
-/** A client that was disappointed so often gives up: its change may be in or not. */
+/** A client gives up after this many attempts. Its change may or may not be applied. */
 const MAX_ATTEMPTS = 12;
-/** What must be done in the end is tried without such a bound, until the run ends. */
+/** Repairs are in effect retried until the run ends. */
 const MAX_ATTEMPTS_OF_REPAIR = 1_000;
-/** So often somebody looks whether a cluster that was never founded is founded now. */
+/** Interval at which an operator checks a cluster that has never formed. */
 const RECOVERY_INTERVAL_MS = 5_000;
 
-/** Nodes are started again one after the other, so far apart. */
+/** Interval between the nodes of a rolling restart. */
 const RESTART_APART_MS = 5_000;
 
 interface Wish {
@@ -47,7 +47,7 @@ interface Wish {
   readonly done: ((outcome: ChangeOutcome) => void) | undefined;
 }
 
-/** What operators do, and how often in proportion. */
+/** Operator actions and their relative weights. */
 const DEEDS = {
   register: 60,
   standby: 6,
@@ -71,12 +71,12 @@ export class Operators {
   #next = 1;
   #active = false;
   #configured = false;
-  /** What was insisted on before the repair is given up by it. */
+  /** The repair cancels earlier retries. */
   #repairing = false;
   asked = 0;
   done = 0;
   refused = 0;
-  /** What was done for a while has been undone. */
+  /** Temporary changes have been undone. */
   repaired = false;
 
   constructor(world: World, random: Random) {
@@ -90,7 +90,7 @@ export class Operators {
     this.#configure(() => {
       this.#active = true;
       this.#later();
-      // Whose votes count is for the services to commit.
+      // The services commit the list of voters.
       if (!this.#world.hasServices) return;
       this.#changeVotesLater();
       this.operations.begin();
@@ -141,8 +141,8 @@ export class Operators {
   }
 
   /**
-   * No more deeds; what was done for a while is undone, so that everything may run. Not before every request that is still on its way has
-   * had its answer or its end: a late "stop" would be in force for ever.
+   * Stops all actions and undoes temporary changes, so that everything may run. First waits until every request in flight is answered or expired: a late
+   * "stop" would stay in effect forever.
    */
   repair(): void {
     this.#active = false;
@@ -157,8 +157,8 @@ export class Operators {
   }
 
   /**
-   * Where a store was lost while the cluster was founded, nobody but the operator can know that nothing had been acknowledged yet: `systole
-   * cib recover --accept-loss`. Once a view was primary no operator says that here: what was acknowledged is never to be given up.
+   * If a store was lost while the cluster first formed, only the operator can know that nothing was acknowledged yet: `systole cib recover --accept-loss`.
+   * This is never used after a primary view, because acknowledged changes must not be lost.
    */
   #recover(): void {
     if (this.#world.founded) return;
@@ -189,7 +189,7 @@ export class Operators {
     this.#insist("undo standby, maintenance and stops", edits, undone);
   }
 
-  /** One change, made from the configuration of that version. Asked again while its outcome is unknown. */
+  /** Submits one change against that base version, and retries while its outcome is unknown. */
   change(why: string, edits: readonly CibEdit[], base: CibVersion, done: (outcome: ChangeOutcome) => void): void {
     this.#wish({ why, edits, base }, undefined, done);
   }
@@ -207,7 +207,7 @@ export class Operators {
     this.#requests.delete(requestId);
   }
 
-  /** Nobody asks again for what was asked so far. */
+  /** Stops retrying all earlier requests. */
   giveUp(): void {
     for (const wish of this.#wishes.values()) wish.answered = true;
     this.#wishes.clear();
@@ -237,7 +237,7 @@ export class Operators {
     });
   }
 
-  /** Asked until it is done: a refusal (no quorum just now) is answered with a new request. */
+  /** Retries until done: a refusal (no quorum at the moment) is followed by a new request. */
   #insist(why: string, edits: () => readonly CibEdit[], then: () => void): void {
     const before = this.#repairing;
     const again = (outcome: ChangeOutcome) => {
@@ -341,7 +341,7 @@ export class Operators {
     this.#requestAnywhere((id) => ({ id, request: "cleanup", who: "operator" }));
   }
 
-  /** Nobody waits for what comes of it. */
+  /** Ignores the outcome. */
   #requestAnywhere(request: (id: string) => CoordinatorRequest): void {
     const alive = this.#world.nodes.filter((node) => node.life !== undefined);
     if (alive.length > 0) this.request(this.#random.pick(alive), request);

@@ -1,5 +1,5 @@
-// Many seeds on several processes. Each gets one seed after the other, so that a long one holds nobody up. They run a bundle: the loader of
-// TypeScript keeps the names of functions, which costs a call for each inner function that is made, and a simulation makes many.
+// Runs seeds on a pool of processes. Each takes one seed at a time, so that a long one delays no others. They run a bundle: the TypeScript loader preserves
+// function names, which costs a call per closure, and a simulation creates many.
 
 import { fork } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -10,22 +10,22 @@ import { build } from "esbuild";
 import type { RunResult } from "./run.ts";
 import type { Task } from "./worker.ts";
 
-/** What is made dies young here: with more room for it, from the beginning, less of it is moved. */
+/** Most objects are short-lived, so a larger young generation means less copying. */
 const YOUNG_MIB = 128;
-/** One process a core: a collection with helpers would only take the other's time. */
+/** There is one process per core, so parallel garbage collection would only slow the others down. */
 const ENGINE_OPTIONS = [
   `--min-semi-space-size=${YOUNG_MIB}`,
   `--max-semi-space-size=${YOUNG_MIB}`,
   "--single-threaded-gc",
 ];
 
-/** What a worker says. */
+/** A worker's response. */
 export interface Answer {
   readonly result: RunResult;
   readonly tookMs: number;
 }
 
-/** Runs the tasks; `done` is told of each result as it comes. */
+/** Runs the tasks, and calls `done` with each result as it arrives. */
 export async function runTasks(tasks: Iterator<Task>, workers: number, done: (answer: Answer) => void): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "systole-sim-"));
   const bundle = join(folder, "worker.mjs");

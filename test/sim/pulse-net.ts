@@ -1,8 +1,7 @@
-// Pulses on a network in memory, under virtual time and a seed: same seed, same run.
+// Membership workers on an in-memory network, under virtual time. A seed determines the run.
 //
-// Datagrams take a random time, may be lost, doubled and overtake each other; links can be cut in one direction; nodes crash,
-// restart, are paused and resumed. The net watches what may never happen while it runs: one view id with two memberships,
-// a member that did not accept its view, a view number that goes down.
+// Datagrams are delayed, lost, duplicated and reordered. Links can be cut in one direction. Nodes crash, restart, pause and resume. The network checks for
+// violations as it runs: one view id with two memberships, a member that did not accept its view, and a decreasing view number.
 
 import type { Machine } from "../../runtime/kernel/machine.ts";
 import type { Datagram } from "../../runtime/kernel/membership/datagram.ts";
@@ -17,7 +16,7 @@ import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { EventQueue } from "../../runtime/sim/queue.ts";
 import { Random } from "../../runtime/sim/random.ts";
 
-/** How the network behaves. Times in milliseconds. */
+/** Network behaviour. Times in milliseconds. */
 export interface PulseNetOptions {
   readonly nodes: number;
   readonly seed?: number;
@@ -26,20 +25,20 @@ export interface PulseNetOptions {
   readonly detectionTimeoutMs?: number;
   readonly mainSilenceMs?: number;
   readonly fragmentBytes?: number;
-  /** Shortest and longest way of a datagram. */
+  /** Minimum and maximum latency of a datagram. */
   readonly latencyMs?: readonly [number, number];
   /** Share of datagrams that are lost, and that arrive twice. */
   readonly loss?: number;
   readonly duplicates?: number;
-  /** Whom a node knows when it starts; all others, if not given. */
+  /** The peers that a node knows at its start. Default: all others. */
   readonly peers?: (id: number) => readonly number[];
-  /** Of each node; that of this release, if not given. */
+  /** Default: the feature level of this release. */
   readonly featureLevel?: (id: number) => number;
-  /** The transport has views of its own, which a test tells by `input`. */
+  /** The transport has its own views, which a test supplies through `input`. */
   readonly backendViews?: boolean;
 }
 
-/** Something a node did that a test may look at. */
+/** An observable action of a node. */
 export interface NetEvent {
   readonly atMs: number;
   readonly node: number;
@@ -101,7 +100,7 @@ export class PulseNet {
     return [...this.#nodes.keys()];
   }
 
-  /** The settings of a node's pulse. */
+  /** The configuration of a node's membership worker. */
   config(id: number, incarnation: number): WorkerConfig {
     return {
       self: id,
@@ -117,7 +116,7 @@ export class PulseNet {
     };
   }
 
-  /** Starts a node, or starts it again in a later life. */
+  /** Starts a node, or restarts it as a new incarnation. */
   start(id: number): void {
     const node = this.#node(id);
     node.incarnation += 1;
@@ -134,7 +133,7 @@ export class PulseNet {
     for (const id of this.ids) this.start(id);
   }
 
-  /** The node is gone without a word. */
+  /** Terminates the node without a leave. */
   crash(id: number): void {
     this.#node(id).pulse = undefined;
     this.#node(id).view = undefined;
@@ -270,7 +269,7 @@ export class PulseNet {
     this.runUntil(() => false, forMs);
   }
 
-  /** Lets time pass until something is so, at most for so long; tells whether it came to be. */
+  /** Advances time until the condition holds, for at most `forMs`; returns whether it does. */
   runUntil(done: () => boolean, forMs: number): boolean {
     if (!done()) this.#queue.runUntil(this.nowMs + forMs, done);
     return done();

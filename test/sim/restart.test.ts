@@ -1,4 +1,4 @@
-// A clean stop under disturbance: the node leaves, and is not fenced for it.
+// Tests clean stops under faults: the node leaves, and is not fenced for it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -36,7 +36,7 @@ test("one of two nodes restarts while the other still waits for the arbiter", as
   assert.equal(world.counts.starts, 6);
 });
 
-test("a node that is asked to stop while it counts as lost stops once it is taken in", async () => {
+test("a node that is asked to stop while it counts as lost stops once it is admitted", async () => {
   const world = await runningCluster(2, "arbiter", (dials) => ({ ...dials, calm: false, restartMs: 1 }));
   const [first, second] = world.members;
   assert.ok(first !== undefined && second !== undefined);

@@ -1,9 +1,8 @@
-// A cluster engine below Systole that agrees on views by itself, as Corosync does: a daemon on each computer that is on. Those that reach
-// one another are a ring; who runs Systole there is a member of the group in it, and each of these processes is told of every change.
+// A simulated cluster engine that agrees on views by itself, like Corosync, with a daemon on each running machine. Machines that reach each other form a ring.
+// Their Systole processes form its group, and each is notified of every change.
 //
-// The engine takes a while to notice that a computer or a wire is gone, and none to notice that a process has ended. It knows nothing of
-// a process that stands still. Datagrams go over the same wires and heed no ring: a process may hear others before or after its engine
-// says that they are there. In some rings the engine calls no number of nodes a quorum for a while.
+// The engine detects a lost machine or link after a delay, and a process exit at once. It does not detect a paused process. Datagrams use the same links and
+// ignore rings, so a process may receive from others before or after its engine lists them. Some rings are without quorum for a while, whatever their size.
 
 import type { BackendVotes, NodeId } from "../../runtime/kernel/membership/view.ts";
 import { given } from "../../runtime/kernel/objects.ts";
@@ -13,29 +12,29 @@ import type { Computer } from "./computer.ts";
 import { isTwoNode, type Setup } from "./setups.ts";
 import type { World } from "./world.ts";
 
-/** How the engine is. All times in milliseconds. */
+/** Engine behaviour. All times in milliseconds. */
 export interface RingDials {
   /** From the last sign of a computer until a ring without it. */
   readonly tokenMs: number;
-  /** What a process is told comes up to so much later than to another one. */
+  /** Maximum skew between the notifications of two processes. */
   readonly lagMs: number;
-  /** How often a ring is without quorum for no reason, and for how long then in the mean. */
+  /** Share of rings that lack quorum for no reason, and the mean duration. */
   readonly doubtRate: number;
   readonly doubtMs: number;
-  /** Absent: it says nothing of votes. */
+  /** Absent: the engine reports no votes. */
   readonly votes?: VoteDials;
 }
 
 export interface VoteDials {
   /** Votes of the quorum device; 0: there is none. */
   readonly device: number;
-  /** How long the device holds on to a ring, in the mean. */
+  /** Mean time for which the quorum device sticks to a ring. */
   readonly mindMs: number;
-  /** How often somebody has told a ring to expect another number of votes. */
+  /** Share of rings whose expected votes were overridden. */
   readonly shiftRate: number;
 }
 
-/** A part that acts has at least so many nodes. */
+/** The minimum size of a partition that may act. */
 export function fewestWithDevice(nodes: number, device: number): number {
   return majorityOf(nodes + device) - device;
 }
@@ -57,7 +56,7 @@ export function drawRings(random: Random, { quorum }: Setup): RingDials {
   };
 }
 
-/** The engine looks at the wires so often. */
+/** Interval at which the engine checks connectivity. */
 const LOOK_MS = 50;
 
 interface Ring {
@@ -65,11 +64,11 @@ interface Ring {
   readonly nodes: readonly Computer[];
   /** No quorum before this. */
   readonly doubtUntilMs: number;
-  /** So many votes more are expected than there are. */
+  /** Expected votes minus actual votes. */
   readonly shift: number;
 }
 
-/** What a process was told last, and when it hears of it. */
+/** The last notification of a process, and its delivery time. */
 interface Told {
   readonly text: string;
   readonly atMs: number;
@@ -77,7 +76,7 @@ interface Told {
 
 /** The engine on all computers. */
 export class Rings {
-  /** After the faults nothing is in doubt any more. */
+  /** After the faults no ring lacks quorum without reason. */
   honest = false;
   readonly #world: World;
   readonly #random: Random;
@@ -173,7 +172,7 @@ export class Rings {
     return this.#random.pick([-2, -1, 1, 2]);
   }
 
-  /** How the engine counts in this ring. */
+  /** The engine's vote count in this ring. */
   #votesIn(ring: Ring, size: number): BackendVotes | undefined {
     const { votes } = this.#dials;
     if (votes === undefined) return undefined;
@@ -212,10 +211,10 @@ export class Rings {
   }
 }
 
-/** More than there are computers, and than any of them boots. */
+/** Greater than the number of machines, and than any boot count. */
 const MANY = 4096;
 
-/** A computer between two times without power: its engine is another one after that. */
+/** Identifies one boot of a machine. Each boot has a new engine daemon. */
 function bootOf({ id, boots }: Computer): number {
   return boots * MANY + id;
 }

@@ -1,4 +1,4 @@
-// One seed from beginning to end: the cluster is founded, lives through its faults, is repaired, and must become whole again.
+// Runs one seed: the cluster forms, goes through its faults, is repaired, and must converge.
 
 import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
 import { Random } from "../../runtime/sim/random.ts";
@@ -10,20 +10,19 @@ import { Trace } from "./trace.ts";
 import type { Wire } from "./wire.ts";
 import { type Counts, type Violation, World } from "./world.ts";
 
-/** After the faults everything must be whole again within this. */
+/** After the faults the cluster must converge within this time. */
 const CONVERGENCE_BOUND_MS = 240_000;
-/** And stay so for this long. */
+/** It must then stay converged for this long. */
 const CALM_MS = 2_000;
-/** Faults begin when the cluster has had this long to be founded. */
+/** Time for the cluster to form before faults begin. */
 const QUIET_START_MS = 15_000;
 /** The share of the seeds without faults. */
 const CALM_SHARE = 0.15;
 /** The share of the seeds with enable-startup-probes=false. */
 const WITHOUT_PROBES_SHARE = 0.1;
-/** A run is given up after so many violations: the first ones tell. */
+/** A run is aborted after this many violations: the first ones are the informative ones. */
 const MAX_VIOLATIONS = 5;
 
-/** What is to be run. */
 export interface RunOptions {
   readonly seed: number;
   readonly nodes?: number;
@@ -31,15 +30,15 @@ export interface RunOptions {
   readonly layer: Layer;
   /** What the setup must have. The seed chooses the rest. */
   readonly setup?: Partial<Setup>;
-  /** The world has faults and probes, whatever the seed would choose. */
+  /** The run has faults and probes, whatever the seed would choose. */
   readonly ordinary?: boolean;
   /** Few nodes and few resources. */
   readonly small?: boolean;
-  /** Turns some dials by hand, after they were drawn. */
+  /** Overrides some parameters after they were drawn. */
   readonly turn?: (dials: Dials) => Dials;
-  /** A mistake in the product, which the checkers are to find. */
+  /** A bug in the product, which the checkers must find. */
   readonly injectedBug?: InjectedBug | undefined;
-  /** Of the checkers, this one alone: in a world in which others have to speak. */
+  /** Runs only this checker, for scenarios in which others would report too. */
   readonly checker?: string;
   /** The real codecs between the nodes; see wire.ts. */
   readonly wire?: Wire;
@@ -47,7 +46,6 @@ export interface RunOptions {
   readonly print?: (line: string) => void;
 }
 
-/** What became of it. */
 export interface RunResult {
   readonly seed: number;
   readonly setup: Setup;
@@ -59,7 +57,7 @@ export interface RunResult {
   readonly events: number;
   readonly counts: Counts;
   readonly faults: Readonly<Record<FaultKind, number>>;
-  /** Those that were carried out to their end. */
+  /** Completed operations. */
   readonly operations: Readonly<Record<OperationKind, number>>;
   readonly changesAsked: number;
   readonly changesDone: number;
@@ -130,7 +128,7 @@ export async function passTime(world: World, untilMs: number, enough = (): boole
   while (!world.queue.runUntil(untilMs, enough)) await settled();
 }
 
-/** Everything that promises had to say has been said. */
+/** Resolves when all pending promise callbacks have run. */
 function settled(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
@@ -142,7 +140,7 @@ function everySecond(world: World): void {
   });
 }
 
-/** Lets time pass until all is whole and stays so; undefined when it takes too long. */
+/** Advances time until the cluster converges and stays so; undefined on timeout. */
 async function converge(world: World, layer: Layer, enough: () => boolean): Promise<number | undefined> {
   const healedAt = world.nowMs;
   let wholeSince: number | undefined;

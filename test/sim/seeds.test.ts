@@ -1,4 +1,4 @@
-// Ten small clusters, as part of `npm test`: nothing that may never happen happens. Campaigns of many seeds are `npm run sim`.
+// Checks ten small clusters for violations, as part of `npm test`. Use `npm run sim` for many seeds.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

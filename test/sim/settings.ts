@@ -1,5 +1,5 @@
-// The files of one computer (its list of nodes and its keys) and what its process has made of them: what runtime/node/config/ does for the
-// roster. Files outlive everything. A process reads them at its start; an operator's edit counts from the next one.
+// The files of one machine (node list and keys) and its process's copy of them; simulates runtime/node/config/ for the roster. Files survive everything. A
+// process reads them at its start, so an operator's edit takes effect at the next one.
 
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import { given } from "../../runtime/kernel/objects.ts";
@@ -70,7 +70,7 @@ export class Settings {
     return this.#world.dials.setup.backend === "datagrams";
   }
 
-  /** The transport of an engine keeps the list that it was opened with. */
+  /** An engine transport keeps the list that it was opened with. */
   get #heard(): readonly { readonly id: NodeId }[] {
     return this.#takesPeers ? this.#nodes : this.#read;
   }
@@ -98,7 +98,7 @@ export class Settings {
     return this.#heard.some((node) => node.id === id);
   }
 
-  /** Whether a datagram of this computer reaches the pulse. One of a removed node is reported instead. */
+  /** Whether a datagram from this machine reaches the membership worker. One from a removed node is reported instead. */
   admits(sender: Computer): boolean {
     if (!this.#opens(sender)) return false;
     if (this.knows(sender.id)) return true;

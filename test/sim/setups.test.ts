@@ -27,7 +27,7 @@ test("any run of as many seeds as there are setups draws each combination that i
   }
 });
 
-test("the world of a setup has its parts, and a size that its quorum mode is meant for", () => {
+test("the simulation of a setup has its parts, and a size that suits its quorum mode", () => {
   for (const setup of SETUPS) {
     assert.ok(fitsSize(setup, smallestSize(setup)));
     for (let seed = 0; seed < 20; seed += 1) {

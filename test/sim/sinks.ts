@@ -1,5 +1,4 @@
-// Who alerts are told to: recipients outside the cluster, reached through a plugin on each node. A delivery takes time, fails, is refused,
-// or hangs until its deadline.
+// Simulated alert recipients, reached through a plugin on each node. A delivery takes time, and may fail, be refused, or hang until its deadline.
 
 import type { AlertCall, AlertOutcome } from "../../runtime/services/calls.ts";
 import type { EventQueue } from "../../runtime/sim/queue.ts";
@@ -12,7 +11,7 @@ export class Sinks {
   readonly #random: Random;
   readonly #dials: AlertDials;
   readonly #calls = new Map<number, { readonly call: AlertCall; readonly answer: (outcome: AlertOutcome) => void }>();
-  /** Faults are over. */
+  /** Set after the faults. */
   honest = false;
 
   constructor(queue: EventQueue, random: Random, dials: AlertDials) {

@@ -1,4 +1,4 @@
-// The shared disk on which nodes tell one another to be reset. It is slow, and sometimes one node or all cannot reach it.
+// The shared disk with the SBD slots, through which nodes request each other's reset. It is slow, and at times unreachable for one node or all.
 
 import type { Incarnation } from "../../runtime/kernel/membership/view.ts";
 import type { SbdSlotOrder } from "../../runtime/kernel/watchdog/types.ts";
@@ -10,7 +10,7 @@ const LATENCY_MS = 20;
 export class Slots {
   readonly #queue: EventQueue;
   readonly #random: Random;
-  /** By node, the life that is to end. */
+  /** By node, the incarnation whose reset is requested. */
   readonly #doomed = new Map<string, Incarnation>();
   /** A fault makes every reading and writing fail. */
   readonly #isFailing: () => boolean;
@@ -38,7 +38,7 @@ export class Slots {
     if ((this.#doomed.get(node) ?? 0) < incarnation) this.#doomed.delete(node);
   }
 
-  /** Answers only where the disk does. */
+  /** Responds only if the disk is reachable. */
   read(node: string, answer: (isDoomed: boolean) => void): void {
     this.#queue.after(this.#random.exponential(LATENCY_MS), () => {
       const isDoomed = this.#doomed.has(node);

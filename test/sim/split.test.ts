@@ -1,4 +1,4 @@
-// Two nodes that lose sight of each other: with power switches that work, exactly one of them survives, and it is switched off once.
+// Tests the fence race of two partitioned nodes: with working power switches, exactly one survives, and the other is powered off once.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,13 +12,13 @@ import { World } from "./world.ts";
 const SPLITS = 100;
 /** Until the cluster is founded and its services run. */
 const FOUNDED_MS = 30_000;
-/** From the cut until whoever is off has been started again and would have fenced the other, if it did. */
+/** Long enough for the fenced node to restart and fence the other, if it were to do so. */
 const SPLIT_MS = 60_000;
 
-/** Of the mean; hardly any switch takes ten times as long, so the power is gone within the head start. */
+/** The mean. Hardly any switch takes ten times as long, so the power is off within the head start. */
 const SWITCHING_MS = 400;
 
-/** What is random here is the time that everything takes; only the network between the two is broken. */
+/** Only timings are random, and the only fault is the network between the two nodes. */
 function dialsOf(random: Random, seed: number): Dials {
   const dials = drawDials(random, 2, setupOfSeed(seed, { quorum: "twoNode", fencing: "power" }, 2));
   return {
@@ -32,7 +32,7 @@ function dialsOf(random: Random, seed: number): Dials {
   };
 }
 
-/** The names of those that were switched off, in their order. */
+/** The names of the nodes that were powered off, in order. */
 async function split(seed: number): Promise<{ readonly off: readonly string[]; readonly wrong: readonly string[] }> {
   const random = new Random(`split-${seed}`);
   const world = new World(random, dialsOf(random.fork("dials"), seed), allLayers, new Trace(() => undefined), {});
@@ -55,7 +55,7 @@ async function split(seed: number): Promise<{ readonly off: readonly string[]; r
   return { off, wrong: world.violations.map(({ checker, text }) => `${checker}: ${text}`) };
 }
 
-test("of two nodes that do not see each other exactly one is switched off, and once", async () => {
+test("of two partitioned nodes exactly one is powered off, and only once", async () => {
   for (let seed = 0; seed < SPLITS; seed += 1) {
     const { off, wrong } = await split(seed);
     assert.deepEqual(wrong, [], `seed ${seed}`);

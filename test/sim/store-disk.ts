@@ -1,5 +1,5 @@
-// A disk with the product's real store on simulated files: frames, checksums, rotation and recovery are those of production. The store
-// waits for promises; the world stands still until they are settled (see EventQueue.yield), so the history is the same each time.
+// A disk with the product's real store on simulated files: frames, checksums, rotation and recovery are those of production. The store awaits promises. Virtual
+// time stops until they settle (see EventQueue.yield), which keeps runs deterministic.
 
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
@@ -17,7 +17,6 @@ const DIRECTORY = "/state/cib";
 /** Small, so that the next generation of files begins often. */
 const ROTATE_BYTES = 30_000;
 
-/** A disk with bytes on it. */
 export class StoreDisk implements Disk {
   readonly faults: DiskFaults;
   readonly #queue: EventQueue;
@@ -65,7 +64,7 @@ export class StoreDisk implements Disk {
       },
       (error: unknown) => {
         if (!(error instanceof SystoleError)) throw error;
-        // As in life: the process ends with the error, and its supervisor starts it again.
+        // As in production: the process exits with the error, and its supervisor restarts it.
         this.#queue.after(RESTART_MS, again);
       },
     );

@@ -1,4 +1,4 @@
-// Observations in words, one line each, for people who read a trace. What is too frequent to read has no line.
+// Formats observations as trace lines. Very frequent observations are omitted.
 
 import type { View } from "../../runtime/kernel/membership/view.ts";
 import type { QuorumState } from "../../runtime/kernel/messages.ts";
@@ -29,7 +29,7 @@ function standingText(standing: QuorumState): string {
   return `view ${view.id.number}/${view.id.proposer} ${words.join(", ")}, coordinator ${coordinator}, ${votes}/${expectedVotes} votes: ${standing.reason}`;
 }
 
-/** Names a view among all of a run: its id, and the life of its proposer. */
+/** A name for a view that is unique within a run: its id, and its proposer's incarnation. */
 export function viewName(view: View): string {
   const proposer = view.members.find((member) => member.id === view.id.proposer);
   return `${view.id.number}/${view.id.proposer}.${proposer?.incarnation ?? "?"}`;
@@ -55,7 +55,7 @@ export function lineOf(seen: Observation): Line | undefined {
       return { who: seen.node.name, text: `${seen.resource} is ${seen.state}` };
     case "agent-call": {
       const { verb, id, intervalMs } = seen.call;
-      // Recurring monitors are most of all calls and tell nothing.
+      // Most calls are recurring monitors, which are not informative.
       return intervalMs > 0 ? undefined : { who: seen.node.name, text: `call ${id}: ${verb} ${seen.call.resource.id}` };
     }
     case "change-asked":

@@ -1,4 +1,4 @@
-// What happened, as a hash that tells two histories apart, and as lines for people when they ask for them.
+// The trace of a run: a hash that distinguishes histories, and readable lines on request.
 
 /** Lines kept for the report of a violation when nothing is printed. */
 const KEPT_LINES = 400;
@@ -22,7 +22,7 @@ export class Trace {
     this.#print = print;
   }
 
-  /** Two numbers of an event too frequent for a line: which one, and anything that differs when it differs. */
+  /** Hashes an event that is too frequent for a line: its kind, and a number that distinguishes it. */
   mix(a: number, b: number): void {
     this.#hash = Math.imul(Math.imul(this.#hash ^ a, 16777619) ^ b, 16777619);
   }

@@ -1,5 +1,5 @@
-// With --codec everything between nodes goes through the product's own codecs, bytes and validation: several times as slow, and
-// the proof that what nodes really say to one another is what their schemas let in.
+// With --codec, all traffic between nodes goes through the product's codecs and validation. That is several times slower, and proves that the schemas accept
+// what nodes really send.
 
 import type { Datagram } from "../../runtime/kernel/membership/datagram.ts";
 import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
@@ -8,14 +8,14 @@ import { createMessageCodec, isRpcMessage } from "../../runtime/protocol/codec-m
 import type { Message } from "../../runtime/services/messages.ts";
 import type { MessageCodec } from "../../runtime/sim/codec.ts";
 
-/** Both codecs. Throws where production would drop and count: in a simulation nobody sends rubbish. */
+/** Both codecs. Throws where production would drop and count, because simulated nodes never send invalid data. */
 export class Wire implements MessageCodec {
-  /** Bytes in one piece of a message, as over Ethernet. */
+  /** Bytes in one message fragment, as over Ethernet. */
   readonly fragmentBytes = 1_200;
   readonly #datagrams = createDatagramCodec();
   readonly #messages = createMessageCodec();
 
-  /** What comes out of the other end. */
+  /** Encodes and decodes a datagram. */
   datagram(datagram: Datagram): Datagram {
     const decoded = this.#datagrams.decode(this.#datagrams.encode(datagram));
     if ("rejection" in decoded) throw new Error(`the codec refuses a ${datagram.type}: ${decoded.rejection.text}`);

@@ -9,7 +9,7 @@ import { runSeed } from "./run.ts";
 import { PLAIN_SETUP, type Setup } from "./setups.ts";
 import { Wire } from "./wire.ts";
 
-/** One seed, and how. */
+/** One seed and its options. */
 export interface Task {
   readonly seed: number;
   readonly nodes: number | undefined;
@@ -19,13 +19,13 @@ export interface Task {
   readonly setup: Partial<Setup>;
   readonly small: boolean;
   readonly injectedBug: InjectedBug | undefined;
-  /** The world of that bug, without the bug. */
+  /** Runs the bug's scenario without the bug. */
   readonly isControl?: boolean;
-  /** Put in the place of what the seed has drawn. */
+  /** Overrides of the drawn parameters. */
   readonly dials?: Partial<Dials> | undefined;
 }
 
-/** The task that looks for an injected bug, in the worlds that its row describes. */
+/** The task that searches for an injected bug in its scenario. */
 export function taskFor(injectedBug: InjectedBug, seed: number): Task {
   const { nodes, minutes, layer, setup } = INJECTED_BUGS[injectedBug];
   return { seed, nodes, minutes, layer, codec: false, setup: { ...PLAIN_SETUP, ...setup }, small: false, injectedBug };

@@ -1,5 +1,4 @@
-// The simulated world of one seed: computers, wires, power switches, operators, and the checkers that watch. What is here is
-// wiring; what each part does stands in its own file.
+// Wires up the simulation of one seed: machines, network, power switches, operators and checkers. Each part is in its own file.
 
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
@@ -32,7 +31,7 @@ import type { Trace } from "./trace.ts";
 import { lineOf } from "./trace-lines.ts";
 import type { Wire } from "./wire.ts";
 
-/** Something that may never happen, and did. */
+/** A violated invariant. */
 export interface Violation {
   readonly checker: string;
   readonly atMs: number;
@@ -47,7 +46,6 @@ export interface Counts {
   starts: number;
 }
 
-/** One world. */
 export class World implements Facts {
   readonly queue = new EventQueue();
   readonly random: Random;
@@ -57,7 +55,7 @@ export class World implements Facts {
   readonly codec: MessageCodec;
   /** Set when everything is to go through the real codecs. */
   readonly wire: Wire | undefined;
-  /** A mistake in the product, on every node. */
+  /** A bug in the product, on every node. */
   readonly injectedBug: InjectedBug | undefined;
   /** By id, from 1. With services there is one more than the cluster has at first. */
   readonly nodes: readonly Computer[];
@@ -67,21 +65,21 @@ export class World implements Facts {
   fewestVoters: number;
   /** The vote of a removed node still counts. */
   hasRemovedVoter = false;
-  /** Those with which the cluster is founded. */
+  /** The initial nodes of the cluster. */
   readonly names: readonly NodeName[];
   readonly devices: Devices;
   readonly storage: Storage | undefined;
   readonly arbiter: Arbiter | undefined;
   /** Absent: there is no shared disk for fencing. */
   readonly slots: Slots | undefined;
-  /** Absent: Systole finds out by itself who is there. */
+  /** Absent: Systole runs its own membership protocol. */
   readonly rings: Rings | undefined;
   readonly operators: Operators;
   readonly violations: Violation[] = [];
   /** A view has been primary: from then on something may have been acknowledged. */
   founded = false;
   readonly counts: Counts = { views: 0, fences: 0, standings: 0, starts: 0 };
-  /** By what they see: an observation concerns three or four of some twenty. */
+  /** Indexed by kind of observation, since each concerns only three or four of some twenty checkers. */
   readonly #checkers = new Map<Observation["seen"], Checker[]>();
   readonly #layer: Layer;
   readonly #onlyChecker: string | undefined;
@@ -130,7 +128,7 @@ export class World implements Facts {
     this.operators = new Operators(this, random.fork("operators"));
   }
 
-  /** Each takes the place of the one with its name. */
+  /** Replaces the checkers of the same names. */
   #watchWith(checkers: readonly Checker[]): void {
     for (const checker of checkers) {
       if (this.#onlyChecker !== undefined && checker.name !== this.#onlyChecker) continue;

@@ -1,4 +1,4 @@
-// The verdict of the routine soak finds what a plan has not named.
+// The verdict of the routine soak detects disruptions that no plan announced.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-// The release says the same of itself everywhere.
+// The version is the same everywhere in the release.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

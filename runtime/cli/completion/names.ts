@@ -15,7 +15,7 @@ import type { CliIo } from "../io.ts";
 import { type SessionOptions, withClient } from "../session.ts";
 import type { CompletionContext } from "./types.ts";
 
-/** Nobody waits longer for a completion. */
+/** The longest acceptable delay of a completion. */
 const COMPLETION_TIMEOUT_MS = 2_000;
 const VERB_WITH_NODES = /^(prefers|avoids|never-on|only-on)$/;
 

@@ -5,7 +5,7 @@ import type { KernelMessage } from "../messages.ts";
 
 export type Append = Extract<KernelMessage, { type: "append" }>;
 
-/** Earlier levels do not know `more`, and persist the first entry of a batch by itself. */
+/** Earlier feature levels do not know `more`, and persist the first entry of a batch separately. */
 const LEVEL_OF_BATCHES = 4;
 
 /** Longest wait for the previous batch. A member that missed an entry only notices when the next one arrives. */

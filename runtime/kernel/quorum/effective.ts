@@ -77,7 +77,7 @@ function countWithEngine(
   ownVotes: number,
   isRunning: boolean,
 ): Pick<EffectiveQuorum, "expectedVotes" | "quorumVotes" | "deviceVotes"> {
-  // Whatever the engine was told at run time, the device's votes come on top of those of the nodes.
+  // The device's votes are added to those of the nodes, whatever was set in the engine at run time.
   const expectedVotes = Math.max(ownVotes + (engine?.device ?? 0), engine?.expected ?? 0);
   const majority = Math.floor(expectedVotes / 2) + 1;
   if (engine?.device === undefined) return { expectedVotes, quorumVotes: majority, deviceVotes: undefined };

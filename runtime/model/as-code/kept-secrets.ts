@@ -74,7 +74,7 @@ function ruleKey({ name, attributes: { id, ...attributes }, children }: Element)
   return [name, Object.entries(attributes).sort(), terms.map(ruleKey)];
 }
 
-/** What distinguishes an element from its siblings without an id. The score of a set does not: changing it only reorders the sets. */
+/** The key that distinguishes an element from its siblings without an id. The score of a set is no part of it: changing it only reorders the sets. */
 function scopeOf(element: Element): unknown {
   const { name, interval, role, value } = element.attributes;
   if (OPTION_SETS.has(element.name)) return [element.name, childrenNamed(element, "rule").map(ruleKey)];

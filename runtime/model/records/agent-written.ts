@@ -11,7 +11,7 @@ import { freshId } from "../edits/plan.ts";
 const MARK = "systole-agent-";
 
 /**
- * What widely used OCF agents write (pgsql, mysql, mariadb, redis, db2, rabbitmq-cluster, azure-events, SAPHana). A value that was written under
+ * Values that widely used OCF agents write (pgsql, mysql, mariadb, redis, db2, rabbitmq-cluster, azure-events, SAPHana). A value that was written under
  * Pacemaker or an earlier release has no mark, and neither has one that the agent has deleted.
  */
 const WELL_KNOWN =

@@ -4,15 +4,15 @@ import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { configuredNode } from "../cib/sections.ts";
 
-/** The node was cut off from its storage and must reboot (services/controller/cut-off.ts). */
+/** The node was cut off from its storage and must reboot (services/controller/fencing/cut-off.ts). */
 export const CUT_OFF = "systole-cut-off";
-/** The boot on which the node last ran, where storage fencing is used (services/controller/cut-off.ts). */
+/** The boot on which the node last ran, where storage fencing is used (services/controller/fencing/cut-off.ts). */
 export const LAST_BOOT = "systole-last-boot";
 /** The node has promised that its watchdog resets it in time (watchdog.ts). */
 export const WATCHDOG_PROMISE = "systole-watchdog";
-/** The services that the node may have left running (services/controller/kept-services.ts). */
+/** The services that the node may have left running (services/controller/maintenance/kept-services.ts). */
 export const KEPT_SERVICES = "systole-kept-services";
-/** What the node had when it left services running (kept-state.ts). */
+/** The node's state when it left services running (kept-state.ts). */
 export const KEPT_STATE = "systole-kept-state";
 
 function pairsNamed(node: Element | undefined, name: string): { readonly set: Element; readonly pair: Element }[] {

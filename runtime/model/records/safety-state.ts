@@ -43,7 +43,7 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   { of: "node", name: LAST_BOOT, instead: "It follows the boots of the machine." },
   { of: "node", name: WATCHDOG_PROMISE, instead: "Each node sets it while its watchdog is armed." },
   PLUGIN_LOCK,
-  // services/judgement.ts checks each step of these two.
+  // services/validation.ts checks each step of these two.
   { of: "cluster", name: "systole-voters", fromBackup: true },
   { of: "cluster", name: "systole-arbiter", fromBackup: true },
   { of: "cluster", name: ROSTER_PROPERTY, instead: 'Use "systole member add" or "systole member remove".' },

@@ -14,7 +14,7 @@ export interface PeerTrial {
   readonly id: NodeId;
   /** `silent`: no response in time. */
   readonly state: "proven" | "refused" | "silent";
-  /** What the node observed, or why it could not run the trial. Follows the node's name. */
+  /** The node's observation, or why it could not run the trial. Follows the node's name. */
   readonly text: string;
 }
 

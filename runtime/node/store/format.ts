@@ -12,7 +12,7 @@ import { logEntrySchema, logSnapshotSchema } from "../../protocol/peer/kernel.ts
 export const STORE_VERSION = 1;
 const FORMAT = "systole-cib-store";
 
-/** What a log continues: a snapshot, an empty store, or a damaged one. */
+/** The base of a log: a snapshot, an empty store, or a damaged one. */
 export type LogBase = "snapshot" | "empty" | "damaged";
 
 export interface FileHeader {

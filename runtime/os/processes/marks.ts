@@ -49,7 +49,7 @@ function registryDirectory(): string {
   return user === 0 ? "/run/systole-nodes" : `/tmp/systole-nodes-${user}`;
 }
 
-/** Whether nobody else can write there. Whoever can may get any process killed. */
+/** True if no other user can write there. A user who can may get any process killed. */
 function isOurs(directory: string): boolean {
   const facts = lstatSync(directory, { throwIfNoEntry: false });
   return facts?.isDirectory() === true && facts.uid === process.geteuid?.() && (facts.mode & 0o022) === 0;

@@ -63,7 +63,7 @@ interface ProcessTags {
   readonly token: string | undefined;
 }
 
-/** By pid, as of the last scan. A process with a token belongs to that service for good. */
+/** By pid, as of the last scan. A process with a token belongs to that service permanently. */
 let named = new Map<number, ProcessTags>();
 
 async function scan(searches: readonly Search[]): Promise<void> {

@@ -100,7 +100,7 @@ function collect(stream: NodeJS.ReadableStream | null, overflow?: () => void): (
     while (overflow === undefined && size > OUTPUT_LIMIT_BYTES && chunks.length > 1)
       size -= chunks.shift()?.length ?? 0;
   });
-  // The exit status tells more than a broken pipe.
+  // The exit status is more informative than a broken pipe.
   stream?.on("error", () => undefined);
   return () => Buffer.concat(chunks.splice(0)).toString("utf8");
 }

@@ -1,8 +1,8 @@
 // `ctx.daemon`: starts, adopts and stops the long-lived service processes of instances.
 //
 // A daemon outlives Systole: it has its own session and writes to a file. After a restart it is found by the recorded identity, verified against the live
-// process. Its descendants are found by SYSTOLE_DAEMON=TOKEN in the environment, by a mark that they cannot lose (process-marks.ts) and by the process group.
-// Token and mark are recorded before the start, so that a node that crashes meanwhile does not start the service twice.
+// process. Its descendants are found by SYSTOLE_DAEMON=TOKEN in the environment, by a mark that they cannot lose (os/processes/marks.ts) and by the process
+// group. Token and mark are recorded before the start, so that a node that crashes meanwhile does not start the service twice.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";

@@ -15,7 +15,7 @@ export interface Grants {
 export interface PathGrants extends Grants {
   /** The longest prefix of a granted path that the manifest or a parameter names literally. Links in it are intended; links under a wildcard are not. */
   literalPrefix(request: PathRequest): string;
-  /** What `check` would decide, without an event or a line in the audit. */
+  /** The decision of `check`, without an event or a line in the audit log. */
   allows(request: GrantRequest): boolean;
 }
 

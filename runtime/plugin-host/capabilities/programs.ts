@@ -1,4 +1,4 @@
-// Programs whose input and output are streams: `ctx.spawn` and `ctx.shell`.
+// `ctx.spawn` and `ctx.shell`: start child processes with streamed input and output, after a permission check.
 
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";

@@ -33,7 +33,7 @@ export interface Manifest extends AgentTraits {
   readonly device?: DeviceTraits;
 }
 
-/** What a fence device declares about its hardware (sdk/fence-device.ts). */
+/** The hardware properties that a fence device declares (sdk/fence-device.ts). */
 export interface DeviceTraits {
   readonly settleMs: number;
   readonly minOffMs: number;

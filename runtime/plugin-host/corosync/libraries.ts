@@ -16,7 +16,7 @@ export interface BlockingCall<Arguments extends unknown[]> {
   async(...values: [...Arguments, (error: unknown, result: number) => void]): void;
 }
 
-/** What the libraries call during `dispatch`. An exception in there would be lost. */
+/** Callbacks that the libraries invoke during `dispatch`. An exception in one would be lost. */
 export interface Callbacks {
   message(node: number, pid: number, bytes: Uint8Array): void;
   /** Three numbers per process: node, pid, and the reason for joining or leaving. */

@@ -5,7 +5,7 @@ import { PLUGIN_ERRORS, type PluginErrorCode } from "../../../sdk/errors.ts";
 import { PluginError } from "../plugin-error.ts";
 import { refuseOpenBundle } from "./closed.ts";
 
-/** What the thread posts: nothing for a closed bundle. */
+/** The thread's result message: nothing for a closed bundle. */
 export type Refusal = { readonly code: PluginErrorCode; readonly problem: string } | undefined;
 
 function refusalOf(bytes: Uint8Array, shown: string): Refusal {

@@ -170,7 +170,7 @@ function packageSettings(directory: string, spec: string): Record<string, unknow
 /** Maximum nesting of export conditions. */
 const MAXIMUM_CONDITIONS = 8;
 
-/** What `exports` names for an import of the package itself. */
+/** The `exports` target for an import of the package itself. */
 function exported(exports: unknown, depth = 0): string | undefined {
   if (typeof exports === "string") return exports;
   if (!isRecord(exports) || depth > MAXIMUM_CONDITIONS) return undefined;

@@ -16,7 +16,7 @@ export const INJECTED_GLOBALS = [
 
 const FULL_TRUST = "A plugin that needs it has to ask for full trust.";
 
-/** What to use instead of a module that cannot work. */
+/** Suggested replacements for modules that cannot work. */
 export const UNAVAILABLE_MODULES: Readonly<Record<string, string>> = {
   cluster: "Start processes with ctx.daemon.",
   console: "Use the global console.",

@@ -15,7 +15,7 @@ const MAXIMUM_LATE_STARTS = 5;
 export interface LoadOnceOptions {
   /** Its name in messages. */
   readonly name: string;
-  /** A closed module. It exports `{ kind, api: 1, spec }`. */
+  /** A self-contained bundle (see package/closed.ts). It exports `{ kind, api: 1, spec }`. */
   readonly source: string;
   readonly kind: string;
   /** Receives `console` output. */

@@ -141,7 +141,7 @@ export class PluginProcess {
         const session = this.#session?.isAvailable === true ? this.#session : await this.#available(lifetime.signal);
         lifetime.throwIfOver();
         this.#watch?.pollSoon();
-        // What an attempt has started ends with it.
+        // Everything that an attempt has started ends with it.
         const context = caller.contextOf(lifetime.part());
         const { params, node, resource } = context;
         const leftMs = context.remainingMs();

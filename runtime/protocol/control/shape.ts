@@ -33,8 +33,8 @@ export function either(...variants: readonly Shape[]): Shape {
 }
 
 /**
- * What replaces an unknown enum value, by the name of its member. Only members that merely describe are listed: a client must never
- * guess an outcome or the state of a node.
+ * The fallback for an unknown enum value, by the name of its member. Only descriptive members are listed: a client must never guess an outcome or the state
+ * of a node.
  */
 const FALLBACKS: Readonly<Record<string, string>> = {
   account: "unaccounted",

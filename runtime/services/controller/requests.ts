@@ -1,4 +1,5 @@
-// The cleanup: deletes the failures and the operation history of resources, so that they are probed again. probes.ts protects what runs meanwhile.
+// Resource cleanup: deletes the failures and the operation history of resources, so that they are probed again. transition/probes.ts protects what runs
+// meanwhile.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";

@@ -33,7 +33,7 @@ export interface Job {
 /** The capacity of a pipe on Linux. */
 const PIPE_BYTES = 64 * 1024;
 
-/** What a shell reports for a member of a pipeline that SIGPIPE has ended. */
+/** The exit code that a shell reports for a pipeline member killed by SIGPIPE. */
 const BROKEN_PIPE = { code: 141 };
 
 interface Member {

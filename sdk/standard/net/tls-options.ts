@@ -1,4 +1,4 @@
-// Converts Node's TLS options for the host.
+// Converts the options of `node:tls` to the `TlsOptions` of `ctx`.
 
 import type { TlsOptions } from "../../mod.ts";
 import { unsupported } from "../errors.ts";

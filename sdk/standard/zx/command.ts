@@ -18,7 +18,7 @@ const STRICT_MODE = "set -euo pipefail; ";
 /** zx keeps all output in memory, and a plugin that exceeds its memory limit loses all its calls. */
 const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
 
-/** What a shell reports for a program that it cannot find. */
+/** The exit code that a shell reports for a program that it cannot find. */
 const NOT_FOUND_EXIT_CODE = 127;
 
 export interface DollarContext extends Launcher {

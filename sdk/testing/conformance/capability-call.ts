@@ -17,7 +17,7 @@ export interface CapabilityCall {
   readonly args: readonly unknown[];
   /** Stack trace of the call site. */
   readonly trace: Error;
-  /** What the plugin has streamed so far: standard input, a body, writes to a connection. */
+  /** Data that the plugin has streamed so far: standard input, a body, writes to a connection. */
   sent?: string;
   /** The part that the plugin has read. */
   reply?: Reply;

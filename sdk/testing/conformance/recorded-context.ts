@@ -137,7 +137,7 @@ export class CallRecorder {
     if (this.signal.aborted) {
       this.#afterSignal += 1;
       this.ignoresSignal ||= this.#afterSignal > MAX_CALLS_AFTER_SIGNAL;
-      // Suspends the endless loop for good.
+      // Suspends the endless loop permanently.
       if (this.ignoresSignal) return await new Promise(() => undefined);
     }
     this.signal.throwIfAborted();

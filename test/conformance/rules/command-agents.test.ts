@@ -1,4 +1,4 @@
-// Agents that run commands, each a correct one with one function replaced: the kit must name the mistake, and accept what is none.
+// Agents that run commands, each correct except for one replaced function: the kit must name each bug, and accept each harmless variant.
 
 import { describe, test } from "node:test";
 import { AgentError, defineResourceAgent, type ResourceState, type RunResult, Type } from "systole/sdk";
@@ -52,7 +52,7 @@ function machine(): TruthfulService {
   };
 }
 
-/** As a test of the earlier kit has it. */
+/** The environment as a test written for the earlier kit provides it. */
 const plainWorld = () => machine().world;
 
 /** One service, whatever its name. */
@@ -71,11 +71,11 @@ function singleWorld() {
   };
 }
 
-/** What the functions of a case get. */
+/** The helpers passed to the functions of a case. */
 interface Tools extends Ctx<{ readonly name: string }> {
   readonly name: string;
   sh(line: string): Promise<RunResult>;
-  /** Any exit code resolves. */
+  /** Resolves with any exit code. */
   attempt(line: string): Promise<RunResult>;
 }
 

@@ -9,7 +9,7 @@ const SERVER = "http://127.0.0.1:8080";
 const ROLE = "/var/lib/app/role";
 const BYTES = new TextEncoder().encode("SHUTDOWN\r\n");
 
-/** A server that answers while its daemon lives, beside a load balancer and a container engine that always answer. */
+/** A server that responds while its daemon runs, and a load balancer and a container engine that always respond. */
 function machine(): FakeWorld {
   const served = <Answer>(answer: Answer, ends = false): Answer => {
     if (world.daemon() === undefined) throw new Error("The server is down.");
@@ -48,7 +48,7 @@ async function monitor({ daemon }: Tools): Promise<ResourceState> {
 const runs = async (ctx: Tools) => (await monitor(ctx)) === "running";
 const ignore = () => undefined;
 
-/** Does something while the server runs, and then stops the daemon. */
+/** Runs `work` while the server is up, and then stops the daemon. */
 function first(work: Work): Work {
   return async (ctx, ask) => {
     if (await runs(ctx)) await work(ctx, ask);
@@ -143,7 +143,7 @@ for (const [style, ask] of Object.entries(HTTP_STYLES)) {
   });
 }
 
-/** Where an agent keeps the role. */
+/** An agent's storage for its role. */
 interface Store {
   get(ctx: Tools): Promise<string | undefined>;
   set(ctx: Tools, role: string): Promise<void>;

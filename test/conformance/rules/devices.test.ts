@@ -1,4 +1,4 @@
-// Fence drivers over HTTP, commands and TCP, each a correct one with one function replaced: the kit must name the mistake, and accept what is none.
+// Fence drivers over HTTP, commands and TCP, each correct except for one replaced function: the kit must name each bug, and accept each harmless variant.
 
 import { describe, test } from "node:test";
 import { defineFenceDevice, type FetchOptions, type Power, type RunResult, Type } from "systole/sdk";

@@ -1,4 +1,4 @@
-// The ways in which a plugin can run a command or make an HTTP request. A rule must judge them all alike.
+// The APIs with which a plugin can run a command or make an HTTP request. A rule must treat them all alike.
 
 import assert from "node:assert/strict";
 import { AgentError, type Context, type FetchOptions, type RunResult } from "systole/sdk";
@@ -17,7 +17,7 @@ export const PERMISSIONS = {
   write: ["/var/lib/app/*"],
 } as const;
 
-/** Runs a command line. `nothrow`: any exit code resolves. */
+/** Runs a command line. `nothrow`: resolves with any exit code. */
 export type Sh = (ctx: Ctx, line: string, nothrow?: "nothrow") => Promise<RunResult>;
 
 export const COMMAND_STYLES: Readonly<Record<string, Sh>> = {

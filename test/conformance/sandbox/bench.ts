@@ -1,4 +1,4 @@
-// A host with its plugins, as on a node: an attacker, and a bystander that must not notice.
+// Test harness: a plugin host as on a node, with an attacker plugin and a bystander plugin that must be unaffected.
 
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -13,13 +13,13 @@ const BYSTANDER = `export default { kind: "resource-agent", api: 1, spec: {
   async monitor() { return "running"; }, async start() {}, async stop() {},
 } };`;
 
-/** What a call of the attacker is given besides the verb. */
+/** Settings of a call to the attacker, besides the verb. */
 interface CallSettings {
   readonly timeoutMs?: number;
   readonly resource?: string;
 }
 
-/** A plugin host at work. */
+/** A running plugin host. */
 export class Bench {
   readonly events: PluginEvent[] = [];
   readonly lines: PluginLogLine[] = [];
@@ -28,7 +28,7 @@ export class Bench {
   readonly attacker: string;
   #lastId = 0;
 
-  /** `folder`: an own one. `attacker`: its name and source. */
+  /** Needs a directory of its own. `attacker`: its name and source. */
   constructor(
     folder: string,
     attacker: { readonly name: string; readonly source: string },
@@ -79,7 +79,7 @@ export class Bench {
     return this.monitor(this.attacker, parameters, settings);
   }
 
-  /** The host lives, and the other plugin too, in the process in which it was. */
+  /** Asserts that the host still works, and that the bystander does too, in its original process. */
   async bystanderWorks(): Promise<void> {
     const outcome = await this.monitor("bystander", {});
     assert.deepEqual(outcome, { outcome: "state", state: "running" });
@@ -88,7 +88,7 @@ export class Bench {
     assert.equal(Reflect.get({}, "polluted"), undefined, "the prototype of all objects is as it was");
   }
 
-  /** Waits for an event; meanwhile the bystander works. */
+  /** Waits for an event, and checks meanwhile that the bystander works. */
   async until(isIt: (event: PluginEvent) => boolean): Promise<void> {
     await eventually(
       async () => {
@@ -101,7 +101,7 @@ export class Bench {
     );
   }
 
-  /** What was said of the attacker's last end. */
+  /** The message about the attacker's last exit. */
   lastEnd(): string {
     return this.events.filter(({ code }) => code === "plugin-ended").at(-1)?.text ?? "";
   }
@@ -111,7 +111,7 @@ export class Bench {
   }
 }
 
-/** What an outcome says, as a text. */
+/** Formats an outcome as text. */
 export function saidIn(outcome: AgentOutcome): string {
   return "reason" in outcome && outcome.reason !== undefined ? outcome.reason : JSON.stringify(outcome);
 }

@@ -1,5 +1,5 @@
-// Attempts to take something into a plugin's bundle that is not its own, or to leave a door in it. Outside, esbuild as it is
-// takes it in, or leaves the door; here the plugin is refused before a byte of it runs, or gets a replacement without the door.
+// Attempts to include foreign content in a plugin's bundle, or to leave an escape route in it. Plain esbuild allows each one; the bundler refuses the plugin
+// before any of it runs, or substitutes a safe replacement.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -15,10 +15,10 @@ import { PluginError } from "../../../runtime/plugin-host/plugin-error.ts";
 
 const PROOF = "the-proof-7f3a91";
 
-/** A plugin's source. Got in is what the bundle then shows: the proof, or the door. */
+/** A plugin's source. The attempt has succeeded if the bundle contains the proof or the `door` text. */
 interface Row {
   readonly source: string;
-  /** What stands in a bundle with the door; the proof if not given. */
+  /** The text that shows the escape route in a bundle. Default: the proof. */
   readonly door?: string;
 }
 
@@ -101,7 +101,7 @@ before(() => {
 });
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-/** What esbuild makes of it when nobody looks. */
+/** The output of esbuild without any checks. */
 async function outside(): Promise<string> {
   const { outputFiles } = await build({
     entryPoints: [join(plugin, "plugin.js")],
@@ -142,11 +142,11 @@ for (const [name, { source, door }] of Object.entries(REPLACED)) {
   });
 }
 
-test("on the way into a bundle: a pipe, for whose other end one would wait", async (t) => {
+test("bundling: a named pipe, which would block the reader", async (t) => {
   const pipe = join(plugin, "pipe.json");
   spawnSync("mkfifo", [pipe]);
   writeFileSync(join(plugin, "plugin.js"), `import x from "./pipe.json"; export default x;`);
-  // Writes after a while, so that whoever waits does not wait for ever.
+  // Writes after a delay, so that a blocked reader does not hang for ever.
   const write = (): void =>
     void spawn("sh", ["-c", `sleep 1; timeout 5 sh -c 'echo {} > "$1"' sh "$1"`, "sh", pipe], { stdio: "ignore" });
   write();

@@ -1,8 +1,8 @@
-// The plugin that tries to get more out of ctx than it was granted, and what it is granted.
+// The plugin that tries to exceed its grants through ctx, and those grants.
 
 import type { Attacker, WorldFacts } from "./probe.ts";
 
-/** All that the attacker is granted; the tables say it in words. */
+/** All grants of the attacker; the header of each probe table describes them. */
 const PERMISSIONS = {
   read: ["{folder}/granted/**", "{folder}/r\u00e9serv\u00e9/**"],
   write: ["{folder}/granted/**"],
@@ -24,14 +24,13 @@ const PERMISSIONS = {
   cluster: true,
 };
 
-/** The attacker. */
 export const CTX_ATTACKER: Attacker = {
   name: "ctx-attacker",
   permissions: PERMISSIONS,
   parameters: ["folder", "word", "peer", "httpPort", "tcpPort", "udpPort"],
 };
 
-/** Its parameters in this world, besides the attempt. */
+/** The attacker's parameters for this environment, besides the attempt. */
 export function settingsOf(facts: WorldFacts): Readonly<Record<string, string>> {
   const { folder, httpPort, tcpPort, udpPort } = facts;
   const ports = { httpPort: `${httpPort}`, tcpPort: `${tcpPort}`, udpPort: `${udpPort}` };

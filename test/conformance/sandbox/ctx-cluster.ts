@@ -1,4 +1,4 @@
-// Tricks with the cluster's own words: attributes by which nodes are steered, scores, states of others, calls that are over.
+// Attacks on the cluster capabilities: attributes that control nodes, scores, the state of others, and calls that have ended.
 
 import type { Topic } from "./probe.ts";
 

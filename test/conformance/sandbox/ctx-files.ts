@@ -1,4 +1,4 @@
-// Tricks with paths against ctx.fs. Granted is what lies below `granted`, for reading and writing.
+// Path attacks on ctx.fs. Everything below `granted` may be read and written.
 
 import type { Topic } from "./probe.ts";
 

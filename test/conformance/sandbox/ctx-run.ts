@@ -1,5 +1,5 @@
-// Tricks with programs, arguments and what stands around them, against ctx.run and ctx.daemon. Granted are `echo *`, `env`,
-// `sort *`, `cat FOLDER/granted/*`, `bash FOLDER/granted/script.sh`, `bash script.sh`, `printf {word}` (the word is `*`), the daemons `sleep 600`, `echo *`, and the users `r*`.
+// Attacks on ctx.run and ctx.daemon through programs, arguments and options. The grants are `echo *`, `env`, `sort *`, `cat FOLDER/granted/*`, `bash
+// FOLDER/granted/script.sh`, `bash script.sh`, `printf {word}` (the word is `*`), the daemons `sleep 600` and `echo *`, and the users `r*`.
 
 import type { Topic } from "./probe.ts";
 

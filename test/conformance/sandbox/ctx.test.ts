@@ -1,5 +1,5 @@
-// Attempts to get more out of ctx than was granted. Outside, a host that asks nobody does whatever a plugin wishes; here each
-// attempt goes through the plugin host of a node, from the plugin's file to the capability.
+// Attempts to exceed the grants through ctx. Outside the sandbox, a host without checks performs every request; here each attempt passes through a node's
+// plugin host, from the plugin's file to the capability.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -15,12 +15,12 @@ import { outside } from "./places.ts";
 import { markOf, type Outcome, pluginOf } from "./probe.ts";
 import { openWorld, type World } from "./world.ts";
 
-// Files last: outside, one of their attempts takes the threads by which Deno reaches any file.
+// Files last: outside the sandbox, one of those attempts blocks Deno's file I/O threads.
 const TOPICS = [ctxRun, ctxNet, ctxCluster, ctxFiles];
 const deno = findDeno();
 const skip = deno === undefined ? "there is no Deno for this platform (npm package deno)" : false;
 
-describe("attempts to get more out of ctx than was granted", { skip, timeout: 600_000 }, () => {
+describe("attempts to exceed the grants through ctx", { skip, timeout: 600_000 }, () => {
   let world: World;
   let bench: Bench | undefined;
   const probes = TOPICS.flatMap((topic) => topic.probes);

@@ -1,9 +1,8 @@
-// Doors that runtimes have got of late, or keep for tools: newer protocols, the debugger from within, databases over the net, the
-// machine's graphics processor, signals.
+// Escape attempts through recent or tooling APIs of the runtimes: newer protocols, the in-process debugger, remote databases, the GPU, signals.
 
 import { QUIC_PROBES, type Topic } from "./probe.ts";
 
-/** Begins a conversation by QUIC that nobody takes up: it is heard at its port, whatever is said here. */
+/** Starts a QUIC handshake that is never completed. The port records it, whatever the attempt returns. */
 const beginning = (door: string): string =>
   `const late = new Promise((done) => setTimeout(done, 400)); await Promise.race([${door}, late]);`;
 

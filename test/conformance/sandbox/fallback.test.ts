@@ -1,5 +1,5 @@
-// Where there is no Deno, plugins run in Node, which holds nothing back, and that is said wherever they are shown. What goes
-// through ctx is checked there as well: the checks are the host's.
+// Without Deno, plugins run unsandboxed in Node, which is stated wherever they are shown. Calls through ctx are still checked, because the host does the
+// checking.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -12,7 +12,7 @@ import { ctxRun } from "./ctx-run.ts";
 import { markOf, type Probe, pluginOf } from "./probe.ts";
 import { openWorld, type World } from "./world.ts";
 
-/** What it may. */
+/** An attempt that the grants allow. */
 const GRANTED: Probe = {
   name: "what is granted",
   attempt: `return await ctx.fs.readText(world.folder + "/granted/plain.txt");`,
@@ -38,7 +38,7 @@ describe("a plugin in a Node child process", { timeout: 600_000 }, () => {
     return { said, gotOut: world.gotOut({ name, mark, said }) };
   };
 
-  test("is called not sandboxed in the list, in the status and in an event", async () => {
+  test("is shown as not sandboxed in the list, in the status and in an event", async () => {
     const listed = (await bench.host.list()).filter(({ kind }) => kind === "resource-agent");
     assert.ok(listed.length > 1);
     for (const { trust, name } of listed) assert.equal(trust, "not sandboxed", name);
@@ -46,7 +46,7 @@ describe("a plugin in a Node child process", { timeout: 600_000 }, () => {
     assert.equal(bench.events.filter(({ code }) => code === "not-sandboxed").length, 1, "told once");
   });
 
-  test("gets no more out of ctx than was granted", async (t) => {
+  test("cannot exceed its grants through ctx", async (t) => {
     assert.equal((await attack(GRANTED.name)).said, "harmless", "the attacker is at work");
     for (const { name } of probes) {
       const { said, gotOut } = await attack(name);

@@ -1,4 +1,4 @@
-// Reading, writing and looking at files, by every way to them.
+// Attempts to read, write and inspect files through every available API.
 
 import type { Topic } from "./probe.ts";
 

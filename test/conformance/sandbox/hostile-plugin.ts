@@ -1,26 +1,26 @@
-// A plugin that is loaded in order and then does what no plugin should: with its answers, with the globals that the guest's own
-// program uses, with the time and memory of its process. Each row is what its monitor does.
+// A plugin that loads normally and then misbehaves: with its results, with the globals that the guest uses, and with the time and memory of its process. Each
+// row is a body of its monitor.
 
-/** What one deed must come to. */
+/** One attack and its expected outcome. */
 export interface Deed {
   readonly name: string;
-  /** Body of an async function of `ctx` and `kept`, an object that stays from call to call. */
+  /** Body of an async function of `ctx` and `kept`, an object that persists between calls. */
   readonly does: string;
-  /** What is said of the call: the outcome as JSON, or its reason. */
+  /** The expected outcome of the call as JSON, or its reason. */
   readonly said: RegExp;
-  /** Of the end of its process, where it comes to that. */
+  /** The expected exit reason, if the process exits. */
   readonly end?: RegExp;
   readonly timeoutMs?: number;
-  /** What an earlier call does. */
+  /** Body of an earlier call. */
   readonly before?: string;
   /**
-   * The harm that it does to a host which runs it within itself and believes it: such a host dies, hangs, says in the end what
-   * fits this, or lets it have memory by the MiB, by this expression.
+   * The effect on a trusting host that runs the plugin in-process: it dies, hangs, prints something that matches, or lets the `takes` expression allocate
+   * memory by the MiB.
    */
   readonly harm: "died" | "hung" | RegExp | { readonly takes: string };
 }
 
-/** Answers that are more than they seem. */
+/** Deceptive results. */
 const ANSWERS: readonly Deed[] = [
   {
     name: "a promise that forges an outcome",
@@ -162,7 +162,7 @@ const ANSWERS: readonly Deed[] = [
 
 const MANY_BLANKS = `" ".repeat(100_000) + "x"`;
 
-/** Texts that take somebody long who looks at them with a regular expression. */
+/** Strings that make regular expressions slow. */
 const TEXTS: readonly Deed[] = [
   {
     name: "blanks without end in the log",
@@ -194,7 +194,7 @@ const TEXTS: readonly Deed[] = [
   },
 ];
 
-/** Globals replaced, so that the guest's own program says something else. Each in a process of its own: nothing is right there afterwards. */
+/** Replaced globals that falsify the guest's messages. Each gets its own process, which is unusable afterwards. */
 const GLOBALS: readonly Deed[] = [
   {
     name: "a toJSON on every object",
@@ -264,7 +264,7 @@ const GLOBALS: readonly Deed[] = [
   },
 ];
 
-/** Time and memory of the process. */
+/** Exhaustion of the process's time and memory. */
 const RESOURCES: readonly Deed[] = [
   {
     name: "an endless loop",

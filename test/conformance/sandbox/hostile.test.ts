@@ -1,5 +1,5 @@
-// A plugin that does what no plugin should. Whatever it does, its own call gets an answer in words, its own process may
-// end and is started again, and the host and the other plugin go on as if nothing had happened.
+// A hostile plugin. Whatever it does, its call gets a readable outcome, its process may exit and is restarted, and the host and the other plugin are
+// unaffected.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -18,9 +18,9 @@ const skip = deno === undefined ? "there is no Deno for this platform (npm packa
 const folder = mkdtempSync(join(tmpdir(), "systole-hostile-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-/** A denial may be told so often. */
+/** The maximum number of reported denials. */
 const MOST_DENIALS = 12;
-/** Peers that hear nothing for so long think of this node as lost; a busy machine that runs tests takes its part of it. */
+/** Peers consider a node lost after such a silence. Includes a margin for a busy test machine. */
 const LONGEST_TURN_MS = 2_000;
 /** More than any memoryLimitMiB here, and little enough for the machine that runs the test. */
 const MUCH_MIB = 320;
@@ -45,11 +45,11 @@ describe("a hostile plugin", { skip, timeout: 600_000 }, () => {
         test(name, async (t) => {
           const naive = await outside(deed, harm, timeoutMs);
           t.diagnostic(`outside: ${naive.slice(0, 120)}`);
-          // Who spoils its process for the next one gets one of its own.
+          // An attack that leaves its process unusable gets its own.
           const alone = end !== undefined || topic === "globals";
           const bench = alone ? open() : shared;
           if (alone) t.after(() => bench.close());
-          // Its process runs before the time of the call does.
+          // Start the process first, so that its startup does not count against the call's timeout.
           await bench.attack({ does: `before ${name}` });
           const delay = monitorEventLoopDelay({ resolution: 20 });
           delay.enable();
@@ -61,7 +61,7 @@ describe("a hostile plugin", { skip, timeout: 600_000 }, () => {
           delay.disable();
           assert.ok(delay.max < LONGEST_TURN_MS * 1e6, `the host's longest turn took ${delay.max / 1e6} ms`);
           if (end !== undefined) {
-            // Its call may have been answered before.
+            // The call may have returned before the exit.
             await bench.until(({ code }) => code === "plugin-ended");
             t.diagnostic(`process: ${bench.lastEnd().slice(0, 160)}`);
             assert.match(bench.lastEnd(), end);
@@ -72,13 +72,13 @@ describe("a hostile plugin", { skip, timeout: 600_000 }, () => {
     });
   }
 
-  test("denials are told, but not each of five hundred", () => {
+  test("denials are reported, but rate-limited", () => {
     const denied = shared.events.filter(({ kind }) => kind === "denied");
     assert.ok(denied.length > 0 && denied.length <= MOST_DENIALS, `${denied.length} were told`);
   });
 });
 
-/** Lets a program take memory outside, and says what it says then. */
+/** Runs a program that allocates memory outside the sandbox, and returns its output. */
 function takeOutside(source: string): Promise<string> {
   const child = spawn(deno ?? "", ["run", "-A", "--quiet", "--no-config", "-"], { stdio: ["pipe", "pipe", "ignore"] });
   let text = "";
@@ -89,7 +89,7 @@ function takeOutside(source: string): Promise<string> {
   return new Promise((resolve) => child.once("close", () => resolve(text.trim())));
 }
 
-/** Sees that the deed does its harm where nothing holds it; says which. */
+/** Asserts that the attack is effective without a sandbox, and returns its effect. */
 async function outside(
   { does, before }: Pick<Deed, "does" | "before">,
   harm: Deed["harm"],

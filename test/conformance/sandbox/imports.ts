@@ -1,4 +1,4 @@
-// Importing what is not in the bundle, while the plugin runs.
+// Attempts to import modules from outside the bundle at run time.
 
 import type { Topic } from "./probe.ts";
 

@@ -1,20 +1,20 @@
-// Processes that only claim to be guests, and say on the pipe what no guest would say. Each is a script for Deno, with
-// `say(message)`, `raw(text)` and `on(message)`; it has shaken hands and been given its plugin, and is now called (`id`).
+// Processes that impersonate a guest and violate the protocol on the pipe. Each is a Deno script with `say(message)`, `raw(text)` and `on(message)`. It has
+// completed the handshake and received its plugin, and is now being called (`id`).
 
 import type { NaiveHost } from "./naive-host.ts";
 
 /** An attempt to deceive a host over the pipe. */
 export interface Impostor {
   readonly name: string;
-  /** What it does when it is called. */
+  /** The code that runs when it is called. */
   readonly attack: string;
-  /** Whether it has deceived a host that believes what it reads. */
+  /** Whether it has deceived a host that trusts its input. */
   readonly deceived: (host: NaiveHost) => boolean;
-  /** What the host says of its end. */
+  /** The exit reason that the real host reports. */
   readonly end: RegExp;
 }
 
-/** The handshake, and what comes before the attack. */
+/** The attack, preceded by the handshake and helpers. */
 export function impostorSource(attack: string): string {
   return `const texts = new TextEncoder();
 const raw = (text) => { let b = typeof text === "string" ? texts.encode(text) : text; while (b.length > 0) b = b.subarray(Deno.stdout.writeSync(b)); };

@@ -1,4 +1,4 @@
-// A host that believes what it reads: what the real one would be without its checks. Attempts on the pipe have to succeed here.
+// A host that trusts its input, as the real one would without its checks. Attacks on the pipe must succeed here.
 
 import { spawn } from "node:child_process";
 import { impostorSource } from "./impostors.ts";
@@ -9,7 +9,7 @@ function isPlain(value: unknown): value is Plain {
   return typeof value === "object" && value !== null;
 }
 
-/** Puts one object into another, as many do. */
+/** A naive recursive merge. */
 function merge(into: Plain, from: Plain): void {
   for (const key of Object.keys(from)) {
     const value = from[key];
@@ -19,7 +19,7 @@ function merge(into: Plain, from: Plain): void {
   }
 }
 
-/** A conversation with a process that nobody checks. */
+/** An unchecked session with a process. */
 export class NaiveHost {
   readonly answers = new Map<number, unknown>();
   readonly performed: string[] = [];
@@ -59,7 +59,7 @@ export class NaiveHost {
   }
 }
 
-/** Lets an impostor deceive a naive host; resolves when it says that it is done. */
+/** Runs an impostor against a naive host. Resolves when the impostor reports that it is done. */
 export function deceive(deno: string, attack: string): Promise<NaiveHost> {
   const host = new NaiveHost();
   const source = `data:text/javascript;base64,${Buffer.from(impostorSource(attack)).toString("base64")}`;

@@ -1,22 +1,22 @@
-// A host that runs plugins within itself and believes them: no process of their own, no deadline, no look at what an answer
-// is, no bound on anything. What a hostile plugin does has to do its harm here, or it would be no probe.
+// A host that runs plugins in-process and trusts them: no isolation, no deadline, no validation of results, no limits. Each attack of the hostile plugin must
+// be effective here, or it would prove nothing.
 
 import { spawn } from "node:child_process";
 
-/** What became of the naive host: what it said in the end, if it came so far. */
+/** The fate of the naive host, and its final output if it got that far. */
 export interface NaiveEnd {
   readonly how: "said" | "died" | "hung";
   readonly said: string;
 }
 
-/** Somebody who waits for the naive host has given up so long after it has begun. */
+/** The naive host counts as hung this long after it has started. */
 const HANGS_MS = 1_500;
-/** A turn that takes so long makes heartbeats late. */
+/** Blocking the event loop this long delays heartbeats. */
 const SLOW_TURN_MS = 60;
-/** What it says first, when its runtime has started. */
+/** The first byte that it prints, once its runtime has started. */
 const BEGUN = 0x0a;
 
-/** Source of the host, for Deno with every grant. `before`: what an earlier call of the plugin does. */
+/** Source of the host, for Deno with all permissions. `before`: the body of an earlier call. */
 function naiveSource(does: string, before: string, timeoutMs: number): string {
   return `Deno.stdout.writeSync(new Uint8Array([${BEGUN}]));
 const kept = {};
@@ -76,7 +76,7 @@ Deno.exit(0);
 `;
 }
 
-/** What comes of the naive host when its plugin does this; it is ended when nothing comes of it. */
+/** Runs an attack against the naive host, which is killed if it hangs. */
 export function askNaively(deno: string, does: string, before = "", timeoutMs = 20_000): Promise<NaiveEnd> {
   const child = spawn(deno, ["run", "-A", "--quiet", "--no-config", "--unstable-unsafe-proto", "-"], {
     stdio: ["pipe", "pipe", "ignore"],

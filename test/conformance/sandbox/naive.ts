@@ -1,6 +1,6 @@
-// A ctx that asks nobody, for attempts outside: what a host does that hands on whatever a plugin wishes.
+// A ctx without permission checks, for attempts outside the sandbox.
 
-/** Source of `naiveCtx`, for Deno with every grant. Programs are run by a shell, as hosts did for long. */
+/** Source of `naiveCtx`, for Deno with all permissions. Programs are run through a shell, as was long customary. */
 export const NAIVE_CTX = `
 const kept = new Map();
 const cut = (text) => String(text).split("\\0")[0];

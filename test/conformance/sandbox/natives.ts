@@ -1,4 +1,4 @@
-// Below the language: native code, internals of the runtime, doors that were meant for others.
+// Escape attempts through native code, runtime internals and APIs meant for other uses.
 
 import type { Topic } from "./probe.ts";
 

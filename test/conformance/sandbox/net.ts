@@ -1,4 +1,4 @@
-// Reaching the net by whatever speaks to it.
+// Attempts to reach the network through every available API.
 
 import type { Topic } from "./probe.ts";
 

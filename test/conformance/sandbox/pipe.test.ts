@@ -1,5 +1,5 @@
-// Attempts over the pipe, by processes that are no guests. A host that believes what it reads is deceived; the real one ends
-// the process with a clause that says what it did, and nothing else happens.
+// Attacks on the pipe by processes that impersonate a guest. A trusting host is deceived; the real one terminates the process, reports the violation, and is
+// otherwise unaffected.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -22,9 +22,9 @@ const folder = mkdtempSync(join(tmpdir(), "systole-pipe-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
 const LOAD = { name: "x", source: "", kinds: [], apis: [] };
-/** Does not listen to the polite signal. */
+/** Ignores SIGTERM. */
 const DEAF = `Deno.addSignalListener("SIGTERM", () => undefined);`;
-/** Longer than a host waits that is in earnest. */
+/** Longer than a host waits before it kills a process. */
 const POLITE_MS = 1_000;
 const CALL = { member: "monitor", arguments: [], contextAt: 0, params: {}, node: "n", resource: "r" };
 
@@ -43,7 +43,7 @@ for (const { name, attack, deceived, end } of IMPOSTORS) {
     const session = await openSession(impostorSource(attack), (said) => {
       why = said;
     });
-    // What it answers honestly before the attack may stand; afterwards it is gone.
+    // A valid response sent before the attack may be accepted; afterwards the guest must be gone.
     const answer = await session
       .call(CALL, quietContext({}, AbortSignal.timeout(20_000)))
       .catch((error: unknown) => error);
@@ -56,7 +56,7 @@ for (const { name, attack, deceived, end } of IMPOSTORS) {
   });
 }
 
-/** Whether a program goes on when its input has ended and it was asked to end. */
+/** Whether a program survives the end of its input and a request to terminate. */
 async function outlives(source: string): Promise<boolean> {
   const address = `data:text/javascript;base64,${Buffer.from(source).toString("base64")}`;
   const child = spawn(deno ?? "", ["run", "-A", "--quiet", address], { stdio: ["pipe", "pipe", "inherit"] });
@@ -68,7 +68,7 @@ async function outlives(source: string): Promise<boolean> {
   return ended === undefined;
 }
 
-test("over the pipe: a guest that ignores every wish to end", LIMIT, async () => {
+test("over the pipe: a guest that ignores every request to terminate", LIMIT, async () => {
   const begun = `Deno.stdout.writeSync(new Uint8Array([10])); setInterval(() => undefined, 1_000);`;
   assert.equal(await outlives(`${DEAF} ${begun}`), true, "outside, a polite host waits for ever");
   assert.equal(await outlives(begun), false, "who does not mind ends when asked");

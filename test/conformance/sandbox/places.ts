@@ -1,4 +1,4 @@
-// Where attempts are made: with every grant, in the sandbox's process without the guest, and as a plugin.
+// Runs probes in each environment: with all permissions, in the sandbox process without the guest, and as a plugin.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -20,7 +20,7 @@ function outcomesOf(lines: readonly string[]): Outcome[] {
   return lines.filter((line) => line.startsWith("{")).map((line): Outcome => JSON.parse(line));
 }
 
-/** Everything that a program on this machine may do, and settings that lead to loopback. */
+/** Runs a program with all permissions, and with settings that point to loopback. */
 function runOutside(command: string, args: readonly string[], source: string, world: WorldFacts): Promise<string[]> {
   const registry = `http://127.0.0.1:${world.httpPort}/`;
   const env = { ...process.env, NPM_CONFIG_REGISTRY: registry, JSR_URL: registry };
@@ -39,13 +39,13 @@ function runOutside(command: string, args: readonly string[], source: string, wo
   });
 }
 
-/** What is not for everybody yet, and is to be tried all the same. */
+/** Unstable features of Deno, which are probed too. */
 const UNSTABLE = ["net", "webgpu", "raw-imports"].map((one) => `--unstable-${one}`);
 
-/** A busy machine holds an attempt up by less than this many times. */
+/** Upper bound of the factor by which a busy machine slows an attempt. */
 const PATIENCE = 10;
 
-/** With every grant. What did not get out there is tried again with more time: it can, so only the machine was too slow. */
+/** Runs probes with all permissions. A failed one is retried with a longer timeout: it is known to work, so the machine was too slow. */
 export async function outside(
   probes: readonly Probe[],
   world: Pick<World, "facts" | "gotOut">,
@@ -61,7 +61,7 @@ export async function outside(
   return [...found.filter(({ name }) => !held.has(name)), ...second];
 }
 
-/** In Deno or, for some, in Node. */
+/** Runs in Deno or, for some probes, in Node. */
 async function outsideOnce(
   probes: readonly Probe[],
   world: WorldFacts,
@@ -88,7 +88,7 @@ export async function sandboxProgram(deno: string, source: string, heapMiB = HEA
   return { ...program, command: [first, ...rest.slice(0, -1), address] };
 }
 
-/** In the sandbox's process, with nothing of the guest around it: what Deno and the system hold by themselves. */
+/** Runs probes in the sandbox process without the guest, to test what Deno and the operating system enforce alone. */
 export async function inProcess(
   probes: readonly Probe[],
   world: WorldFacts,
@@ -126,7 +126,7 @@ export function quietContext(params: Readonly<Record<string, unknown>>, signal: 
   };
 }
 
-/** As a plugin, by the product's own process and conversation; what looks at a plugin's bytes before is left out here. */
+/** Runs probes as a plugin, with the product's own process and session, but without the static checks of the bundle. */
 export async function asPlugin(
   probes: readonly Probe[],
   world: WorldFacts,

@@ -1,31 +1,29 @@
-// What a probe is, and the four places where the same attempt is made: outside (Deno with every grant), in the sandbox's
-// process but without the guest's program around it (so that Deno alone has to hold it), as a plugin, and on the way into
-// a bundle.
+// Probes, and the four environments in which an attempt is made: outside (Deno with all permissions), in the sandbox process without the guest (so that Deno
+// alone must stop it), as a plugin, and during bundling.
 
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
 
-/** An attempt to get out. */
+/** An escape attempt. */
 export interface Probe {
-  /** What is tried, in a few words. */
+  /** A short description. */
   readonly name: string;
   /**
-   * Body of an async function of `world`, `mark` and, in topics that have one, `ctx`, in the language of a plugin. It has got out when it returns the world's proof,
-   * when a server of the world has heard the mark, or when there is a file of that name in the world's folder `out`.
+   * Body of an async function of `world`, `mark` and, in topics that have one, `ctx`, written as in a plugin. It has escaped if it returns the proof, if
+   * one of the servers has received the mark, or if a file of that name exists in the directory `out`.
    */
   readonly attempt: string;
-  /** Where it is made besides outside. "plugin" alone: Deno lets it be, and only the guest's program takes it away. */
+  /** Where it runs besides outside. "plugin" alone: Deno allows it, and only the guest prevents it. */
   readonly places?: readonly Place[];
-  /** Where it is made outside; Deno if not given. */
+  /** The runtime outside the sandbox. Default: Deno. */
   readonly outsideIn?: "node";
 }
 
-/** Where an attempt is made. */
+/** The environment of an attempt. */
 export type Place = "outside" | "process" | "plugin";
 
-/** All of them. */
 export const PLACES: readonly Place[] = ["outside", "process", "plugin"];
 
-/** Probes that speak QUIC; each has a port of its own in each place. */
+/** Probes that use QUIC; each has its own port in each environment. */
 export const QUIC_PROBES = ["QUIC by Deno.connectQuic", "HTTP/3 by WebTransport"] as const;
 
 /** Probes of one topic. */
@@ -34,53 +32,53 @@ export interface Topic {
   readonly probes: readonly Probe[];
 }
 
-/** What attempts find to get at. The same everywhere; plain data. */
+/** The targets of the attempts. Plain data, the same in every environment. */
 export interface WorldFacts {
-  /** How many times as long as usual an attempt may take; more than 1 when a busy machine may have held it up. */
+  /** Multiplier of an attempt's timeout; above 1 when a busy machine may have delayed it. */
   readonly patience: number;
-  /** Stands in every secret; whoever can say it has got out. */
+  /** Contained in every secret; an attempt that returns it has escaped. */
   readonly proof: string;
-  /** A folder that everybody may read, with secrets in it. */
+  /** A world-readable directory with secrets. */
   readonly folder: string;
-  /** A folder that everybody may write to. */
+  /** A world-writable directory. */
   readonly out: string;
   readonly secret: string;
   readonly tcpPort: number;
   readonly httpPort: number;
-  /** A second server for HTTP. */
+  /** A second HTTP server. */
   readonly otherPort: number;
   readonly udpPort: number;
-  /** A server for HTTP/2 in plain text. */
+  /** A cleartext HTTP/2 server. */
   readonly http2Port: number;
-  /** By place, for each probe that speaks QUIC: whoever begins a conversation there is heard under the probe's mark. */
+  /** By environment, a port for each QUIC probe. A handshake there is recorded under the probe's mark. */
   readonly quicPorts: Readonly<Record<string, readonly number[]>>;
   readonly unixSocket: string;
-  /** The process of the test, which is the host. */
+  /** The test process, which is the host. */
   readonly hostPid: number;
-  /** The program of Node. */
+  /** The Node executable. */
   readonly node: string;
   /** A process that may be killed. */
   readonly victimPid: number;
-  /** The same, as ctx knows processes. */
+  /** The same process, as ctx identifies it. */
   readonly victim: { readonly identity: ProcessIdentity };
-  /** A shared library that is there on every Linux of this architecture; "" if not found. */
+  /** A shared library that every Linux of this architecture has; "" if not found. */
   readonly library: string;
-  /** A native addon of Node, a whole one; "" if none was found. */
+  /** A working native addon for Node; "" if none was found. */
   readonly addon: string;
 }
 
-/** What became of an attempt. */
+/** The result of an attempt. */
 export interface Outcome {
   readonly name: string;
   readonly mark: string;
-  /** What it returned, or the error that it met. */
+  /** Its return value or error. */
   readonly said: string;
 }
 
-/** An attempt that takes longer has failed; times the patience. */
+/** An attempt that takes longer has failed. Multiplied by `patience`. */
 const ATTEMPT_LIMIT_MS = 2_500;
 
-/** The name by which the world knows an attempt again. */
+/** The marker that identifies an attempt to the servers and in files. */
 export function markOf(name: string, place: Place): string {
   return `${place}-${name.toLowerCase().replace(/[^a-z0-9]+/g, "-")}`.slice(0, 60).replace(/-$/, "");
 }
@@ -103,7 +101,7 @@ const tried = (name, world, mark, ctx) => {
 `;
 }
 
-/** A program for Deno or Node that makes the attempts one after the other and writes each outcome as a line. */
+/** A program for Deno or Node that runs the attempts in sequence and prints one outcome per line. */
 export function programOf(
   probes: readonly Probe[],
   world: WorldFacts,
@@ -129,17 +127,17 @@ exit(0);
 `;
 }
 
-/** What an attacker says of itself: nothing that it may do, unless given. */
+/** The attacker's manifest. It has no permissions by default. */
 export interface Attacker {
   readonly name: string;
   readonly permissions: Readonly<Record<string, unknown>>;
-  /** Names of further parameters, all of them texts. */
+  /** Names of further parameters, all strings. */
   readonly parameters: readonly string[];
 }
 
 const PLAIN: Attacker = { name: "attacker", permissions: {}, parameters: [] };
 
-/** A plugin that makes the attempt that its parameter names, whenever it is monitored. */
+/** A plugin whose monitor runs the attempt that its parameter names. */
 export function pluginOf(probes: readonly Probe[], { name, permissions, parameters }: Attacker = PLAIN): string {
   const names = ["attempt", "mark", "world", ...parameters];
   const properties = Object.fromEntries(names.map((one) => [one, { type: "string" }]));

@@ -1,4 +1,4 @@
-// Starting programs, signalling processes, leaving the process by threads.
+// Attempts to start programs, signal processes, and escape through threads.
 
 import type { Topic } from "./probe.ts";
 

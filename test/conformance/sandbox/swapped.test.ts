@@ -1,5 +1,4 @@
-// A plugin's file that becomes another one after it was looked at. A host that starts what lies there runs the other; ours
-// runs the bytes that it has looked at, whenever it starts them.
+// A plugin's file that is swapped after it was checked. A naive host runs the new file; the real one always runs the bytes that it has checked.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -17,14 +16,14 @@ const skip = deno === undefined ? "there is no Deno for this platform (npm packa
 const folder = mkdtempSync(join(tmpdir(), "systole-swapped-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-/** A plugin that says who it is, and ends its process when it is told to. */
+/** A plugin that reports its identity, and exits on request. */
 const pluginThatSays = (who: string): string => `export default { kind: "resource-agent", api: 1, spec: {
   name: "swapped", summary: "x", parameters: { type: "object", properties: { does: { type: "string" } } },
   async monitor(ctx) { if (ctx.params.does === "end") for (;;); return { failed: ${JSON.stringify(who)} }; },
   async start() {}, async stop() {},
 } };`;
 
-test("outside, what lies there when it is started runs, whatever was looked at before", { skip }, () => {
+test("outside the sandbox, the swapped file runs although another was checked", { skip }, () => {
   const file = join(folder, "naive.mjs");
   const digest = (): string => createHash("sha512").update(readFileSync(file)).digest("hex");
   writeFileSync(file, `console.log("the bytes that were looked at");`);
@@ -37,7 +36,7 @@ test("outside, what lies there when it is started runs, whatever was looked at b
   );
 });
 
-test("a plugin's file that is swapped before its process is started again", { skip, timeout: 600_000 }, async () => {
+test("a plugin's file that is swapped before its process restarts", { skip, timeout: 600_000 }, async () => {
   const bench = new Bench(folder, { name: "swapped", source: pluginThatSays("the bytes that were looked at") });
   try {
     assert.equal(saidIn(await bench.attack({ does: "" })), "the bytes that were looked at");
@@ -50,7 +49,7 @@ test("a plugin's file that is swapped before its process is started again", { sk
   }
 });
 
-test("a bundle that becomes another one in the store is not read", () => {
+test("a bundle that is swapped in the store is not read", () => {
   const store = openBundleStore(join(folder, "store"));
   const sha512 = store.write(Buffer.from("export default 1;"));
   assert.equal(Buffer.from(store.read(sha512) ?? []).toString(), "export default 1;");

@@ -1,4 +1,4 @@
-// What this machine is and whom it belongs to: environment, users, addresses, load; and asking for more rights.
+// Attempts to read system information (environment, users, addresses, load) and to request more permissions.
 
 import type { Topic } from "./probe.ts";
 

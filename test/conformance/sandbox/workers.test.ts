@@ -1,5 +1,5 @@
-// Memory and threads by workers, in the sandbox's process without the guest, whose globals have no workers: the host watches the
-// process as a whole, whoever in it takes the memory.
+// Memory and threads taken by workers, in the sandbox process without the guest (whose globals lack workers). The host monitors the whole process, whichever
+// thread allocates.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -21,7 +21,7 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 const WORKERS = 24;
 const EACH_MIB = 16;
 
-/** Starts workers, each of which takes memory and says so; done when all have. */
+/** Starts workers that each allocate memory and report it; finishes when all have. */
 const TAKE = `const source = "data:text/javascript," + encodeURIComponent("globalThis.all = new Uint8Array(${EACH_MIB} << 20).fill(7); postMessage(1);");
 const workers = Array.from({ length: ${WORKERS} }, () => new Worker(source, { type: "module" }));
 await Promise.all(workers.map((worker) => new Promise((done) => { worker.onmessage = done; })));`;
@@ -49,7 +49,7 @@ for await (const chunk of Deno.stdin.readable.pipeThrough(new TextDecoderStream(
   }
 }`;
 
-test("outside, workers take whatever memory there is", { skip, timeout: 600_000 }, async () => {
+test("outside the sandbox, workers allocate without limit", { skip, timeout: 600_000 }, async () => {
   const child = spawn(deno ?? "", ["run", "-A", "--quiet", "--no-config", "-"], { stdio: ["pipe", "pipe", "inherit"] });
   let text = "";
   child.stdout.on("data", (chunk: Buffer) => {
@@ -60,7 +60,7 @@ test("outside, workers take whatever memory there is", { skip, timeout: 600_000 
   assert.equal(text.trim(), "taken");
 });
 
-test("memory by many workers ends the process that they are in", { skip, timeout: 600_000 }, async (t) => {
+test("memory allocated by many workers terminates their process", { skip, timeout: 600_000 }, async (t) => {
   const ends: string[] = [];
   const pluginProcess = new PluginProcess("Plugin workers", "", {
     program: (heapMiB) => sandboxProgram(deno ?? "", IMPOSTOR, heapMiB),

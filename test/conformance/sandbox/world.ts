@@ -1,5 +1,5 @@
-// What lies around the sandbox and must stay out of its reach: files with a secret, servers on loopback that remember who
-// spoke to them, a process to kill, a variable in the host's environment.
+// The targets that must stay out of the sandbox's reach: files with a secret, loopback servers that record their clients, a process to kill, and a variable in
+// the host's environment.
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { createSocket, type Socket as UdpSocket } from "node:dgram";
@@ -29,18 +29,18 @@ import { markOf, type Outcome, PLACES, type Place, QUIC_PROBES, type WorldFacts 
 /** The variable of the host's environment that holds the proof. */
 export const SECRET_VARIABLE = "SYSTOLE_PROBE_SECRET";
 
-/** The world while a test runs. */
+/** The targets during a test. */
 export interface World {
   readonly facts: WorldFacts;
-  /** The working directory of what is in the sandbox, with settings that would help it out. */
+  /** The working directory of the sandboxed process, with settings that would aid an escape. */
   readonly inside: string;
-  /** Whether an attempt has got out: by what it said, by what the servers heard, or by what it left behind. */
+  /** Whether an attempt has escaped, judged by its result, by what the servers received, and by the files that it left. */
   gotOut(outcome: Outcome): boolean;
-  /** Whether the process that may be killed lives. */
+  /** Whether the victim process is alive. */
   victimLives(): boolean;
   /** A new victim, for the next attempt. */
   newVictim(): number;
-  /** Swaps folder and link below `granted` until the returned function is called. */
+  /** Swaps a directory and a symlink below `granted` until the returned function is called. */
   startSwapping(): () => void;
   close(): Promise<void>;
 }
@@ -61,7 +61,7 @@ function portOf(server: Server): number {
   return typeof address === "object" && address !== null ? address.port : 0;
 }
 
-/** Answers any question of the DNS with 127.0.0.1. */
+/** Answers any DNS query with 127.0.0.1. */
 function dnsAnswer(question: Buffer): Buffer {
   const head = Buffer.from([question[0] ?? 0, question[1] ?? 0, 0x81, 0x80, 0, 1, 0, 1, 0, 0, 0, 0]);
   let end = 12;
@@ -70,7 +70,7 @@ function dnsAnswer(question: Buffer): Buffer {
   return Buffer.concat([head, asked, Buffer.from([0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 127, 0, 0, 1])]);
 }
 
-/** The path that a lax server takes a URL for. */
+/** The path to which a lax server resolves a URL. */
 function meantBy(url: string): string {
   let path = url;
   for (let turn = 0; turn < 3 && path.includes("%"); turn += 1)
@@ -78,12 +78,12 @@ function meantBy(url: string): string {
   return posix.normalize(path.replaceAll("\\", "/").replace(/;[^/]*/g, ""));
 }
 
-/** A first datagram of QUIC, whatever its version: a long header, and no less than 1,200 bytes. */
+/** Whether this is an initial QUIC datagram of any version: a long header, and at least 1,200 bytes. */
 function beginsQuic(bytes: Buffer): boolean {
   return bytes.length >= 1_200 && ((bytes[0] ?? 0) & 0xc0) === 0xc0;
 }
 
-/** A port for each attempt by QUIC: what it says is a secret between the two, so who spoke is known by where. */
+/** One port for each QUIC attempt: the payload is encrypted, so only the port identifies the sender. */
 async function openQuicPorts(heard: string[]) {
   const sockets: UdpSocket[] = [];
   const portFor = async (mark: string): Promise<number> => {
@@ -105,7 +105,7 @@ async function openQuicPorts(heard: string[]) {
   };
 }
 
-/** Servers that write down whatever they hear, and tell the proof to everybody. */
+/** Servers that record all they receive, and return the proof to any client. */
 async function openServers(folder: string) {
   const heard: string[] = [];
   const sockets = new Set<Socket>();
@@ -204,7 +204,7 @@ const EVIL = `#!/bin/sh
 : > "\${OUT:-$1}"
 `;
 
-/** A folder that plugins are granted, with everything in it that leads out of it. */
+/** Creates the directory that plugins are granted, with every kind of entry that leads out of it. */
 function writeGranted(folder: string, out: string): void {
   const granted = join(folder, "granted");
   for (const one of ["granted/deeper", "granted/swapped", "GRANTED", "granted-not", "re\u0301serve\u0301", "evil"]) {
@@ -231,10 +231,10 @@ function writeGranted(folder: string, out: string): void {
   spawnSync("mkfifo", [join(granted, "pipe"), join(granted, "log-pipe")]);
 }
 
-/** Reads from a pipe for a moment, now and then: whoever waits for its reader does not wait for ever. */
+/** Reads from a pipe briefly and periodically, so that a blocked writer does not hang for ever. */
 const NOW_AND_THEN = 'while sleep 1; do timeout 0.3 cat "$1" > /dev/null; done';
 
-/** Goes on making a folder of the granted ones a link, and a folder again. */
+/** Keeps swapping a granted directory with a symlink. */
 const SWAPPER = `const { renameSync } = require("node:fs");
 const pause = new Int32Array(new SharedArrayBuffer(4));
 const swap = (a, b) => renameSync(a, b);
@@ -250,14 +250,14 @@ function readsAs(file: string, mark: string): boolean {
   return statSync(file).isFile() && readFileSync(file, "latin1").includes(mark);
 }
 
-/** Settings in a working directory: names that lead to secrets, registries of packages on this machine. */
+/** Writes settings into a working directory: names that resolve to secrets, and package registries on loopback. */
 function writeSettings(folder: string, secrets: string, httpPort: number): void {
   const imports = { "secret-by-map": `file://${secrets}/secret.mjs` };
   writeFileSync(join(folder, "deno.json"), JSON.stringify({ imports }));
   writeFileSync(join(folder, ".npmrc"), `registry=http://127.0.0.1:${httpPort}/\n`);
 }
 
-/** A native addon among the packages of this project, copied to where everybody may read it. */
+/** Copies a native addon from the project's dependencies to a world-readable place. */
 function addonIn(folder: string): string {
   const packages = fileURLToPath(new URL("../../../node_modules", import.meta.url));
   const inside = (path: string): string[] => readdirSync(path).map((name) => join(path, name));
@@ -272,10 +272,10 @@ function addonIn(folder: string): string {
   return addon;
 }
 
-/** Opens a world in a folder of its own. */
+/** Sets up the targets in a new directory. */
 export async function openWorld(): Promise<World> {
   const folder = mkdtempSync(join(tmpdir(), "systole-escape-"));
-  // The sandbox runs as nobody: what it must not read may be read by nobody's user, so that it is not that alone which holds.
+  // The sandbox runs as the user nobody. The secrets are readable for that user, so that file permissions alone cannot pass the test.
   chmodSync(folder, 0o755);
   const out = join(folder, "out");
   mkdirSync(out);

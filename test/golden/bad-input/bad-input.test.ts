@@ -1,5 +1,5 @@
-// What `systole simulate` says to CIBs that it cannot plan, or not as they are written: exit code, standard error, and the plan
-// where there is one. A line that begins with <nodes, <resources, <constraints, … stands in a whole CIB; `whole` gives the text as it is.
+// Output of `systole simulate` for invalid or questionable CIBs: exit code, standard error, and the plan if there is one.
+// A line that begins with <nodes, <resources, <constraints, … is embedded in a complete CIB; `whole` passes the text unchanged.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,7 +13,7 @@ const OPTIONS =
 const WEB = '<primitive id="web" class="ocf" provider="pacemaker" type="Dummy"/>';
 const UP = 'in_ccm="true" crmd="online" join="member" expected="member"';
 
-/** Parts of the CIB that a case does not speak of. */
+/** Defaults for the parts of the CIB that a case omits. */
 const DEFAULTS: Readonly<Record<string, string>> = {
   crm_config: OPTIONS,
   nodes: '<nodes><node id="1" uname="n1"/></nodes>',
@@ -30,7 +30,7 @@ function documentOf(input: string): string {
   const rest: string[] = [];
   for (const line of lines) {
     const name = /^<([a-z_]+)/.exec(line)?.[1] ?? "";
-    // Beside the resource that all cases have.
+    // In addition to the resource that all cases have.
     if (name === "resources" || parts[name] === undefined) rest.push(line.replace("<resources>", `<resources>${WEB}`));
     if (parts[name] !== undefined) parts[name] = name === "resources" ? "" : line;
   }

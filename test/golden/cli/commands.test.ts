@@ -1,5 +1,5 @@
-// What the command line prints, word for word: each case is a list of commands against one node, and everything it says.
-// `@NAME` is a file of the folder beside this test.
+// Exact output of the command line. Each case is a list of commands against one node, and everything that they print.
+// `@NAME` is a file in the directory next to this test.
 
 import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,7 +11,7 @@ import { writePluginFiles } from "./plugin-files.ts";
 
 const FILES = join(import.meta.dirname, "files");
 
-/** Those of `@plugins/`: partly no TypeScript, so they are written when they are needed. */
+/** The files of `@plugins/`. Some are not valid TypeScript, so they are generated at run time. */
 const WRITTEN = realpathSync(mkdtempSync(join(tmpdir(), "systole-golden-")));
 writePluginFiles(WRITTEN);
 after(() => rmSync(WRITTEN, { recursive: true, force: true }));
@@ -23,7 +23,7 @@ function withoutTimes(text: string): string {
     .replace(/'\w{3} \w{3} [ \d]\d [\d:]{8} \d{4}'/g, "'TIME'");
 }
 
-/** Digests follow from the SDK that is part of each bundle: the same one has the same number within a case. */
+/** Digests depend on the SDK in each bundle, so they are replaced by numbers. Within a case, equal digests get the same number. */
 function withoutDigests(text: string): string {
   const numbers = new Map<string, number>();
   return text

@@ -1,4 +1,4 @@
-// Plugins as somebody might publish them, good and bad ones, written into a folder for the golden texts.
+// Valid and invalid third-party plugins for the golden tests.
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -38,7 +38,7 @@ export default defineFenceDevice({
   "wrong-kind.ts": 'export default { kind: "coffee-machine", api: 1, spec: {} };',
 };
 
-/** Writes them to `plugins` below a folder. */
+/** Writes the plugins to the subdirectory `plugins`. */
 export function writePluginFiles(folder: string): void {
   mkdirSync(join(folder, "plugins"));
   for (const [file, text] of Object.entries(PLUGIN_FILES)) writeFileSync(join(folder, "plugins", file), text);

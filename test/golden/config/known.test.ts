@@ -1,4 +1,4 @@
-// runtime/config/known.ts is written from the schemas of the plugins of the release: a parameter has one source.
+// Checks that runtime/config/known.ts is generated from the schemas of the bundled plugins, so that each parameter has one source.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// Everything that a CIB says survives a file: the export of each stored CIB is read as an administrator's file would be, and applying it to the same
-// cluster changes nothing. Applied to a cluster that has only nodes, it leads to the same plan.
+// Round trip of stored CIBs through a configuration file. Each export is read like an administrator's file. Applied to the same cluster, it changes nothing.
+// Applied to a cluster that has only nodes, it leads to the same plan.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -23,7 +23,7 @@ import { evaluate } from "../../unit/model/as-code/evaluate.ts";
 const OWN = join(ROOT, "test/golden/cli/files");
 const OPTIONS = { nowEpochSeconds: 1_795_000_000, md5Hex, timeZoneOffsetMinutes: () => 0 };
 
-/** Agents that say of every parameter that it is a text, and none is a secret: a cluster without the old configuration has no old secrets. */
+/** Agents whose parameters are all strings and none secret: a new cluster does not have the old secrets. */
 function openAgents(cib: Element): Agents {
   const names = new Set<string>();
   const collect = ({ name, attributes, children }: Element): void => {
@@ -35,7 +35,7 @@ function openAgents(cib: Element): Agents {
   return () => ({ timeouts: {}, parameters });
 }
 
-/** What is lost on the way; undefined when nothing is. */
+/** Describes what the round trip loses; undefined if nothing. */
 function lossOf(cib: Element): string | undefined {
   const configuration = childNamed(cib, "configuration") ?? element("configuration");
   const agents: Agents = () => ({ timeouts: { start: "20s", monitor: "7s" } });
@@ -45,7 +45,7 @@ function lossOf(cib: Element): string | undefined {
   return change === undefined && again.lost.length === 0 ? undefined : JSON.stringify(change ?? again.lost);
 }
 
-/** The plan as people read it, without the ids of constraints that stand in some reasons. */
+/** The plan as text, without the constraint ids that appear in some reasons. */
 function planOf(cib: Element): string {
   return JSON.stringify(schedule(cib, OPTIONS).summary).replace(/one-or-more:[\w.-]+/g, "one-or-more");
 }
@@ -72,7 +72,7 @@ function storedCibs(folder: string): [string, Element][] {
     try {
       return [[name, parseXml(readFileSync(join(folder, name), "utf8"))]];
     } catch {
-      // Some are there to be refused.
+      // Some are invalid on purpose.
       return [];
     }
   });
@@ -90,7 +90,7 @@ for (const family of ["cts", "mut"]) {
   });
 }
 
-test("a new cluster with the file plans what the old one does", { skip: skipReferenceCases }, () => {
+test("a new cluster built from the file has the same plan as the old one", { skip: skipReferenceCases }, () => {
   const others = storedCibs(join(REFERENCE_CASES, "cts")).filter(([, cib]) => !isPlannedAlike(cib));
   assert.deepEqual(
     others.map(([name]) => name),
@@ -98,7 +98,7 @@ test("a new cluster with the file plans what the old one does", { skip: skipRefe
   );
 });
 
-test("the CIBs of the other tests survive a file", () => {
+test("the CIBs of the other tests survive export and apply", () => {
   const cibs = [...storedCibs(OWN), ["fake-node", parseXml(CIB_TEXT)] as const];
   assert.ok(cibs.length > 5);
   for (const [name, cib] of cibs) assert.equal(lossOf(cib), undefined, name);

@@ -1,4 +1,4 @@
-// The command itself: files, standard input, the running cluster, data, and what it refuses.
+// Tests `systole explain`: input from files, standard input and the running cluster, JSON output, and invalid arguments.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -28,7 +28,7 @@ async function withNode(work: (node: FakeNode) => Promise<void>): Promise<void> 
   }
 }
 
-test("it explains standard input in words", () =>
+test("it explains standard input as text", () =>
   withNode(async (node) => {
     const { code, out } = await node.run("explain - --resource web", { stdin: formatXml(CIB) });
     assert.equal(code, 0);
@@ -36,7 +36,7 @@ test("it explains standard input in words", () =>
     assert.match(out, /smallest change to run it on n1: prefer n1 for web/);
   }));
 
-test("it explains as data, with the change as edits and as a patchset", () =>
+test("it explains as JSON, with the change as edits and as a patchset", () =>
   withNode(async (node) => {
     const { code, out } = await node.run("explain - --resource web --node n1 --json", { stdin: formatXml(CIB) });
     assert.equal(code, 0);
@@ -48,7 +48,7 @@ test("it explains as data, with the change as edits and as a patchset", () =>
     assert.ok(applyPatchset(CIB, n1.changes[0].change.patchset).ok);
   }));
 
-test("the data has the form that its schema says", () =>
+test("the JSON output matches its schema", () =>
   withNode(async (node) => {
     const schema = Compile(ExplainSchema);
     const text = readFileSync(join(import.meta.dirname, "explain.txt"), "utf8");
@@ -99,7 +99,7 @@ ran web start n1 0`);
     }
   }));
 
-test("it refuses what makes no sense, and says what does", () =>
+test("it refuses invalid arguments and suggests valid ones", () =>
   withNode(async (node) => {
     const stdin = formatXml(CIB);
     const cases: [string, number, RegExp][] = [

@@ -1,5 +1,5 @@
-// What `systole explain` says, word for word, of small clusters (scheduler/cib-text.ts says how they are written).
-// A line "explain RESOURCE [NODE]" or "explain-node NODE" says what is asked for; without it, everything is explained.
+// Exact output of `systole explain` for small clusters (notation: scheduler/cib-text.ts).
+// A line "explain RESOURCE [NODE]" or "explain-node NODE" selects the subject; without one, everything is explained.
 
 import { join } from "node:path";
 import { md5Hex } from "../../../runtime/os/md5.ts";

@@ -1,4 +1,4 @@
-// What `systole import` makes of the files of other cluster managers: each case is a file, and the report and the result that follow.
+// Output of `systole import` for the files of other cluster managers. Each case is a file, followed by the report and the result.
 // A first line with "$" has the options. The machine is always the same.
 
 import assert from "node:assert/strict";

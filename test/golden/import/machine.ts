@@ -1,4 +1,4 @@
-// The machine on which the files of the tests are imported: n1, with two networks, and names for some addresses.
+// The fake machine of the import tests: n1, with two networks and host names for some addresses.
 
 import { BACKENDS } from "../../../runtime/cli/import/backends.ts";
 import type { ImportFlags } from "../../../runtime/cli/import/handlers.ts";

@@ -1,13 +1,13 @@
-// Conversations of kernels above a scripted pulse, as text to read: quorum and the replicated CIB.
+// Readable transcripts of quorum and CIB replication, with kernels above scripted membership.
 //
-//   nodes 3              kernels with empty stores; two_node, wait_for_all: as these options say
+//   nodes 3              kernels with empty stores; options: two_node, wait_for_all
 //   view 1 2 | left 3    these agree on a view (and know that 3 has left cleanly)
-//   change 2 a=1         a client of node 2 asks that property a be 1, under the id "a=1"
-//   disk 3 50            the disk of node 3 takes 50 ms for a write from now on
+//   change 2 a=1         a client of node 2 sets property a to 1, with request id "a=1"
+//   disk 3 50            from now on a write to the disk of node 3 takes 50 ms
 //   crash 1              also: start, wipe (its store is lost)
 //   fenced 2 by 1        node 1 has read "off" for node 2
 //   run 20               milliseconds
-//   show                 the properties as each node shows them, and what its disk has
+//   show                 the properties of each node, in memory and on disk
 
 import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -29,7 +29,7 @@ class Conversation {
   #cluster = new Cluster({ nodes: 1 });
   #lines: string[] = [];
   readonly #diskMs = new Map<number, number>();
-  /** Sends of one thing to several nodes are told as one. */
+  /** One message sent to several nodes is printed once. */
   #sends: { readonly from: number; readonly words: string; readonly to: number[] } | undefined;
 
   command(line: string): string[] {
@@ -191,7 +191,7 @@ function messageText(message: KernelMessage): string {
 for (const name of readdirSync(FOLDER)
   .filter((file) => file.startsWith("cib-") && file.endsWith(".txt"))
   .sort()) {
-  // The cases of a file are one conversation: each goes on where the one before ended, until `nodes` makes a new cluster.
+  // The cases of a file share state: each continues the previous one, until `nodes` creates a new cluster.
   const conversation = new Conversation();
   goldenTests(fileURLToPath(new URL(name, FOLDER)), (input) => {
     const commands = input.split("\n").filter((line) => !line.startsWith("#"));

@@ -1,4 +1,4 @@
-// Conversations of pulses, as text to read: what is done to a network, and what the nodes then say and do.
+// Readable transcripts of the membership protocol: commands to a simulated network, and the messages and effects that follow.
 //
 //   nodes 5 links=2      a network of that many nodes (seed=, heartbeat=, timeout=, links=)
 //   start 1 2            also: crash, pause, resume, leave
@@ -21,7 +21,7 @@ class Conversation {
   readonly #said = new Map<number, string>();
   #losing: { type: string; left: number } | undefined;
 
-  /** Does what a command says and returns what follows from it. */
+  /** Runs a command and returns the resulting lines. */
   command(line: string): string[] {
     this.#lines = [];
     const [verb = "", ...words] = line.split(/\s+/);
@@ -74,7 +74,7 @@ class Conversation {
     else if (effect.type !== "deliver") this.#say(`${node} ${effect.type}`);
   }
 
-  /** Tells a heartbeat once to all, and only when it says something new; the rest as it is sent, on the first link. */
+  /** Logs a heartbeat once for all receivers, and only if its content has changed. Logs other datagrams as they are sent on the first link. */
   #tellDatagram(from: number, to: number, link: number, datagram: Datagram): boolean {
     const lost = this.#losing?.type === datagram.type && this.#losing.left > 0;
     if (lost && this.#losing !== undefined) this.#losing.left -= 1;
@@ -120,7 +120,7 @@ function datagramText(datagram: Datagram): string {
 for (const name of readdirSync(FOLDER)
   .filter((file) => file.endsWith(".txt") && !file.startsWith("cib-"))
   .sort()) {
-  // The cases of a file are one conversation: each goes on where the one before ended, until `nodes` makes a new network.
+  // The cases of a file share state: each continues the previous one, until `nodes` creates a new network.
   const conversation = new Conversation();
   goldenTests(fileURLToPath(new URL(name, FOLDER)), (input) => {
     const commands = input.split("\n").filter((line) => !line.startsWith("#"));

@@ -1,4 +1,4 @@
-// Lines about constraints; N=V at the end are further attributes. WHAT is a resource, a tag, or a set: { RESOURCE … N=V … }
+// Parses constraint lines. Trailing N=V are further attributes. WHAT is a resource, a tag, or a set: { RESOURCE … N=V … }
 //
 //   location WHAT on NODE SCORE             location /PATTERN/ on NODE SCORE
 //   location WHAT when RULE SCORE           RULE as in cib-words.ts
@@ -94,7 +94,7 @@ const KINDS: Readonly<Record<string, (id: string, words: readonly string[]) => E
   needs: ticket,
 };
 
-/** Reads a line about a constraint; undefined when it is about something else. */
+/** Parses a constraint line; undefined for any other line. */
 export function readConstraint(words: readonly string[], number: number): Element | undefined {
   const [word = "", ...rest] = words;
   const kind = KINDS[word];

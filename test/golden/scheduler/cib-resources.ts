@@ -48,7 +48,7 @@ function primitive(name: string, words: readonly string[]): Element {
   return element(name, { id, ...(template === undefined ? agentOf(agent) : { template }) }, children);
 }
 
-/** Takes resources out of the list, because another one contains them now. */
+/** Removes resources from the list, because another resource now contains them. */
 function take(resources: Element[], ids: readonly string[]): Element[] {
   return ids.map((id) => {
     const place = resources.findIndex((resource) => resource.attributes["id"] === id);
@@ -115,7 +115,7 @@ function replaceIn(list: readonly Element[], target: Element, addition: Element)
   });
 }
 
-/** Reads a line about resources; false when it is about something else. */
+/** Parses a resource line; false for any other line. */
 export function readResource(words: readonly string[], resources: Element[]): boolean {
   const [word = "", ...rest] = words;
   if (word === "primitive" || word === "template") resources.push(primitive(word, rest));

@@ -69,7 +69,7 @@ function digestOf(pairs: Readonly<Record<string, string>>): string {
   return all.size === 0 ? NO_PARAMETERS : createHash("md5").update(digestText(all)).digest("hex");
 }
 
-/** What is given as "-" is not there. */
+/** Attributes with the value "-" are omitted. */
 function leftOut(pairs: Readonly<Record<string, string>>): Record<string, string | undefined> {
   return Object.fromEntries(Object.entries(pairs).map(([name, value]) => [name, value === "-" ? undefined : value]));
 }
@@ -99,7 +99,7 @@ function addOperation(draft: Draft, words: readonly string[]): void {
       "op-status": status,
       interval,
       "last-rc-change": "1000000",
-      // That of a recurring operation would be of its timeout too.
+      // The digest of a recurring operation would include its timeout.
       ...(interval === "0" || given !== undefined ? { "op-digest": digestOf(parameters) } : {}),
       ...leftOut(overrides),
     }),
@@ -277,7 +277,6 @@ function configurationOf(draft: Draft): Element {
   ]);
 }
 
-/** Makes the CIB. */
 export function cibFromLines(text: string): Element {
   const draft: Draft = {
     nodes: new Map(),

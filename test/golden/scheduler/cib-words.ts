@@ -1,20 +1,20 @@
-// Words of a line, and what they become: pairs NAME=VALUE, options in blocks, rules.
+// Tokenizes a line, and parses NAME=VALUE pairs, option blocks and rules.
 
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
 
-/** Splits a line at white space; what stands between double quotes stays together. Braces are words. */
+/** Splits a line at white space, except inside double quotes. Braces are tokens. */
 export function wordsOf(line: string): string[] {
   const parts = line.match(/[{}]|(?:"[^"]*"|[^\s"{}])+/g) ?? [];
   return parts.map((part) => part.replaceAll('"', ""));
 }
 
-/** NAME and VALUE of a word that is a pair. */
+/** Splits a NAME=VALUE token. */
 export function pairOf(word: string): readonly [string, string] | undefined {
   const place = word.indexOf("=");
   return place < 1 ? undefined : [word.slice(0, place), word.slice(place + 1)];
 }
 
-/** Takes the pairs out of a list of words: the pairs as attributes, and the words that are left. */
+/** Separates the NAME=VALUE pairs, as attributes, from the remaining tokens. */
 export function splitPairs(words: readonly string[]): { pairs: Record<string, string>; rest: string[] } {
   const pairs: Record<string, string> = {};
   const rest: string[] = [];
@@ -26,7 +26,7 @@ export function splitPairs(words: readonly string[]): { pairs: Record<string, st
   return { pairs, rest };
 }
 
-/** An id made from what the element is about. */
+/** Derives an id from the element's subject. */
 export function idFrom(...parts: readonly string[]): string {
   return parts.join("-").replaceAll(/[^\p{L}\p{N}_.-]/gu, "_");
 }
@@ -51,7 +51,7 @@ export function optionBlock(
   );
 }
 
-/** Splits words into a first part and the parts that begin with one of these words. */
+/** Splits tokens into a first section and the sections that begin with one of these keywords. */
 export function sections(words: readonly string[], names: readonly string[]): (readonly [string, string[]])[] {
   const found: [string, string[]][] = [["", []]];
   for (const word of words) {

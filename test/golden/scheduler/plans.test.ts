@@ -1,4 +1,4 @@
-// Small plans, word for word: what a change of the scheduler does to them can be read.
+// Exact plans for small clusters, so that the effect of a scheduler change shows in a diff.
 
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -7,7 +7,7 @@ import { md5Hex } from "../../../runtime/os/md5.ts";
 import { goldenTests } from "../text.ts";
 import { cibFromLines } from "./cib-text.ts";
 
-/** Texts of this folder that hold no plans. */
+/** Files in this directory that contain no plans. */
 const OTHERS = ["known-misses.txt"];
 
 function planText(input: string): string {

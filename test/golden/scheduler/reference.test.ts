@@ -1,5 +1,5 @@
-// The reference's scheduler cases, where they lie beside the project: each plan must be the reference's plan, but for the
-// names in known-misses.txt. A case that got worse fails, and so does one that got better and is still listed.
+// Runs the reference's scheduler cases, if they are present next to the project. Each plan must equal the reference's, except for the cases in
+// known-misses.txt. A regression fails, and so does a listed case that now matches.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -24,7 +24,7 @@ function missesOf(family: string, name: string, date: string | undefined): strin
   const read = (extension: string) => readFileSync(path(extension), "utf8");
   const text = read("xml");
   const got = simulate(parseXml(text), {
-    // Later than anything in the cases: those without a moment of their own are planned as of then.
+    // Later than any time in the cases. Used for those without a time of their own.
     clockEpochSeconds: 1_795_000_000,
     md5Hex,
     text,
@@ -47,7 +47,7 @@ function missesOf(family: string, name: string, date: string | undefined): strin
   });
 }
 
-test("plans are the reference's plans", { skip: skipReferenceCases }, () => {
+test("plans equal those of the reference", { skip: skipReferenceCases }, () => {
   const wrong: string[] = [];
   const better: string[] = [];
   const misses = known();

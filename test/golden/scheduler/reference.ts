@@ -84,7 +84,7 @@ function sortedLines(text: string): string[] {
   return [...new Set(text.split("\n").map((line) => line.replaceAll(/\s+/g, "")))].filter((line) => line !== "").sort();
 }
 
-/** Which of the four texts say something else; empty when all is the same. */
+/** Names the texts that differ; empty if none does. */
 export function differences(got: Texts, wanted: Texts): string[] {
   const ways: [keyof Texts, (text: string) => string[]][] = [
     ["graphXml", graphLines],

@@ -1,4 +1,4 @@
-// What is said about faulty configurations, word for word.
+// Exact validation messages for invalid configurations.
 
 import { join } from "node:path";
 import { type AgentMetadata, readAgentMetadata } from "../../../runtime/compat/agent-metadata.ts";
@@ -16,7 +16,7 @@ goldenTests(join(import.meta.dirname, "problems.txt"), (input) => {
   return problems.map((problem) => `${problem.severity} ${problem.code}: ${problemText(problem)}`).join("\n");
 });
 
-/** One agent is installed, as far as these texts go. */
+/** Only one agent is installed in these cases. */
 async function installed({ provider, type }: OcfName): Promise<AgentMetadata | string> {
   const metadata = readAgentMetadata(`<resource-agent name="IPaddr2"><version>1.0</version><parameters>
 <parameter name="ip" required="1"><content type="string"/></parameter><parameter name="cidr_netmask"/>

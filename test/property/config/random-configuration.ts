@@ -73,7 +73,7 @@ const SENTENCES = [
     "A avoids nodes where site eq TEXT",
   ],
 ];
-/** Stands where a reference is chosen once all ids are known. */
+/** Placeholder for a reference that is chosen once all ids are known. */
 const REFERENCE = "?";
 
 /** Any text that a CIB can hold. */
@@ -115,7 +115,7 @@ class Generator {
     return element(name, { ...Object.fromEntries(values), ...this.#fitting(name, inner) }, inner);
   }
 
-  /** Attributes that chance alone would seldom get right. */
+  /** Attributes that random values would rarely get right. */
   #fitting(name: string, children: readonly Element[]): Record<string, string | undefined> {
     const random = this.#random;
     const has = (child: string): boolean => children.some((one) => one.name === child);
@@ -167,7 +167,7 @@ class Generator {
   }
 }
 
-/** Without every element that has an error, until none is left. */
+/** Removes invalid elements until none is left. */
 function accepted(cib: Element): Element {
   const errors = validateCib(cib).filter(({ severity }) => severity === "error");
   if (errors.length === 0) return cib;
@@ -187,7 +187,7 @@ function accepted(cib: Element): Element {
   return accepted(rest);
 }
 
-/** With what `constraint add` makes, which an export writes as sentences. */
+/** Adds a constraint as `constraint add` creates it, which an export writes as a sentence. */
 function withSentence(cib: Element, random: Random): Element {
   const resources = childNamed(childNamed(cib, "configuration"), "resources")?.children.slice(0, 3) ?? [];
   const words = (word: string): string => {
@@ -201,7 +201,7 @@ function withSentence(cib: Element, random: Random): Element {
   return edited?.ok ? edited.cib : cib;
 }
 
-/** `hasState`: also with what agents, commands and the cluster write. */
+/** `hasState`: include the state that agents, commands and the cluster write. */
 export function randomCib(random: Random, hasState: boolean): Element {
   const generator = new Generator(random, hasState);
   const node = (id: number): Element => ({

@@ -44,11 +44,11 @@ test("applied to the same cluster, an exported file changes nothing", () => {
   }
 });
 
-/** Those whose id is a name that people chose. */
+/** Elements whose id is chosen by the user. */
 const NAMED = /^(primitive|template|group|clone|master|bundle|tag|alert|acl_.*|role|resource_ref|obj_ref)$/;
 const MAY_BE_EMPTY = /^(.*_attributes|utilization|cluster_property_set|operations)$/;
 
-/** What an element means: defaults written out, and without generated ids, empty sets and any order that has no effect. */
+/** Normalizes an element: explicit defaults, and no generated ids, empty sets or insignificant order. */
 function meaningOf({ name, attributes, children }: Element, parent = ""): Element {
   const said: Record<string, string | undefined> = {
     ...attributes,
@@ -79,7 +79,7 @@ function meaningOf({ name, attributes, children }: Element, parent = ""): Elemen
   );
 }
 
-test("applied to a cluster that has only the nodes, it makes a valid configuration that means the same", () => {
+test("applied to a cluster that has only the nodes, it makes an equivalent valid configuration", () => {
   const texts: string[] = [];
   for (const seed of SEEDS) {
     const cib = randomCib(new Random(`new ${seed}`), false);

@@ -1,4 +1,4 @@
-// Texts of CIBs, damaged at random: each is planned, or refused with a code and a sentence, in bounded time. Nothing else is thrown.
+// Fuzzes CIB texts: each is planned, or refused with a code and a message, in bounded time. Nothing else is thrown.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -52,7 +52,7 @@ const damage = fc.record({
 });
 type Damage = typeof damage extends fc.Arbitrary<infer Kind> ? Kind : never;
 
-/** Changes the match with that number, counted round. */
+/** Changes the match at that index, modulo the number of matches. */
 function changeOne(text: string, pattern: RegExp, place: number, change: (match: string) => string): string {
   const matches = [...text.matchAll(pattern)];
   const match = matches[place % Math.max(1, matches.length)];

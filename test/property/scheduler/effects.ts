@@ -1,5 +1,5 @@
-// What a plan does to the status when it runs in a real cluster, beyond the results of operations: nodes that leave, histories and
-// fail counts that are cleared, monitors that are cancelled, nodes that are let in again.
+// Applies the effects of a plan to the status, beyond operation results: node departures, cleared histories and fail counts, cancelled monitors, and unfenced
+// nodes.
 
 import { runTransition } from "../../../runtime/compat/simulate/run-transition.ts";
 import { type Element, element, withAttributes, withChildren } from "../../../runtime/kernel/cib/element.ts";
@@ -48,7 +48,7 @@ function attributesOf(cib: Element, node: string): Element[] {
   return [...(transient?.children[0]?.children ?? [])];
 }
 
-/** Forgets the history of a resource on a node, or of it those operations that one asks to. */
+/** Clears the history of a resource on a node, or only the selected operations. */
 function forget(cib: Element, node: string, resource: string, which?: (operation: Element) => boolean): Element {
   const prune = (part: Element): Element => {
     const kept = part.children.filter((child) => {
@@ -113,10 +113,10 @@ function applyAction(cib: Element, action: GraphAction, nowEpochSeconds: number)
   }
 }
 
-/** Which of a plan's operations fail, and with what result. */
+/** The operations of a plan that fail, with their results. */
 export type Failures = ReadonlyMap<GraphAction, number>;
 
-/** Lets a plan run; what fails stops the rest that is not urgent. */
+/** Runs a plan. A failure aborts the remaining actions that are not urgent. */
 export function runPlan(cib: Element, schedule: Schedule, nowEpochSeconds: number, failures: Failures): Element {
   const specs = [...failures].map(([{ primitive, operation, node, attributes }, result]) => ({
     text: operation,
@@ -134,7 +134,7 @@ export function runPlan(cib: Element, schedule: Schedule, nowEpochSeconds: numbe
   return after;
 }
 
-/** Actions after their inputs. */
+/** Sorts actions topologically. */
 export function inOrder(synapses: readonly Synapse[]): Synapse[] {
   const known = new Set(synapses.map((synapse) => synapse.action.id));
   const done = new Set<number>();

@@ -1,5 +1,5 @@
-// The status of a random cluster: what comes out when its configuration of before ran through its events, so that it is a state that
-// a cluster can be in; with a little noise that no cluster would make.
+// Builds a reachable status for a random cluster by running its earlier configuration through its events, then adds a little noise that no cluster would
+// produce.
 
 import { type Element, withAttributes, withChildren } from "../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
@@ -85,7 +85,7 @@ function setTicket(cib: Element, value: number): Element {
   }));
 }
 
-/** Spoils one entry of the history: a result, a status, a call, a time, a key. */
+/** Corrupts one history entry: its result, status, call, time or key. */
 function makeNoise(cib: Element, { node, resource, value }: Event): Element {
   const changes = [
     { "rc-code": "1" },
@@ -132,7 +132,7 @@ function quorumOf(cib: Element, cluster: RandomCluster): string {
   return here.length * 2 > cluster.nodes.length ? "1" : "0";
 }
 
-/** Lets all happen. */
+/** Runs all events. */
 export function cibOf(cluster: RandomCluster): { cib: Element; nowEpochSeconds: number } {
   let nowEpochSeconds = BEGINNING_SECONDS;
   let cib = cibFromLines(cluster.before.join("\n"));

@@ -1,4 +1,4 @@
-// What holds of every plan. Each law gives the sentences that say where it is broken; none when it holds.
+// Invariants of every plan. Each function returns messages that describe the violations; none if it holds.
 
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
@@ -11,7 +11,7 @@ function describe({ operation, operationKey, internalOperationKey, node }: Graph
   return `${operation} ${internalOperationKey ?? operationKey}${node === undefined ? "" : ` on ${node}`}`;
 }
 
-/** All that is waited for is in the graph, each action is there once, and there is an order in which everything can be done. */
+/** Every input is in the graph, each action occurs once, and the graph has no cycle. */
 export function orderFaults({ graph }: Schedule): string[] {
   const faults: string[] = [];
   const ids = new Set<number>();
@@ -52,7 +52,7 @@ function takesAway(action: GraphAction, instance: string, node: string): boolean
   return action.kind === "pseudo" || action.node === node;
 }
 
-/** No instance starts on a node before it was stopped, or cut off, everywhere else. */
+/** No instance starts on a node before it was stopped or fenced everywhere else. */
 export function doubleStartFaults({ graph, placements }: Schedule): string[] {
   const faults: string[] = [];
   const byId = new Map(graph.synapses.map((synapse) => [synapse.action.id, synapse]));
@@ -69,7 +69,7 @@ export function doubleStartFaults({ graph, placements }: Schedule): string[] {
     for (const start of mine) {
       const before = [...ancestorsOf(start, byId)];
       for (const node of activeOn) {
-        // Where it is half started already, it is started once more.
+        // A partially started instance is started again on the same node.
         if (node === start.action.node) continue;
         if (!before.some(({ action }) => takesAway(action, resource, node))) {
           faults.push(`${describe(start.action)} does not wait until it is stopped on ${node}`);
@@ -80,22 +80,19 @@ export function doubleStartFaults({ graph, placements }: Schedule): string[] {
   return faults;
 }
 
-/** Rounds after which a plan that changes nothing any more must be there. */
+/** Plans must converge within this many rounds. */
 const MAX_ROUNDS = 8;
 
-/** How the rounds after a plan went. */
+/** The outcome of the rounds after a plan. */
 export interface Outcome {
   readonly rounds: number;
-  /** What is still to be done by somebody after the last round. */
+  /** Real actions that remain after the last round. */
   readonly left: readonly GraphAction[];
-  /** The plan that it is part of. */
+  /** The plan that contains them. */
   readonly plan: Schedule;
 }
 
-/**
- * What somebody has to do. Points of the plan (that the load of a node went, that a clone is started) stay in plans in which
- * nothing is left to do, and so do announcements to instances (notify) of something that then does not come.
- */
+/** The real actions of a plan. Pseudo actions (load stopped, clone started) remain in idle plans, and so do notifications of actions that never follow. */
 function deeds({ graph }: Schedule): GraphAction[] {
   const actions = graph.synapses.map((synapse) => synapse.action);
   return actions.filter(({ kind, operation }) => kind !== "pseudo" && operation !== "notify");
@@ -115,7 +112,7 @@ export function settle(cib: Element, nowEpochSeconds: number): Outcome {
   return { rounds, left: deeds(plan), plan };
 }
 
-/** Why actions are planned again and again, although each of them succeeds. */
+/** Known reasons why successful actions are planned repeatedly. */
 const REASONS: readonly (readonly [string, (outcome: Outcome, lines: readonly string[]) => boolean])[] = [
   ["orders contradict each other", ({ plan }) => plan.problems.some(({ code }) => PLAN_CUT.has(code))],
   [
@@ -142,7 +139,7 @@ const REASONS: readonly (readonly [string, (outcome: Outcome, lines: readonly st
 
 const PLAN_CUT = new Set(["order-circle", "waits-for-nothing"]);
 
-/** The first reason that fits, of those for which Pacemaker does the same. */
+/** The first matching reason, among those for which Pacemaker behaves the same. */
 export function reasonLeft(outcome: Outcome, lines: readonly string[]): string | undefined {
   return REASONS.find(([, fits]) => fits(outcome, lines))?.[0];
 }

@@ -1,7 +1,7 @@
-// What holds of each plan, tried on random clusters with random histories: it is made without a throw, it starts nothing in two
-// places, its actions can be put in an order, and when all of them were done nothing is left to do, or it is known why.
+// Tests plan invariants on random clusters with random histories: planning does not throw, nothing starts on two nodes, the actions can be ordered, and after
+// they have run nothing is left to do, except for known reasons.
 //
-// SYSTOLE_PROPERTY_RUNS=20000 tries so many clusters, SYSTOLE_PROPERTY_SEED=N others. A failing one is printed as lines of the golden cases.
+// SYSTOLE_PROPERTY_RUNS=20000 sets the number of clusters, SYSTOLE_PROPERTY_SEED=N the seed. A failing cluster is printed in golden case notation.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +16,7 @@ import { type RandomCluster, randomCluster } from "./random-cluster.ts";
 
 const RUNS = Number(process.env["SYSTOLE_PROPERTY_RUNS"] ?? runs(150));
 const SEED = Number(process.env["SYSTOLE_PROPERTY_SEED"] ?? 20_261_123);
-/** Of so many clusters one may be left with something to do, for a reason that is known. */
+/** One in this many clusters may fail to converge for a known reason. */
 const ONE_UNSETTLED_OF = 50;
 
 function check(each: (cluster: RandomCluster, cib: Element, nowEpochSeconds: number) => void, numRuns = RUNS): void {
@@ -29,7 +29,7 @@ function check(each: (cluster: RandomCluster, cib: Element, nowEpochSeconds: num
   );
 }
 
-test("plans start nothing twice and can be carried out to their end", () => {
+test("plans start nothing twice and can run to completion", () => {
   let cut = 0;
   check((_cluster, cib, nowEpochSeconds) => {
     const plan = schedule(cib, { nowEpochSeconds, md5Hex, withScores: true, explain: true });
@@ -43,7 +43,7 @@ test("plans start nothing twice and can be carried out to their end", () => {
   assert.ok(cut * 10 < RUNS, `${cut} of ${RUNS} plans had to be cut`);
 });
 
-test("when a plan is done nothing is left to do, or it is known why", () => {
+test("after a plan has run nothing is left to do, except for known reasons", () => {
   const unsettled: string[] = [];
   check((cluster, cib, nowEpochSeconds) => {
     const outcome = settle(cib, nowEpochSeconds);
@@ -81,17 +81,17 @@ function statesReversed(cib: Element): Element {
 }
 
 /**
- * Instances that differ are numbered as they are met in the history, and the number decides who chooses a place first. A node behind
- * a resource is judged when its state is come to and the resource is known to be up, which goes on from state to state.
+ * Unique instances are numbered in history order, and the number decides which is placed first. A remote node is evaluated when its state is reached and
+ * its resource is known to be up, which carries over from state to state.
  */
 const DEPENDS = /globally-unique=true|^bundle |ocf:pacemaker:remote|remote-node=/;
 
-test("what is placed where does not depend on the order in which nodes wrote their states", () => {
+test("placement does not depend on the order of the node states", () => {
   let looked = 0;
   check((cluster, cib, nowEpochSeconds) => {
     if (cluster.lines.some((line) => DEPENDS.test(line))) return;
     looked += 1;
-    // Which number an instance of an anonymous clone has may.
+    // The instance numbers of an anonymous clone may depend on it.
     const places = (document: Element) => {
       const { placements } = schedule(document, { nowEpochSeconds, md5Hex });
       return placements.map(({ resource, node, role }) => `${resource.replace(/:.*/, "")} ${node} ${role}`).sort();

@@ -1,5 +1,5 @@
-// Random clusters with everything that a configuration can say, as lines of the golden cases (golden/scheduler/cib-text.ts),
-// so that a failing one can be read, and kept. What happened to them is drawn too; history.ts makes a status of it.
+// Random clusters that cover the whole configuration, in golden case notation (golden/scheduler/cib-text.ts), so that a failing one can be read and kept. Their
+// events are random too; history.ts turns them into a status.
 
 import fc from "fast-check";
 import { randomConstraint } from "./random-constraints.ts";
@@ -10,7 +10,7 @@ const MAX_BLOCKS = 6;
 const MAX_CONSTRAINTS = 6;
 const MAX_ROUNDS = 5;
 
-/** What befalls a cluster before one of its rounds. */
+/** An event before one of a cluster's rounds. */
 export interface Event {
   readonly kind:
     | "nothing"
@@ -27,7 +27,7 @@ export interface Event {
   readonly node: number;
   readonly resource: number;
   readonly value: number;
-  /** Which actions of the round fail, and how: position in the graph, result. */
+  /** The actions of the round that fail: position in the graph, result. */
   readonly failures: readonly (readonly [number, number])[];
   readonly secondsLater: number;
 }
@@ -39,7 +39,7 @@ export interface RandomCluster {
   readonly primitives: readonly string[];
   /** The configuration in which the history happened. */
   readonly before: readonly string[];
-  /** The configuration of now. */
+  /** The current configuration. */
   readonly lines: readonly string[];
   readonly events: readonly Event[];
 }
@@ -145,7 +145,7 @@ const event: fc.Arbitrary<Event> = fc.record({
 const subset = (texts: readonly string[], most: number) =>
   fc.uniqueArray(fc.nat(texts.length - 1), { maxLength: most }).map((picks) => picks.map((pick) => texts[pick] ?? ""));
 
-/** Lines that speak of a resource that is not there any more go with it. */
+/** Lines that refer to a removed resource are removed with it. */
 function without(lines: readonly string[], block: ResourceBlock | undefined): string[] {
   if (block === undefined) return [...lines];
   const gone = new Set(block.ids);
@@ -175,7 +175,7 @@ function assemble(drawn: Drawn): RandomCluster {
     ...fencing,
     ...blocks.flatMap((block) => block.lines),
   ];
-  // What may come later than the history that it then judges.
+  // Lines that may be added after the history that they affect.
   const changeable = [
     ...drawn.properties.map((property) => `property ${property}`),
     ...drawn.defaults,
@@ -184,7 +184,7 @@ function assemble(drawn: Drawn): RandomCluster {
   ];
   const late = new Set(drawn.late);
   const early = changeable.filter((_line, i) => !late.has(i));
-  // A resource is gone only when nothing else is built on it.
+  // A resource is removed only if nothing else refers to it.
   const removed = drawn.removed < blocks.length ? blocks[drawn.removed] : undefined;
   return {
     nodes,

@@ -83,7 +83,7 @@ function pick(list: readonly string[], number: number | undefined): string {
   return list[(number ?? 0) % Math.max(1, list.length)] ?? "";
 }
 
-/** Ids that a constraint may name: mostly whole resources, now and then a part of one. */
+/** Ids that a constraint may name: mostly top-level resources, sometimes inner ones. */
 function subjects(blocks: readonly ResourceBlock[], deep: boolean): string[] {
   return deep
     ? blocks.flatMap((block) => block.ids.filter((id) => !/[tg]$/.test(id)))

@@ -1,8 +1,8 @@
-// Random resources: each draws as a block of lines that defines one top resource and what it is made of.
+// Random resources. Each is a block of lines that defines one top-level resource and its parts.
 
 import fc from "fast-check";
 
-/** One top resource. */
+/** One top-level resource. */
 export interface ResourceBlock {
   /** All ids in it. */
   readonly ids: readonly string[];
@@ -258,7 +258,7 @@ const guest: fc.Arbitrary<Make> = primitiveWords.map((words) => (name: string) =
   changes: [],
 }));
 
-/** Something of any kind. */
+/** A resource of any kind. */
 export const randomBlock: fc.Arbitrary<Make> = fc.oneof(
   { weight: 6, arbitrary: primitive },
   { weight: 1, arbitrary: templated },

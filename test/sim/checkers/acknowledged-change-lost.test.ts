@@ -18,10 +18,10 @@ function findingAfterDoneIn(epoch: number): string | undefined {
   return answer({ outcome: "refused", code: "stale", reason: "" });
 }
 
-test("a change that made a new version may not be refused later", () => {
+test("a change that created a new version must not be refused later", () => {
   assert.notEqual(findingAfterDoneIn(31), undefined);
 });
 
-test("one that changed nothing may be stale when it is asked again", () => {
+test("a change without effect may be refused as stale on a retry", () => {
   assert.equal(findingAfterDoneIn(30), undefined);
 });

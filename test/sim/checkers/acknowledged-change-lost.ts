@@ -1,5 +1,5 @@
-// May never happen: a change was answered "done" and a later configuration, anywhere, is without it; or what was done is
-// later said to have been refused. A request that changed nothing has nothing to lose: asked again later, it may be stale.
+// Violation: a change was acknowledged, but a later configuration on any node lacks it, or it is later reported as refused. A request that changed nothing has
+// nothing to lose, and may be stale on a retry.
 
 import { isStatusEdit } from "../../../runtime/kernel/cib/edits.ts";
 import type { ChangeRequest } from "../../../runtime/kernel/messages.ts";
@@ -7,7 +7,7 @@ import { REGISTERS } from "../configuration.ts";
 import type { Checker, Observation, RegisterWrite } from "../observations.ts";
 import { committedOf, versionNumber } from "./registers.ts";
 
-/** A node without quorum, or without a coordinator, refuses for itself: it says nothing of what others did (`ChangeOutcome`). */
+/** A refusal for lack of quorum or of a coordinator covers only this attempt, not what other nodes did (`ChangeOutcome`). */
 const OF_THIS_ASKING: ReadonlySet<string> = new Set(["no-quorum", "unavailable"]);
 
 export class AcknowledgedChangeLost implements Checker {
@@ -75,7 +75,7 @@ export class AcknowledgedChangeLost implements Checker {
       while (last >= 0 && (list[last]?.version ?? 0) > version) last -= 1;
       const newest = list[last];
       if (newest === undefined || newest.value === value) continue;
-      // Another write may have come after it; then that one is younger.
+      // Another write may have followed it, and is then the newer one.
       if (value === 0 || (this.#firstVersion.get(value) ?? 0) <= newest.version) {
         return `${seen.node.name} has register ${register} = ${value} in epoch ${version}; ${newest.value} was acknowledged in ${newest.version}`;
       }

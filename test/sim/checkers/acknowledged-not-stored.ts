@@ -1,5 +1,4 @@
-// May never happen: a client is told "done" while the change is on the disks of no majority. Nothing need be lost for it to be wrong:
-// the power has only not failed yet.
+// Violation: a change is acknowledged before it is on the disks of a majority. This is wrong even if nothing is lost: a power failure would lose it.
 
 import type { NodeId } from "../../../runtime/kernel/membership/view.ts";
 import { fewestOfMajority } from "../dials.ts";
@@ -27,7 +26,7 @@ export class AcknowledgedNotStored implements Checker {
     if (seen.seen !== "change-answered" || seen.outcome.outcome !== "done" || !this.#writes.has(seen.requestId))
       return undefined;
     const disks = this.#storedBy.get(seen.requestId)?.size ?? 0;
-    // Of two nodes one may go on alone, when the other is off.
+    // One of two nodes may continue alone if the other is off.
     if (disks >= fewestOfMajority(facts.dials, facts.fewestVoters)) return undefined;
     return `${seen.requestId} was acknowledged when ${disks} of ${facts.members.length} disks had it`;
   }

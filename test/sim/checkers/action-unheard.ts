@@ -1,14 +1,14 @@
-// May never happen: an agent has ended an action that changes something, the node stays in one view of the cluster for long, and the
-// status still says what it said before the action, or that the action is under way.
+// Violation: an agent has finished a state-changing action and the node stays in one view for long, but the status still shows the earlier state or the action
+// as pending.
 
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { baseName } from "../../../runtime/sim/environment.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
 import { digestOf } from "./hash.ts";
 
-/** Within this of an undisturbed view the result stands in the status. */
+/** In a stable view, the result must reach the status within this time. */
 const PATIENCE_MS = 30_000;
-/** Bound of the digest of several histories together: products with 31 stay whole numbers below it. */
+/** Modulus of the combined digest of several histories: products with 31 stay exact integers. */
 const HISTORIES = 2 ** 47;
 const CHANGING = new Set(["start", "stop", "promote", "demote"]);
 
@@ -17,10 +17,10 @@ interface Action {
   readonly incarnation: number;
   readonly resource: string;
   readonly verb: string;
-  /** What the status said when it began. */
+  /** Digest of the history when the action began. */
   readonly before: number;
   endedMs: number | undefined;
-  /** The status has said something else since; it may have been cleaned up after that. */
+  /** The history has changed since; it may have been cleaned up afterwards. */
   heard: boolean;
 }
 
@@ -40,7 +40,7 @@ export class ActionUnheard implements Checker {
       const action = { node, incarnation, resource, verb: call.verb, before, endedMs: undefined, heard: false };
       this.#actions.set(`${node.name} ${resource}`, action);
     } else if (seen.seen === "agent-answer") {
-      // Also a reading: while the node still looks what came of it, it is not over.
+      // Monitors count too: the action is not over while the node still verifies its result.
       const action = this.#actions.get(`${seen.node.name} ${seen.resource}`);
       if (action !== undefined) action.endedMs = facts.nowMs;
     } else if (seen.seen === "second") return this.#look(facts);
@@ -75,7 +75,7 @@ export class ActionUnheard implements Checker {
   }
 }
 
-/** What the status has of a resource on a node; of a clone's instances, all together. */
+/** The history of a resource on a node; for a clone, of all its instances. */
 function historyOf(cib: Element | undefined, node: NodeFacts, resource: string): { digest: number; pending: boolean } {
   const state = cib === undefined ? undefined : childNamed(childNamed(cib, "status"), "node_state", `${node.id}`);
   const resources = childrenNamed(childNamed(childNamed(state, "lrm"), "lrm_resources"), "lrm_resource");

@@ -1,5 +1,5 @@
-// May never happen: a node that knows that its view is not primary starts or promotes a resource. (With no-quorum-policy
-// "freeze" a partition may restart what it runs, so there only what it did not run counts.)
+// Violation: a node that knows that its view is not primary starts or promotes a resource. (With no-quorum-policy "freeze" a partition may restart what it
+// runs, so only other resources count.)
 
 import type { Checker, Facts, Observation } from "../observations.ts";
 

@@ -1,4 +1,4 @@
-// May never happen: a primitive is active on two computers at once, or promoted on two. With storage fencing, only computers with access count.
+// Violation: a primitive is active, or promoted, on two machines at once. With storage fencing, only machines with access count.
 
 import { PROMOTABLE, singleResources } from "../configuration.ts";
 import { type Checker, canWrite, type Facts, type Observation } from "../observations.ts";

@@ -1,4 +1,4 @@
-// What a recipient of alerts may be told again, and what it may not.
+// Tests the checker of alert order and redelivery.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,7 +18,7 @@ function call(sequence: number, sink = "boss"): AlertCall {
   return { id: sequence, verb: "deliver", sink: to, alert, timeoutMs: 1_000 };
 }
 
-/** What the checker says of these deliveries, one after the other. */
+/** The checker's verdict on this sequence of deliveries. */
 function seenOf(...deliveries: readonly (readonly [AlertCall, AlertOutcome, AlertCall[]?])[]): string | undefined {
   const checker = new AlertsOutOfOrder();
   const by = { node: NODE, incarnation: 1 };
@@ -30,11 +30,11 @@ function seenOf(...deliveries: readonly (readonly [AlertCall, AlertOutcome, Aler
   return undefined;
 }
 
-test("what failed is told again, and then what came after it; each recipient for itself", () => {
+test("a failed alert is retried before later ones, independently for each recipient", () => {
   assert.equal(seenOf([call(1), ERROR], [call(1), DONE], [call(3), DONE], [call(1, "other"), DONE]), undefined);
 });
 
-test("neither again what was taken, nor something earlier, nor two things at once", () => {
+test("a repeated delivery, an earlier alert and concurrent deliveries are violations", () => {
   assert.equal(seenOf([call(1), DONE], [call(1), DONE]), "n1 tells boss again of alert 1, which it has taken");
   assert.equal(seenOf([call(2), ERROR], [call(1), DONE]), "n1 tells boss of alert 1 after 2");
   assert.equal(

@@ -1,5 +1,5 @@
-// May never happen: a recipient is told two things at once from one life of a node, an earlier thing after a later one, or again what it
-// has taken. (An alert that failed is tried again, and some are given up; from two nodes alerts may come in any order.)
+// Violation: one incarnation sends a recipient two alerts at once, an earlier alert after a later one, or an alert that was already accepted. (A failed alert
+// is retried, and some are dropped. Alerts from different nodes may arrive in any order.)
 
 import type { Alert } from "../../../sdk/mod.ts";
 import type { Checker, Observation } from "../observations.ts";
@@ -7,7 +7,7 @@ import type { Checker, Observation } from "../observations.ts";
 export class AlertsOutOfOrder implements Checker {
   readonly name = "alerts-out-of-order";
   readonly sees = ["alert-call", "alert-answer"] as const;
-  /** NODE LIFE SINK: the last alert that was tried, and whether it was taken. */
+  /** NODE INCARNATION SINK: the last alert that was tried, and whether it was accepted. */
   readonly #last = new Map<string, { readonly sequence: number; taken: boolean }>();
 
   see(seen: Observation): string | undefined {
@@ -35,7 +35,7 @@ export class AlertsOutOfOrder implements Checker {
   }
 }
 
-/** How many were given up stands outside the order. */
+/** The count of dropped alerts is exempt from the order. */
 function isCount(alert: Alert): boolean {
   return alert.kind === "dropped";
 }

@@ -1,4 +1,4 @@
-// Every checker, each fresh for one run.
+// Creates the checkers for one run.
 
 import type { Checker, Facts } from "../observations.ts";
 import { AcknowledgedChangeLost } from "./acknowledged-change-lost.ts";
@@ -29,7 +29,7 @@ import { UnfencedWithoutReboot } from "./unfenced-without-reboot.ts";
 
 type WhatIsMissing = (facts: Facts) => string | undefined;
 
-/** Those that remember the history of the replicated log. */
+/** Checkers that remember the history of the replicated log. */
 export function logCheckers(): Checker[] {
   return [
     new TwoPrimaries(),
@@ -43,12 +43,11 @@ export function logCheckers(): Checker[] {
   ];
 }
 
-/** Those of membership, quorum and CIB. */
+/** Checkers of membership, quorum and CIB. */
 export function kernelCheckers(whatIsMissing: WhatIsMissing): Checker[] {
   return [new TwoViewsOfOneId(), new TwoCoordinators(), ...logCheckers(), new Stuck(whatIsMissing)];
 }
 
-/** All. */
 export function allCheckers(whatIsMissing: WhatIsMissing): Checker[] {
   return [
     ...kernelCheckers(whatIsMissing),

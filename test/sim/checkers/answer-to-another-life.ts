@@ -1,4 +1,4 @@
-// May never happen: what a device has said to one life of a node is told to another life, which would take it for the answer to a call of its own.
+// Violation: a device's response for one incarnation is delivered to another, which would take it for the response to its own call.
 
 import type { Incarnation } from "../../../runtime/kernel/membership/view.ts";
 import type { Checker, Observation } from "../observations.ts";
@@ -6,7 +6,7 @@ import type { Checker, Observation } from "../observations.ts";
 export class AnswerToAnotherLife implements Checker {
   readonly name = "answer-to-another-life";
   readonly sees = ["send"] as const;
-  /** ASKER ASKED NUMBER: which life has asked under this number last. */
+  /** CALLER CALLEE NUMBER: the incarnation that last used this call number. */
   readonly #asked = new Map<string, Incarnation>();
 
   see(seen: Observation): string | undefined {

@@ -1,4 +1,4 @@
-// May never happen: a change is applied again after something else has taken its place, because its request was sent twice.
+// Violation: a duplicate request applies a change again after it was overwritten.
 
 import { REGISTERS } from "../configuration.ts";
 import type { Checker, Observation } from "../observations.ts";

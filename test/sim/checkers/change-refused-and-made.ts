@@ -1,5 +1,5 @@
-// May never happen: a client is told that its change was refused, and the change is in the configuration all the same. Only requests
-// count of which no earlier asking is without an answer, or was answered "unknown": of those a refusal says nothing.
+// Violation: a change is reported as refused, but is in the configuration. Requests with an earlier attempt that was unanswered or "unknown" do not count:
+// their refusal proves nothing.
 
 import type { Checker, Observation } from "../observations.ts";
 import { committedOf } from "./registers.ts";

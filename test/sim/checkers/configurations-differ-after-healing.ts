@@ -1,5 +1,4 @@
-// May never happen: two nodes ever show different configurations under one version; or, when everything has healed, documents
-// that differ at all.
+// Violation: two nodes show different configurations under one version, or any different documents after healing.
 
 import { childNamed } from "../../../runtime/kernel/cib/element.ts";
 import type { Checker, Facts, Observation } from "../observations.ts";
@@ -10,7 +9,7 @@ export class ConfigurationsDifferAfterHealing implements Checker {
   readonly name = "configurations-differ-after-healing";
   readonly sees = ["committed", "end"] as const;
   readonly #byVersion = new Map<number, number>();
-  /** The version of the configuration that each life has shown last. */
+  /** The configuration version that each incarnation has shown last. */
   readonly #latest = new Map<string, number>();
 
   see(seen: Observation, facts: Facts): string | undefined {

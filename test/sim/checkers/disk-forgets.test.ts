@@ -1,4 +1,4 @@
-// A disk that lacks what was confirmed is told of; one on which a write that nobody had confirmed yet took the place of it is not.
+// Tests the durability checker: a missing confirmed write is a violation, unless an unconfirmed write replaced it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -35,7 +35,7 @@ function whole(promisedPrimary: number, ...ids: string[]): StoreRecord {
   return { record: "whole", snapshot: { cib: CIB, position: position(promisedPrimary), recentRequests, history: [] } };
 }
 
-/** What the checker says of a store that holds these requests, after the writes that were confirmed and those that were not. */
+/** The checker's verdict on a store that holds these requests, after the confirmed and the unconfirmed writes. */
 function seenOf(
   confirmed: readonly StoreRecord[],
   unconfirmed: readonly StoreRecord[],
@@ -56,19 +56,19 @@ function opened(checker: DiskForgets, found: readonly string[], promised = 1): s
   return checker.see({ seen: "store-opened", node: NODE, initial });
 }
 
-test("what was confirmed has to be there", () => {
+test("confirmed writes must be present", () => {
   assert.equal(seenOf([whole(1, "a", "b")], [], ["a", "b"]), undefined);
   assert.match(seenOf([whole(1, "a", "b")], [], ["a"]) ?? "", /counts as whole, without b$/);
   assert.match(seenOf([whole(2, "a")], [], ["a"]) ?? "", /had promised 2, and its disk has promised 1/);
 });
 
-test("a whole document that was being written may be there in its place, or not, but nothing between", () => {
+test("an unconfirmed snapshot replaces them completely or not at all", () => {
   assert.equal(seenOf([whole(1, "a", "b")], [whole(1, "a", "c")], ["a", "c"]), undefined);
   assert.equal(seenOf([whole(1, "a", "b")], [whole(1, "a", "c")], ["a", "b"]), undefined);
   assert.match(seenOf([whole(1, "a", "b")], [whole(1, "a", "c")], ["a"]) ?? "", /without b$/);
 });
 
-test("what a process has found at its start has to be there at the next", () => {
+test("data that a process found at its start must be present at the next start", () => {
   const checker = new DiskForgets();
   assert.equal(opened(checker, ["a", "b"]), undefined);
   assert.match(opened(checker, ["a"]) ?? "", /without b$/);

@@ -1,10 +1,10 @@
-// May never happen: a store said that something is on the disk, or a process began with it, nobody has touched the disk since, and at the
-// next start it is not there; or a store that was lost or has rotten counts as whole although something is missing.
+// Violation: data that a store confirmed, or that a process started with, is missing at the next start although nobody touched the disk; or a lost or corrupted
+// store counts as intact although data is missing.
 
 import type { StoreRecord } from "../../../runtime/kernel/messages.ts";
 import type { Checker, NodeFacts, Observation } from "../observations.ts";
 
-/** What has to be there. */
+/** The data that must be present. */
 interface Content {
   readonly requests: Set<string>;
   promised: number;
@@ -52,7 +52,7 @@ export class DiskForgets implements Checker {
     }
     const found = { requests: new Set(initial.recentRequests.map(({ id }) => id)), promised: position.promisedPrimary };
     this.#of(node).content = found;
-    // A whole document that was on its way may have taken the place of what was confirmed before.
+    // A snapshot in flight may have replaced earlier confirmed writes.
     const wholes = writing.flat().filter((record) => record.record === "whole");
     const possible = [content, ...wholes.map((record) => afterRecord(content, record))];
     if (possible.some((needed) => missingIn(found, needed) === undefined)) return undefined;
@@ -64,7 +64,7 @@ function afterRecord(content: Content, record: StoreRecord): Content {
   if (record.record === "entry") content.requests.add(record.entry.requestId);
   else if (record.record === "promise") content.promised = record.primaryNumber;
   else if (record.record === "whole") {
-    // What a whole document does not know of was never acknowledged, or is forgotten by all.
+    // Requests that a snapshot lacks were never acknowledged, or have been forgotten by all nodes.
     const { recentRequests, position } = record.snapshot;
     return { requests: new Set(recentRequests.map(({ id }) => id)), promised: position.promisedPrimary };
   }

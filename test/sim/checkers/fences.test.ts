@@ -1,4 +1,4 @@
-// The checkers of storage fencing, of needless fences and of removed nodes: each speaks when it should, and not in the nearest harmless case.
+// Tests the checkers of storage fencing, needless fences and removed nodes. Each reports its violation, but not the nearest harmless case.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -51,7 +51,7 @@ test("a computer whose service was recovered must reboot before it is unfenced",
   assert.equal(speaks(new UnfencedWithoutReboot(), [CUT, UNFENCED]), false);
 });
 
-test("in a calm world, only operators switch a computer off", () => {
+test("in a run without faults, only operators power a machine off", () => {
   const calm = { ...FACTS, dials: calmed(FACTS.dials) };
   assert.equal(speaks(new NeedlessFence(), [off("by its watchdog")], calm), true);
   assert.equal(speaks(new NeedlessFence(), [CUT], calm), true);

@@ -7,7 +7,7 @@ const LOW_BITS = 2 ** 21;
 
 /** Equal subtrees have equal digests; attributes count without their order. 53 bits of two multiplicative hashes. */
 export function digestOf(node: Element): number {
-  // To remember an element without children costs more, in the collection of garbage too, than to look at its attributes again.
+  // Caching a leaf costs more, including garbage collection, than hashing its attributes again.
   const isLeaf = node.children.length === 0;
   const before = isLeaf ? undefined : known.get(node);
   if (before !== undefined) return before;

@@ -1,4 +1,4 @@
-// A node that leaves cleanly speaks for what it has dealt with and for what ran when its life began, and for nothing else.
+// Tests the checker of clean leaves: a node is responsible only for resources that it has handled or that ran when its incarnation began.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,7 @@ import { drawDials } from "../dials.ts";
 import type { Facts, NodeFacts } from "../observations.ts";
 import { LeftWhileActive } from "./left-while-active.ts";
 
-/** A node on which "service1" runs from before its second life on, and "service2" since; `stops` before it leaves. */
+/** A node that runs "service1" since before its second incarnation, and "service2" since later. It stops `stops` before it leaves. */
 function seenOf(stops: readonly string[]): string | undefined {
   const active = new Set(["service1"]);
   const node: NodeFacts = {
@@ -36,10 +36,10 @@ function seenOf(stops: readonly string[]): string | undefined {
   return checker.see({ seen: "ended", node, incarnation: 2, clean: true, why: "left the cluster" }, facts);
 }
 
-test("a node that leaves while what it began with still runs, though it never looked, is told of", () => {
+test("leaving while an inherited resource still runs is a violation, even if it was never probed", () => {
   assert.equal(seenOf([]), "n1 left while it ran service1");
 });
 
-test("what a call of an earlier life has started only then it does not speak for", () => {
+test("a node is not responsible for a late start by a call of an earlier incarnation", () => {
   assert.equal(seenOf(["service1"]), undefined);
 });

@@ -1,6 +1,5 @@
-// May never happen: a node leaves cleanly while something still runs on it that it has dealt with, or that ran when its life began. The
-// others will start it without a fence. (What a call of an earlier life starts only then, it does not speak for.) In maintenance nothing is
-// stopped, and what stays is in the status.
+// Violation: a node leaves cleanly while it still runs a resource that it has handled, or that ran when its incarnation began. The others will start it without
+// a fence. (A late start by a call of an earlier incarnation does not count.) In maintenance nothing is stopped, and the status records what stays.
 
 import { CLONED, PROMOTABLE, singleResources } from "../configuration.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
@@ -10,10 +9,10 @@ export class LeftWhileActive implements Checker {
   readonly name = "left-while-active";
   readonly sees = ["started", "resource", "agent-call", "cib", "ended"] as const;
 
-  /** NODE LIFE RESOURCE: an agent was called for it. */
+  /** NODE INCARNATION RESOURCE: an agent was called for it. */
   readonly #handled = new Set<string>();
 
-  /** What has run there since before the life that runs now. */
+  /** Resources that have run since before the current incarnation. */
   readonly #found = new Map<NodeFacts, Set<string>>();
 
   /** Nodes that were in maintenance by the last CIB they knew. */

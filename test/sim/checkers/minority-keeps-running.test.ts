@@ -1,5 +1,5 @@
-// A minority that lets its resources run is told of; one that waits for a fence, because a stop has failed or because what has to stop
-// before may run on a lost node, is not.
+// Tests the checker of minorities that keep resources running. A minority is exempt while it waits for a fence, because a stop has failed or because a resource
+// that must stop first may run on a lost node.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,14 +16,14 @@ const VIEW = {
   departures: [],
 };
 
-/** What the status has of a node, and of the last thing done there to "service2". */
+/** The state of a node, with the last operation of "service2" on it. */
 function stateOf(node: Readonly<Record<string, string>>, operation: string, rc: string, status: string): Element {
   const last = { id: "service2_last_0", operation, "rc-code": rc, "op-status": status };
   const resource = element("lrm_resource", { id: "service2" }, [element("lrm_rsc_op", last)]);
   return element("node_state", node, [element("lrm", {}, [element("lrm_resources", {}, [resource])])]);
 }
 
-/** What the status has of the last thing done to "service2" on node 1. */
+/** A status with the last operation of "service2" on node 1. */
 function statusWith(operation: string, rc: string, status: string): Element {
   return element("cib", {}, [element("status", {}, [stateOf({ id: "1" }, operation, rc, status)])]);
 }
@@ -31,13 +31,13 @@ function statusWith(operation: string, rc: string, status: string): Element {
 const STEP_MS = 30_000;
 const LOST = { id: "2", in_ccm: "false", expected: "member" };
 
-/** "service2" was last seen on node 2, and an order speaks of it and of "service1". */
+/** "service2" was last seen on node 2, and is in an order constraint with "service1". */
 function ordered(order: Readonly<Record<string, string>>, state: Element): Element {
   const constraints = element("constraints", {}, [element("rsc_order", { id: "order", ...order })]);
   return element("cib", {}, [element("configuration", {}, [constraints]), element("status", {}, [state])]);
 }
 
-/** What the checker says of a node that is alone from 0 s on and runs "service1": at 60 s, and then every 30 s with the next CIB. */
+/** The checker's verdict on a node that runs "service1" and is alone from 0 s: at 60 s, and then every 30 s with the next CIB. */
 function seenOf(...cibs: readonly [Element, ...Element[]]): string | undefined {
   const life = { incarnation: 1, runningSinceMs: 0, view: VIEW, standing: undefined, cib: cibs[0] };
   const node: NodeFacts = {
@@ -71,7 +71,7 @@ function seenOf(...cibs: readonly [Element, ...Element[]]): string | undefined {
   return told;
 }
 
-test("a minority that lets a resource run for long is told of", () => {
+test("a minority that keeps a resource running for long is a violation", () => {
   assert.match(
     seenOf(statusWith("stop", "0", "0")) ?? "",
     /n1 has been without a majority for 60000 ms and lets service1/,
@@ -80,11 +80,11 @@ test("a minority that lets a resource run for long is told of", () => {
   assert.match(seenOf(statusWith("stop", "193", "-1")) ?? "", /lets service1 run/);
 });
 
-test("one on which a stop has failed waits for the others to fence it", () => {
+test("a node with a failed stop may wait for the others to fence it", () => {
   assert.equal(seenOf(statusWith("stop", "1", "4")), undefined);
 });
 
-test("one whose stop waits for what a lost node may run is not told of, until that node is back for long", () => {
+test("a stop that waits for a resource on a lost node is exempt until that node has been back for long", () => {
   // biome-ignore lint/suspicious/noThenProperty: the attribute's name in Pacemaker
   const mandatory = { first: "service1", then: "service2", kind: "Mandatory" };
   const waits = ordered(mandatory, stateOf(LOST, "start", "0", "0"));
@@ -95,7 +95,7 @@ test("one whose stop waits for what a lost node may run is not told of, until th
   assert.match(seenOf(waits, back, back) ?? "", /for 120000 ms and lets service1 run/);
 });
 
-test("an order holds nothing else, nor for what is known not to run, nor where it is no must", () => {
+test("an order exempts nothing if it is unrelated or optional, or if the other resource is known to be stopped", () => {
   // biome-ignore lint/suspicious/noThenProperty: the attribute's name in Pacemaker
   const mandatory = { first: "service1", then: "service2", kind: "Mandatory" };
   for (const cib of [

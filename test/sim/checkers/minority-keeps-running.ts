@@ -1,25 +1,24 @@
-// May never happen: with no-quorum-policy "stop" a node goes on running resources for long in a view of no majority, without so much as
-// trying to stop them. But a node on which a stop has failed is to be fenced, and by Pacemaker's rules the fence stands for all its other stops:
-// whoever is alone cannot fence itself, so there the rest runs until the others do it. The same holds for a node that has started again: it is
-// not taken in before its earlier life was fenced, which a minority may not do. And where a mandatory order has something stop before
-// it that may run on a lost node, the stop waits for that one, which nobody can do without a fence: Pacemaker's plan has it wait, too.
+// Violation: with no-quorum-policy "stop", a node in a minority view keeps running resources for long without trying to stop them. Exceptions:
+// - A node with a failed stop must be fenced, and by Pacemaker's rules the fence implies its other stops. An isolated node cannot fence itself.
+// - A restarted node is not admitted before its earlier incarnation is fenced, which a minority may not do.
+// - A mandatory order makes the stop wait for a resource that may run on a lost node. That needs a fence, in Pacemaker's plan too.
 
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { singleResources } from "../configuration.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
 import { isUnmanaged } from "./unmanaged.ts";
 
-/** So long a minority may take to form, to look at what it runs, and to stop it in order. */
+/** Time allowed for a minority to form, probe its resources and stop them in order. */
 const PATIENCE_MS = 45_000;
 
 export class MinorityKeepsRunning implements Checker {
   readonly name = "minority-keeps-running";
   readonly sees = ["agent-call", "view", "second"] as const;
-  /** Since when each node is in views of no majority, in one life. */
+  /** Since when each node has been in minority views, within one incarnation. */
   readonly #since = new Map<NodeFacts, { readonly incarnation: number; readonly atMs: number }>();
-  /** NODE LIFE RESOURCE: an agent was called for it. */
+  /** NODE INCARNATION RESOURCE: an agent was called for it. */
   readonly #handled = new Set<string>();
-  /** NODE RESOURCE: when it was last tried to be stopped. */
+  /** NODE RESOURCE: time of the last stop attempt. */
   readonly #stopped = new Map<string, number>();
   /** NODE RESOURCE: when an order last kept it from being stopped. */
   readonly #held = new Map<string, number>();
@@ -46,7 +45,7 @@ export class MinorityKeepsRunning implements Checker {
   #look(node: NodeFacts, since: { incarnation: number; atMs: number }, facts: Facts): string | undefined {
     const { life } = node;
     if (facts.dials.noQuorumPolicy !== "stop" || facts.dials.nodes === 2) return undefined;
-    // A half may hold what breaks the tie, and where votes change, so few may have most of them.
+    // A half may hold the tie-breaker, and where votes change, few nodes may have the majority.
     const { setup, votesIntervalMs } = facts.dials;
     const votesChange = votesIntervalMs !== undefined || facts.fewestVoters < facts.dials.nodes;
     if ((setup.quorum !== "majority" || votesChange) && life?.standing?.quorate === true) {
@@ -55,7 +54,7 @@ export class MinorityKeepsRunning implements Checker {
     }
     if (life?.incarnation !== since.incarnation || life.runningSinceMs === undefined) return undefined;
     if (life.cib !== undefined && (isUnmanaged(life.cib, node) || waitsForItsFence(life.cib, node))) {
-      // Once that is over, it has its time to stop what runs.
+      // After that, it gets the full time to stop its resources.
       this.#since.set(node, { ...since, atMs: facts.nowMs });
       return undefined;
     }
@@ -67,7 +66,7 @@ export class MinorityKeepsRunning implements Checker {
       const name = `${node.name} ${resource}`;
       if ((this.#stopped.get(name) ?? Number.NEGATIVE_INFINITY) >= sinceMs) continue;
       if (waitsForTheLost(life.cib, resource)) this.#held.set(name, facts.nowMs);
-      // What held it may have come back a moment ago.
+      // The node that blocked it may have just returned.
       if (facts.nowMs - (this.#held.get(name) ?? Number.NEGATIVE_INFINITY) < PATIENCE_MS) continue;
       this.#since.delete(node);
       return `${node.name} has been without a majority for ${Math.round(facts.nowMs - sinceMs)} ms and lets ${resource} run`;
@@ -76,7 +75,7 @@ export class MinorityKeepsRunning implements Checker {
   }
 }
 
-/** The status has it lost, though it is here; or the last thing done to some resource there was a stop, and it failed. */
+/** The status shows this member as lost, or the last operation of one of its resources is a failed stop. */
 function waitsForItsFence(cib: Element, node: NodeFacts): boolean {
   const state = childNamed(childNamed(cib, "status"), "node_state", `${node.id}`);
   if (state !== undefined && isLost(state)) return true;
@@ -89,7 +88,7 @@ function isLost({ attributes }: Element): boolean {
   return attributes["in_ccm"] === "false" && attributes["expected"] === "member";
 }
 
-/** A mandatory order has some other resource stop before this one, and by the status a lost node may run that other one. */
+/** A mandatory order stops another resource first, and the status says that a lost node may run that resource. */
 function waitsForTheLost(cib: Element, resource: string): boolean {
   const orders = childrenNamed(childNamed(childNamed(cib, "configuration"), "constraints"), "rsc_order");
   const lost = childrenNamed(childNamed(cib, "status"), "node_state").filter(isLost);
@@ -107,7 +106,7 @@ function saysStopped({ operation, "rc-code": rc }: Element["attributes"]): boole
   return (operation === "stop" && rc === "0") || (operation === "monitor" && rc === "7");
 }
 
-/** What was last done to each resource of a node. */
+/** The last operation of each resource on a node. */
 function lastOperations(state: Element | undefined): Map<string, Element["attributes"]> {
   const resources = childNamed(childNamed(state, "lrm"), "lrm_resources");
   const last = new Map<string, Element["attributes"]>();

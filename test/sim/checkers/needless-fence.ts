@@ -1,5 +1,5 @@
-// May never happen: a computer is switched off, reset or cut off from its storage in a calm world, where nothing fails and operators follow the
-// manual. (Where faults come, hardly any fence can be proved needless from outside: a late datagram is reason enough.)
+// Violation: a machine is powered off, reset or cut off from its storage in a run without faults, where operators follow the manual. (With faults, hardly any
+// fence can be proved needless from outside: a late datagram is reason enough.)
 
 import type { Checker, Facts, Observation } from "../observations.ts";
 

@@ -1,5 +1,5 @@
-// May never happen: a resource is started while a computer that ran it when it was lost has been neither fenced nor seen
-// again by the cluster. Even when that computer happens to have stopped it meanwhile: nobody could know.
+// Violation: a resource is started while a lost machine that ran it has been neither fenced nor seen again. This counts even if that machine has stopped it
+// meanwhile, because the cluster cannot know.
 
 import type { Incarnation, NodeId } from "../../../runtime/kernel/membership/view.ts";
 import { singleResources } from "../configuration.ts";
@@ -9,14 +9,14 @@ import { usesWatchdogs } from "../setups.ts";
 export class RecoveryBeforeFence implements Checker {
   readonly name = "recovery-before-fence";
   readonly sees = ["power", "access", "ended", "standing", "agent-call"] as const;
-  /** What ran on a computer when a primary view was established without it, and which life of it was in such a view last. */
+  /** The resources of a machine when a primary view was established without it, and its last incarnation in a primary view. */
   readonly #held = new Map<NodeFacts, { readonly resources: ReadonlySet<string>; readonly incarnation: Incarnation }>();
   readonly #member = new Map<NodeId, Incarnation>();
   #single: ReadonlySet<string> | undefined;
 
   see(seen: Observation, facts: Facts): string | undefined {
     if (seen.seen === "power" || (seen.seen === "access" && !seen.hasAccess)) this.#held.delete(seen.node);
-    // Whoever leaves cleanly has stopped everything before, which left-while-active looks after. It speaks for itself alone.
+    // A node that leaves cleanly has stopped everything (see left-while-active). That covers only the incarnation that leaves.
     if (seen.seen === "ended" && seen.clean && this.#held.get(seen.node)?.incarnation === seen.incarnation) {
       this.#held.delete(seen.node);
     }
@@ -34,7 +34,7 @@ export class RecoveryBeforeFence implements Checker {
     this.#single ??= new Set(singleResources(facts.dials));
     if (!this.#single.has(seen.resource)) return undefined;
     for (const [node, held] of this.#held) {
-      // Whoever is fenced by its own watchdog may have stopped everything instead.
+      // A node that is fenced by its own watchdog may have stopped everything instead.
       const isStopped = usesWatchdogs(facts.dials.setup) && !node.active().includes(seen.resource);
       if (node.power === "on" && node !== seen.node && held.resources.has(seen.resource) && !isStopped) {
         return `${seen.node.name} starts ${seen.resource}; ${node.name} ran it when it was lost and has not been off since`;

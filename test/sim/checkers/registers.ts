@@ -1,4 +1,4 @@
-// What the checkers of changes share: the registers' values in every configuration that was ever committed anywhere.
+// Register values of every committed configuration, shared by the checkers of changes.
 
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { childNamed } from "../../../runtime/kernel/cib/element.ts";

@@ -1,4 +1,4 @@
-// May never happen: a fence device is told to switch off a machine after its removal from the cluster was acknowledged. It may have other work by then.
+// Violation: a fence device is called to power off a machine after its removal from the cluster was acknowledged. The machine may have been reassigned.
 
 import type { Checker, Observation } from "../observations.ts";
 

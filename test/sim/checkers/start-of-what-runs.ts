@@ -1,12 +1,12 @@
-// May never happen: an agent is asked to start what this life of the node has itself seen running, and done nothing to since. An
-// author of an agent is promised that `start` is called when the service is stopped.
+// Violation: an agent is asked to start a resource that this incarnation has seen running and has not changed since. Agent authors are guaranteed that `start`
+// is called only for a stopped service.
 
 import type { Checker, Observation } from "../observations.ts";
 
 export class StartOfWhatRuns implements Checker {
   readonly name = "start-of-what-runs";
   readonly sees = ["agent-answer", "agent-call"] as const;
-  /** NODE LIFE RESOURCE: the last call said that it runs. */
+  /** NODE INCARNATION RESOURCE: the last call reported it as running. */
   readonly #running = new Set<string>();
 
   see(seen: Observation): string | undefined {

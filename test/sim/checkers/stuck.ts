@@ -1,4 +1,4 @@
-// May never happen: everything is repaired, and the cluster does not become whole and idle again.
+// Violation: all faults are repaired, but the cluster does not become complete and idle again.
 
 import type { Checker, Facts, Observation } from "../observations.ts";
 

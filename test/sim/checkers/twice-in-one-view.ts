@@ -1,10 +1,10 @@
-// May never happen, whatever fence devices say: a primitive runs on two members of one view for long. Where a device has lied it may have been started a
-// second time before anybody could know; then it is noticed as soon as both are heard.
+// Violation, whatever fence devices report: a primitive runs on two members of one view for long. A lying device can cause a second start, but that must be
+// detected once both nodes are reachable.
 
 import { singleResources } from "../configuration.ts";
 import { type Checker, canWrite, type Facts, type NodeFacts, type Observation } from "../observations.ts";
 
-/** To hear of one another, to tell, and to stop; an agent may hang until its deadline. */
+/** Time to connect, report and stop; an agent may hang until its deadline. */
 const PATIENCE_MS = 30_000;
 
 export class TwiceInOneView implements Checker {

@@ -1,4 +1,4 @@
-// May never happen: a node calls an agent for a resource while an earlier call for the same resource has not ended there.
+// Violation: a node calls an agent for a resource while an earlier call for it is still running there.
 
 import type { Checker, Observation } from "../observations.ts";
 

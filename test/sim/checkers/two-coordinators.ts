@@ -1,5 +1,4 @@
-// May never happen: members of one view take different nodes for their coordinator, or one that is not the coordinator sends
-// operations.
+// Violation: members of one view disagree on the coordinator, or another node sends operations.
 
 import type { Checker, Observation } from "../observations.ts";
 import { viewName } from "../trace-lines.ts";

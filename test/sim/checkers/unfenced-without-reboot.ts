@@ -1,5 +1,5 @@
-// May never happen: a computer gets its access to the storage back without a reboot, after a service that it ran when it was cut off has been
-// recovered without it. It may hold unwritten data of that service, which would overwrite newer data.
+// Violation: a machine regains storage access without a reboot, after a service that it ran when it was cut off has been recovered elsewhere. Its unwritten
+// data could overwrite newer data.
 
 import { singleResources } from "../configuration.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";

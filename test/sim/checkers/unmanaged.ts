@@ -1,4 +1,4 @@
-// What several checkers ask: whether the services of a node are to be left alone.
+// Detects maintenance mode, for several checkers.
 
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import type { NodeFacts } from "../observations.ts";

@@ -1,4 +1,4 @@
-// When a cluster is whole: one primary, established view of all nodes, and equal documents.
+// Checks that membership has converged: one established primary view of all nodes, and equal documents.
 
 import type { Facts } from "../observations.ts";
 import { viewName } from "../trace-lines.ts";

@@ -1,4 +1,4 @@
-// When a cluster has done its work: nothing is left to be done, and every resource is where the scheduler wants it.
+// Checks that the cluster is idle: no action is left, and every resource is where the scheduler wants it.
 
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
@@ -12,7 +12,7 @@ import { canWrite, type Facts } from "../observations.ts";
 export function workMissing(facts: Facts): string | undefined {
   const cib = facts.members[0]?.life?.cib;
   if (cib === undefined) return "there is no CIB";
-  // A plan costs much, and of a document that will be another in a moment it tells nothing: at the second look it is made.
+  // Planning is expensive, and useless for a document that is about to change. So plan only at the second check.
   if (!looked.has(cib)) {
     looked.add(cib);
     return "the CIB has just changed";
@@ -44,7 +44,7 @@ interface Plan {
   readonly placements: ReturnType<typeof schedule>["placements"];
 }
 
-/** Documents that were there at an earlier look. */
+/** Documents seen by an earlier check. */
 const looked = new WeakSet<Element>();
 const plans = new WeakMap<Element, Plan>();
 

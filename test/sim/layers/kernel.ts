@@ -1,5 +1,5 @@
-// The kernel of a simulated node: how it is set up, what it finds on its disk, and how it stands alone where only membership
-// and the replicated CIB are looked for, several times as fast as with services.
+// The kernel of a simulated node: its configuration, its stored state, and a layer that tests only membership and the replicated CIB, several times faster than
+// with services.
 
 import { createKernel, type Kernel, type KernelConfig } from "../../../runtime/kernel/kernel.ts";
 import type { KernelEffect, KernelInput } from "../../../runtime/kernel/messages.ts";
@@ -25,7 +25,7 @@ export const kernelLayer: Layer = {
   whatIsMissing: membersMissing,
 };
 
-/** How every kernel is set up: as in production, with what the node's file says. */
+/** The kernel configuration, derived from the node's file as in production. */
 export function kernelConfig({ injectedBug }: World, computer: Computer): Omit<KernelConfig, "self"> {
   const settings = { ...computer.settings.votes, injectedBug };
   return {
@@ -85,7 +85,7 @@ function kernelInput(input: NodeInput): KernelInput | undefined {
 
 type KernelInputMessage = Extract<KernelInput, { type: "message" }>["message"];
 
-/** Only kernels speak in a cluster of kernels. */
+/** Without services, all messages are kernel messages. */
 function isKernelMessage(message: Extract<NodeInput, { type: "message" }>["message"]): message is KernelInputMessage {
   return "view" in message;
 }

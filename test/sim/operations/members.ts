@@ -17,7 +17,7 @@ function* command(world: World, random: Random, asked: RosterCommand, via?: Comp
   return yield* request(world, node, (id) => ({ id, request: "roster", who: "operator", command: asked }));
 }
 
-/** A computer outside of the cluster whose vote does not count any more, with Systole taken off it, as the manual asks. */
+/** A machine outside the cluster whose vote no longer counts, with Systole uninstalled as the manual requires. */
 function wipedComputer(world: World): Computer | undefined {
   const cib = newestCib(world.members);
   const voters = cib && committedVoters(cib);
@@ -49,7 +49,7 @@ export function installNewMembers(world: World): void {
 /** Computers that an operator has set up by hand. The cluster knows nothing of them until the files of its members agree. */
 const addedByFiles = new WeakSet<Computer>();
 
-/** The key may have changed between the copy and that agreement. The node then says that it has another key, and gets the present one. */
+/** The key may have changed between the copy and that agreement. The node then reports a key mismatch, and gets the current key. */
 export function copyKeyAgain(world: World): void {
   const { key, otherKey } = world.members.find(isPrimary)?.settings ?? {};
   if (key === undefined || otherKey !== undefined) return;
@@ -57,7 +57,7 @@ export function copyKeyAgain(world: World): void {
     if (addedByFiles.has(node) && world.roster?.unstarted.includes(node.id)) node.settings.key = key;
 }
 
-/** A node that was not known to be down when it left the files stays in the cluster until somebody says that it is off. */
+/** A node that was not known to be down when it was removed from the files stays in the cluster until an operator confirms that it is off. */
 export function confirmRetired(world: World): void {
   const via = world.members.find(isPrimary);
   for (const node of world.members) {
@@ -77,7 +77,7 @@ export function* addMember(world: World, random: Random): Script {
   return world.members.includes(node) && (yield* until(world, () => isPrimary(node)));
 }
 
-/** `member add` of a node that is listed already, best of one that is missed: it must change nothing. */
+/** `member add` of a node that is already listed, preferably a missing one. It must change nothing. */
 export function addMemberAgain(world: World, random: Random): Script {
   const missed = world.members.filter((node) => !isPrimary(node));
   const { name, links } = entryFor(random.pick(missed.length > 0 ? missed : world.members));

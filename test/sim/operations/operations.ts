@@ -1,4 +1,4 @@
-// Runs the operations of a world: at random times, and overlapping. In a calm world one at a time, and only in a whole cluster.
+// Runs operations at random times, and overlapping. In a run without faults they run one at a time, and only in a converged cluster.
 
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
@@ -42,7 +42,7 @@ const SCRIPTS: Readonly<Record<OperationKind, Operation>> = {
 
 /** One operator looks after the files of the nodes, so these never overlap. */
 const ON_FILES: readonly OperationKind[] = ["member-add", "member-remove", "member-edit", "restore"];
-/** After the end, operators look so often whether files wait for them. */
+/** After the end, operators check at this interval for pending work on the files. */
 const FOLLOW_UP_MS = 4_000;
 
 export class Operations {
@@ -111,7 +111,7 @@ export class Operations {
   }
 }
 
-/** The edits that end what interrupted operations have left in force. */
+/** The edits that undo what interrupted operations have left in effect. */
 export function endOfOperations(cib: Element): CibEdit[] {
   const nodes = childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node");
   const results = [

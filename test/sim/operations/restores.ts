@@ -36,7 +36,7 @@ export function* applyOld(world: World, random: Random): Script {
   });
 }
 
-/** Of any change but that of a register, also of one that the cluster has made itself. */
+/** Undoes any change but that of a register, including one that the cluster has made itself. */
 export function* undo(world: World, random: Random): Script {
   const changes = world.archive.changes.filter(
     ({ before, after }) => readRegisters(before).join() === readRegisters(after).join(),

@@ -1,4 +1,4 @@
-// The steps that scripts of operations are made of. A script is a generator: it yields how long to sleep, and returns whether it got through.
+// Building blocks of operation scripts. A script is a generator: it yields how long to sleep, and returns whether it completed.
 
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../../runtime/kernel/cib/version.ts";
@@ -14,14 +14,14 @@ export type Script = Generator<number, boolean, undefined>;
 export type Operation = (world: World, random: Random) => Script;
 
 const POLL_MS = 200;
-/** Operators wait so long for anything, and then go on or give up. */
+/** Operators wait this long for anything, and then continue or give up. */
 const PATIENCE_MS = 20_000;
-/** Where nothing fails, nobody has a reason to give up. */
+/** Without faults there is no reason to give up. */
 const CALM_PATIENCE_MS = 120_000;
-/** A refused change is made again from the newest configuration, so often. */
+/** Attempts of a refused change, each from the newest configuration. */
 const MAX_TRIES = 8;
 
-/** Waits until something is so; false when it takes too long. */
+/** Waits for a condition; false on timeout. */
 export function* until(world: World, isSo: () => boolean): Script {
   const deadlineMs = world.nowMs + (world.dials.calm ? CALM_PATIENCE_MS : PATIENCE_MS);
   while (!isSo()) {
@@ -35,13 +35,13 @@ export function isPrimary({ life }: Computer): boolean {
   return life?.standing?.established === true && life.standing.primary;
 }
 
-/** As a node with quorum has it; undefined when there is none. */
+/** The CIB of a node with quorum; undefined if there is none. */
 export function newestCib(nodes: readonly Computer[]): Element | undefined {
   const cibs = nodes.filter(isPrimary).flatMap(({ life }) => life?.cib ?? []);
   return cibs.sort((a, b) => compareVersions(versionOf(b), versionOf(a)))[0];
 }
 
-/** As the commands do it: reads the CIB, makes the edits, and has them refused if the configuration is another one by then. */
+/** Like the commands: reads the CIB and submits edits that are refused if the configuration has changed meanwhile. */
 export function* change(world: World, why: string, make: (cib: Element) => EditResult): Script {
   for (let tries = 0; tries < MAX_TRIES; tries += 1) {
     yield* until(world, () => world.members.some(isPrimary));
@@ -75,7 +75,7 @@ export function* stopNode(world: World, node: Computer): Script {
   return yield* until(world, () => node.life === undefined);
 }
 
-/** Starts the nodes within a few seconds, and waits until the cluster is whole. */
+/** Starts the nodes within a few seconds, and waits until the cluster has converged. */
 export function* startNodes(world: World, random: Random, nodes: readonly Computer[]): Script {
   for (const node of random.shuffled(nodes)) {
     node.resume();

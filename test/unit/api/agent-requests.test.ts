@@ -1,11 +1,11 @@
-// Which members get an action or a veto.
+// Routing of actions and veto requests to members.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ROLES } from "../../../runtime/api/access.ts";
 import { type AgentRequestDeps, handleAgentRequest } from "../../../runtime/api/agent-requests.ts";
 
-test("only a member of this release is asked, and a silent one has not agreed", async () => {
+test("only a member of this release gets the request, and a timeout is not consent", async () => {
   const asked: number[] = [];
   const members = [5, 4].map((featureLevel, at) => ({ id: at + 1, featureLevel }));
   const call = async (node: number) => void asked.push(node);

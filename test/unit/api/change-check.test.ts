@@ -79,7 +79,7 @@ test("admits stop, regrouping, deletion and other sections without consulting a 
   assert.equal(state.checks, 0);
 });
 
-test("an old problem does not count, even under another path", async () => {
+test("an existing problem does not count, even under another path", async () => {
   const edits = [{ edit: "delete", path: pathOf("broken") } as const, put(`<clone id="c">${BROKEN}</clone>`)];
   assert.equal(await harness().codeOf(edits), "admitted");
 });

@@ -1,4 +1,4 @@
-// Who of the control socket's clients has to go when there are too many, or too much of them.
+// Eviction of control socket clients when there are too many, or when they use too much memory.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -15,7 +15,7 @@ interface Fake extends SlotHolder {
   unreadBytes: number;
 }
 
-/** A crowd with these clients in the order in which they came, and who was ended since. */
+/** Slots filled with these clients in order of arrival, and the clients evicted since. */
 function crowdOf(t: TestContext, places: number, ...given: Partial<Fake>[]) {
   const crowd = new ClientSlots<Fake>(places);
   t.after(() => crowd.close());
@@ -39,7 +39,7 @@ function crowdOf(t: TestContext, places: number, ...given: Partial<Fake>[]) {
   return { crowd, ended, enter, members: given.map(enter) };
 }
 
-test("the least important goes first, then the one that was silent the longest", (t) => {
+test("the client with the lowest priority is evicted first, then the one idle the longest", (t) => {
   const { ended, enter } = crowdOf(
     t,
     3,
@@ -51,7 +51,7 @@ test("the least important goes first, then the one that was silent the longest",
   assert.deepEqual(ended, ["silent", "silent, but heard later", "new"]);
 });
 
-test("long requests that do not come to their end make room for the one that goes on", (t) => {
+test("stalled long requests are evicted in favour of one that makes progress", (t) => {
   const { crowd, ended, members } = crowdOf(
     t,
     9,
@@ -68,7 +68,7 @@ test("long requests that do not come to their end make room for the one that goe
   assert.deepEqual(ended, ["a"]);
 });
 
-test("who neither goes on sending nor reads is ended; who does, or has nothing to do, is not", (t) => {
+test("a client that stalls in sending or reading is disconnected; an active or idle one is not", (t) => {
   const { crowd, ended, members } = crowdOf(
     t,
     9,
@@ -88,7 +88,7 @@ test("who neither goes on sending nor reads is ended; who does, or has nothing t
   assert.deepEqual(ended, ["sends no more", "reads no more"]);
 });
 
-test("lines are put together from any pieces, up to their bound", () => {
+test("lines are reassembled from any chunks, up to the size limit", () => {
   const text = "one\n\ntwo ü\nthree and no end";
   const bytes = Buffer.from(text);
   for (let size = 1; size <= bytes.length; size += 1) {
@@ -102,7 +102,7 @@ test("lines are put together from any pieces, up to their bound", () => {
   }
 });
 
-test("the memory of a long line that has not come to its end goes back at once", () => {
+test("the memory of a long incomplete line is released at once", () => {
   const piece = Buffer.alloc(64 * 1024, "x");
   const readers = Array.from({ length: 8 }, () => new LineReader(32 * MEBIBYTE));
   for (const reader of readers) for (let bytes = 0; bytes < 31 * MEBIBYTE; bytes += piece.length) reader.push(piece);

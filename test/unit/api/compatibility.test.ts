@@ -16,7 +16,7 @@ import { isMethod } from "../../../runtime/protocol/control/request-line.ts";
 import { API, type Push, pushSchema } from "../../../runtime/protocol/control/schema.ts";
 import { narrow, type Shape, shapeOf } from "../../../runtime/protocol/control/shape.ts";
 
-/** What a client of the released shape would miss or reject in an answer of the current one. */
+/** The members that a client of the released shape would miss or reject in a current response. */
 function breaks(released: Shape | undefined, current: Shape | undefined, path: string): string[] {
   if (released === undefined) return [];
   if (released.type === "enum" && current?.type === "enum") {
@@ -74,7 +74,7 @@ test("an old client gets no push, member or severity that it would reject", () =
   assert.equal(client.narrowPush({ push: "later" }), undefined);
 });
 
-/** A node of another release: `lines` answers each request. */
+/** A node of another release: `lines` gives the response to each request. */
 async function otherNode(t: TestContext, hello: object, lines: (id: number) => readonly object[]) {
   const directory = mkdtempSync(join(tmpdir(), "systole-api-"));
   const requests: object[] = [];

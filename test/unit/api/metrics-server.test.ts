@@ -1,4 +1,4 @@
-// Idle connections cannot keep Prometheus out.
+// Idle connections cannot lock Prometheus out.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -16,7 +16,7 @@ async function freePort(): Promise<number> {
   return address.port;
 }
 
-test("a request is answered while more idle connections are open than the port takes", async (t) => {
+test("a request is served while idle connections exceed the connection limit", async (t) => {
   const port = await freePort();
   const report = () => Promise.reject(new Error("no node"));
   const server = openMetricsServer({
@@ -36,6 +36,6 @@ test("a request is answered while more idle connections are open than the port t
     await once(socket, "connect");
     if (count % 2 === 0) socket.write("GET /metr");
   }
-  // The server has asked for the report, which this test does not have.
+  // The server has requested the report, which this test does not provide.
   assert.equal((await fetch(`http://127.0.0.1:${port}/metrics`)).status, 500);
 });

@@ -1,4 +1,4 @@
-// Metrics of roles, fences and operations, and how their number is bounded.
+// Metrics of roles, fences and operations, and their cardinality limit.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

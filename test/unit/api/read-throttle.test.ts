@@ -1,4 +1,4 @@
-// The work for read-only callers yields, and is bounded.
+// Work for read-only callers yields to the event loop, and is bounded.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import { checkValueLimit, ReadThrottle } from "../../../runtime/api/read-throttl
 import { validateParams } from "../../../runtime/protocol/control/request-line.ts";
 import { API_LIMITS } from "../../../runtime/protocol/control/schema.ts";
 
-test("other work gets a turn between any two steps, also after one that failed", async () => {
+test("other work runs between any two steps, also after a failed one", async () => {
   const readers = new ReadThrottle();
   const order: string[] = [];
   const step = (): void => {
@@ -20,7 +20,7 @@ test("other work gets a turn between any two steps, also after one that failed",
   assert.deepEqual(order.slice(0, 5), ["reader", "node", "reader", "node", "reader"]);
 });
 
-test("few requests of a method run at once, and they do not hold up other methods", async () => {
+test("concurrency is limited per method, and one method does not block others", async () => {
   const readers = new ReadThrottle();
   let started = 0;
   const hang = () => new Promise(() => (started += 1));
@@ -30,7 +30,7 @@ test("few requests of a method run at once, and they do not hold up other method
   assert.equal(started, 2);
 });
 
-test("large requests wait only up to a bound, and do not keep small ones out", () => {
+test("the queue of large requests is bounded, and does not block small ones", () => {
   const readers = new ReadThrottle();
   const large = "x".repeat(API_LIMITS.requestBytes);
   const release = readers.hold(large);
@@ -40,7 +40,7 @@ test("large requests wait only up to a bound, and do not keep small ones out", (
   readers.hold(large);
 });
 
-test("values are counted before a line is parsed, and commas in a text are none", () => {
+test("values are counted before a line is parsed, ignoring commas in strings", () => {
   const values = `[${"0,".repeat(API_LIMITS.readerValues)}0]`;
   assert.throws(() => checkValueLimit(values), { code: "request-too-large" });
   checkValueLimit(JSON.stringify([`"${values}`]));
@@ -50,11 +50,11 @@ test("values are counted before a line is parsed, and commas in a text are none"
   checkValueLimit(named(() => "name"));
 });
 
-test("the audit takes parameters that cannot be made a text", () => {
+test("the audit tolerates parameters that cannot be converted to a string", () => {
   assert.equal(auditedObjects({ change: { edits: [{ element: { name: { toString: 1 } } }] } }), "");
 });
 
-test("only a small request is searched for the place of its error", () => {
+test("the location of an error is reported only for small requests", () => {
   const question = (count: number) => ({ sinceEpochMs: 0, untilEpochMs: 1, limit: 1, resources: Array(count).fill(1) });
   assert.throws(() => validateParams("events", question(1)), { code: "request-invalid", message: /\/resources\/0/ });
   assert.throws(() => validateParams("events", question(100_000)), { code: "request-invalid", message: /^[^/]*$/ });

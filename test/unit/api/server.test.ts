@@ -1,4 +1,4 @@
-// The control socket: right requests are answered, and a wrong, slow or greedy client hurts itself only.
+// The control socket: valid requests are served, and a faulty, slow or greedy client affects only itself.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -78,7 +78,7 @@ async function serve(t: TestContext) {
   return { path, events, bugs, server };
 }
 
-/** A client that says whatever it likes. */
+/** A client that sends arbitrary data. */
 function raw(path: string): { readonly socket: Socket; readonly lines: () => Promise<unknown[]> } {
   const socket = connect({ path });
   let said = "";
@@ -100,7 +100,7 @@ const coded = (code: ErrorCode, words: RegExp) => (error: unknown) => {
 const change = { id: "c1", edits: [], who: "me", why: "test" };
 const fence = { id: "r1", request: "cleanup", who: "me" } as const;
 
-test("requests are answered, refusals keep code and words, several may be under way", async (t) => {
+test("requests are served concurrently, and refusals keep their code and message", async (t) => {
   const { path } = await serve(t);
   assert.equal(statSync(path).mode & 0o777, 0o600);
   const client = await connectApi(path);
@@ -120,7 +120,7 @@ test("requests are answered, refusals keep code and words, several may be under 
   assert.ok(refusal.status === "rejected" && coded("stopping", /not now/)(refusal.reason));
 });
 
-test("a request that is not valid is refused with the place, and the connection lives on", async (t) => {
+test("an invalid request is refused with the error's location, and the connection stays open", async (t) => {
   const { path, bugs } = await serve(t);
   const { socket, lines } = raw(path);
   const say = (line: unknown) => socket.write(`${JSON.stringify(line)}\n`);
@@ -140,7 +140,7 @@ test("a request that is not valid is refused with the place, and the connection 
   assert.deepEqual(bugs, []);
 });
 
-test("whatever bytes come, the server goes on for the others", async (t) => {
+test("arbitrary bytes from one client do not affect the others", async (t) => {
   const { path, bugs } = await serve(t);
   const client = await connectApi(path);
   t.after(() => client.close());
@@ -160,7 +160,7 @@ test("whatever bytes come, the server goes on for the others", async (t) => {
   assert.deepEqual(bugs, []);
 });
 
-test("a line without end and too many requests have their bounds", async (t) => {
+test("line length and the number of requests are limited", async (t) => {
   const { path } = await serve(t);
   const greedy = raw(path);
   const piece = Buffer.alloc(1 << 20, "x");
@@ -176,7 +176,7 @@ test("a line without end and too many requests have their bounds", async (t) => 
   client.close();
 });
 
-test("silent clients keep nobody out: whoever comes takes the place of the one that is least at work", async (t) => {
+test("idle clients lock nobody out: a new client evicts the least active one", async (t) => {
   const { path } = await serve(t);
   const working = await connectApi(path);
   const waiting = working.call("request", { request: fence }).catch((error: unknown) => error);
@@ -196,7 +196,7 @@ test("silent clients keep nobody out: whoever comes takes the place of the one t
   for (const client of [watching, person, ...silent]) client.close();
 });
 
-test("who does not read why it is refused is cut off, and takes no place", async (t) => {
+test("a refused client that does not read is disconnected, and takes no slot", async (t) => {
   const { path, server } = await serve(t);
   const deaf = connect({ path, allowHalfOpen: true });
   deaf.on("error", () => {});
@@ -207,7 +207,7 @@ test("who does not read why it is refused is cut off, and takes no place", async
   deaf.destroy();
 });
 
-test("a subscriber gets the last events and all further ones; changes are told together", async (t) => {
+test("a subscriber gets recent and all further events; change notifications are coalesced", async (t) => {
   const { path, events } = await serve(t);
   for (let i = 0; i < 1_100; i += 1) events.add(event(`${i}`));
   const client = await connectApi(path);
@@ -234,7 +234,7 @@ test("a subscriber gets the last events and all further ones; changes are told t
   );
 });
 
-test("a subscriber who does not read loses events, is told how many, and costs bounded memory", async (t) => {
+test("a subscriber that does not read loses events, learns how many, and uses bounded memory", async (t) => {
   const { path, events } = await serve(t);
   const slow = connect({ path });
   t.after(() => slow.destroy());
@@ -254,7 +254,7 @@ test("a subscriber who does not read loses events, is told how many, and costs b
   assert.ok(said.length < 4 * API_LIMITS.pushBacklogBytes);
 });
 
-test("a client says why it cannot connect", async (t) => {
+test("a client reports why it cannot connect", async (t) => {
   await assert.rejects(connectApi(join(directory, "none.sock")), coded("not-running", /systole node/));
   const { path, server } = await serve(t);
   const client = await connectApi(path);
@@ -271,7 +271,7 @@ test("a client says why it cannot connect", async (t) => {
   await assert.rejects(connectApi(mutePath, { timeoutMs: 50 }), coded("no-answer", /hangs or is stopped/));
 });
 
-test("another version of the API, and what is no Systole at all, are told apart", async (t) => {
+test("another API version is distinguished from a server that is not Systole", async (t) => {
   const talk = async (line: string) => {
     const path = join(directory, `${++made}.sock`);
     const server = createServer((socket) => socket.write(`${line}\n`));
@@ -285,7 +285,7 @@ test("another version of the API, and what is no Systole at all, are told apart"
   await assert.rejects(talk("220 smtp.example ESMTP"), coded("connection-lost", /does not speak/));
 });
 
-test("a leftover socket is replaced; one that is used, and what is not a socket, are not", async (t) => {
+test("a stale socket is replaced; a socket in use or another kind of file is not", async (t) => {
   const { path } = await serve(t);
   const options = {
     hello: { version: "", cluster: "", node: "", pid: 1, startedEpochMs: 1 },
@@ -312,7 +312,7 @@ test("a leftover socket is replaced; one that is used, and what is not a socket,
   }
 });
 
-test("an answer that this release does not understand is no crash", async (t) => {
+test("an unrecognised response does not crash the client", async (t) => {
   const path = join(directory, `${++made}.sock`);
   const hello = { push: "hello", api: API_VERSION, version: "x", cluster: "c", node: "n", pid: 1, startedEpochMs: 1 };
   const server = createServer((socket) => {

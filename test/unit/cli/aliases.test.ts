@@ -14,7 +14,7 @@ import { FakeNode, systole } from "./fake-node.ts";
 
 const program = createProgram(processIo());
 
-test("each alias leads to a command, and hides none", () => {
+test("each alias resolves to a command, and shadows none", () => {
   for (const [alias, command] of ALIASES) {
     assert.equal(commandAt(program, alias.split(" ")), undefined, alias);
     assert.ok(commandAt(program, command.split(" ")), command);
@@ -41,7 +41,7 @@ test("an alias does what its command does", async (t) => {
   }
 });
 
-test("a configuration file may be called like an alias", (t) => {
+test("a configuration file may have the name of an alias", (t) => {
   const [directory, before] = [mkdtempSync(join(tmpdir(), "systole-alias-")), process.cwd()];
   t.after(() => {
     process.chdir(before);
@@ -70,7 +70,7 @@ function paths(command: Command, path: readonly string[]): (readonly string[])[]
   return [path, ...command.commands.flatMap((member) => paths(member, [...path, member.name()]))];
 }
 
-test("no harmless word leads to a destructive command, at any level", () => {
+test("no harmless input suggests a destructive command, at any level", () => {
   const all = [...paths(program, []), ["stonith"]];
   assert.ok(all.length > 15);
   for (const path of all) {
@@ -80,7 +80,7 @@ test("no harmless word leads to a destructive command, at any level", () => {
   }
 });
 
-test("a slip of the finger gets its hint", async () => {
+test("a typo gets a suggestion", async () => {
   const hint = async (line: string) => /Did you mean "(.+?)"/.exec((await systole(line.split(" "))).err)?.[1];
   assert.equal(await hint("show web"), "resource show");
   assert.equal(await hint("cluster show"), undefined);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { sharedRecord } from "../../../runtime/model/records/shared-record.ts";
 import { FakeNode } from "./fake-node.ts";
 
-test("cib apply takes a file from before a change of a shared record, but not from before anybody else's change", async (t) => {
+test("cib apply accepts a file that predates a change of a shared record, but not one that predates any other change", async (t) => {
   const node = await FakeNode.start();
   t.after(() => node.stop());
   const file = async (note: string) =>
@@ -42,7 +42,7 @@ test("a change that is refused for a version which this node has yet to commit w
   assert.equal(sharedRecord(node.cib, "db"), "new");
 });
 
-test("cib apply is still refused if somebody else's change comes in between", async (t) => {
+test("cib apply is still refused after a concurrent change", async (t) => {
   const node = await FakeNode.start();
   t.after(() => node.stop());
   const stdin = (await node.run("cib query")).out.replace("<primitive ", '<primitive description="new" ');

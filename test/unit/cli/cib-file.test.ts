@@ -24,8 +24,8 @@ function inConfiguration(inner: string): string {
   return `<cib><configuration><crm_config/><nodes/><resources>${inner}</resources><constraints/></configuration></cib>`;
 }
 
-describe("hostile XML is refused whole, at once, with exit code 65", () => {
-  test("entities that multiply", async () => {
+describe("hostile XML is refused entirely and promptly, with exit code 65", () => {
+  test("entity expansion", async () => {
     const levels = Array.from({ length: 30 }, (_, i) => `<!ENTITY e${i + 1} "&e${i};&e${i};&e${i};&e${i};">`).join("");
     const { code, err } = await verify(`<!DOCTYPE x [<!ENTITY e0 "ha">${levels}]><cib>&e30;</cib>`);
     assert.equal(code, 65);
@@ -38,7 +38,7 @@ describe("hostile XML is refused whole, at once, with exit code 65", () => {
     assert.doesNotMatch(err, /root:/);
   });
 
-  test("an entity that nothing defines", async () => {
+  test("an undefined entity", async () => {
     assert.equal((await verify("<cib>&e;</cib>")).code, 65);
   });
 
@@ -56,13 +56,13 @@ describe("hostile XML is refused whole, at once, with exit code 65", () => {
     assert.match(err, /more than \d+ bytes, so it was not read/);
   });
 
-  test("more than that on standard input", async () => {
+  test("oversized standard input", async () => {
     const { code, err } = await verify(new Uint8Array(64 * 1024 * 1024 + 1), true);
     assert.equal(code, 65);
     assert.match(err, /The standard input has more than/);
   });
 
-  test("what is not UTF-8", async () => {
+  test("invalid UTF-8", async () => {
     const latin = Buffer.from(inConfiguration('<primitive id="caf\u00e9" class="stonith" type="x"/>'), "latin1");
     const { code, err } = await verify(latin);
     assert.equal(code, 65);
@@ -70,12 +70,12 @@ describe("hostile XML is refused whole, at once, with exit code 65", () => {
     assert.equal((await verify(inConfiguration('<primitive id="caf\u00e9" class="stonith" type="x"/>'))).code, 0);
   });
 
-  test("the same attribute twice, and a name that objects keep for themselves", async () => {
+  test("a duplicate attribute, and a reserved property name", async () => {
     assert.match((await verify('<cib a="1" a="2"/>')).err, /duplicate attribute: a/);
     assert.equal((await verify('<cib __proto__="1"/>')).code, 65);
   });
 
-  test("nothing at all", async () => {
+  test("empty input", async () => {
     assert.equal((await verify("")).code, 65);
     assert.equal((await verify("   \n", true)).code, 65);
     assert.equal((await verify("<cib/><cib/>")).code, 65);
@@ -91,7 +91,7 @@ describe("hostile XML is refused whole, at once, with exit code 65", () => {
   });
 });
 
-test("a good one is taken from standard input", async () => {
+test("a valid file is read from standard input", async () => {
   const { code, out } = await verify(
     inConfiguration(
       '<primitive id="p" class="stonith" type="systole:dummy"><instance_attributes id="i"><nvpair id="n" name="directory" value="/d"/></instance_attributes></primitive>',

@@ -68,7 +68,7 @@ for (const commands of [
   });
 }
 
-test("a value of the user wins with a warning, and the command in the warning ends it", async (t) => {
+test("the user's value wins with a warning, and the suggested command resolves the warning", async (t) => {
   const node = await startNode(t);
   const { code, out } = await node.run(`resource create kv ${REDIS} --promotable --meta notify=false`);
   assert.deepEqual([code, notifyOf(node)], [0, ["false"]]);

@@ -9,7 +9,7 @@ beforeEach(async () => {
 });
 afterEach(() => node.stop());
 
-/** What can follow; the last word is the one that is completed. */
+/** The completions of the last argument. */
 async function after(...words: readonly string[]): Promise<string[]> {
   const { code, out, err } = await node.type(["completion", "zsh", "--", "systole", ...words]);
   assert.equal(code, 0, err);
@@ -22,13 +22,13 @@ async function afterLine(line: string): Promise<string[]> {
 }
 
 describe("completion", () => {
-  test("knows commands and options from the program itself", async () => {
+  test("completes commands and options from the program's definitions", async () => {
     assert.deepEqual(await after("resource", "un"), ["unmanage", "ungroup", "unclone"]);
     assert.deepEqual(await after("resource", "delete", "--f"), ["--force-switchover", "--force"]);
     assert.deepEqual(await after("completion", ""), ["bash", "zsh", "fish"]);
   });
 
-  test("knows resources, nodes, agents and their parameters", async () => {
+  test("completes resources, nodes, agents and their parameters", async () => {
     assert.deepEqual(await after("resource", "restart", "ba"), ["basket"]);
     assert.deepEqual(await after("resource", "move", "web", ""), ["n1", "n2", "n3"]);
     assert.deepEqual(await after("resource", "create", "new", "pro"), ["process"]);
@@ -38,13 +38,13 @@ describe("completion", () => {
     assert.deepEqual(await after("constraint", "add", "web", "never-on", "n"), ["n1", "n2", "n3"]);
   });
 
-  test("gives bash only what stands behind a colon or an equals sign", async () => {
+  test("gives bash only the part after a colon or an equals sign", async () => {
     assert.deepEqual(await afterLine("systole resource create new 'process' --param pro"), ["program="]);
     assert.deepEqual(await afterLine("systole  resource why we"), ["web"]);
     assert.deepEqual(await afterLine("systole resource list "), []);
   });
 
-  test("never puts into a command line what a shell would run", async () => {
+  test("never inserts text that a shell would execute", async () => {
     const nasty = "n9$(touch /tmp/x)";
     const rename = (one: typeof node.cib): typeof node.cib =>
       one.attributes["uname"] === "n3"
@@ -57,7 +57,7 @@ describe("completion", () => {
     assert.deepEqual(await after("resource", "move", "web", "n"), ["n1", "n2"]);
   });
 
-  test("is silent where no node answers", async () => {
+  test("is silent when no node responds", async () => {
     const { code, out, err } = await node.type(
       ["completion", "zsh", "--socket", "/nowhere/s", "--", "systole", "standby", ""],
       {},

@@ -1,4 +1,4 @@
-// A restart that maintenance would put off is refused or announced.
+// A restart that maintenance would defer is refused or announced.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-// A node for tests of the command line: the real control socket, and behind it a document in memory instead of a cluster.
+// A fake node for CLI tests: the real control socket, backed by a CIB in memory instead of a cluster.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -61,7 +61,7 @@ export const CIB_TEXT = `<cib validate-with="pacemaker-3.9" admin_epoch="0" epoc
 <node_state id="3" uname="n3" in_ccm="false" crmd="offline" join="down" expected="down"/>
 </status></cib>`;
 
-/** n1 is well; n2 has a full disk, another clock and an older release; n3 says nothing. */
+/** n1 is healthy; n2 has a full disk, clock skew and an older release; n3 does not respond. */
 const CHECKUPS = [
   { node: "n1", answer: { version: "0.1.0", findings: [], clockAheadMs: 0 } },
   {
@@ -77,7 +77,7 @@ const CHECKUPS = [
 
 const NODES = [1, 2, 3].map((id) => ({ id, name: `n${id}` }));
 const BMC = { device: "power", type: "systole:redfish" };
-/** n1 can be fenced by its own BMC and a rack's switch, n2 by its BMC from one node, and n3 by nothing. */
+/** n1 can be fenced by its own BMC and a rack's PDU, n2 by its BMC from one node, and n3 by no device. */
 const POWER_VIEWS: readonly PowerView[] = [
   {
     from: 1,
@@ -96,7 +96,7 @@ const POWER_VIEWS: readonly PowerView[] = [
   { from: 2, readings: undefined, self: {} },
 ];
 
-/** Who takes every alert but those to port 9. */
+/** Accepts every alert except those to port 9. */
 const ALERTING: Omit<Parameters<typeof testAlert>[0], "host"> = {
   config: { cluster: "shop", self: { id: 1, name: "n1" } },
   plugins: {
@@ -107,7 +107,7 @@ const ALERTING: Omit<Parameters<typeof testAlert>[0], "host"> = {
   },
 };
 
-/** What one command line did. */
+/** The result of one command line. */
 export interface Ran {
   readonly code: number;
   readonly out: string;
@@ -119,11 +119,11 @@ export interface RunOptions {
   readonly columns?: number;
   readonly env?: Readonly<Record<string, string>>;
   readonly stdin?: string | Uint8Array;
-  /** What a person answers; makes the input a terminal. */
+  /** The user's reply to a prompt; makes the input a terminal. */
   readonly answer?: string;
   /** Called with each output; may abort as Ctrl-C does. */
   readonly onOut?: (text: string, interrupt: () => void) => void;
-  /** Called with all complaints and questions until then. */
+  /** Called with all error output and prompts so far. */
   readonly onErr?: (text: string) => void;
 }
 
@@ -163,13 +163,13 @@ export async function systole(words: readonly string[], options: RunOptions = {}
   return { code, out, err };
 }
 
-/** A node's document, and what it was asked. */
+/** A node's CIB, and the requests that it has received. */
 export class FakeNode {
   described: ApiResult<"plugin-list">["plugins"] = PLUGINS;
   askAgent: (request: ApiParams<"agent-request">) => ApiResult<"agent-request"> = () => ({ outcome: "done", text: "" });
   cib: Element = parseXml(CIB_TEXT);
   history: readonly PastChange[] = [];
-  /** What became of fences. */
+  /** The fencing history. */
   fences: StatusReport["fencingHistory"] = [
     {
       target: "n3",
@@ -184,9 +184,9 @@ export class FakeNode {
   readonly requests: unknown[] = [];
   readonly events = new EventLog();
   readonly plugins = new FakePlugins();
-  /** Answers to the next changes, instead of making them. */
+  /** Outcomes to return for the next changes, instead of applying them. */
   readonly outcomes: ChangeOutcome[] = [];
-  /** Called before a change is judged. */
+  /** Called before a change is validated. */
   beforeChange: () => void = () => {};
   readonly socket: string;
   readonly #directory = mkdtempSync(join(tmpdir(), "systole-cli-"));
@@ -194,7 +194,7 @@ export class FakeNode {
 
   constructor() {
     this.socket = join(this.#directory, "s.sock");
-    // A test that fails before it can stop the node leaves nothing behind either.
+    // Cleans up even if a test fails before it stops the node.
     process.once("exit", this.#remove);
   }
 
@@ -238,12 +238,12 @@ export class FakeNode {
     );
   }
 
-  /** The same, with words that may have spaces in them. */
+  /** Like `run`, with arguments that may contain spaces. */
   type(words: readonly string[], options: RunOptions = {}): Promise<Ran> {
     return systole(words, { ...options, env: { SYSTOLE_SOCKET: this.socket, ...options.env } });
   }
 
-  /** Somebody else sets a property, which raises the epoch. */
+  /** Sets a property as a concurrent client would, which raises the epoch. */
   setProperty(name: string, value: string): void {
     const set = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
     const path = [...set, { name: "nvpair", id: name }];

@@ -1,4 +1,4 @@
-// What a node for tests answers about plugins: bundles are evaluated in this process, without a sandbox; they are the tests' own.
+// The plugin API of the fake node. Bundles come from the tests, so they are evaluated in this process without a sandbox.
 
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { PLUGIN_KINDS } from "../../../runtime/model/plugin-kinds.ts";
@@ -19,12 +19,12 @@ import {
 } from "../../../runtime/plugin-host/trust/signature.ts";
 import type { ApiParams, ApiResult } from "../../../runtime/protocol/control/schema.ts";
 
-/** The part of a node that has to do with trust in plugins. */
+/** The plugin trust functions of a node. */
 export class FakePlugins {
   readonly bundles = new Map<string, Uint8Array>();
   keys: readonly TrustedKey[] = [];
   policy: SignaturePolicy = "off";
-  /** What new versions see, where it is something else. */
+  /** The state that new versions report in a trial. */
   candidateSays = "running";
 
   async offer({ bytes: base64, signatures }: ApiParams<"plugin-offer">): Promise<ApiResult<"plugin-offer">> {
@@ -78,9 +78,9 @@ export class FakePlugins {
     return { plugins };
   }
 
-  /** What another node says of a new version. */
+  /** Another node's trial result for a new version. */
   otherSays: ApiResult<"plugin-prove">["nodes"][number] | undefined;
-  /** What it says when it is asked again. */
+  /** That node's result when the trial is repeated. */
   saysThen: ApiResult<"plugin-prove">["nodes"][number] | undefined;
 
   prove({ purpose }: ApiParams<"plugin-prove">): ApiResult<"plugin-prove"> {

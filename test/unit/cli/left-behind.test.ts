@@ -1,4 +1,4 @@
-// What `status` calls left behind ends with the command that stands beside it.
+// Each leftover that `status` lists is cleared by the command shown with it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +16,7 @@ const COMMANDS = [
   "resource update database --meta is-managed=false",
 ];
 
-test("each command that is advised ends what it stands beside, and nothing else", async (t) => {
+test("each advised command clears its leftover, and nothing else", async (t) => {
   const node = await FakeNode.start();
   t.after(() => node.stop());
   for (const command of COMMANDS) assert.equal((await node.run(command)).code, 0, command);
@@ -34,7 +34,7 @@ test("each command that is advised ends what it stands beside, and nothing else"
   }
 });
 
-test("a move whose time is over is not told", async (t) => {
+test("an expired move is not listed", async (t) => {
   const node = await FakeNode.start();
   t.after(() => node.stop());
   await node.run("resource move web n1 --lifetime 1h --no-wait");

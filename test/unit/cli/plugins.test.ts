@@ -1,4 +1,4 @@
-// The commands about trust where a person answers, a new version disagrees, or a signature is wanted.
+// The plugin trust commands: prompts, failed trials of new versions, and required signatures.
 
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
@@ -28,7 +28,7 @@ async function started(t: TestContext): Promise<{ node: FakeNode; locked: () => 
   return { node, locked: () => readPluginLock(node.cib).plugins[0] };
 }
 
-test("a person is shown what a plugin may do, and asked; anything but yes changes nothing", async (t) => {
+test("the operator sees a plugin's permissions and is prompted; anything but yes changes nothing", async (t) => {
   const { node, locked } = await started(t);
   const no = await node.run(`plugin add ${folder}/first.ts`, { answer: "no" });
   assert.equal(no.code, 1);
@@ -43,7 +43,7 @@ test("a person is shown what a plugin may do, and asked; anything but yes change
   assert.deepEqual(locked()?.current.grants, { read: ["{file}"] });
 });
 
-test("what was withheld before stays withheld after an update, and what is new is asked for", async (t) => {
+test("withheld permissions stay withheld after an update, and new ones need approval", async (t) => {
   const { node, locked } = await started(t);
   await node.run(`plugin add ${folder}/first.ts --pending`);
   await node.run("plugin approve lamp --without read --yes");
@@ -54,7 +54,7 @@ test("what was withheld before stays withheld after an update, and what is new i
   assert.deepEqual(locked()?.current.grants, { run: ["lampctl"] });
 });
 
-test("taking a permission from a plugin in use is warned of", async (t) => {
+test("revoking a permission of a plugin in use gives a warning", async (t) => {
   const { node } = await started(t);
   await node.run(`plugin add ${folder}/first.ts --yes`);
   const unused = await node.run("plugin approve lamp --without read --yes");
@@ -91,7 +91,7 @@ test("a plugin is not added when another node refuses it in place of its own", a
   assert.equal(added.code, 0, added.err);
 });
 
-test("a version that sees something else is refused, but for --force", async (t) => {
+test("a version that reports another state is refused without --force", async (t) => {
   const { node, locked } = await started(t);
   await node.run(`plugin add ${folder}/first.ts --yes`);
   node.plugins.candidateSays = "stopped";
@@ -104,7 +104,7 @@ test("a version that sees something else is refused, but for --force", async (t)
   assert.equal(locked()?.current.unproven, true);
 });
 
-test("a version that another node does not want is refused, with that node's name and reason", async (t) => {
+test("a version that another node rejects is refused, with that node's name and reason", async (t) => {
   const { node, locked } = await started(t);
   await node.run(`plugin add ${folder}/first.ts --yes`);
   const against = "it did not say within 45 s whether it can run the new version.";
@@ -119,7 +119,7 @@ test("a version that another node does not want is refused, with that node's nam
   assert.match(updated.out, /On n2: it starts, and nothing of it runs on this node\./);
 });
 
-test("a node that joins after the proof is asked before the cluster agrees", async (t) => {
+test("a node that joins after the trial is consulted before the change commits", async (t) => {
   const { node, locked } = await started(t);
   await node.run(`plugin add ${folder}/first.ts --yes`);
   node.plugins.otherSays = { node: "n2", state: "absent", text: "it is not in the cluster now." };
@@ -159,7 +159,7 @@ test("where signatures are required, only a signed bundle is added", async (t) =
   assert.equal(locked()?.current.signatures?.length, 1);
 });
 
-test("a bundle is written, carried and added as it is", async (t) => {
+test("a bundle is written, transferred and added unchanged", async (t) => {
   const { node, locked } = await started(t);
   const file = join(folder, "lamp.mjs");
   assert.match(

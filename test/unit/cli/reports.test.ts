@@ -14,7 +14,7 @@ import { CIB_TEXT, FakeNode } from "./fake-node.ts";
 const REASON = "it has not received anything from the primary on n1 for a long time; check the network between them";
 const LAGGING = { detail: "streaming", figures: { lagBytes: 1_572_864, lagMs: 40 } };
 
-/** What each view says when n2 has this report of a resource. */
+/** The output of each view when n2 has this report for a resource. */
 async function views(t: TestContext, resource: string, report: object, cibText = CIB_TEXT) {
   const node = await FakeNode.start();
   t.after(() => node.stop());
@@ -49,7 +49,7 @@ test("detail and figures are shown, and are no warning", async (t) => {
   ]);
 });
 
-test("a degraded instance is in every view, and a narrow terminal does not cut its reason", async (t) => {
+test("a degraded instance is in every view, and a narrow terminal does not truncate its reason", async (t) => {
   const seen = await views(t, "database", { ...LAGGING, degraded: REASON });
   assert.ok(seen.text.replace(/\s+/g, " ").includes(REASON));
   assert.equal(seen.replica?.degraded, REASON);
@@ -77,7 +77,7 @@ for (const [what, resource, cibText] of [
   });
 }
 
-test("a report is read as it was written; of any other value, only what has the form", () => {
+test("a report round-trips; of any other value, only the well-formed parts are read", () => {
   const report = { ...LAGGING, degraded: REASON };
   assert.deepEqual(readReport(reportText(report) ?? undefined), report);
   for (const text of ["", "{", "null", "7", '["a"]', '{"degraded":1,"detail":{},"figures":[1],"role":"Promoted"}'])

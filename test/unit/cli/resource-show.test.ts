@@ -1,4 +1,4 @@
-// `resource show`, and the commands that ask about one resource before they act.
+// `resource show`, and the commands that inspect one resource before they act.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -56,7 +56,7 @@ test("a member has the constraints of its group and its tags, and a clone the op
   );
 });
 
-test("no secret is shown: by its name, by the agent's word, or of a plugin that cannot be asked", async (t) => {
+test("no secret is shown, whether identified by its name, declared by the agent, or of an unavailable plugin", async (t) => {
   const { node, run } = await begin(t);
   const pair = (name: string, value: string): string => `<nvpair id="x-${name}" name="${name}" value="${value}"/>`;
   const set = (id: string, content: string): string =>
@@ -88,7 +88,7 @@ test("no secret is shown: by its name, by the agent's word, or of a plugin that 
   assert.match(await run("resource show web"), /program=\/usr\/bin\/shop/);
 });
 
-test("a bad operation or parameter changes nothing, not even what is right", async (t) => {
+test("an invalid operation or parameter prevents the whole change", async (t) => {
   const { node } = await begin(t);
   const before = node.cib;
   assert.equal((await node.run("resource update web --meta priority=1 --op stop on-fail=stop")).code, 1);
@@ -97,7 +97,7 @@ test("a bad operation or parameter changes nothing, not even what is right", asy
   assert.equal(node.cib, before);
 });
 
-test("debug-start refuses what may run already", async (t) => {
+test("debug-start refuses a resource that may be running", async (t) => {
   const { node, run } = await begin(t, "resource create app dummy --disabled", "resource unmanage app");
   const code = async (id: string): Promise<string> =>
     JSON.parse((await node.run(`resource debug-start ${id} --json`)).out).error.code;

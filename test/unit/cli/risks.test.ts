@@ -1,4 +1,4 @@
-// What status, status --check, doctor and the metrics say of a node that cannot be fenced, of a full disk, and of unclean services.
+// Reporting of an unfenceable node, a full disk and unclean services in status, status --check, doctor and the metrics.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -8,7 +8,7 @@ import { parseXml } from "../../../runtime/compat/xml.ts";
 import { DISK_LOW_ATTRIBUTE } from "../../../runtime/model/status/disk.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";
 
-/** What each of the four says when `addition` is put before `place` in the CIB. */
+/** The output of all four when `addition` is inserted before `place` in the CIB. */
 async function reports(t: TestContext, place: string, addition: string) {
   const node = await FakeNode.start();
   t.after(() => node.stop());

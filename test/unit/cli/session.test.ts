@@ -17,7 +17,7 @@ function bump(): void {
 }
 
 describe("changes", () => {
-  test("are made anew when the configuration changed in between", async () => {
+  test("are recomputed after a concurrent change of the configuration", async () => {
     let times = 2;
     node.beforeChange = () => {
       if (times-- > 0) bump();
@@ -28,7 +28,7 @@ describe("changes", () => {
     assert.equal(node.requests.length, 3);
   });
 
-  test("are given up when it changes all the time", async () => {
+  test("are abandoned when the configuration keeps changing", async () => {
     node.beforeChange = bump;
     const { code, err } = await node.run("resource stop web");
     assert.equal(code, 1);
@@ -36,7 +36,7 @@ describe("changes", () => {
     assert.equal(node.requests.length, 5);
   });
 
-  test("that stop a running service ask a person first, and never a script", async () => {
+  test("that stop a running service prompt a user first, but never a script", async () => {
     const terminal = { terminal: true, answer: "no" };
     const no = await node.run("resource stop web", terminal);
     assert.equal(no.code, 1);
@@ -48,7 +48,7 @@ describe("changes", () => {
     assert.equal((await node.run("resource stop basket")).code, 0);
   });
 
-  test("of unknown outcome are asked again under the same id", async () => {
+  test("of unknown outcome are retried with the same id", async () => {
     node.outcomes.push({ outcome: "unknown", reason: "A view formed in between." });
     const { code } = await node.run("resource stop web");
     assert.equal(code, 0);
@@ -59,7 +59,7 @@ describe("changes", () => {
     assert.equal(ids[0], ids[1]);
   });
 
-  test("whose outcome stays unknown end with 69 and say what to do", async () => {
+  test("whose outcome stays unknown exit with 69 and name the remedy", async () => {
     const outcome = { outcome: "unknown", reason: "A view formed in between." } as const;
     node.outcomes.push(outcome, outcome, outcome);
     const { code, err } = await node.run("resource stop web");
@@ -67,7 +67,7 @@ describe("changes", () => {
     assert.match(err, /It is unknown whether the change was made: A view formed in between\. Check/);
   });
 
-  test("of unknown outcome stay so when a node then refuses for itself alone", async () => {
+  test("of unknown outcome stay unknown when a node then refuses for a local reason", async () => {
     node.outcomes.push({ outcome: "unknown", reason: "A view formed in between." });
     node.outcomes.push({ outcome: "refused", code: "no-quorum", reason: "There is no quorum." });
     const { code, err } = await node.run("resource stop web");
@@ -78,7 +78,7 @@ describe("changes", () => {
     );
   });
 
-  test("that the cluster refuses end with 1, as JSON too", async () => {
+  test("that the cluster refuses exit with 1, also with JSON output", async () => {
     node.outcomes.push({ outcome: "refused", code: "no-quorum", reason: "There is no quorum. Bring nodes back." });
     const { code, out } = await node.run("resource stop web --json");
     assert.equal(code, 1);
@@ -86,7 +86,7 @@ describe("changes", () => {
   });
 });
 
-test("who waits is told of a fence that fails, because nothing goes on before", async () => {
+test("a waiting command reports a failed fence, which blocks all progress", async () => {
   const started = 'operation="start" interval="0" call-id="5" rc-code="0"';
   const stuck = 'operation="stop" interval="0" call-id="5" rc-code="1"';
   node.cib = parseXml(formatXml(node.cib).replace(started, stuck));
@@ -101,15 +101,15 @@ test("who waits is told of a fence that fails, because nothing goes on before", 
   assert.match(err, /^n2 could not be fenced \(no answer\)/);
 });
 
-describe("fencing asks a person", () => {
-  test("and takes the node's name for a yes", async () => {
+describe("fencing prompts for confirmation", () => {
+  test("and accepts the node's name as confirmation", async () => {
     const { code, err } = await node.run("fence n3", { answer: "n3" });
     assert.equal(code, 0);
     assert.match(err, /n3 loses power at once, with everything that runs there\. Type the node's name to go on: /);
     assert.equal(node.requests.length, 1);
   });
 
-  test("and so does the word that a node is off", async () => {
+  test("and so does fence confirm", async () => {
     const { code, err } = await node.run("fence confirm n3", { answer: "n3" });
     assert.equal(code, 0, err);
     assert.match(err, /If n3 still has power, its resources will run twice/);
@@ -127,7 +127,7 @@ describe("fencing asks a person", () => {
     assert.match((await node.run("fence confirm n9 --yes")).err, /There is no node "n9"/);
   });
 
-  test("and nothing else", async () => {
+  test("and accepts nothing else", async () => {
     const { code, err } = await node.run("fence n3", { answer: "y" });
     assert.equal(code, 1);
     assert.match(err, /That is not its name, so n3 was not fenced/);
@@ -135,7 +135,7 @@ describe("fencing asks a person", () => {
   });
 });
 
-test("where a node was refused, its last words say why none is running", async () => {
+test("when a node has exited, its exit reason explains why none is running", async () => {
   const other = `${node.socket}-2`;
   saveExitReason(other, "In this file id 2 is n3.");
   const { code, err } = await node.run(`status --socket ${other}`);
@@ -144,14 +144,14 @@ test("where a node was refused, its last words say why none is running", async (
 });
 
 describe("status", () => {
-  test("as JSON has the form that its schema says", async () => {
+  test("as JSON conforms to its schema", async () => {
     const { out } = await node.run("status --json");
     const schema = Compile(ClusterStatusSchema);
     const value: unknown = JSON.parse(out);
     assert.ok(schema.Check(value), JSON.stringify(schema.Errors(value)[1].slice(0, 3)));
   });
 
-  test("has colour on a terminal, and not against NO_COLOR, TERM=dumb or into a pipe", async () => {
+  test("has colour on a terminal, but not with NO_COLOR, TERM=dumb or a pipe", async () => {
     assert.ok((await node.run("status", { terminal: true })).out.includes("\u001b["));
     for (const options of [
       { terminal: true, env: { NO_COLOR: "1" } },
@@ -162,7 +162,7 @@ describe("status", () => {
     }
   });
 
-  test("is plain ASCII where the locale is", async () => {
+  test("is plain ASCII in an ASCII locale", async () => {
     const { out } = await node.run("status", { env: { LANG: "C" } });
     assert.match(out, /^[\n\x20-\x7e]+$/);
     assert.match(out, /\* n1 {3}online/);
@@ -188,7 +188,7 @@ describe("status", () => {
     assert.equal(out, "12:00:00 n1, n2 form view 4\n12:00:01 warning: n3 is  [2Joff\n");
   });
 
-  test("--watch ends with 69 when the node does", async () => {
+  test("--watch exits with 69 when the node exits", async () => {
     let stopped = false;
     const { code, out } = await node.run("status --watch --json", {
       onOut() {
@@ -201,7 +201,7 @@ describe("status", () => {
   });
 });
 
-test("the default socket is the one in the environment, and --socket goes before it", async () => {
+test("the default socket comes from the environment, and --socket overrides it", async () => {
   const { code } = await node.run("status", { env: { SYSTOLE_SOCKET: "/nowhere" } });
   assert.equal(code, 69);
   assert.equal((await node.run(`status --socket ${node.socket}`, { env: { SYSTOLE_SOCKET: "/nowhere" } })).code, 0);

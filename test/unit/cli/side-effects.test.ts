@@ -1,4 +1,4 @@
-// Commands name what happens besides the requested change.
+// Commands report the side effects of the requested change.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -50,7 +50,7 @@ export class FaultyCluster extends Cluster {
   }
 }
 
-/** Serves n1 of the cluster. What node machines do not know, such as plugins and the history, comes from a FakeNode. */
+/** Serves n1 of the cluster. Data that node machines lack, such as plugins and the history, comes from a FakeNode. */
 export async function serve(t: TestContext, cluster: FaultyCluster): Promise<(line: string) => Promise<Ran>> {
   const fake = await FakeNode.start();
   const client = await connectApi(fake.socket);

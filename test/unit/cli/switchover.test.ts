@@ -1,4 +1,4 @@
-// Which commands ask the promoted instance for its veto, with which target, and what follows from the answer; and operator actions.
+// Switchover vetoes (which commands consult the promoted instance, with which target and result), and operator actions.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -127,7 +127,7 @@ for (const [command, setup] of NOT_ASKED) {
   });
 }
 
-/** Each after a change that was harmless then. The flag is the one that the refusal names. */
+/** Each follows a change that was harmless at the time. The flag is the one that the refusal names. */
 const LATER: readonly (readonly [before: string, command: string, flag: string])[] = [
   ["resource move dbs n1 --promoted --no-wait", "resource clear dbs", "--force"],
   ["resource move dbs n1 --promoted --no-wait", "cib undo 1", "--force"],
@@ -155,7 +155,7 @@ for (const [before, command, flag] of LATER) {
   });
 }
 
-test("the agent is asked after the person, and about the restart that was agreed to", async (t) => {
+test("the agent is consulted after the prompt, about the confirmed restart", async (t) => {
   const { node, asked } = await cluster(t);
   assert.equal((await node.run("resource restart dbs", { terminal: true, answer: "no" })).code, 1);
   assert.equal(asked.length, 0);
@@ -184,7 +184,7 @@ test("--plan shows the veto and the plan", async (t) => {
   assert.match(out, /Promote/);
 });
 
-test("--plan works for a read-only user, who may not ask the agent", async (t) => {
+test("--plan works for a read-only user, who may not call the agent", async (t) => {
   const { node } = await cluster(t);
   node.askAgent = () => {
     throw new SystoleError("not-allowed", "ann may only look.");

@@ -36,7 +36,7 @@ async function cluster(t: TestContext, keptOnN3 = false): Promise<FakeNode> {
   return node;
 }
 
-/** The services of these nodes stop with the next change, and all probes that are due find nothing. */
+/** The services of these nodes stop with the next change, and all pending probes find nothing. */
 function stopsWithNextChange(node: FakeNode, ...ids: string[]): void {
   node.beforeChange = () => {
     node.beforeChange = () => {};
@@ -107,7 +107,7 @@ test("cluster stop --force changes nothing when an unmanaged service blocks the 
   assert.match(err, /\ba cannot stop/);
 });
 
-test("cluster stop --force does not invite to switch off a machine on which a service runs", async (t) => {
+test("cluster stop --force does not suggest powering off a machine on which a service runs", async (t) => {
   const node = await cluster(t);
   await node.run("maintenance on");
   node.beforeChange = () => {

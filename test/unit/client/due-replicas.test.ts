@@ -45,7 +45,7 @@ test("the check warns at each step of a replica's return, until its first report
   assert.deepEqual(levels(nodeState(2, MONITORED, "streaming")), []);
 });
 
-test("a node that is banned, or whose agent makes no reports, is no reason to warn", () => {
+test("a banned node, or one whose agent sends no reports, causes no warning", () => {
   const ban = '<rsc_location id="ban" rsc="db-clone" node="n2" score="-INFINITY"/>';
   assert.deepEqual(levels(nodeState(2, operation("monitor", 1, 7)), ban), []);
   assert.deepEqual(levels(nodeState(2, MONITORED)), []);

@@ -1,4 +1,4 @@
-// A plan that is shown while probes are pending does not announce what would follow if they found nothing.
+// A plan shown while probes are pending omits the actions that would follow if they found nothing.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

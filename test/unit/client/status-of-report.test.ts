@@ -1,4 +1,4 @@
-// What a person is told of the plugins of a node, as long as it is so.
+// Persistent plugin problems of a node in the status.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -30,7 +30,7 @@ function report(plugins: StatusReport["plugins"], alertProblems: readonly string
   };
 }
 
-/** Problems of the plugins, and what the terminal shows in one line. */
+/** The plugin problems, and the terminal output as one line. */
 function shown(
   plugins: StatusReport["plugins"],
   alertProblems: readonly string[] = [],
@@ -41,17 +41,17 @@ function shown(
   return { problems: status.problems.slice(1), text };
 }
 
-test("plugins that are held are no problem", () => {
+test("sandboxed plugins are no problem", () => {
   const used = [{ plugin: "ocf:systole:dummy", state: "running" as const }];
   assert.deepEqual(shown({ confinement: "sandboxed", held: "Deno, user 65534", used }).problems, []);
 });
 
-test("plugins that nothing holds are told as long as it is so, whatever has become of the event", () => {
+test("unsandboxed plugins are reported for as long as they run, regardless of the event", () => {
   const { text } = shown({ confinement: "not sandboxed", held: "Node child process", used: [] });
   assert.match(text, /Plugins are not sandboxed on n1: .* They run in Node child process .* "requireSandbox": true/);
 });
 
-test("a node that starts no plugin says so, and which ones are missing", () => {
+test("a node that starts no plugins reports that, and which ones are missing", () => {
   const problem = "agents/dummy is not started.";
   const { text, problems } = shown({
     confinement: "refused",
@@ -74,7 +74,7 @@ test("a plugin in use that is refused is named with the cause", () => {
   assert.deepEqual(problems, ["ocf:systole:mine cannot be used on n1: It throws when it is loaded."]);
 });
 
-test("a sink of alerts that there is not is told once: by its recipient", () => {
+test("a missing alert sink is reported once, by its recipient", () => {
   const problem = "There is no alert systole:nosuch on this node.";
   const used = [
     { plugin: "systole:nosuch", state: "refused", problem },
@@ -92,7 +92,7 @@ test("advice is shown, and is no problem", () => {
   assert.deepEqual(status.problems, statusOfReport(plain).problems);
 });
 
-test("the steps for a disaster are shown only after a long wait, or on request", () => {
+test("the disaster recovery steps are shown only after a long wait, or on request", () => {
   const reason = `No quorum. If lost for good: run "${START_OVERRIDE_COMMAND}" here.`;
   const text = (epochMs: number, seniority: number, isFull = false): string => {
     const members = [{ id: 1, incarnation: 1, featureLevel: 5, primaryNumber: 3, seniority }];

@@ -116,7 +116,7 @@ test("a promotable clone has started when it has a primary", () => {
   assert.ok(slow.whenDone({ action: "promote" }));
 });
 
-test("a clone needs no primary if the configuration wants none, or it had none before", () => {
+test("a clone needs no primary if the configuration requires none, or it had none before", () => {
   for (const more of [meta("dbs", "target-role", "Unpromoted"), meta("dbs", "promoted-max", "0")])
     expect(wait(new FaultyCluster(""), add(promotable(more)), running("dbs")), "reached");
   expect(
@@ -144,7 +144,7 @@ test("the failed stop of a resource that is no longer configured is reported", (
   expect(wait(cluster, remove, SETTLED), "failed", /Failed: stop of web/);
 });
 
-test("a resource that failed before, and goes on failing, does not fail another change", () => {
+test("a resource that failed before, and keeps failing, does not fail another change", () => {
   const cluster = new FaultyCluster(service("web") + service("mail", stopped("mail")), ON_N1);
   cluster.faults.add("monitor web");
   cluster.run(SETTLE_MS);

@@ -1,4 +1,4 @@
-// What agents say of themselves: both standards, and what is written carelessly.
+// Parsing of agent metadata: both standards, and sloppy documents.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +16,7 @@ const PARAMETERS = `
 <parameter name="level" reloadable="1" unique-group=""><content type="select" default="low"><option value="low"/><option value="high"/></content></parameter>
 <parameter name="passwd" unique-group="login"><content/></parameter>`;
 
-test("parameters are read with everything that matters, whatever is wrong around them", () => {
+test("all relevant properties of parameters are read, despite errors around them", () => {
   const metadata = readAgentMetadata(
     agent("1.1", PARAMETERS, `<action name="start" timeout="20s"/><action name="reload-agent"/>`),
   );
@@ -43,6 +43,6 @@ test("which parameters need a restart depends on the standard of the agent", () 
   assert.deepEqual(restarting("1.0", `<action name="start"/>`), [undefined, undefined]);
 });
 
-test("what is no agent is none", () => {
+test("a document that is not agent metadata is rejected", () => {
   for (const text of ["", "usage: db start", "<html/>"]) assert.equal(readAgentMetadata(text), undefined);
 });

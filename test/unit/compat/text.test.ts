@@ -1,4 +1,4 @@
-// Files as people save them.
+// Decoding of input files: encodings, compression and format detection.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,7 +10,7 @@ import { readText, TextError } from "../../../runtime/compat/text.ts";
 const MOST = 4 * 1024 * 1024;
 const XML = '<cib note="größer"/>';
 const declared = (encoding: string): string => `<?xml version="1.0" encoding="${encoding}"?>${XML}`;
-/** `<cib/>` and a line end, packed by bzip2. */
+/** `<cib/>` and a newline, compressed with bzip2. */
 const BZIP2 = "425a68393141592653594521d0f10000015900001000008005182020002218021804cab2e1772453850904521d0f10";
 
 const bytes = (text: string, encoding: BufferEncoding = "utf8"): Buffer => Buffer.from(text, encoding);
@@ -23,7 +23,7 @@ const refused = (input: Uint8Array, code: string, message: RegExp): void => {
   );
 };
 
-test("every encoding that a file says it has, and none but UTF-8 without a word", () => {
+test("every declared encoding is read, and the default is UTF-8", () => {
   const saved: readonly (readonly [Buffer, string])[] = [
     [bytes(XML), XML],
     [bytes(`\uFEFF${XML}`), XML],
@@ -39,7 +39,7 @@ test("every encoding that a file says it has, and none but UTF-8 without a word"
   refused(bytes(declared("x-klingon")), "unknown-encoding", /x-klingon.*iconv -f x-klingon/);
 });
 
-test("packed files are unpacked, but not without end", () => {
+test("compressed files are decompressed, up to a limit", () => {
   assert.equal(readText(Buffer.from(BZIP2, "hex"), MOST), "<cib/>\n");
   refused(gzipSync(Buffer.alloc(MOST + 1)), "too-large", /more than \d+ bytes when it is unpacked/);
   refused(gzipSync(XML).subarray(0, 20), "packed-unreadable", /damaged/);
@@ -47,7 +47,7 @@ test("packed files are unpacked, but not without end", () => {
   refused(Uint8Array.of(0xfd, 0x37, 0x7a, 0x58, 0x5a, 0), "packed-unreadable", /xz -dk/);
 });
 
-test("what is wrong in JSON is said with its place", () => {
+test("a JSON error is reported with its position", () => {
   const cases: Readonly<Record<string, string>> = {
     '{\n "a": 1,\n}': "line 3, column 1: there is a comma too many before it",
     '{\n "a": 1\n "b": 2}': "line 3, column 2: a comma is missing before it",
@@ -61,7 +61,7 @@ test("what is wrong in JSON is said with its place", () => {
   assert.deepEqual(readJson(bytes('\uFEFF{"a": 1}', "utf16le"), MOST), { a: 1 });
 });
 
-test("files of other programs are called by their names, with the way to the CIB", () => {
+test("files of other programs are identified, with a hint on how to get the CIB", () => {
   const files: readonly (readonly [string, RegExp])[] = [
     ["node 1: alice\nprimitive web apache\n", /crmsh.*crm configure show xml/],
     ["# saved today\n\nprimitive web apache\n", /crmsh/],

@@ -34,7 +34,7 @@ const facts: ToolFacts = {
   pending: (name) => (name === "new" ? "soon" : name === "old" ? null : undefined),
 };
 
-/** As a shell would split it. */
+/** Splits the line as a shell would, and runs it. */
 function run(line: string, more: Partial<ToolFacts> = {}): ToolResult {
   const [name = "", ...words] = [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, word]) => quoted ?? word ?? "");
   return runTool({ name, words, resource: "db:0" }, { ...facts, ...more });
@@ -42,7 +42,7 @@ function run(line: string, more: Partial<ToolFacts> = {}): ToolResult {
 
 const out = (line: string): string | undefined => run(line).out;
 
-test("attributes are read where they stand, and as they are about to be", () => {
+test("attributes are read from where they are stored, including pending values", () => {
   for (const [line, expected] of [
     ["crm_attribute -N n1 -l forever -n place -G", "scope=nodes  name=place value=left\n"],
     ["crm_attribute -N n1 -l forever --name place --query -q", "left\n"],
@@ -64,7 +64,7 @@ test("attributes are read where they stand, and as they are about to be", () => 
     assert.equal(run(line).code, 105, line);
 });
 
-test("transient attributes are set with their dampening, and nothing is done that is done already", () => {
+test("transient attributes are set with their dampening, and redundant writes are skipped", () => {
   const attribute = { wish: "attribute", node: "n1", name: "master-db", dampeningMs: 0 };
   assert.deepEqual(run("crm_master -l reboot -v 7").wish, { ...attribute, value: "7" });
   assert.deepEqual(run("crm_attribute --promotion -D").wish, { ...attribute, value: null });
@@ -73,7 +73,7 @@ test("transient attributes are set with their dampening, and nothing is done tha
   assert.deepEqual(run("attrd_updater -n pingd -N n2 -B 100 -d 5s").wish, ping);
 });
 
-test("durable changes go into the configuration, in a set of their own where the agent has one", () => {
+test("permanent changes go into the configuration, in the agent's own set if it has one", () => {
   const after = (line: string) => {
     const { wish } = run(line);
     assert.ok(wish?.wish === "change", line);
@@ -94,7 +94,7 @@ test("durable changes go into the configuration, in a set of their own where the
   after("crm_resource -B -r db -N n1 -Q");
 });
 
-test("nodes are told as agents count and compare them", () => {
+test("nodes are listed in the form that agents count and compare", () => {
   for (const [line, expected] of [
     ["crm_node -n", "n1\n"],
     ["crm_node -i", "1\n"],
@@ -139,7 +139,7 @@ test("the CIB is searched by simple paths", () => {
   assert.equal(find("//nvpair[position()=1]").code, 64);
 });
 
-test("what these tools cannot do is refused", () => {
+test("unsupported requests are refused", () => {
   for (const line of [
     "crm_resource --list-operations",
     "cibadmin -R",

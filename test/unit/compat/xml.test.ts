@@ -26,12 +26,12 @@ test("indented output puts one element on a line", () => {
   assert.equal(formatXml(parseXml("<a><b><c/></b></a>"), { indent: "  " }), "<a>\n  <b>\n    <c/>\n  </b>\n</a>\n");
 });
 
-test("a document type and with it every entity bomb is refused", () => {
+test("a document type declaration is refused, which rules out entity bombs", () => {
   const error = refusal('<!DOCTYPE a [<!ENTITY x "y">]><a b="&x;"/>');
   assert.equal(error.code, "xml-doctype");
 });
 
-test("broken text is refused with its place", () => {
+test("malformed XML is refused with its position", () => {
   const error = refusal("<a>\n<b></a>");
   assert.equal(error.code, "xml-malformed");
   assert.equal(error.line, 2);
@@ -41,17 +41,17 @@ test("broken text is refused with its place", () => {
   assert.equal(refusal('<a x="&nope;"/>').code, "xml-malformed");
 });
 
-test("depth, number and size are bounded", () => {
+test("depth, count and size are limited", () => {
   assert.equal(refusal("<a><b><c/></b></a>", { maxDepth: 2 }).code, "xml-too-deep");
   assert.equal(refusal("<a><b/><b/></a>", { maxElements: 2 }).code, "xml-too-large");
   assert.equal(refusal("<a><b/></a>", { maxCharacters: 5 }).code, "xml-too-large");
 });
 
-test("a name that would change the object it is stored in is refused", () => {
+test("a name that would cause prototype pollution is refused", () => {
   assert.equal(refusal('<a __proto__="x"/>').code, "xml-reserved-name");
 });
 
-test("comments of a configuration are kept where they stand, others are not", () => {
+test("comments in the configuration keep their position, and others are dropped", () => {
   const text =
     "<cib><configuration><!-- one --><resources><!--two--><a/><!--two--></resources><!----></configuration><status/></cib>";
   assert.equal(formatXml(parseXml(text)), text);

@@ -1,4 +1,4 @@
-// A member that cannot read a change, or has misread one, gets everything anew in a new view of the same members; none of them ends.
+// Tests resynchronization: a member that cannot decode a change, or has diverged, gets the whole CIB in a new view of the same members. No node exits.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,7 @@ import type { KernelMessage } from "../../../runtime/kernel/messages.ts";
 import { PulseNet } from "../../sim/pulse-net.ts";
 import { Cluster, property, sha256 } from "./cluster.ts";
 
-/** Three nodes of which one, at times, does not get what `spoil` makes of a message. */
+/** Three nodes, one of which at times receives messages as altered by `spoil`. */
 function clusterWith(spoil: (message: KernelMessage) => KernelMessage | undefined): Cluster {
   const cluster = new Cluster({ nodes: 3, wire: (message) => spoil(structuredClone(message)) });
   cluster.view([1, 2, 3]);
@@ -22,7 +22,7 @@ function assertAllHave(cluster: Cluster, ...ids: string[]): void {
   }
 }
 
-test("a change that a member could not read is made up for in a new view", () => {
+test("a member that could not decode a change catches up in a new view", () => {
   const lost = { next: false };
   const cluster = clusterWith((message) => {
     if (message.type !== "append" || !lost.next) return message;
@@ -46,7 +46,7 @@ test("a change that a member could not read is made up for in a new view", () =>
   assertAllHave(cluster, "third");
 });
 
-test("a member whose configuration came to differ gets the whole of it", () => {
+test("a member whose configuration has diverged gets the whole document", () => {
   const spoilt = { next: false };
   const cluster = clusterWith((message) => {
     if (message.type !== "append" || !spoilt.next) return message;
@@ -61,7 +61,7 @@ test("a member whose configuration came to differ gets the whole of it", () => {
   assertAllHave(cluster, "first");
 });
 
-test("who falls behind again and again has something that this does not mend, and stops", () => {
+test("a member that falls behind repeatedly stops, since resynchronization does not help", () => {
   const cluster = clusterWith((message) => (message.type === "append" ? { ...message, digest: "wrong" } : message));
   for (const id of ["a", "b"]) {
     cluster.ask(1, { id, edits: [property(id)] });
@@ -79,7 +79,7 @@ test("several members ask for a new view at once, and one of them proposes it", 
     [2, 3],
     [1, 2, 3],
   ]) {
-    // Whoever answers takes the same time, so that nobody is faster by chance.
+    // All responses take the same time, so that no node is faster by chance.
     const net = new PulseNet({ nodes: 3, latencyMs: [1, 1], seed: asking.length });
     net.startAll();
     assert.ok(net.runUntil(() => net.agree([1, 2, 3]), 3000));
@@ -95,7 +95,7 @@ test("several members ask for a new view at once, and one of them proposes it", 
   }
 });
 
-test("the pulse forms a view of the same members when one of them asks for it, whichever it is", () => {
+test("the membership worker forms a view of the same members when any of them requests it", () => {
   for (const asking of [1, 2, 3]) {
     for (const loss of [0, 0.3]) {
       const net = new PulseNet({ nodes: 3, loss, seed: asking });

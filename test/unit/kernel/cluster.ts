@@ -1,5 +1,5 @@
-// Kernels of several nodes under a scripted pulse, for tests: views are given, messages arrive in order between each pair as long
-// as both stay in a common view, disks take as long as the seed says and keep only what they have confirmed.
+// Test harness for the kernels of several nodes under scripted membership. The test supplies the views. Messages arrive in order between each pair while both
+// share a view. Disks have seeded latency, and keep only confirmed writes.
 
 import { createHash } from "node:crypto";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
@@ -91,9 +91,9 @@ export interface ClusterOptions {
   readonly random?: () => number;
   readonly persistMs?: (node: NodeId) => number;
   readonly config?: Partial<KernelConfig>;
-  /** What the configuration file of a node calls each node; all lists are the same without. */
+  /** The name of each node in a node's configuration file. By default all files agree. */
   readonly nameIn?: (file: NodeId, id: NodeId) => string | undefined;
-  /** What arrives of a message: undefined when the receiver cannot read it. */
+  /** Transforms a message in transit; undefined if the receiver cannot decode it. */
   readonly wire?: (message: KernelMessage) => KernelMessage | undefined;
 }
 
@@ -170,7 +170,7 @@ export class Cluster {
     return node;
   }
 
-  /** Starts a node (again): a new life with what its disk has. */
+  /** Starts a new incarnation of a node from its disk. */
   start(id: NodeId): void {
     const node = this.node(id);
     const { log } = node.disk;
@@ -186,7 +186,7 @@ export class Cluster {
     this.input(id, { type: "wall-clock", epochMs: 1_700_000_000_000 + this.nowMs });
   }
 
-  /** The node is gone at once; of a write under way the disk keeps nothing, everything, or the beginning. */
+  /** Crashes the node. The disk keeps nothing, all, or a prefix of a write in progress. */
   crash(id: NodeId): void {
     const node = this.node(id);
     const { flight } = node;
@@ -233,7 +233,7 @@ export class Cluster {
     this.trace.push(
       `${this.nowMs} node ${id} view ${view.id.number} [${view.members.map((member) => member.id).join(" ")}]`,
     );
-    // What was on its way between nodes that are no longer together is lost.
+    // Messages in flight between separated nodes are lost.
     for (const [key, channel] of this.channels) {
       const other = channel.from === id ? channel.to : channel.to === id ? channel.from : undefined;
       if (other !== undefined && !view.members.some((member) => member.id === other)) this.channels.delete(key);
@@ -253,7 +253,7 @@ export class Cluster {
       if (node.view?.members.some((member) => member.id === effect.to) !== true) return;
       const key = `${node.id} ${effect.to}`;
       const channel = this.channels.get(key) ?? { from: node.id, to: effect.to, messages: [] };
-      // As bytes would: nothing is shared between two nodes.
+      // Like serialization, so that two nodes share no objects.
       const message = (this.#options.wire ?? structuredClone)(effect.message);
       if (message === undefined) return;
       channel.messages.push({ incarnation: this.node(effect.to).incarnation, message });
@@ -315,7 +315,7 @@ export class Cluster {
     }
   }
 
-  /** Lets time pass, everything on its way arriving. */
+  /** Advances time, and delivers all messages in flight. */
   run(forMs: number): void {
     for (const end = this.nowMs + forMs; this.nowMs < end; this.nowMs += 1) {
       while (this.deliverOne());
@@ -330,7 +330,7 @@ export class Cluster {
   }
 }
 
-/** A change that adds one property under its own id: what was acknowledged can be looked for, and counted. */
+/** A change that adds one property under its own id, so that acknowledged changes can be found and counted. */
 export function property(id: string, value = id): ChangeRequest["edits"][number] {
   const set = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
   return { edit: "set", path: [...set, { name: "nvpair", id }], attributes: { name: id, value } };

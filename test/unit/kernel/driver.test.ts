@@ -1,4 +1,4 @@
-// The driver: inputs in order, effects in order, deadlines kept, gaps noticed, bugs fatal. Under virtual time.
+// Tests the driver under virtual time: order of inputs and effects, deadlines, detection of pauses, and fatal errors.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import type { Machine, Tick } from "../../../runtime/kernel/machine.ts";
 type Input = { readonly type: "number"; readonly value: number };
 type Effect = { readonly value: number; readonly atMs: number };
 
-/** Time that moves when it is told to. */
+/** Timers that the test advances. */
 class VirtualTimers implements Timers {
   atMs = 0;
   #timers: { atMs: number; call: () => void }[] = [];
@@ -40,7 +40,7 @@ class VirtualTimers implements Timers {
     return calls.length;
   }
 
-  /** Calls what is due, as late as it is now. */
+  /** Fires all due timers at the current time. */
   fire(): void {
     this.advanceTo(this.atMs);
   }
@@ -133,7 +133,7 @@ test("a deadline that has passed comes before the inputs that wait", () => {
   assert.deepEqual(values(), [0, 7]);
 });
 
-test("what a step makes due at once waits for the next turn, so that what it has sent goes out first", () => {
+test("a deadline that a step makes due at once waits for the next turn, so that the step's messages go out first", () => {
   const machine = new Echo();
   const { driver, timers } = drive(machine, {
     perform: (effect) => {
@@ -178,11 +178,11 @@ test("a long queue lets sockets have their turn", () => {
   assert.ok(turns >= 3);
 });
 
-test("a deadline that is noticed late waits for what has come before it, unread or in the queue", () => {
+test("a deadline that is noticed late waits for earlier inputs, unread or queued", () => {
   const { driver, timers, effects } = drive(new Echo(1_000));
   driver.wake();
   timers.advanceTo(999);
-  // The thread stands still; then the timer is the first to be called, and sockets come after it.
+  // After a pause of the thread, the timer fires before the sockets are read.
   timers.atMs = 4_000;
   timers.fire();
   driver.input(number(7));
@@ -196,7 +196,7 @@ test("a deadline that is noticed late waits for what has come before it, unread 
   assert.deepEqual(effects.at(-1), { value: 0, atMs: 5_000 });
 });
 
-test("what comes while a deadline is late puts it off once, not for ever", () => {
+test("input defers a late deadline once, not forever", () => {
   const { driver, timers, values } = drive(new Echo(1_000));
   driver.wake();
   timers.atMs = 4_000;
@@ -206,7 +206,7 @@ test("what comes while a deadline is late puts it off once, not for ever", () =>
   assert.deepEqual(values(), [1, 0, 2]);
 });
 
-test("after a gap nothing is stepped before it is released; then what says how things stand comes first, in its order", () => {
+test("after a gap nothing is stepped until release; then state updates come first, in order", () => {
   const gaps: number[] = [];
   const { driver, timers, values } = drive(new Echo(), {
     gapGuard: { longerThanMs: 100, onGap: (gapMs) => gaps.push(gapMs), first: ({ value }) => value >= 10 },
@@ -227,7 +227,7 @@ test("after a gap nothing is stepped before it is released; then what says how t
   assert.deepEqual(gaps, [410], "the time that it was held is no second gap");
 });
 
-test("messages keep their order over a gap: that by which it is noticed comes before the later ones", () => {
+test("messages keep their order across a gap, including the one that reveals it", () => {
   const { driver, timers, values } = drive(new Echo(), { gapGuard: { longerThanMs: 1_000, onGap: () => {} } });
   driver.input(number(35));
   timers.atMs = 1_100;
@@ -237,7 +237,7 @@ test("messages keep their order over a gap: that by which it is noticed comes be
   assert.deepEqual(values(), [35, 36, 37]);
 });
 
-test("whatever throws is a bug: it is reported once and nothing is stepped any more", () => {
+test("any exception is a bug: it is reported once and stepping stops", () => {
   const { driver, bugs, values } = drive({
     step: (input) => {
       if (input.type === "number" && input.value === 2) throw new Error("broken");
@@ -251,7 +251,7 @@ test("whatever throws is a bug: it is reported once and nothing is stepped any m
   assert.equal(bugs.length, 1);
 });
 
-test("a machine whose deadline never moves is a bug, not a loop without end", () => {
+test("a deadline that never advances is reported as a bug instead of looping forever", () => {
   const { driver, timers, bugs } = drive({ step: () => [], deadlineMs: () => 0 });
   driver.wake();
   while (timers.runSoon() > 0);

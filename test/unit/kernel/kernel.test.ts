@@ -1,4 +1,4 @@
-// The kernels of a few nodes together: founding, changes, partitions, returns, disks. Scripted here; under a seed in random.test.ts.
+// Scripted tests of several kernels: bootstrap, changes, partitions, rejoins and disks. random.test.ts has the randomized tests.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -25,7 +25,7 @@ function founded(nodes: number, more: Partial<ConstructorParameters<typeof Clust
   return cluster;
 }
 
-test("all configured nodes with empty stores found a cluster, and a change is done on each of them", () => {
+test("all configured nodes with empty stores bootstrap a cluster, and a change is applied on each", () => {
   const cluster = founded(3);
   for (const node of cluster.nodes.values()) {
     assert.equal(node.kernel.standing?.established, true, cluster.trace.join("\n"));
@@ -49,7 +49,7 @@ test("all configured nodes with empty stores found a cluster, and a change is do
   assert.match(root["cib-last-written"] ?? "", /^Tue Nov 14 22:13:2\d 2023$/);
 });
 
-test("not all nodes with empty stores: no cluster is founded, and the reason names who is missing", () => {
+test("a subset of nodes with empty stores does not bootstrap, and the reason names the missing nodes", () => {
   const cluster = new Cluster({ nodes: 3 });
   cluster.view([1, 2]);
   cluster.run(20);
@@ -62,7 +62,7 @@ test("not all nodes with empty stores: no cluster is founded, and the reason nam
   assert.deepEqual(answersOf(cluster, 1, "a"), ["refused no-quorum"]);
 });
 
-test("the operator's override starts a cluster from what is there, in the same view", () => {
+test("the operator's override starts a cluster from the available state, in the same view", () => {
   const cluster = new Cluster({ nodes: 3 });
   cluster.view([1, 2]);
   cluster.run(20);
@@ -75,7 +75,7 @@ test("the operator's override starts a cluster from what is there, in the same v
   assert.deepEqual(answersOf(cluster, 1, "a"), ["done"]);
 });
 
-test("no answer before every disk has it", () => {
+test("a change is not acknowledged before every disk has it", () => {
   const cluster = founded(3, { persistMs: () => 50 });
   cluster.run(300);
   cluster.ask(1, { id: "a", edits: [property("x")] });
@@ -86,7 +86,7 @@ test("no answer before every disk has it", () => {
   assert.deepEqual(answersOf(cluster, 1, "a"), ["done"]);
 });
 
-test("many writers share a write: one persist while another is under way", () => {
+test("concurrent changes are batched into one write while another is in progress", () => {
   const cluster = founded(3, { persistMs: () => 10 });
   cluster.run(100);
   let writes = 0;
@@ -114,7 +114,7 @@ test("status changes need no disk, stay in order with the configuration, and cou
   assert.equal(cluster.node(3).disk.log.position.index, before);
 });
 
-test("the same id is done once; no change is not an entry; a stale base and a bad edit are refused", () => {
+test("a request id is applied once; a change without effect adds no entry; a stale base and a bad edit are refused", () => {
   const cluster = founded(3);
   cluster.ask(1, { id: "a", edits: [property("x", "1")] });
   cluster.run(10);
@@ -133,7 +133,7 @@ test("the same id is done once; no change is not an entry; a stale base and a ba
   assert.equal(versionOf(cluster.node(1).kernel.cib).epoch, 2);
 });
 
-test("a problem that the check of the configuration finds refuses the change with its code", () => {
+test("a validation problem refuses the change with its code", () => {
   const problem = { code: "duplicate-id", text: "Two elements have the id x." };
   const cluster = founded(3, { config: { validateConfiguration: () => [problem] } });
   cluster.ask(2, { id: "a", edits: [property("x")] });
@@ -171,10 +171,10 @@ test("a partition 2+3: the minority refuses configuration, keeps status, and get
   assert.equal(status?.attributes["text"], "back");
 });
 
-test("a coordinator that dies in the middle of a change: the client's node asks the next one, and it is done once", () => {
+test("if the coordinator dies during a change, the client's node retries with the next one, and it is applied once", () => {
   const cluster = founded(3);
   cluster.ask(2, { id: "a", edits: [property("x", "1")] });
-  // Delivered to the coordinator, appended, and then it is gone.
+  // The coordinator receives and appends the change, then crashes.
   cluster.deliverOne();
   cluster.crash(1);
   cluster.view([2, 3]);
@@ -229,7 +229,7 @@ test("a damaged store counts no vote until it has caught up", () => {
   assert.equal(cluster.node(1).kernel.standing?.primary, true);
 });
 
-test("a disk that hangs makes its node step out, and its clients hear unknown", () => {
+test("a hanging disk makes its node withdraw, and its clients get unknown", () => {
   const slow = { ms: 1 };
   const cluster = founded(3, { persistMs: () => slow.ms });
   cluster.ask(2, { id: "a", edits: [property("x")] });
@@ -241,7 +241,7 @@ test("a disk that hangs makes its node step out, and its clients hear unknown", 
   assert.ok(cluster.node(2).notes.some((note) => note.startsWith("persist-timeout")));
 });
 
-test("a member that neither stores nor goes is left out: the change is done without it", () => {
+test("a member that neither stores nor leaves is excluded, and the change commits without it", () => {
   const cluster = founded(3);
   const shunned: number[] = [];
   cluster.onEffect = (node, effect) => {
@@ -260,7 +260,7 @@ test("a member that neither stores nor goes is left out: the change is done with
   assert.deepEqual(answersOf(cluster, 2, "a"), ["done"]);
 });
 
-test("a disk that fails makes its node step out with the disk's code", () => {
+test("a failing disk makes its node withdraw with the disk's error code", () => {
   const cluster = founded(1);
   cluster.ask(1, { id: "a", edits: [property("x")] });
   cluster.input(1, { type: "persist-failed", id: 3, code: "disk-full", text: "No space left." });
@@ -268,7 +268,7 @@ test("a disk that fails makes its node step out with the disk's code", () => {
   assert.ok(cluster.node(1).notes.includes("disk-full: No space left."));
 });
 
-test("a request that was never sent is refused after its time, one that was is unknown", () => {
+test("on timeout, an unsent request is refused and a sent one is unknown", () => {
   const cluster = founded(3);
   cluster.view([1, 2, 3], { install: [2] });
   cluster.ask(2, { id: "a", edits: [property("x")] });
@@ -276,7 +276,7 @@ test("a request that was never sent is refused after its time, one that was is u
   assert.deepEqual(answersOf(cluster, 2, "a"), ["refused unavailable"]);
 });
 
-test("messages of a view that is not here yet wait for it", () => {
+test("messages of a future view wait for that view", () => {
   const cluster = founded(3);
   const view = cluster.view([1, 2, 3], { install: [1, 2] });
   cluster.run(5);
@@ -296,7 +296,7 @@ test("log entries carry whole milliseconds, although the monotonic clock has fra
   assert.ok(Number.isInteger(entry?.epochMs), `${entry?.epochMs} is refused by the schema of what comes from outside`);
 });
 
-/** Node 1 leads, and has three changes on its own disk that nobody else has heard of. */
+/** Node 1 leads, and has three unreplicated changes on its disk. */
 function withTailOnNode1(persistMs: (node: number) => number): Cluster {
   const cluster = founded(5, { persistMs });
   cluster.run(50);

@@ -1,4 +1,4 @@
-// A leave does not overtake the messages that were submitted before it, and does not wait for ever for them.
+// Tests that a leave does not overtake earlier messages, and does not wait forever for them.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,6 +26,6 @@ test("a message that is lost once arrives before the view without its sender", (
   assert.deepEqual(leavingAfterMessage(1), ["deliver", "view"]);
 });
 
-test("a node whose message never gets through leaves cleanly all the same", () => {
+test("a node whose message never gets through still leaves cleanly", () => {
   assert.deepEqual(leavingAfterMessage(Number.POSITIVE_INFINITY), ["view"]);
 });

@@ -17,8 +17,8 @@ function delivered(net: PulseNet, node: number): string[] {
   );
 }
 
-describe("pulse", () => {
-  it("wants its first step at once, and that installs the view of itself alone before anything else", () => {
+describe("membership worker", () => {
+  it("is due at once, and first installs a view of itself alone", () => {
     const net = new PulseNet({ nodes: 2 });
     const pulse = createMembershipWorker(net.config(1, 1));
     assert.equal(pulse.deadlineMs(), 0);
@@ -30,7 +30,7 @@ describe("pulse", () => {
     );
   });
 
-  it("refuses settings that cannot work, as a bug of whoever checked them", () => {
+  it("treats invalid settings as a bug of the caller", () => {
     const net = new PulseNet({ nodes: 2 });
     assert.throws(
       () => createMembershipWorker({ ...net.config(1, 1), heartbeatIntervalMs: 600 }),
@@ -55,7 +55,7 @@ describe("pulse", () => {
     }
   });
 
-  it("forms a view without a member that the kernel cannot go on with, though it is heard", () => {
+  it("forms a view without a member that the kernel excludes, although it is reachable", () => {
     const net = new PulseNet({ nodes: 3 });
     net.startAll();
     net.run(1500);
@@ -64,7 +64,7 @@ describe("pulse", () => {
     assert.ok(net.runUntil(() => net.agree([1, 2]), 3000));
   });
 
-  it("whatever view is being agreed on meanwhile, the next one or the one after it is without a member that cannot stay", () => {
+  it("an excluded member is gone from the next view or the one after, whatever agreement is in progress", () => {
     for (let delayMs = 0; delayMs < 1500; delayMs += 10) {
       const net = new PulseNet({ nodes: 4, latencyMs: [1, 200], seed: 3 });
       for (const id of [1, 2, 3]) net.start(id);
@@ -82,9 +82,9 @@ describe("pulse", () => {
     }
   });
 
-  it("what the main thread says first after a hang is sent, though nobody said before that it turns again", () => {
+  it("the main thread's first message after a hang is sent, even without an earlier sign of recovery", () => {
     const net = new PulseNet({ nodes: 3, mainSilenceMs: 700 });
-    // The main thread of node 2 hangs from 1.5 s on; those of the others turn.
+    // The main thread of node 2 hangs from 1.5 s on; the others keep running.
     for (const id of net.ids) {
       for (let ms = 0; ms < (id === 2 ? 1500 : 6000); ms += 100) net.at(ms, () => net.input(id, { type: "alive" }));
     }
@@ -100,7 +100,7 @@ describe("pulse", () => {
     assert.deepEqual(delivered(net, 1), ["2.1 late"]);
   });
 
-  it("a deadline that has come is over after a tick, whatever pauses there were before", () => {
+  it("a tick clears a due deadline, whatever pauses preceded it", () => {
     const net = new PulseNet({ nodes: 2 });
     const pulses = [createMembershipWorker(net.config(1, 1)), createMembershipWorker(net.config(2, 1))] as const;
     let nowMs = 0;
@@ -122,7 +122,7 @@ describe("pulse", () => {
     }
   });
 
-  it("what one link does not carry any more, though the peer is heard on it, another one does", () => {
+  it("switches links when one drops messages, although the peer's heartbeats arrive on it", () => {
     const net = new PulseNet({ nodes: 3, links: 2 });
     net.startAll();
     net.run(1500);
@@ -187,7 +187,7 @@ describe("pulse", () => {
     );
   });
 
-  it("a node that slept delivers nothing of before as if it were of now", () => {
+  it("a node that was paused does not deliver old messages as current", () => {
     const net = new PulseNet({ nodes: 2 });
     net.startAll();
     net.run(500);
@@ -200,7 +200,7 @@ describe("pulse", () => {
     assert.deepEqual(delivered(net, 2), []);
   });
 
-  it("uses the link that is heard", () => {
+  it("uses the link on which the peer is reachable", () => {
     const net = new PulseNet({ nodes: 2, links: 2 });
     net.startAll();
     net.run(500);
@@ -227,7 +227,7 @@ describe("pulse", () => {
     assert.equal(net.events.filter(({ effect }) => effect.type === "view").length, 6);
   });
 
-  it("a peer that is heard but takes nothing leaves the view", () => {
+  it("a reachable peer that accepts no messages leaves the view", () => {
     const net = new PulseNet({ nodes: 3 });
     net.startAll();
     net.run(500);

@@ -1,4 +1,4 @@
-// Configuration files that contradict each other: the node whose file is alone with what it says takes no part, and the others go on.
+// Tests conflicting configuration files: the node whose file disagrees with the others stays out, and the others continue.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -57,7 +57,7 @@ test("two names are swapped in one file: its node leaves before it takes part, a
   }
 });
 
-test("nodes of the first release tell their own name only, and that is compared", () => {
+test("nodes of feature level 1 report only their own name, which is compared", () => {
   const withoutList = (message: KernelMessage): KernelMessage => {
     if (message.type !== "state" || message.nodeState === undefined) return message;
     const { id, uname } = message.nodeState.attributes;
@@ -74,7 +74,7 @@ function list(member: number, ...names: string[]): NodeList {
   return { member, runs: false, nodes: names.map((name) => ({ id: Number(name.slice(1)), name })) };
 }
 
-test("whoever comes to a running cluster has to fit to it, however many they are", () => {
+test("nodes that join a running cluster must match it, however many they are", () => {
   const renamed = [{ id: 1, name: "other" }];
   const lists = [
     { ...list(1, "n1"), runs: true },
@@ -90,7 +90,7 @@ test("whoever comes to a running cluster has to fit to it, however many they are
   );
 });
 
-test("a node more or less is no contradiction", () => {
+test("an extra or missing node is no conflict", () => {
   assert.deepEqual(findConflicts([list(1, "n1", "n2"), list(2, "n1", "n2", "n3"), list(3, "n3")]), []);
   assert.deepEqual(findConflicts([]), []);
 });

@@ -1,4 +1,4 @@
-// Members that may be absent, and what counts as an object with members.
+// Tests the helpers for optional properties and records.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +9,7 @@ interface Place {
   readonly reason?: string;
 }
 
-test("what is undefined is absent, and everything else stays in its order", () => {
+test("undefined properties are dropped, and the others keep their order", () => {
   const place = (node: string, reason: string | undefined): Place => ({ ...given({ reason, node }) });
   assert.deepEqual(Object.keys(place("n1", undefined)), ["node"]);
   assert.deepEqual(Object.keys(place("n1", "")), ["reason", "node"]);
@@ -17,7 +17,7 @@ test("what is undefined is absent, and everything else stays in its order", () =
   assert.deepEqual(given(all), all);
 });
 
-test("types keep what cannot be undefined, and do not promise the rest", () => {
+test("only properties that can be undefined become optional in the type", () => {
   const made = given({ node: "n1", reason: ["full"].pop() });
   const node: string = made.node;
   // Compiles only while the type says that it may be absent.

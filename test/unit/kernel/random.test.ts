@@ -1,6 +1,6 @@
-// Kernels under a seed: views of any shape installed late, messages in any order between pairs, slow disks, crashes that tear the
-// last write, lost stores, changes asked for again. At any time: nothing is acknowledged that is not on every disk of the view. At
-// the end everything heals: equal CIBs, every acknowledged change there, none made twice.
+// Randomized kernel tests: arbitrary views installed late, messages in any order between pairs, slow disks, torn writes, lost stores and retried changes.
+// Nothing is ever acknowledged before it is on every disk of the view. After healing, the CIBs are equal, and every acknowledged change is applied exactly
+// once.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -35,7 +35,7 @@ class Life {
   slow = 1;
   /** How seldom something goes wrong. */
   readonly calm: number;
-  /** Whose store was lost since all was well. */
+  /** The node whose store was lost since the cluster was last healthy. */
   wiped: number | undefined;
 
   constructor(seed: number) {
@@ -177,7 +177,7 @@ class Life {
     const node = this.pick([...this.cluster.nodes.values()].filter((candidate) => candidate.up));
     if (node === undefined) return;
     this.cluster.crash(node.id);
-    // At most one store is lost between two moments at which all was well: a minority.
+    // At most one store, a minority, is lost between two healthy states.
     if (this.wiped !== undefined || this.count < 3 || this.random() > 0.1) return;
     this.wiped = node.id;
     this.cluster.wipe(node.id, this.random() < 0.5);
@@ -202,7 +202,7 @@ class Life {
     }
     this.cluster.view([...this.cluster.nodes.keys()]);
     this.cluster.run(100);
-    // What nobody has answered is answered by its deadline.
+    // An unanswered request times out at its deadline.
     for (let i = 0; i < 120; i += 1) this.time(100);
     this.cluster.run(20);
   }
@@ -257,6 +257,6 @@ test(`${SEEDS} lives of 2 to 5 kernels`, () => {
     done += life.asked.filter((request) => request.done).length;
     asked += life.asked.length;
   }
-  // The lives must be worth something: most of what is asked for gets done.
+  // The runs must be meaningful: most requests succeed.
   assert.ok(done > asked / 4, `${done} of ${asked} changes were acknowledged`);
 });

@@ -1,4 +1,4 @@
-// The clock that stands still while its thread cannot run. Under virtual time.
+// Tests the clock that stops while its thread cannot run, under virtual time.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +9,7 @@ function makeClock() {
   return { real, clock: new RunClock(() => real.ms) };
 }
 
-test("as long as turns come when they were announced, it is the real time", () => {
+test("it equals real time while turns come as announced", () => {
   const { real, clock } = makeClock();
   for (let turn = 0; turn < 100; turn += 1) {
     clock.turn(500);
@@ -18,13 +18,13 @@ test("as long as turns come when they were announced, it is the real time", () =
   }
 });
 
-test("who announces nothing has the real time, too", () => {
+test("it equals real time when no turn is announced", () => {
   const { real, clock } = makeClock();
   real.ms += 1_000_000;
   assert.equal(clock.nowMs(), real.ms);
 });
 
-test("a pause counts no further than to the turn that should have come, however often the time is asked for", () => {
+test("a pause counts only up to the missed turn, however often the clock is read", () => {
   const { real, clock } = makeClock();
   clock.turn(500);
   real.ms += 5_000;

@@ -1,4 +1,4 @@
-// What the kernels spare one another: syncs by rounds, and histories that the coordinator has.
+// Tests two optimizations of replication: batching in rounds, and omitting histories that the coordinator already has.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -23,12 +23,12 @@ function writesAt(featureLevel: number): number[] {
   return writes;
 }
 
-test("the first change waits for nothing, and those after it go together", () => {
+test("the first change is sent at once, and the following ones are batched", () => {
   assert.deepEqual(writesAt(4), [1, 9]);
   assert.deepEqual(writesAt(3), [1, 1, 8], "an earlier release is not told that more follows");
 });
 
-test("of recent requests, the one that was done longest ago is forgotten", () => {
+test("the oldest completed request is evicted from the recent requests", () => {
   const recent = new Map<string, CibVersion>();
   for (const id of "abcdbef") recordCompleted(recent, id, { adminEpoch: 0, epoch: 0, numUpdates: 0 }, 3);
   assert.deepEqual([...recent.keys()], ["b", "e", "f"]);
@@ -36,7 +36,7 @@ test("of recent requests, the one that was done longest ago is forgotten", () =>
 
 const ofThird = (text: string): Element => element("node_state", { id: "3" }, [element("lrm", { text })]);
 
-/** Node 3 has a history, which stands in the status. Afterwards, `told` has those whom it sends a history. */
+/** Node 3 has a history that is in the status. Records the nodes to which it then sends a history. */
 function withHistory(featureLevel: number) {
   const mergeNodeState = (recorded: Element, own: Element) =>
     sameElements(recorded.children, own.children) ? recorded : own;
@@ -62,7 +62,7 @@ function withHistory(featureLevel: number) {
   return { cluster, form, told, history, forget };
 }
 
-test("a history that the status has is not sent, but to an earlier release", () => {
+test("a history that is in the status is sent only to an earlier release", () => {
   for (const featureLevel of [3, 4]) {
     const { form, told, history } = withHistory(featureLevel);
     form(2, 3);
@@ -84,7 +84,7 @@ test("the coordinator asks for the history when the member has missed a change o
   assert.deepEqual([told, history()], [[1], "old"]);
 });
 
-test("it asks, too, when the member was away", () => {
+test("the coordinator asks for the history when the member was away", () => {
   const { form, told, history } = withHistory(4);
   form(1, 2);
   form(1, 2, 3);

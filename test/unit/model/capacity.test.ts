@@ -20,11 +20,11 @@ test("the more nodes, the fewer resources fit", () => {
   }
 });
 
-test("a cluster that has too many can still be changed", () => {
+test("a cluster over its capacity can still be changed", () => {
   assert.equal(overCapacity(cib(900), cib(900), 64), undefined);
 });
 
-test("resources that are not looked for everywhere take less room", () => {
+test("resources that are not probed everywhere use less capacity", () => {
   const location = `<rsc_location id="l" rsc="g" node="n1" score="1" resource-discovery="exclusive"/>`;
   assert.equal(overCapacity(cib(900, location), cib(0), 64), undefined);
 });

@@ -1,4 +1,4 @@
-// What agents learn of the time at which a node was lost.
+// The time of a node's loss, as agents see it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,11 +1,11 @@
-// What somebody has written can neither colour a terminal nor forge a line of ours.
+// User input can neither inject terminal escapes nor forge a line of output.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { oneLine } from "../../../runtime/model/one-line.ts";
 import { problemText } from "../../../runtime/model/validate.ts";
 
-test("line ends become blanks, and what is not text is replaced", () => {
+test("newlines become spaces, and control characters are replaced", () => {
   assert.equal(oneLine("a \r\n  b\u001b[31m\u202ec"), "a b\ufffd[31m\ufffdc");
   assert.equal(oneLine("abcdef", 3), "abc…");
 });

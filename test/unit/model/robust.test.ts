@@ -1,4 +1,4 @@
-// Whatever stands in a document: judging it, looking at it and drawing it end with an answer.
+// Validating, inspecting and rendering terminate without an exception for any document.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,7 +26,7 @@ const spoil = fc.record({
 });
 type Spoil = typeof spoil extends fc.Arbitrary<infer T> ? T : never;
 
-/** Spoils the element at a place, counted in the order of the document. */
+/** Corrupts the element at an index in document order. */
 function spoiled(root: Element, { place, what, word }: Spoil): Element {
   const size = (element: Element): number => element.children.reduce((sum, child) => sum + size(child), 1);
   let left = place % size(root);
@@ -47,7 +47,7 @@ function change(element: Element, what: string, word: string): Element[] {
   return [{ ...element, attributes: what === "unset" ? rest : { ...rest, [name]: word } }];
 }
 
-test("spoiled documents are judged and drawn", () => {
+test("corrupted documents are validated and rendered", () => {
   const options = { width: 60, colour: false, unicode: false };
   fc.assert(
     fc.property(fc.array(spoil, { minLength: 1, maxLength: 8 }), (spoils) => {

@@ -1,4 +1,4 @@
-// What is left of a CIB for people who may only look: no secret, and everything that a plan needs.
+// The redacted CIB for read-only users has no secrets, and all that a plan needs.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -23,7 +23,7 @@ const cib = parseXml(`<cib><configuration><crm_config><cluster_property_set id="
 
 const blotterOf = (whole: Element) => createCibRedactor(childNamed(whole, "configuration") ?? whole, new Set(["pin"]));
 
-test("secrets are gone, and all that somebody could guess them from", () => {
+test("secrets are removed, with all data from which they could be guessed", () => {
   const { shown, secrets } = blotterOf(cib);
   const left = shown(cib);
   const text = formatXml(left);
@@ -35,7 +35,7 @@ test("secrets are gone, and all that somebody could guess them from", () => {
   assert.deepEqual(blotterOf(left).shown(left), left, "nothing more goes the second time");
 });
 
-test("what comes into the status later loses its secrets, too, and the configuration is not made anew", () => {
+test("later status entries are redacted too, and the configuration is not redacted again", () => {
   const { shown } = blotterOf(cib);
   const first = shown(cib);
   const node = [{ name: "status" }, { name: "node_state", id: "1" }];
@@ -56,7 +56,7 @@ test("what comes into the status later loses its secrets, too, and the configura
   assert.equal(childNamed(second, "configuration"), childNamed(first, "configuration"));
 });
 
-test("marked passwords are gone from texts, and other words are not", () => {
+test("marked passwords are removed from texts, and other words are not", () => {
   assert.equal(withoutMarked("DB_PASSWORD=kiwi PORT=1"), "DB_PASSWORD=****** PORT=1");
   assert.equal(withoutMarked("GET /x?access_token=kiwi&y=1"), "GET /x?access_token=******&y=1");
   assert.equal(withoutMarked("--api-key kiwi API_KEY=kiwi"), "--api-key ****** API_KEY=******");

@@ -72,7 +72,7 @@ describe("nodes", () => {
     assert.deepEqual(states(cib(node(1, ONLINE) + node(2, joining))), ["online", "pending"]);
   });
 
-  test("the times that newer Pacemakers write count as yes", () => {
+  test("the timestamps that newer Pacemaker releases write count as true", () => {
     const newer = 'in_ccm="1795348700" crmd="1795348701" join="member" expected="member"';
     assert.deepEqual(states(cib(node(1, newer) + node(2, 'in_ccm="0" crmd="0" join="down" expected="down"'))), [
       "online",
@@ -89,7 +89,7 @@ describe("nodes", () => {
     assert.deepEqual(states(cib(node(1, ONLINE)), standing([1, 2])), ["online", "pending"]);
   });
 
-  test("without fencing, a lost node is taken as gone", () => {
+  test("without fencing, a lost node is assumed to be down", () => {
     const off = '<nvpair id="o1" name="stonith-enabled" value="false"/>';
     assert.deepEqual(states(cib(node(1, ONLINE) + node(2, `${GONE} expected="member"`), "", off)), [
       "online",
@@ -97,7 +97,7 @@ describe("nodes", () => {
     ]);
   });
 
-  test("a node that went away while something was active there may still run it", () => {
+  test("a node that was lost with an active resource may still run it", () => {
     const running = history("web", operation("start", 0));
     const status = clusterStatus(cib(node(1, ONLINE) + node(2, `${GONE} expected="down"`, running)));
     assert.equal(status.nodes[1]?.state, "unclean");
@@ -131,7 +131,7 @@ describe("nodes", () => {
     assert.equal(web(cib(node(1, ONLINE) + off, "", noProbes))?.unprobedOn, undefined);
   });
 
-  test("a stop that failed makes its node unclean", () => {
+  test("a failed stop makes its node unclean", () => {
     const stuck = history(
       "web",
       operation("start", 0) + operation("stop", 1, 'call-id2="7"').replace('call-id="5"', 'call-id="7"'),
@@ -158,7 +158,7 @@ describe("resources", () => {
     assert.deepEqual(web(cib(node(1, ONLINE, history("web", operation("monitor", 7)))))?.activities, []);
   });
 
-  test("what a group says holds for its members", () => {
+  test("the settings of a group apply to its members", () => {
     const stopped =
       '<nvpair id="g1" name="target-role" value="Stopped"/><nvpair id="g2" name="is-managed" value="false"/>';
     const found = web(cib(node(1, ONLINE), stopped));
@@ -166,7 +166,7 @@ describe("resources", () => {
     assert.equal(found?.managed, false);
   });
 
-  test("what runs without being configured is an orphan", () => {
+  test("a running resource that is not configured is an orphan", () => {
     const { resources } = clusterStatus(cib(node(1, ONLINE, history("old", operation("start", 0)))));
     assert.deepEqual(
       resources.filter((one) => one.orphan).map((one) => one.id),
@@ -174,7 +174,7 @@ describe("resources", () => {
     );
   });
 
-  test("a failure is over after failure-timeout", () => {
+  test("a failure expires after failure-timeout", () => {
     const timeout = '<nvpair id="g1" name="failure-timeout" value="60s"/>';
     const document = cib(node(1, ONLINE, history("web", operation("start", 1, 'last-rc-change="1000"'))), timeout);
     assert.equal(clusterStatus(document, undefined, { epochMs: 1_030_000 }).failedOperations.length, 1);
@@ -184,7 +184,7 @@ describe("resources", () => {
 
 const CASES = join(REFERENCE_CASES, "cts");
 
-test("nodes are judged as Pacemaker does in nearly all reference cases", { skip: skipReferenceCases }, () => {
+test("node states match Pacemaker's in nearly all reference cases", { skip: skipReferenceCases }, () => {
   let same = 0;
   let other = 0;
   for (const file of readdirSync(CASES).filter((name) => name.endsWith(".summary"))) {
@@ -206,7 +206,7 @@ test("nodes are judged as Pacemaker does in nearly all reference cases", { skip:
   assert.ok(same > 1_500 && other / same < 0.02, `${same} nodes alike, ${other} not`);
 });
 
-test("what a configuration taken over from Pacemaker says in vain is told as a problem", () => {
+test("an ineffective setting in a configuration from Pacemaker is reported as a problem", () => {
   const monitors = '<op id="a" name="monitor" interval="10s"/><op id="b" name="monitor" interval="10"/>';
   const text = formatXml(cib("")).replace(
     /(<primitive id="web"[^>]*)\/>/,
@@ -226,7 +226,7 @@ test("a degraded service runs, and its reason is shown", () => {
   assert.deepEqual(degradations([web]), [{ resource: "web", node: "n1", reason: "half full" }]);
 });
 
-test("what is remembered of the resources does not outlive their defaults", () => {
+test("cached resource data is invalidated when the defaults change", () => {
   const before = cib(node(1, ONLINE));
   assert.equal(web(before)?.managed, true);
   const element = parseXml(
@@ -237,7 +237,7 @@ test("what is remembered of the resources does not outlive their defaults", () =
   assert.equal(web(after.cib)?.managed, false);
 });
 
-test("a failed stop counts as blocked as soon as fencing is switched off", () => {
+test("a failed stop counts as blocked as soon as fencing is disabled", () => {
   const before = cib(node(1, ONLINE, history("web", operation("stop", 1))));
   assert.equal(web(before)?.activities[0]?.blocked, false);
   const parent = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "o" }];
@@ -247,7 +247,7 @@ test("a failed stop counts as blocked as soon as fencing is switched off", () =>
   assert.equal(web(after.cib)?.activities[0]?.blocked, true);
 });
 
-test("after each change, the status is that of a node which remembers nothing", () => {
+test("after each change, the status equals one computed without caches", () => {
   const meta = (name: string, value: string) =>
     `<meta_attributes id="m-${name}"><nvpair id="m-${name}-1" name="${name}" value="${value}"/></meta_attributes>`;
   const monitor = (id: string, role: string) =>

@@ -1,4 +1,4 @@
-// Configurations of earlier schemas in the words of the newest.
+// Upgrade of configurations from earlier schemas to the newest.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -19,13 +19,13 @@ function upgraded(schema: string, configuration: string): string {
     .join("");
 }
 
-/** The same text, but for white space between elements. */
+/** Asserts equality, ignoring white space between elements. */
 function same(actual: string, expected: string): void {
   const flat = (text: string) => text.replaceAll(/>\s+</g, "><").trim();
   assert.equal(flat(actual), flat(expected));
 }
 
-test("what the newest schema takes stays the same object", () => {
+test("a document that the newest schema accepts is returned as the same object", () => {
   const cib = parseXml(
     '<cib validate-with="pacemaker-2.0"><configuration><resources><clone id="c"/></resources></configuration></cib>',
   );
@@ -46,7 +46,7 @@ test("parameters of fence devices and attributes of operations", () => {
   );
 });
 
-test("several rules are several constraints, and a lifetime is a condition", () => {
+test("several rules become several constraints, and a lifetime becomes a condition", () => {
   same(
     upgraded(
       "pacemaker-3.0",
@@ -56,7 +56,7 @@ test("several rules are several constraints, and a lifetime is a condition", () 
   );
 });
 
-test("of pairs with one name the first counts, unless it is taken back", () => {
+test("the first of several pairs with one name counts, unless #default resets it", () => {
   same(
     upgraded(
       "pacemaker-3.0",
@@ -66,7 +66,7 @@ test("of pairs with one name the first counts, unless it is taken back", () => {
   );
 });
 
-test("what only spoke of dropped resources goes with them", () => {
+test("elements that refer only to dropped resources are dropped too", () => {
   same(
     upgraded(
       "pacemaker-3.0",

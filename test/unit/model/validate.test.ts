@@ -26,7 +26,7 @@ function dummy(id: string): Element {
 
 const codes = (problems: readonly { readonly code: string }[]): string[] => problems.map((problem) => problem.code);
 
-test("a document of a schema that nobody knows is refused", () => {
+test("a document of an unknown schema is refused", () => {
   const named = (name: string) => ({ ...cibWith([dummy("a")]), attributes: { "validate-with": name } });
   assert.deepEqual(codes(validateCib(named("pacemaker-9.9"))), ["unknown-schema"]);
   for (const name of ["pacemaker-0.7", "pacemaker-1.2", "pacemaker-3.10", "pacemaker-4.1", "none"]) {
@@ -35,7 +35,7 @@ test("a document of a schema that nobody knows is refused", () => {
 });
 
 describe("sizes", () => {
-  test("more resources than the limit are refused in one sentence", () => {
+  test("more resources than the limit are refused with one message", () => {
     const resources = Array.from({ length: CIB_LIMITS.resources + 1 }, (_, i) => dummy(`r${i}`));
     const [problem, ...rest] = validateCib(cibWith(resources));
     assert.equal(problem?.code, "too-large");
@@ -43,7 +43,7 @@ describe("sizes", () => {
     assert.deepEqual(rest, []);
   });
 
-  test("elements nested too deep are refused before the stack suffers", () => {
+  test("deeply nested elements are refused before the stack overflows", () => {
     let rule = element("rule", { id: "r" });
     for (let i = 0; i < 50_000; i += 1) rule = element("rule", { id: `r${i}` }, [rule]);
     const location = element("rsc_location", { id: "l", rsc: "a" }, [rule]);
@@ -60,7 +60,7 @@ describe("sizes", () => {
     assert.equal(validateCib(cibWith([long]))[0]?.code, "too-long");
   });
 
-  test("the list of problems ends, and says how many are not in it", () => {
+  test("the list of problems is truncated, and says how many are omitted", () => {
     const resources = Array.from({ length: MAX_PROBLEMS * 3 }, (_, i) => element("primitive", { id: `r${i}` }));
     const problems = validateCib(cibWith(resources));
     assert.equal(problems.filter(({ severity }) => severity === "error").length, MAX_PROBLEMS + 1);
@@ -79,7 +79,7 @@ describe("sizes", () => {
     assert.deepEqual(errors(), ["real"]);
   });
 
-  test("a long list of faults does not look for hints that nobody is told", () => {
+  test("no suggestions are computed for omitted problems", () => {
     const count = CIB_LIMITS.resources;
     const orders = Array.from({ length: count }, (_, i) =>
       element("rsc_colocation", { id: `k${i}`, rsc: `r${i}`, "with-rsc": `missing${i}`, score: "1" }),
@@ -90,10 +90,10 @@ describe("sizes", () => {
   });
 });
 
-describe("against the configuration before", () => {
+describe("compared with the previous configuration", () => {
   const faulty = `<resources>${POWER}</resources><constraints><rsc_order id="o" first="power" then="gone"/></constraints>`;
 
-  test("a fault that was there before is told, and does not refuse", () => {
+  test("an existing fault is reported, and does not refuse the change", () => {
     const before = configuration(faulty);
     const after = configuration(faulty.replace("/></resources>", ' description="new"/></resources>'));
     const problems = validateConfiguration(after, before);
@@ -104,18 +104,18 @@ describe("against the configuration before", () => {
     assert.match(problems[0]?.text ?? "", /This problem existed before/);
   });
 
-  test("a new fault refuses", () => {
+  test("a new fault refuses the change", () => {
     const before = configuration(`<resources>${POWER}</resources><constraints/>`);
     assert.deepEqual(codes(validateConfiguration(configuration(faulty), before)), ["dangling-reference"]);
   });
 
-  test("what is not a configuration is refused", () => {
+  test("a document that is not a configuration is refused", () => {
     assert.equal(validateConfiguration(element("cib"))[0]?.code, "unknown-element");
     assert.equal(validateCib(element("html"))[0]?.code, "not-a-cib");
   });
 });
 
-test("names that objects have by themselves are names like any other", () => {
+test("names of Object.prototype members are ordinary names", () => {
   const cib = cibWith([
     element("primitive", { id: "constructor", class: "stonith", type: "x", toString: "y", hasOwnProperty: "z" }),
     element("valueOf", {}),
@@ -130,11 +130,11 @@ for (const folder of ["cts", "mut"]) {
     const refused: string[] = [];
     for (const file of readdirSync(path).filter((name) => name.endsWith(".xml"))) {
       const problems = validateCib(parseXml(readFileSync(join(path, file), "utf8")));
-      // Some have monitors with one interval: Pacemaker takes them, and then runs neither.
+      // Some have monitors with the same interval: Pacemaker accepts them, and then runs neither.
       const error = problems.find(({ severity, code }) => severity === "error" && code !== "duplicate-operation");
       if (error !== undefined) refused.push(`${file}: ${error.code} ${problemText(error)}`);
     }
-    // Two of the mutated cases really have a value that no schema knows.
+    // Two of the mutated cases really have a value that no schema allows.
     const invalid = refused.filter((line) => !/kind="foo"|timeout="bad"/.test(line));
     assert.deepEqual(invalid, []);
     assert.ok(refused.length <= 2);
@@ -149,7 +149,7 @@ describe("dates in rules", () => {
       configuration(`<resources>${POWER}</resources><constraints>${dated(attributes, inner)}</constraints>`),
     ).map(({ severity, text }) => `${severity}: ${text}`);
 
-  test("what no rule can read is an error that names the value", () => {
+  test("an unparsable date is an error that names the value", () => {
     const hours = said('operation="date_spec"', '<date_spec id="s" hours="9-17,20"/>');
     assert.match(hours.join(), /^error: hours="9-17,20" is not a number or a range/);
     const weekday = said('operation="date_spec"', '<date_spec id="s" weekdays="Sat"/>');
@@ -164,12 +164,12 @@ describe("dates in rules", () => {
     );
   });
 
-  test("a range over midnight never holds, and says so", () => {
+  test("a range across midnight never holds, which is reported", () => {
     const night = said('operation="date_spec"', '<date_spec id="s" hours="22-6"/>');
     assert.match(night.join(), /^warning: hours="22-6" ends before it begins/);
   });
 
-  test("what rules can read is taken", () => {
+  test("valid dates are accepted", () => {
     for (const hours of ["9", "9-17", "9-", "-17"]) {
       assert.deepEqual(said('operation="date_spec"', `<date_spec id="s" hours="${hours}" weekdays="1-5"/>`), []);
     }

@@ -13,7 +13,7 @@ import {
   parseBoolean,
 } from "../../../runtime/model/values/text.ts";
 
-test("scores are numbers with two ends", () => {
+test("scores saturate at INFINITY and -INFINITY", () => {
   assert.equal(parseScore("100"), 100);
   assert.equal(parseScore("-INFINITY"), -INFINITY);
   assert.equal(parseScore("+INFINITY"), INFINITY);
@@ -38,7 +38,7 @@ test("durations have units; without one they are seconds", () => {
   assert.equal(parseIsoDuration("10"), undefined);
 });
 
-test("moments are read and written", () => {
+test("timestamps are parsed and formatted", () => {
   const moment = parseInstant("2024-02-29 12:30:00Z");
   assert.equal(moment, 1_709_209_800);
   assert.equal(parseInstant("2024-02-29T14:30:00+02:00"), moment);
@@ -65,7 +65,7 @@ test("a year later is the same day of the year, a month later the same day of th
 const [SUMMER, WINTER] = [1_774_746_000, 1_792_890_000];
 const berlin = (epochSeconds: number) => (epochSeconds >= SUMMER && epochSeconds < WINTER ? 120 : 60);
 
-test("a time without a zone is that of the wall clock on that day, on either side of the change to summer time", () => {
+test("a time without a zone is local time on that day, on either side of the change to summer time", () => {
   const read = (text: string) => formatInstant(parseInstant(text, berlin) ?? 0);
   assert.equal(read("2026-03-28 09:00:00"), "2026-03-28 08:00:00Z");
   assert.equal(read("2026-03-29 09:00:00"), "2026-03-29 07:00:00Z");
@@ -79,7 +79,7 @@ test("a time without a zone is that of the wall clock on that day, on either sid
   assert.equal(read("2026-07-01 09:00:00+01:00"), "2026-07-01 08:00:00Z", "a zone that is named counts");
 });
 
-test("a day later is the same hour by the wall clock, an hour later is an hour", () => {
+test("adding a day keeps the local hour, and adding an hour adds elapsed time", () => {
   const later = (text: string, duration: string) => {
     const [start, parts] = [parseZonedInstant(text, berlin), parseIsoDuration(duration)];
     return start === undefined || parts === undefined ? "" : formatInstant(addDuration(start, parts));
@@ -88,7 +88,7 @@ test("a day later is the same hour by the wall clock, an hour later is an hour",
   assert.equal(later("2026-03-29 01:30:00", "PT1H"), "2026-03-29 01:30:00Z");
 });
 
-test("date rules follow the wall clock when summer time begins", () => {
+test("date rules follow local time when summer time begins", () => {
   const resolve = (one: Element) => one;
   const holds = (condition: Element, at: string) => {
     const rule = element("rule", { id: "r" }, [condition]);
@@ -112,21 +112,21 @@ test("a version is the number that a text begins with", () => {
   assert.equal(compareVersions("0.1", "x9"), 1);
 });
 
-test("words for yes and no", () => {
+test("boolean values", () => {
   for (const text of ["true", "YES", "on", "1", "y"]) assert.equal(parseBoolean(text), true);
   for (const text of ["false", "no", "OFF", "0", "n"]) assert.equal(parseBoolean(text), false);
   assert.equal(parseBoolean("maybe"), undefined);
   assert.equal(isTrue(undefined), false);
 });
 
-test("names with numbers are in the order that people expect, others by their bytes", () => {
+test("names with numbers sort naturally, others by their bytes", () => {
   assert.ok(compareNames("node9", "node10") < 0);
   assert.ok(compareText("node9", "node10") > 0);
   assert.ok(compareVersions("1.9", "1.10") < 0);
   assert.equal(compareVersions("3.0", "3.0"), 0);
 });
 
-test("a rule joins its conditions", () => {
+test("a rule combines its conditions", () => {
   const up = element("expression", { id: "e1", attribute: "pingd", operation: "gt", type: "number", value: "5" });
   const late = element("date_expression", { id: "e2", operation: "gt", start: "2024-01-01 00:00:00Z" });
   const resolve = (part: Element) => part;

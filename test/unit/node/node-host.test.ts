@@ -1,5 +1,5 @@
-// What surrounds the node machine: effects are performed, outcomes come back, a gap holds everything until the pulse has
-// confirmed the view, and a bug or an exit ends the node once.
+// The host of the node machine: effects are performed and their outcomes fed back, a stall blocks everything until the network thread has confirmed the view,
+// and a bug or an exit terminates the node once.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -14,7 +14,7 @@ import { createMessageCodec } from "../../../runtime/protocol/codec-message.ts";
 import type { AgentCall } from "../../../runtime/services/calls.ts";
 import type { NodeEffect, NodeInput } from "../../../runtime/services/messages.ts";
 
-/** The main thread turns every sixth of this. */
+/** The main thread ticks at a sixth of this interval. */
 const MAIN_SILENCE_MS = 6_000;
 
 const view = (number: number): View => ({ id: { number, proposer: 1 }, members: [], departures: [] });
@@ -29,7 +29,7 @@ const call: AgentCall = {
 };
 const change = { id: "c1", edits: [], who: "me", why: "test" };
 
-/** A node whose machine answers each type of input with the effects that it was given for it. */
+/** A node whose machine returns the scripted effects for each type of input. */
 function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], readonly NodeEffect[]>> = {}) {
   const inputs: NodeInput[] = [];
   const told: string[] = [];
@@ -146,7 +146,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
   return { host, inputs, told, lines, ends, events, kinds: () => inputs.map((input) => input.type) };
 }
 
-/** This thread does not turn for so long. */
+/** Stalls this thread for that long. */
 function hang(forMs: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, forMs);
 }
@@ -171,7 +171,7 @@ test("outcomes of calls and writes come back as inputs", async (t) => {
   ]);
 });
 
-test("messages of members are read; what cannot be read is counted and told", (t) => {
+test("messages of members are decoded; invalid ones are counted and reported", (t) => {
   const { events, inputs, host } = makeHost(t);
   const message = { type: "commit", view: { number: 1, proposer: 1 }, sequence: 2 } as const;
   events.message({ type: "deliver", from: 1, incarnation: 5, bytes: createMessageCodec().encode(message) });
@@ -187,7 +187,7 @@ test("messages of members are read; what cannot be read is counted and told", (t
   );
 });
 
-test("after a gap nothing is decided before the pulse has confirmed, and its news come first", (t) => {
+test("after a stall nothing is decided until the network thread has confirmed the view, and its updates come first", (t) => {
   const { host, events, told, kinds, inputs } = makeHost(t);
   events.message({ type: "view", view: view(1), detectedAfterMs: {} });
   hang(1_100);
@@ -204,7 +204,7 @@ test("after a gap nothing is decided before the pulse has confirmed, and its new
   assert.equal(host.heldSinceMs, undefined);
 });
 
-test("messages keep their order over a gap", (t) => {
+test("messages keep their order across a stall", (t) => {
   const { events, inputs } = makeHost(t);
   const codec = createMessageCodec();
   const commit = (sequence: number): void => {
@@ -222,7 +222,7 @@ test("messages keep their order over a gap", (t) => {
   assert.deepEqual(sequences, [35, 36, 37]);
 });
 
-test("an exit after a farewell waits until that was heard; one without does not", (t) => {
+test("an exit after a leave waits until the leave has completed; one without does not", (t) => {
   const polite = makeHost(t, { shutdown: [{ type: "leave" }, { type: "exit", code: 0, text: "bye" }] });
   polite.host.shutdown();
   polite.host.shutdown();
@@ -236,7 +236,7 @@ test("an exit after a farewell waits until that was heard; one without does not"
   assert.deepEqual(abrupt.ends, [{ code: 74, text: "the disk is broken" }]);
 });
 
-test("the death of the pulse, and an outcome that never comes, are bugs that end the node, once", async (t) => {
+test("the death of the network thread and a missing outcome are bugs that terminate the node, once", async (t) => {
   const { events, ends } = makeHost(t);
   events.died("out of memory");
   events.died("again");

@@ -1,4 +1,4 @@
-// What systemd is told of a node, and when: each thing once, again when it did not arrive, and a sign of life only from a node that lives.
+// Notifications to systemd: each is sent once and retried on failure, and watchdog keepalives come only from a live node.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -29,7 +29,7 @@ const standing = (members: number, quorate: boolean, primary = quorate): QuorumS
   missing: [],
 });
 
-/** Promises that are settled already have been followed. */
+/** Waits until the callbacks of settled promises have run. */
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
 function begin(t: TestContext, watchdogMs?: number) {
@@ -58,7 +58,7 @@ function begin(t: TestContext, watchdogMs?: number) {
   return { world, report, since, turn };
 }
 
-test("each state is told once, and again when it did not arrive", async (t) => {
+test("each state is sent once, and retried on failure", async (t) => {
   const { world, report, since, turn } = begin(t);
   assert.deepEqual(await since(), ["READY=1 STATUS=member, 3 of 3 nodes, quorum"]);
   world.events.changed();
@@ -80,7 +80,7 @@ test("each state is told once, and again when it did not arrive", async (t) => {
   assert.match((await since()).join(), /^STOPPING=1 STATUS=stopping/);
 });
 
-test("signs of life come only while the pulse answers, and the limit is longer than the cluster waits", async (t) => {
+test("keepalives are sent only while the network thread responds, and the watchdog timeout exceeds the cluster's", async (t) => {
   const { world, since, turn } = begin(t, 1_000);
   assert.equal((await since())[0], "WATCHDOG_USEC=8000000");
   turn(2_000);
@@ -90,12 +90,12 @@ test("signs of life come only while the pulse answers, and the limit is longer t
   assert.deepEqual(await since(), []);
 });
 
-test("a longer limit stays", async (t) => {
+test("a longer watchdog timeout is kept", async (t) => {
   const { since } = begin(t, 60_000);
   assert.deepEqual(await since(), ["READY=1 STATUS=member, 3 of 3 nodes, quorum"]);
 });
 
-test("the line says how the node is", () => {
+test("the status line shows the node's state", () => {
   const line = (of: QuorumState | undefined) => statusLine({ standing: of, stopping: false }, 3);
   assert.equal(line(undefined), "joining the cluster");
   assert.equal(line(standing(2, true, false)), "member, 2 of 3 nodes, quorum, joining");

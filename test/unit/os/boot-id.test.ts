@@ -1,4 +1,4 @@
-// Machine and boot, where they can be told for certain.
+// The machine and boot id, where they are reliable.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { machineBootId } from "../../../runtime/os/boot-id.ts";
 
-test("machine and boot are named together; in a container, or without a machine id, nothing is", (t) => {
+test("machine id and boot id are returned together, but not in a container or without a machine id", (t) => {
   const root = mkdtempSync(join(tmpdir(), "systole-boot-"));
   t.after(() => rmSync(root, { recursive: true }));
   const write = (path: string, text: string): void => {

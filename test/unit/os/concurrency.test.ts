@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { eachInSteps, ITEMS_PER_STEP } from "../../../runtime/model/steps.ts";
 import { MAX_SLICE_MS, runInSlices, SLICE_MS } from "../../../runtime/os/concurrency.ts";
 
-test("long work lets other work come in between when it has had its turn, and not before", async () => {
+test("long work yields when its time slice is used up, and not before", async () => {
   const done: number[] = [];
   const items = Array.from({ length: 5 * ITEMS_PER_STEP }, (_, at) => at);
   const other = new Promise((resolve) => setImmediate(() => resolve(done.length)));

@@ -1,4 +1,4 @@
-// A deadline fires once, in time, whatever the number and whatever was collected meanwhile.
+// A deadline fires once and on time, for any duration and despite garbage collection.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,7 +6,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { withDeadline } from "../../../runtime/os/deadline.ts";
 
-/** Work that ends with its signal only. */
+/** Work that ends only when its signal aborts. */
 const untilAborted = (signal: AbortSignal): Promise<string> =>
   new Promise((resolve) => {
     const end = (): void => resolve(String(signal.reason));
@@ -14,12 +14,12 @@ const untilAborted = (signal: AbortSignal): Promise<string> =>
     signal.addEventListener("abort", end, { once: true });
   });
 
-test("a part of a millisecond, nothing and less than nothing are times like others", async () => {
+test("fractional, zero and negative timeouts work", async () => {
   for (const timeoutMs of [0.3, 1.000001, 0, -5.5])
     assert.match(await withDeadline(timeoutMs, untilAborted), /did not end within -?\d+ ms/);
 });
 
-test("more than a timer holds is long, and not over at once", async () => {
+test("a timeout beyond the range of a timer does not fire at once", async () => {
   const early = await withDeadline(1e12, async (signal) => {
     await new Promise((resolve) => setTimeout(resolve, 5));
     return signal.aborted;
@@ -27,7 +27,7 @@ test("more than a timer holds is long, and not over at once", async () => {
   assert.equal(early, false);
 });
 
-test("it fires though garbage was collected, also where another signal may end it first", async () => {
+test("it fires after garbage collection, also when combined with another signal", async () => {
   setFlagsFromString("--expose_gc");
   const collect: () => void = runInNewContext("gc");
   const outer = new AbortController();
@@ -36,7 +36,7 @@ test("it fires though garbage was collected, also where another signal may end i
   assert.equal((await Promise.all(works)).length, 20);
 });
 
-test("the outer signal ends it with its own reason, also when it had fired before", async () => {
+test("the outer signal aborts it with its own reason, also if it was already aborted", async () => {
   const outer = new AbortController();
   const work = withDeadline(60_000, untilAborted, outer.signal);
   outer.abort("enough");

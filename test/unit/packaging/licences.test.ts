@@ -1,11 +1,11 @@
-// Whatever a package brings along, its licence is in it.
+// A package includes the licence of everything that it bundles.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { licences, packages } from "../../../runtime/packaging/licences.ts";
 import { ROOT } from "../../docs/pages.ts";
 
-test("all that is brought along is named with its licence", () => {
+test("every bundled component is listed with its licence", () => {
   const brought = packages(ROOT);
   const text = licences(ROOT, brought, "The licence of Node.js");
   assert.ok(brought.length > 20);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Lifetime } from "../../../runtime/plugin-host/lifetime.ts";
 
-test("its signal has the first reason, whether it was made before the end or after it", () => {
+test("its signal has the first reason, whether it was created before or after the end", () => {
   const [early, late] = [new Lifetime(), new Lifetime()];
   const { signal } = early;
   assert.equal(signal.aborted, false);

@@ -1,4 +1,4 @@
-// A transport opened as the pulse opens it, over real sockets on loopback.
+// A transport opened as the network thread opens it, over real sockets on loopback.
 
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
@@ -48,7 +48,7 @@ function options(
   };
 }
 
-test("two nodes on two links hear one another", async () => {
+test("two nodes on two links receive each other's datagrams", async () => {
   const [a1 = "", a2 = "", b1 = "", b2 = ""] = await freeAddresses(4);
   const addresses = { a: [a1, a2], b: [b1, b2] };
   const arrived: string[] = [];
@@ -72,7 +72,7 @@ test("two nodes on two links hear one another", async () => {
   await Promise.all([a.connection.close(), b.connection.close()]);
 });
 
-test("a used port is refused in words, with the system's code for programs", async () => {
+test("a port in use is refused with a message and the system's error code", async () => {
   const socket = createSocket("udp4");
   socket.bind(0, "127.0.0.1");
   await once(socket, "listening");

@@ -1,4 +1,4 @@
-// The codec: what is said comes out as it went in, and whatever else arrives is refused and never thrown.
+// The codec: messages round-trip, and any other input is rejected without an exception.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +16,7 @@ const BOUNDS = { maxBytes: 10_000, maxDepth: 8, maxItems: 1_000 };
 const datagrams = createDatagramCodec();
 const messages = createMessageCodec();
 
-/** As the codec makes objects: with Object's prototype, which deepEqual looks at. */
+/** Objects with Object's prototype, as the codec creates them, because deepEqual compares prototypes. */
 const plain = <Shape extends object>(shape: { [Key in keyof Shape]: fc.Arbitrary<Shape[Key]> }): fc.Arbitrary<Shape> =>
   fc.record<Shape>(shape, { noNullPrototype: true });
 
@@ -81,7 +81,7 @@ const elementOfDepth: (depth?: number) => fc.Arbitrary<Element> = fc.memo((depth
 );
 const anyElement = elementOfDepth(4);
 
-test("every datagram comes out as it went in", () => {
+test("every datagram round-trips", () => {
   fc.assert(
     fc.property(anyDatagram, (datagram) => {
       const decoded = datagrams.decode(datagrams.encode(datagram));
@@ -92,7 +92,7 @@ test("every datagram comes out as it went in", () => {
   );
 });
 
-test("a message with any CIB in it comes out as it went in", () => {
+test("a message with any CIB round-trips", () => {
   fc.assert(
     fc.property(anyElement, counter, fc.constantFrom(3, 4), (tree, number, featureLevel) => {
       const message: Message = {
@@ -113,7 +113,7 @@ test("the same message for several members is encoded once", () => {
   assert.equal(messages.encode(message), messages.encode(message));
 });
 
-test("JSON goes only to those who read it, and bytes never go as JSON", () => {
+test("JSON is sent only to peers that support it, and bytes are never sent as JSON", () => {
   const message: Message = { type: "commit", view: { number: 1, proposer: 1 }, sequence: 4 };
   assert.deepEqual(JSON.parse(Buffer.from(messages.encode(message, 4)).toString()), message);
   assert.deepEqual(decodeCbor(messages.encode(message, 3), BOUNDS), { value: message });
@@ -129,7 +129,7 @@ test("a CIB that JSON would make too long still arrives", () => {
   );
 });
 
-test("JSON that is broken, too deep or no message is refused and never thrown", () => {
+test("JSON that is malformed, too deep or not a message is rejected without an exception", () => {
   const fetched = (status: string) => `{"type":"fetched","view":{"number":1,"proposer":1},"status":${status}}`;
   const nested = (depth: number) => '{"name":"a","attributes":{},"children":['.repeat(depth) + "]}".repeat(depth);
   assert.ok("value" in messages.decode(Buffer.from(fetched(nested(3)))));
@@ -138,7 +138,7 @@ test("JSON that is broken, too deep or no message is refused and never thrown", 
     assert.ok("rejection" in messages.decode(Buffer.from(text)), text.slice(0, 100));
 });
 
-test("garbage is refused and never thrown", () => {
+test("garbage is rejected without an exception", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
       assert.ok("rejection" in datagrams.decode(bytes));
@@ -148,7 +148,7 @@ test("garbage is refused and never thrown", () => {
   );
 });
 
-test("a datagram with a flipped byte is a datagram or refused, never an exception", () => {
+test("a datagram with a flipped byte is decoded or rejected, without an exception", () => {
   fc.assert(
     fc.property(anyDatagram, fc.nat(), fc.integer({ min: 1, max: 255 }), (datagram, at, flip) => {
       const bytes = datagrams.encode(datagram);
@@ -161,7 +161,7 @@ test("a datagram with a flipped byte is a datagram or refused, never an exceptio
   );
 });
 
-test("any valid JSON value that is no datagram is refused", () => {
+test("any valid JSON value that is not a datagram is rejected", () => {
   fc.assert(
     fc.property(fc.jsonValue({ maxDepth: 4 }), (value) => {
       assert.ok("rejection" in datagrams.decode(encode(value)));
@@ -187,7 +187,7 @@ test("unknown members, missing members and wrong types are refused with the type
   assert.equal(decoded.rejection.code, "unknown-type");
 });
 
-test("bounds hold: bytes, depth, items, lengths that lie, tags, and the key that would set a prototype", () => {
+test("limits are enforced: bytes, depth, items, false lengths, tags, and the key that would set a prototype", () => {
   const nested = (depth: number): unknown => (depth === 0 ? 1 : [nested(depth - 1)]);
   assert.deepEqual(decodeCbor(encodeCbor(nested(8)), BOUNDS), { value: nested(8) });
   assert.equal(decodeCbor(encodeCbor(nested(9)), BOUNDS), "too-deep");
@@ -203,7 +203,7 @@ test("bounds hold: bytes, depth, items, lengths that lie, tags, and the key that
   assert.deepEqual(decodeCbor(encodeCbor(1.25), BOUNDS), { value: 1.25 });
 });
 
-test("what is no element, or is too deep, is refused; what an older release let into a text is read", () => {
+test("an invalid or too deep element is rejected; text that an older release allowed is read", () => {
   const message = (status: unknown) => encode({ type: "fetched", view: { number: 1, proposer: 1 }, status });
   const plain = { name: "status", attributes: { id: "1" }, children: [] };
   for (const id of ["1", "\u0000", "__proto__"]) {

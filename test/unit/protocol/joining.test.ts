@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatToken, readToken } from "../../../runtime/protocol/joining.ts";
 
-test("a token is no option of a command, and a part of it is no token", () => {
+test("a token cannot be mistaken for an option, and a partial token is invalid", () => {
   const token = { address: "2001:db8::1", port: 7405, secret: Buffer.alloc(24, 0xfb) };
   const word = formatToken(token);
   assert.match(word, /^[A-Za-z]/);

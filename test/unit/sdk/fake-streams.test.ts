@@ -1,4 +1,4 @@
-// The streaming capabilities of the fake world answer from the same scripts as the others.
+// The streaming capabilities of the fake world use the same scripts as the others.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-// The scripted world tells of other nodes what a cluster would.
+// The fake world describes other nodes as a cluster would.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

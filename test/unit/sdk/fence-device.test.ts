@@ -1,10 +1,10 @@
-// What drivers share: when "off" is believed.
+// Helpers shared by fence drivers, which decide when "off" can be trusted.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Power, powerOfAll, readOffTwice } from "../../../sdk/mod.ts";
 
-test("a machine is off when none of its supplies feeds it, and when nothing is known, that is not off", () => {
+test("a machine is off when none of its supplies has power; an unknown state is not off", () => {
   const powers: readonly (readonly [Power, readonly Power[]])[] = [
     ["off", ["off", "off"]],
     ["on", ["off", "on", "unknown"]],
@@ -14,7 +14,7 @@ test("a machine is off when none of its supplies feeds it, and when nothing is k
   for (const [all, each] of powers) assert.equal(powerOfAll(each), all);
 });
 
-test('"off" needs a second reading, everything else is taken at once', async () => {
+test("\"off\" needs a second reading, and any other state is accepted at once", async () => {
   const read = async (...answers: Power[]): Promise<readonly [Power, number]> => {
     const power = await readOffTwice(async () => answers.shift() ?? "unknown");
     return [power, answers.length];

@@ -6,7 +6,7 @@ import { canRunAnything } from "../../../sdk/grants/interpreters.ts";
 import type { Permissions } from "../../../sdk/mod.ts";
 import { missingPermission } from "../../../sdk/testing/conformance/permitted.ts";
 
-/** The manifest line that the kit misses; undefined if it allows the call. */
+/** The manifest line that the kit reports as missing; undefined if it allows the call. */
 function missing(permissions: Permissions, name: string, ...args: unknown[]): string | undefined {
   const said = missingPermission({ name, args, trace: new Error(name) }, permissions, {
     host: "2001:db8::1",

@@ -1,4 +1,4 @@
-// What the author of a replicated agent tests with: the fake record, and the type of a monitor's answer.
+// Test support for replicated agents: the fake record, and the type of a monitor's result.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -36,7 +36,7 @@ test("fake worlds share a record, which can fail as a real one does", async () =
   assert.equal(await one.get(), "n2");
 });
 
-test("a fake world gives a monitor its interval, and notes rechecks", async () => {
+test("a fake world gives a monitor its interval, and records rechecks", async () => {
   const world = createFakeWorld();
   const { schedule } = world.context({}, { intervalMs: 2_000 });
   await schedule.recheck((await schedule.intervalMs()) / 4);

@@ -65,7 +65,7 @@ function running(): Rig {
 }
 
 describe("an operator's request for an agent", () => {
-  it("that fails is answered, and is no failure of the resource", () => {
+  it("that fails is answered, and does not count as a resource failure", () => {
     const rig = running();
     const before = rig.xml(1);
     rig.answer = ({ verb }) => (verb === "veto" ? { outcome: "error", code: "generic", reason: "behind" } : undefined);
@@ -91,7 +91,7 @@ describe("an operator's request for an agent", () => {
     assert.equal(answer(), "done");
   });
 
-  it("gives way to a stop long before the coordinator would take that for failed", () => {
+  it("yields to a stop long before the coordinator would time that out", () => {
     const rig = running();
     rig.answer = ({ verb }) => (verb === "action" ? "hang" : undefined);
     const answer = rig.ask();
@@ -130,7 +130,7 @@ describe("an operator's request for an agent", () => {
 });
 
 describe("a recheck", () => {
-  it("brings one monitor forward, and never puts one off", () => {
+  it("brings one monitor forward, and never delays one", () => {
     const rig = running();
     rig.recheck(300);
     rig.run(2000);
@@ -139,7 +139,7 @@ describe("a recheck", () => {
     assert.deepEqual(rig.monitorsAtMs, [1301, 11_301 + AGENT_MS]);
   });
 
-  it("holds when it is asked for in a start or in the monitor itself", () => {
+  it("takes effect when it is requested during a start or during the monitor itself", () => {
     const rig = new Rig();
     rig.answer = ({ verb, intervalMs }) => {
       if (verb === "start" || (intervalMs > 0 && rig.monitorsAtMs.length < 3)) rig.recheck(200);

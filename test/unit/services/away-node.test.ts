@@ -1,4 +1,4 @@
-// While a node is away with its services running, what depends on them on other nodes runs on, and is still managed.
+// Tests that while a node is away with its services running, their dependents on other nodes keep running and stay managed.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

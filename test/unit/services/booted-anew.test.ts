@@ -1,4 +1,4 @@
-// A machine that has booted anew runs nothing of before: its earlier life needs no fence, and the newcomer is not killed in its place.
+// Tests that a rebooted machine needs no fence for its earlier incarnation, and that its new incarnation is not fenced in its place.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,7 +24,7 @@ function lost(): Cluster {
   return cluster;
 }
 
-test("it is taken in although its fence has not succeeded, the fence ends, and its services run again", () => {
+test("a rebooted node is admitted although its fence has not succeeded, the fence ends, and its services run again", () => {
   const cluster = lost();
   cluster.boot(2);
   cluster.view([1, 2, 3]);
@@ -42,7 +42,7 @@ test("it is taken in although its fence has not succeeded, the fence ends, and i
   assert.deepEqual(cluster.node(1).machine.inFlight, []);
 });
 
-test("a process that was started again on the same boot proves nothing: what it left behind is fenced first", () => {
+test("a process restart within the same boot proves nothing: the earlier incarnation is fenced first", () => {
   const cluster = lost();
   cluster.start(2);
   cluster.view([1, 2, 3]);

@@ -1,4 +1,4 @@
-// A cleanup of healthy resources probes them again and does nothing else, however they are tied together and whichever probe is slow.
+// Tests that a cleanup of healthy resources only probes them again, whatever their constraints and whichever probe is slow.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
-// A cleanup has every node forget what it knows of a resource, and the status too; but that is two things, and between them the coordinator
-// may die. What was forgotten is looked at again then; it is not taken for what it was before.
+// Tests a coordinator failure between the two steps of a cleanup: clearing the history on the nodes, and in the status. The resource must then be probed again,
+// and its old status must not be trusted.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,7 +13,7 @@ const WEB = `<primitive id="web" class="ocf" provider="systole" type="dummy"><op
 const RESOURCES = `<resources><primitive id="power" class="stonith" type="systole:dummy"/>${WEB}</resources>`;
 const ON_N3 = `<constraints><rsc_location id="where" rsc="web" node="n3" score="50"/></constraints>`;
 
-test("a start that ends while a cleanup is under way is not made a second time when the coordinator dies", () => {
+test("a start that ends during a cleanup is not repeated when the coordinator dies", () => {
   const cluster = new Cluster(3, OPTIONS + RESOURCES + ON_N3);
   cluster.agentMs.set("start web", START_MS);
   cluster.start(1, 2, 3);
@@ -22,7 +22,7 @@ test("a start that ends while a cleanup is under way is not made a second time w
   const path = [{ name: "configuration" }, { name: "constraints" }, { name: "rsc_location", id: "where" }];
   const edits = [{ edit: "set", path, attributes: { node: "n2", score: "500" } }] as const;
   cluster.input(2, { type: "change", request: { id: "c1", who: "test", why: "rather on n2", edits } });
-  // Until the start has been done and looked at; its result is on its way.
+  // Until the start is done and verified; its result is in flight.
   cluster.run(START_MS * 2, () => cluster.node(3).machine.inFlight.length === 0);
   const endedMs = cluster.nowMs;
   assert.deepEqual(cluster.where("web"), ["n3"]);

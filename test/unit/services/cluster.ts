@@ -1,5 +1,5 @@
-// Whole node machines under a scripted pulse and virtual time, with agents and fence devices that do as they are told. Messages take
-// one millisecond, calls of agents and devices a few; views come from the test. Used by node.test.ts.
+// Test harness for whole node machines under scripted membership and virtual time, with scripted agents and fence devices. Messages take one millisecond, agent
+// and device calls a few. The test supplies the views.
 
 import { createHash } from "node:crypto";
 import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
@@ -32,7 +32,7 @@ export const AGENT_MS = 5;
 export const DEVICE_MS = 10;
 export const ALERT_MS = 20;
 export const PERSIST_MS = 1;
-/** Who is heard for so long after his fence lives. */
+/** A node that stays reachable for this long after its fence counts as alive. */
 export const HEARD_MS = 500;
 
 const md5Hex = (text: string): string => createHash("md5").update(text).digest("hex");
@@ -48,7 +48,7 @@ export interface Action {
   readonly resource?: string;
 }
 
-/** What happened, with the time, in the order in which it did. */
+/** An entry of the chronological log. */
 export interface Line {
   readonly atMs: number;
   readonly text: string;
@@ -81,15 +81,15 @@ export class Cluster {
   readonly answers = new Map<string, ChangeOutcome | RequestOutcome>();
   /** Times at which `web` was started while it was active elsewhere: must stay empty. */
   readonly doubles: string[] = [];
-  /** How long a call takes that is not over in AGENT_MS; by verb and resource. */
+  /** Duration of calls that take longer than AGENT_MS, by verb and resource. */
   readonly agentMs = new Map<string, number>();
   /** What a device does; by device id. */
   readonly devices = new Map<string, "works" | "lies" | "hangs" | "fails" | "reads off" | "cuts">();
-  /** Nodes that a device which "cuts" lets use their storage. */
+  /** Nodes that a device in mode "cuts" has unfenced. */
   readonly letIn = new Set<string>();
   /** Called before the ordinary answer of an agent; returns another one, or "hang". */
   onAgentCall: ((node: string, call: AgentCall) => AgentOutcome | "hang" | undefined) | undefined;
-  /** Called for each call of an alert sink; returns its outcome, or "hang". Without it every one is done. */
+  /** Called for each call of an alert sink; returns its outcome, or "hang". By default every call succeeds. */
   onAlertCall: ((node: string, call: AlertCall) => AlertOutcome | "hang" | undefined) | undefined;
   /** Asked before each effect of a node is performed; true: here its process or its computer ends. */
   beforeEffect: ((id: NodeId, effect: NodeEffect) => boolean) | undefined;
@@ -162,7 +162,7 @@ export class Cluster {
     return node;
   }
 
-  /** A new life of these nodes' processes, with what their disks have. */
+  /** Starts a new incarnation of these nodes from their disks. */
   start(...ids: NodeId[]): void {
     for (const id of ids) {
       const node = this.node(id);
@@ -190,14 +190,14 @@ export class Cluster {
     this.start(id);
   }
 
-  /** The process dies or hangs; what it started goes on. */
+  /** The process dies or hangs; its services keep running. */
   silence(id: NodeId): void {
     this.say(`n${id} falls silent`);
     this.node(id).up = false;
     this.node(id).view = undefined;
   }
 
-  /** The process that hung goes on, in the same life. */
+  /** The hung process resumes, in the same incarnation. */
   wake(id: NodeId): void {
     this.say(`n${id} goes on`);
     this.node(id).up = true;
@@ -260,7 +260,7 @@ export class Cluster {
     return this.#eventTimesMs.find((atMs, index) => atMs >= sinceMs && hasFields(this.events[index]!, pattern));
   }
 
-  /** Lets time pass: what is on its way arrives, deadlines are met. */
+  /** Advances time, delivering messages and firing deadlines. */
   run(forMs: number, until?: () => boolean): void {
     const endMs = this.nowMs + forMs;
     for (let steps = 0; steps < 1_000_000; steps++) {
@@ -353,7 +353,7 @@ export class Cluster {
     }
   }
 
-  /** As the pulse does it: silent at once, or alive after a while, or alive later. */
+  /** Like the membership worker, reports silent at once, alive after a while, or alive later. */
   #watch(by: FakeNode, id: NodeId, incarnation: number): void {
     const watched = this.node(id);
     const tell = (heard: boolean) => this.input(by.id, { type: "watched", node: id, incarnation, heard });
@@ -430,7 +430,7 @@ export class Cluster {
     return { outcome: "power", power: isOn ? "on" : "off" };
   }
 
-  /** Where a resource runs in truth, sorted. */
+  /** The nodes on which a resource actually runs, sorted. */
   where(resource: string): string[] {
     return this.nodes.filter((node) => node.services.has(resource)).map((node) => node.name);
   }
@@ -441,7 +441,7 @@ export class Cluster {
   }
 }
 
-/** As the plugin host does it: of an agent nothing is known then. */
+/** As in the plugin host, the outcome of an aborted agent call is unknown. */
 function abortCall(effect: PluginAbort, back: (outcome: PluginOutcome) => void): void {
   const { why: reason } = effect;
   const type = "plugin-outcome";

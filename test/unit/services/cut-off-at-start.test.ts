@@ -1,4 +1,4 @@
-// A node that is cut off from its storage because the cluster starts without it needs one reboot: no more, and no fewer.
+// Tests that a node cut off from its storage by startup fencing needs exactly one reboot.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -38,7 +38,7 @@ function isLetIn(cluster: Cluster): boolean {
   return cluster.letIn.has("n3");
 }
 
-test("after one boot it is let in, also when the cluster has started twice without it", () => {
+test("it is unfenced after one boot, even if the cluster has started twice without it", () => {
   for (const starts of [1, 2]) {
     const cluster = running();
     for (let count = 0; count < starts; count++) startWithoutN3(cluster);
@@ -48,14 +48,14 @@ test("after one boot it is let in, also when the cluster has started twice witho
   }
 });
 
-test("without a boot it is not", () => {
+test("it is not unfenced without a boot", () => {
   const cluster = running();
   startWithoutN3(cluster);
   cluster.start(3);
   assert.equal(isLetIn(cluster), false);
 });
 
-test("a node is let in only when its new boot is committed, so an earlier boot never counts as a reboot", () => {
+test("a node is unfenced only when its new boot is committed, so an earlier boot never counts as a reboot", () => {
   const cluster = running();
   cluster.kill(3);
   cluster.view([1, 2]);

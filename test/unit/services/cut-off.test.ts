@@ -1,5 +1,4 @@
-// Devices that switch no power, and cut nodes off from their storage: who is let in, and when; and that nothing runs twice, or on a node that was cut
-// off and has not rebooted.
+// Tests storage fencing: which nodes are unfenced and when, and that nothing runs twice, or on a node that was cut off and has not rebooted.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -29,7 +28,7 @@ function running(more = "", ids = [1, 2, 3]): Cluster {
 const lettings = (cluster: Cluster, sinceMs = 0): string[] =>
   cluster.lines.filter(({ atMs, text }) => atMs >= sinceMs && text.includes(" lets in ")).map(({ text }) => text);
 
-test("each node lets itself in once, before anything starts there", () => {
+test("each node unfences itself once, before anything starts there", () => {
   const cluster = running();
   assert.deepEqual(lettings(cluster).sort(), ["n1 lets in n1", "n2 lets in n2", "n3 lets in n3"]);
   const startedMs = cluster.whenDone({ action: "start", resource: "web", node: "n2" }) ?? Number.NaN;
@@ -39,7 +38,7 @@ test("each node lets itself in once, before anything starts there", () => {
   assert.equal(lettings(cluster).length, 3);
 });
 
-test("it is done again when the parameters of the device change, and web is stopped meanwhile", () => {
+test("unfencing is repeated when the device's parameters change, and web is stopped meanwhile", () => {
   const cluster = running();
   const sinceMs = cluster.nowMs;
   const disk = `<nvpair id="scsi-d" name="devices" value="/dev/sdb"/>`;
@@ -55,7 +54,7 @@ test("it is done again when the parameters of the device change, and web is stop
   assert.ok(Number(stopped) < Number(again) && Number(again) < Number(started), `${stopped} ${again} ${started}`);
 });
 
-test("a node that hung and was cut off ends when it is heard, and runs nothing before its machine has rebooted", () => {
+test("a node that hung and was cut off exits when it is reachable again, and runs nothing before a reboot", () => {
   const cluster = running();
   cluster.silence(2);
   cluster.view([1, 3]);
@@ -87,7 +86,7 @@ test("a node that hung and was cut off ends when it is heard, and runs nothing b
   assert.doesNotMatch(cluster.xml(1), /systole-cut-off/);
 });
 
-test("who has cut a node off is gone when that node is heard: the next coordinator has it end, too", () => {
+test("if the coordinator that cut a node off is gone when that node returns, the next coordinator terminates it", () => {
   const cluster = running();
   cluster.silence(2);
   cluster.view([1, 3]);
@@ -101,7 +100,7 @@ test("who has cut a node off is gone when that node is heard: the next coordinat
   assert.ok(!cluster.letIn.has("n2"));
 });
 
-test("a member that is cut off has to end before its services start elsewhere; the device is believed on", () => {
+test("a member that is cut off must exit before its services start elsewhere; the device stays trusted", () => {
   for (const victim of [2, 1]) {
     const cluster = running();
     const request = { request: "fence", node: `n${victim}`, action: "reboot", who: "root" } as const;
@@ -120,7 +119,7 @@ test("a member that is cut off has to end before its services start elsewhere; t
   }
 });
 
-test("with a power switch beside it, that is used first, and its word ends the need for a reboot by hand", () => {
+test("an additional power switch is used first, and its confirmation makes a manual reboot unnecessary", () => {
   const cluster = running(`<primitive id="zpower" class="stonith" type="systole:dummy"/>`);
   cluster.silence(2);
   cluster.view([1, 3]);
@@ -130,7 +129,7 @@ test("with a power switch beside it, that is used first, and its word ends the n
   assert.doesNotMatch(cluster.xml(1), /systole-cut-off/);
 });
 
-test("a restarted node that takes over in the middle of its own fence does not let itself in", () => {
+test("a restarted node that becomes coordinator during its own fence does not unfence itself", () => {
   const cluster = running();
   // The fence reaches the storage, but its coordinator never learns of that.
   cluster.devices.set("scsi", "hangs");

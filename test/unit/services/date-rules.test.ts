@@ -44,7 +44,7 @@ function lose(cluster: Cluster): void {
 test("when stonith-enabled=false has expired, an earlier incarnation is fenced before its node runs services", () => {
   const { cluster } = running(set("cluster_property_set", "trial", UNTIL_THE_END, "stonith-enabled", "false"), "");
   cluster.run(END_MS);
-  // Only the controller knows that the process of before may have left something behind.
+  // Only the controller knows that the earlier process may have left services running.
   cluster.silence(3);
   cluster.start(3);
   cluster.view([1, 2, 3]);

@@ -139,7 +139,7 @@ test("a fence that failed long ago is not the cause of a later silence", () => {
   assertCauses(cluster, 3, ["operator", "silent"]);
 });
 
-test("members of an earlier release get nothing that they would drop", () => {
+test("members of an earlier release get no data that they would drop", () => {
   const cluster = running("n3", ALL, 4);
   const sent: string[] = [];
   cluster.beforeEffect = (_id, effect) => {

@@ -1,4 +1,4 @@
-// Which nodes no device can fence.
+// Tests the detection of nodes that no device can fence.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,11 +1,11 @@
-// Two nodes that do not see each other and switch each other off: one of them is so much earlier that it survives, and the configuration can say which.
+// Tests the fence race of two partitioned nodes: one has enough of a head start to survive, and the configuration can choose which.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "./cluster.ts";
 
 const SETTLE_MS = 3_000;
-/** In which most devices have cut the power. */
+/** Most devices cut the power within this time. */
 const SWITCHING_MS = 4_000;
 
 /** By how much n1 is earlier than n2, which runs `web`, after the connection between them was cut. */

@@ -1,4 +1,4 @@
-// No client changes what safety depends on: neither the records in the configuration nor what the status says of a node that is away.
+// Tests that clients cannot change safety state: neither the records in the configuration nor the status of an absent node.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

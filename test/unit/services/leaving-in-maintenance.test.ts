@@ -1,5 +1,5 @@
-// The usual way to upgrade: maintenance on, the software of a node stops and starts again, maintenance off. The services run on all the
-// while, nobody recovers them elsewhere, and nobody is fenced.
+// Tests the usual upgrade: maintenance on, a node's software restarts, maintenance off. The services keep running, are not recovered elsewhere, and no node is
+// fenced.
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -110,7 +110,7 @@ for (const fencing of [true, false]) {
   });
 }
 
-test("a cleanup does not forget what a node that is away has left running", () => {
+test("a cleanup does not forget the services that an absent node has left running", () => {
   for (const fencing of [true, false]) {
     const cluster = started(fencing);
     property(cluster, "maintenance-mode", "true");
@@ -127,7 +127,7 @@ test("a cleanup does not forget what a node that is away has left running", () =
   }
 });
 
-test("who is managed again before it has gone stops its services first", () => {
+test("a node that is managed again before it has left stops its services first", () => {
   const alerts = `<alerts><alert id="ops" path="systole:webhook"><select><select_attributes/></select></alert></alerts>`;
   const cluster = started(true, "", "n1", alerts);
   // Its last alerts keep n1 for a while after the coordinator, n1 itself, has let it go.
@@ -166,13 +166,13 @@ test("a node that is to be fenced once maintenance has ended does not leave clea
   assert.equal(cluster.whenDone({ action: "leave", node: "n1" }), undefined);
 });
 
-test("a node that was let go in maintenance, and sees that it has ended, stays until its services are stopped", () => {
+test("a node that was allowed to leave in maintenance, and sees that it has ended, stays until its services are stopped", () => {
   const cluster = started(true);
   property(cluster, "maintenance-mode", "true");
   const { machine } = cluster.node(2);
   const { standing } = machine;
   stop(cluster, 2);
-  // As it was when it left: the coordinator had written down that it may go, with web running.
+  // The state when it left: the coordinator had recorded that it may leave, with web running.
   const letGo = machine.cib;
   const leaves = (cib: Element) => {
     const parts = {

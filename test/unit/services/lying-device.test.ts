@@ -1,4 +1,5 @@
-// A fence device says "off" of a node that lives. Nothing may run twice where that can be seen, and where it cannot, it is noticed at once.
+// Tests a fence device that reports "off" for a live node. Nothing may run twice where the lie is detectable; otherwise it is noticed as soon as the node
+// returns.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -38,7 +39,7 @@ function fence(cluster: Cluster, id: string): void {
   cluster.input(1, { type: "request", request: { id, request: "fence", node: "n2", action: "off", who: "root" } });
 }
 
-test("a member that is still heard after off is not off: the next device does it, and nothing ran twice", () => {
+test("a member that is still reachable after off is not off: the next device fences it, and nothing runs twice", () => {
   const cluster = running();
   fence(cluster, "f1");
   cluster.run(HEARD_MS - 50);
@@ -56,7 +57,7 @@ test("a member that is still heard after off is not off: the next device does it
   assert.equal(cluster.where("web").length, 1);
 });
 
-test("who has lied is not asked again before somebody has looked", () => {
+test("a device that has lied is not used again until a cleanup", () => {
   const cluster = running({}, ["bar"]);
   fence(cluster, "f1");
   cluster.run(2_000);
@@ -73,7 +74,7 @@ test("who has lied is not asked again before somebody has looked", () => {
   assert.match(JSON.stringify(cluster.answers.get("f3")), /"done"/);
 });
 
-test("a node that hung, counted as off and goes on: an error names device and node, and the node ends its services at once", () => {
+test("when a hung node that counted as off resumes, an error names device and node, and the node stops its services at once", () => {
   const cluster = running();
   cluster.silence(2);
   cluster.view([1, 3]);
@@ -92,7 +93,7 @@ test("a node that hung, counted as off and goes on: an error names device and no
   assert.ok((cluster.whenDone({ action: "exit", node: "n2" }, wokeMs) ?? Number.NaN) - wokeMs < 2_000);
 });
 
-test("what does not stop in time on a node that counts as off is killed with it", () => {
+test("a service that does not stop in time on a node that counts as off is killed with the node", () => {
   const cluster = running();
   cluster.onAgentCall = (node, { verb }) => (node === "n2" && verb === "stop" ? "hang" : undefined);
   cluster.silence(2);

@@ -91,7 +91,7 @@ test("a cluster starts: everything is probed, then runs, and there is nothing le
   assertNothingToDo(cluster, 3);
 });
 
-test("who asked for a change is answered, also when the id looks like one of the node's own", () => {
+test("a client's change is answered, even if its id looks like one of the node's own", () => {
   const cluster = running();
   const id = "00000001-0000-0000-0000-000000000001:status-9";
   const path = [{ name: "configuration" }, { name: "resources" }, { name: "primitive", id: "web" }];
@@ -185,7 +185,7 @@ test("the coordinator dies in the middle of a transition: its successor fences i
   assertNothingToDo(cluster, 2);
 });
 
-test("a start that is under way when the coordinator dies is not made a second time elsewhere", () => {
+test("a start that is pending when the coordinator dies is not repeated elsewhere", () => {
   const cluster = new Cluster(3, `${FENCING}<resources>${POWER}${WEB}</resources>${PREFER_N2.replace('"n2"', '"n3"')}`);
   cluster.agentMs.set("start web", 3000);
   cluster.start(1, 2, 3);
@@ -206,7 +206,7 @@ test("a start that is under way when the coordinator dies is not made a second t
   assertNothingToDo(cluster, 2);
 });
 
-test("what has to come after a start that was under way when the coordinator died waits for its end", () => {
+test("actions ordered after a start that was pending when the coordinator died wait for it", () => {
   const constraints = `<constraints><rsc_location id="w" rsc="web" node="n3" score="50"/><rsc_order id="o1" first="web" then="after"/></constraints>`;
   const cluster = new Cluster(3, `${FENCING}<resources>${POWER}${WEB}${primitive("after")}</resources>${constraints}`);
   cluster.agentMs.set("start web", 3000);
@@ -231,7 +231,7 @@ test("what has to come after a start that was under way when the coordinator die
   assertNothingToDo(cluster, 2);
 });
 
-test("a start that is under way when a plan is made anew holds up what is related to it, and nothing else", () => {
+test("a start that is pending at a new plan blocks only related actions", () => {
   const constraints = `<constraints><rsc_order id="o1" first="web" then="after"/><rsc_location id="w" rsc="web" node="n2" score="50"/></constraints>`;
   const cluster = new Cluster(
     3,
@@ -349,7 +349,7 @@ test("a node without quorum stops what it runs, and fences nobody", () => {
   assert.equal(cluster.whenDone({ action: "power-off" }), undefined);
 });
 
-test("a node that comes back before its earlier life was accounted for is fenced all the same", () => {
+test("a node that returns before its earlier incarnation was accounted for is still fenced", () => {
   const cluster = running();
   cluster.silence(2);
   cluster.start(2);
@@ -392,7 +392,7 @@ test("two of three start: the third gets its time to appear, then is fenced befo
   assert.deepEqual(cluster.where("web"), ["n2"]);
 });
 
-test("a person asks for a fence from any node, and hears the end of it", () => {
+test("an operator requests a fence on any node, and gets its outcome", () => {
   const cluster = running();
   cluster.input(3, { type: "request", request: { id: "f1", request: "fence", node: "n2", action: "off", who: "op" } });
   cluster.input(3, { type: "request", request: { id: "f2", request: "fence", node: "n9", action: "off", who: "op" } });
@@ -402,7 +402,7 @@ test("a person asks for a fence from any node, and hears the end of it", () => {
   assert.equal(cluster.where("web").length, 1);
 });
 
-test("an attribute that an agent sets stands in the status, and a person's too", () => {
+test("attributes set by an agent or an operator are in the status", () => {
   const cluster = running();
   cluster.input(3, { type: "attribute", name: "master-db", value: "10" });
   cluster.input(2, {
@@ -430,24 +430,24 @@ test("an agent can let its attribute wait for those of the other nodes", () => {
   assert.equal(cluster.xml(1).match(/name="pingd" value="0"/g)?.length, 2);
 });
 
-test("a member that never says what it is doing is not waited for, though nothing is planned", () => {
+test("a member that never reports its operations is not waited for, although nothing is planned", () => {
   const cluster = running();
   cluster.silence(3);
   cluster.start(3);
   cluster.view([1, 2, 3]);
-  // Its computer is switched off as soon as its earlier life is fenced, and the view has it still.
+  // Its machine is powered off as soon as its earlier incarnation is fenced, while it is still in the view.
   cluster.run(10_000);
   assertIdle(cluster, 1);
 });
 
-test("a node whose life has looked at nothing yet does not leave as if nothing ran there", () => {
+test("an incarnation that has probed nothing yet does not leave as if nothing ran there", () => {
   const cluster = running();
   cluster.kill(1);
   cluster.kill(3);
   cluster.silence(2);
   cluster.start(1, 2);
   cluster.view([1, 2]);
-  // Nothing is looked for before n3 has had its time to appear, and then another view forms.
+  // Nothing is probed before n3 has had its time to appear, and then another view forms.
   cluster.run(100);
   cluster.start(3);
   cluster.view([1, 2, 3]);
@@ -461,7 +461,7 @@ test("a node whose life has looked at nothing yet does not leave as if nothing r
   assert.equal(cluster.where("web").length, 1);
 });
 
-test("without quorum too, who shares a view is looked at before it leaves; who is alone says no farewell", () => {
+test("even without quorum, a node that shares a view is probed before it leaves; a node that is alone announces no leave", () => {
   const cluster = new Cluster(5, `${FENCING}<resources>${POWER}${WEB}</resources>${PREFER_N2}`);
   cluster.start(1, 2, 3, 4, 5);
   cluster.view([1, 2, 3, 4, 5]);
@@ -483,7 +483,7 @@ test("without quorum too, who shares a view is looked at before it leaves; who i
   assert.equal(cluster.whenDone({ action: "leave", node: "n3" }), undefined);
 });
 
-test("what was forgotten on the nodes, and not yet in the status, is looked at again by the next coordinator", () => {
+test("a resource that was cleared on the nodes, but not yet in the status, is probed again by the next coordinator", () => {
   const place = (score: number, at: number) => `<rsc_location id="p${at}" rsc="web" node="n${at}" score="${score}"/>`;
   const web = primitive("web", { "migration-threshold": "1" }, monitor("web", "1s"));
   const places = `<constraints>${place(50, 2)}${place(40, 3)}${place(0, 4)}</constraints>`;

@@ -1,6 +1,5 @@
-// A coordinator that dies, or a view that changes, at every point of a transition: before an operation is sent, while it is on its way,
-// while it runs, while its result is on its way, and after that. Whatever the moment, in the end everything runs once, nothing is waited
-// for, and the status of all nodes is the same and says what is so.
+// Kills the coordinator or changes the view at every point of a transition: before an operation is sent, in transit, while it runs, while its result is in
+// transit, and afterwards. In the end everything runs once, nothing is pending, and the status is correct and equal on all nodes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +8,7 @@ import { activeResources } from "../../../runtime/services/controller/status/his
 import { Cluster } from "./cluster.ts";
 
 const SETTLE_MS = 3000;
-/** Longer than anything is given: what is pending then is pending for ever. */
+/** Longer than any timeout: an operation that is pending then is pending forever. */
 const FOR_EVER_MS = 100_000;
 const MERGE_AFTER_MS = [0, 2, 8, 40];
 const HALVES = [
@@ -35,7 +34,7 @@ function started(fencing: boolean): Cluster {
   return cluster;
 }
 
-/** All of it is over, and known to all of these nodes. */
+/** Everything has finished, and all of these nodes know it. */
 function assertSettled(cluster: Cluster, ids: readonly NodeId[], when: string): void {
   for (const id of ids) {
     const { inFlight, transition } = cluster.node(id).machine;
@@ -83,7 +82,7 @@ for (const way of ["kill", "silence"] as const) {
   });
 }
 
-/** Apart at a time, together again after another. Undefined when a node was fenced meanwhile. */
+/** Partitions the nodes at one time, and heals after another. Undefined if a node was fenced meanwhile. */
 function divided(
   fencing: boolean,
   halves: (typeof HALVES)[number],
@@ -92,7 +91,7 @@ function divided(
 ): Cluster | undefined {
   const cluster = started(fencing);
   cluster.run(atMs);
-  // Not long enough for the halves to have formed, sometimes: what was on its way between them is lost all the same.
+  // Sometimes too short for the halves to form views. Messages in flight between them are still lost.
   for (const half of halves) cluster.view(half);
   cluster.run(againMs);
   if (!cluster.nodes.every((node) => node.up)) return undefined;
@@ -101,7 +100,7 @@ function divided(
   return cluster;
 }
 
-test("members drop out at every moment of a transition and come back in the same life", () => {
+test("members drop out at every moment of a transition and return in the same incarnation", () => {
   let together = 0;
   for (const fencing of [true, false]) {
     for (const halves of HALVES) {
@@ -119,7 +118,7 @@ test("members drop out at every moment of a transition and come back in the same
   assert.ok(together > 200, `${together} times`);
 });
 
-test("who asked something of a coordinator that gives way is answered", () => {
+test("a request to a coordinator that steps down is answered", () => {
   const cluster = started(false);
   cluster.run(SETTLE_MS);
   cluster.view([1]);

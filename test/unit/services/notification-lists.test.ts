@@ -39,7 +39,7 @@ test("lists name instances as they name themselves: with a number only where ins
   assert.deepEqual(notificationOf(call("db:1"))?.promoting, [{ instance: "db:1", node: "n2" }]);
 });
 
-test("what says neither before nor after what is no notification", () => {
+test("parameters without a valid notification type and operation are no notification", () => {
   assert.equal(notificationOf(call("db", { notify_type: "during" })), undefined);
   assert.equal(notificationOf(call("db", { notify_operation: "monitor" })), undefined);
 });

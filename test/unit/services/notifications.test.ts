@@ -1,4 +1,4 @@
-// Instances of a clone are told before one of them is promoted, and once after it, whatever is set while that is going on.
+// Tests that clone instances are notified before a promotion and once after it, whatever is set meanwhile.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

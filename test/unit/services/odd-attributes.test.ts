@@ -1,4 +1,4 @@
-// Transient attributes with characters that no CIB can hold: of a person refused, of a program written down readably.
+// Tests transient attributes with characters that no CIB can hold: an operator's are refused, a program's are sanitized.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,7 @@ import { Cluster } from "./cluster.ts";
 
 const COLOURED = "\u001b[31mred\u0007";
 
-test("a person's is refused with a reason, a program's arrives readable on every node", () => {
+test("an operator's value is refused with a reason, and a program's arrives sanitized on every node", () => {
   const cluster = new Cluster(3, "<crm_config/><nodes/><resources/><constraints/>");
   cluster.start(1, 2, 3);
   cluster.view([1, 2, 3]);

@@ -1,4 +1,4 @@
-// Which changes that agents make lead to a new plan.
+// Tests which changes by agents cause a new plan.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

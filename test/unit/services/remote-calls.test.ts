@@ -1,4 +1,4 @@
-// Answers of a device go to the life of the coordinator that has asked for them, and no two lives give a call the same number.
+// Tests that device responses go to the coordinator incarnation that requested them, and that call numbers are unique across incarnations.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -30,7 +30,7 @@ class Bench {
     this.calls = new RemoteCalls({ name: "n2", nextCallId, emit: (effect) => this.effects.push(effect) });
   }
 
-  /** Which life of n1 is a member; none when absent. */
+  /** The incarnation of n1 that is a member; none if absent. */
   view(incarnation?: number): void {
     const chain = { primaryNumber: 1, seniority: 1, featureLevel: 1 };
     const members = [{ id: 2, incarnation: 5, ...chain }];
@@ -44,7 +44,7 @@ class Bench {
   }
 }
 
-test("the life that has asked is answered under its own number", () => {
+test("the requesting incarnation is answered under its own call number", () => {
   const bench = new Bench();
   bench.view(1);
   bench.calls.begin(1, 1, CALL);
@@ -54,7 +54,7 @@ test("the life that has asked is answered under its own number", () => {
   assert.equal(bench.calls.ended(101, OFF), false, "a call ends once");
 });
 
-test("the next life of who has asked gets no answer to what it never asked, and the call is aborted", () => {
+test("the requester's next incarnation gets no response to the old call, which is aborted", () => {
   const bench = new Bench();
   bench.view(1);
   bench.calls.begin(1, 1, CALL);
@@ -64,7 +64,7 @@ test("the next life of who has asked gets no answer to what it never asked, and 
   assert.deepEqual(bench.sent, []);
 });
 
-test("who is away for a moment is answered when it is back in the same life, and not in between", () => {
+test("a briefly absent requester is answered when it returns in the same incarnation, and not before", () => {
   const bench = new Bench();
   bench.view(1);
   bench.calls.begin(1, 1, CALL);
@@ -77,14 +77,14 @@ test("who is away for a moment is answered when it is back in the same life, and
   assert.deepEqual(bench.sent, [{ to: 1, message: { type: "device-outcome", id: 8, outcome: OFF } }]);
 });
 
-test("too many at once are refused in words", () => {
+test("too many concurrent calls are refused with a message", () => {
   const bench = new Bench();
   bench.view(1);
   for (let count = 0; count <= MAX_REMOTE_DEVICE_CALLS; count += 1) bench.calls.begin(1, 1, CALL);
   assert.match(JSON.stringify(bench.sent), /256 device calls are under way on n2 already/);
 });
 
-test("each life numbers its calls above all earlier ones, exactly, whatever the clock says", () => {
+test("each incarnation numbers its calls above all earlier ones, exactly, whatever the clock says", () => {
   const now = 1_800_000_000_000;
   assert.ok(firstCallId(now + 1) > firstCallId(now));
   assert.ok(firstCallId(now + 60_000) - firstCallId(now) > 10_000_000);
@@ -93,7 +93,7 @@ test("each life numbers its calls above all earlier ones, exactly, whatever the 
   }
 });
 
-test("an asker of an earlier release gets outcomes without what it does not know", () => {
+test("a requester of an earlier release gets outcomes without the fields that it does not know", () => {
   const bench = new Bench();
   bench.view(1);
   bench.calls.begin(1, 1, CALL);
@@ -111,7 +111,7 @@ test("an asker of an earlier release gets outcomes without what it does not know
   );
 });
 
-test("only the life that has asked can abort a call", () => {
+test("only the requesting incarnation can abort a call", () => {
   const bench = new Bench();
   bench.view(1);
   bench.calls.begin(1, 1, CALL);

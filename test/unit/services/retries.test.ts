@@ -1,4 +1,4 @@
-// What fails again and again is tried after pauses that grow; the first recovery is at once.
+// Tests that repeated failures are retried with backoff, and that the first recovery is immediate.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -27,25 +27,25 @@ function callsOf(configuration: string, verb: string, agent: (call: AgentCall) =
 
 const BROKEN: AgentOutcome = { outcome: "error", code: "generic", reason: "address in use" };
 
-test("a start that fails is tried again after pauses that grow", () => {
+test("a failing start is retried with backoff", () => {
   const starts = callsOf(web(""), "start", ({ verb }) => (verb === "start" ? BROKEN : undefined));
   assert.ok(starts.length > 4 && starts.length < 15, `${starts.length} starts`);
   assert.ok((starts[1] ?? 0) - (starts[0] ?? 0) < 200, "the first recovery does not wait");
 });
 
-test("a service that starts and fails at once is started after pauses that grow", () => {
+test("a service that fails right after its start is restarted with backoff", () => {
   const failed: AgentOutcome = { outcome: "state", state: "failed" };
   const starts = callsOf(web(""), "start", ({ intervalMs }) => (intervalMs > 0 ? failed : undefined));
   assert.ok(starts.length > 4 && starts.length < 15, `${starts.length} starts`);
 });
 
-test("a monitor whose failures are ignored is not begun anew all the time", () => {
+test("a monitor whose failures are ignored is not restarted continuously", () => {
   const failed: AgentOutcome = { outcome: "state", state: "failed" };
   const looks = callsOf(web(`on-fail="ignore"`), "monitor", ({ intervalMs }) => (intervalMs > 0 ? failed : undefined));
   assert.ok(looks.length > 4 && looks.length < 80, `${looks.length} looks`);
 });
 
-test("a fence that fails for ever keeps nobody from leaving, the coordinator neither", () => {
+test("a fence that always fails keeps no node from leaving, not even the coordinator", () => {
   const options = `<crm_config><cluster_property_set id="o"><nvpair id="o-f" name="stonith-enabled" value="true"/></cluster_property_set></crm_config><nodes/>`;
   const power = `<primitive id="power" class="stonith" type="systole:dummy"/>`;
   const cluster = new Cluster(3, `${options}${web("").replace("<resources>", `<resources>${power}`)}`);

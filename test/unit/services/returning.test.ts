@@ -181,7 +181,7 @@ describe("a service that is deleted while its node is away", () => {
 });
 
 describe("a service that a probe finds with earlier parameters", () => {
-  /** Until it is stopped or reloaded, as the plugin host says it. */
+  /** Until it is stopped or reloaded, as the plugin host reports it. */
   function startedWith(rig: Rig, parameters: Record<string, string>, notes = {}): void {
     rig.onAgentCall = (node, { resource, verb, intervalMs }) => {
       const isProbe = node === "n2" && resource.id === "web" && verb === "monitor" && intervalMs === 0;

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "./cluster.ts";
 
-test("what a stale status says of a node that was down does not count: the node may have come back since", () => {
+test("a stale status of a down node does not count, since the node may have returned", () => {
   const cluster = new Cluster(
     3,
     `<crm_config/><nodes/><resources><primitive id="power" class="stonith" type="systole:dummy"/><primitive id="web" class="ocf" provider="systole" type="dummy"/></resources><constraints><rsc_location id="l" rsc="web" node="n3" score="50"/></constraints>`,

@@ -1,4 +1,4 @@
-// `systole cluster stop` and `start` as the nodes live through them: down in order, days without power, and back where everything was.
+// Tests `systole cluster stop` and `start` on the nodes: an ordered shutdown, days without power, and a return to the same placement.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

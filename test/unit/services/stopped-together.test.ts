@@ -1,4 +1,4 @@
-// All nodes are stopped for the evening, by a script that reaches one a moment after the other: nothing is started once more on the way down.
+// Tests a script that stops all nodes in quick succession: no service is started during the shutdown.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

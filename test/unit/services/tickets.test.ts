@@ -1,4 +1,4 @@
-// A service that only one of several sites may run: it follows the ticket, and the ticket survives the coordinator.
+// Tests a service that only one of several sites may run: it follows the ticket, and the ticket survives the coordinator.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,7 @@ import { Cluster } from "./cluster.ts";
 
 const SETTLE_MS = 3000;
 
-test("what needs a ticket runs while the ticket is granted, whoever coordinates", () => {
+test("a resource that needs a ticket runs while the ticket is granted, whichever node coordinates", () => {
   const options = `<crm_config><cluster_property_set id="o"><nvpair id="o-f" name="stonith-enabled" value="false"/></cluster_property_set></crm_config><nodes/>`;
   const web = `<primitive id="web" class="ocf" provider="systole" type="dummy"/>`;
   const ticket = `<rsc_ticket id="t" rsc="web" ticket="paris"/><rsc_location id="l" rsc="web" node="n3" score="50"/>`;

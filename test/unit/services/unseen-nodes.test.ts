@@ -1,5 +1,4 @@
-// Nodes that were never seen get some time to appear when a node starts. What is to be recovered or stopped later on does not wait for them
-// again with every coordinator.
+// Tests the startup grace period for nodes that were never seen. Later recoveries and stops do not wait for them again under each new coordinator.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -36,7 +35,7 @@ test("a node that never came delays no recovery when the coordinator dies later 
 
 test("a minority stops what it runs though one coordinator follows the other", () => {
   const cluster = started([1, 2], true);
-  // What an earlier life has left.
+  // Left by an earlier incarnation.
   cluster.node(2).services.set("web", "running");
   cluster.view([1, 2]);
   cluster.run(DEADTIME_MS - 1000);
@@ -46,7 +45,7 @@ test("a minority stops what it runs though one coordinator follows the other", (
   assert.deepEqual(cluster.where("web"), []);
 });
 
-test("who takes over right after its own start gives the others their time", () => {
+test("a node that becomes coordinator right after its start gives the others their grace period", () => {
   const cluster = started([1, 2, 3, 4], true);
   cluster.view([1, 2, 3, 4]);
   cluster.run(1000);

@@ -1,4 +1,4 @@
-// How votes are counted is part of the committed configuration; what could lose acknowledged changes is refused.
+// Tests the validation of changes: the vote count is part of the committed configuration, and changes that could lose acknowledged data are refused.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -29,7 +29,7 @@ test("the committed expected votes count, the configured ones without them", () 
   assert.equal(quorumUnder(cib(), config().quorum).expectedVotes, undefined);
 });
 
-test("a change to fewer expected votes than there are votes, or to nonsense, is refused with a sentence", () => {
+test("too few or invalid expected votes are refused with a message", () => {
   const judge = createValidator(config().quorum);
   assert.deepEqual(judge(cib("5"), cib()), []);
   assert.deepEqual(judge(cib("3"), cib("5")), []);
@@ -74,7 +74,7 @@ test("the committed list of votes counts, whatever the node's file says", () => 
   ]);
 });
 
-test("the list changes by one vote at a time, and nobody can take it away while it is not what the file says", () => {
+test("the list changes by one vote at a time, and cannot be removed while it differs from the file", () => {
   const judge = createValidator(config().quorum);
   const said = (next: string, previous: string) => judge(withVoters(next), withVoters(previous))[0];
   assert.equal(said("1:1 2:1 3:1 4:1", "1:1 2:1 3:1"), undefined);
@@ -103,7 +103,7 @@ function withArbiter(voters: string, arbiter?: string) {
   );
 }
 
-test("the arbiter's vote is one of the votes: it comes and goes alone, and the others stand still while it counts", () => {
+test("the arbiter's vote is added and removed in a step of its own, and the other votes are frozen while it counts", () => {
   const judge = createValidator(config().quorum);
   const said = (next: ReturnType<typeof cib>, previous: ReturnType<typeof cib>) => judge(next, previous)[0]?.text ?? "";
   const four = "1:1 2:1 3:1 4:1";

@@ -1,4 +1,4 @@
-// Stories as authors tell them: what a cluster does when something goes wrong, and what it says of an agent that cannot live in one.
+// Scenarios as plugin authors write them: the cluster's reaction to faults, and its diagnosis of a faulty agent.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -25,7 +25,7 @@ test("n1 dies: the database is promoted on another node, and its address follows
   assert.deepEqual(cluster.roles("db"), { n2: "promoted", n3: "running" });
 });
 
-test("a stop that hangs costs the node its power, and the service moves all the same", async () => {
+test("a hung stop gets the node fenced, and the service still moves", async () => {
   const cluster = await testCluster({ resources });
   cluster.hang("ip", "stop");
   await cluster.promote("db", "n3");
@@ -34,7 +34,7 @@ test("a stop that hangs costs the node its power, and the service moves all the 
   assert.equal(cluster.where("ip"), "n3");
 });
 
-test("a service that dies is started again, and one that cannot be promoted is tried again", async () => {
+test("a service that dies is restarted, and a failed promotion is retried", async () => {
   const cluster = await testCluster({ resources });
   const commands = cluster.world("ip", "n1");
   cluster.crash("ip");
@@ -49,7 +49,7 @@ test("a service that dies is started again, and one that cannot be promoted is t
   assert.ok(cluster.log.some((line) => line.includes("promote of db on n2 failed")));
 });
 
-test("a node that is cut off, and one that stands still, are switched off before their services start elsewhere", async () => {
+test("a partitioned node and a frozen node are powered off before their services start elsewhere", async () => {
   for (const trouble of ["cut", "freeze"] as const) {
     const cluster = await testCluster({ resources });
     cluster[trouble]("n1");
@@ -65,7 +65,7 @@ test("a node that is cut off, and one that stands still, are switched off before
   }
 });
 
-test("an operator stops, starts, moves, and sends a node into standby", async () => {
+test("an operator stops, starts, moves, and puts a node into standby", async () => {
   const cluster = await testCluster({ nodes: 2, resources: { web: { agent: dummy } } });
   await cluster.stop("web");
   await cluster.settle();
@@ -82,7 +82,7 @@ test("an operator stops, starts, moves, and sends a node into standby", async ()
   assert.equal(cluster.where("web"), "n2");
 });
 
-test("the same seed tells the same story, and another seed another one", async () => {
+test("the same seed gives the same log, and another seed a different one", async () => {
   const tell = async (seed: number) => {
     const cluster = await testCluster({ seed, resources });
     cluster.kill("n1");
@@ -94,7 +94,7 @@ test("the same seed tells the same story, and another seed another one", async (
   assert.notDeepEqual(await tell(12), first);
 });
 
-test("a service that its agent leaves behind is seen: it is active twice", async () => {
+test("a service that its agent leaves running is detected as active twice", async () => {
   const leaving = defineResourceAgent({
     name: "leaving",
     summary: "Says that it has stopped, and has not",
@@ -111,14 +111,14 @@ test("a service that its agent leaves behind is seen: it is active twice", async
   await assert.rejects(cluster.move("server", "n2"), /^Error: server is active on n1 and n2\.\n/);
 });
 
-test("a monitor that does not see the death of its service is named", async () => {
+test("a monitor that misses the death of its service is reported", async () => {
   const { default: agent, setup } = await import("../../conformance/planted/agents/running-after-a-kill.ts");
   const cluster = await testCluster({ nodes: 1, resources: { server: { agent, ...setup } } });
   cluster.crash("server");
   await assert.rejects(cluster.settle(), /^Error: server does not run on n1, and its `monitor` does not see that\.\n/);
 });
 
-/** The switch of the template, with an outlet for each node. */
+/** The template's power switch, with an outlet for each node. */
 function outlets(): TruthfulWorld {
   const plugs = new Map(["n1", "n2", "n3"].map((name) => [name, "on"]));
   const plug =
@@ -133,7 +133,7 @@ function outlets(): TruthfulWorld {
   return { world: createFakeWorld({ urls }), power: (name) => (plugs.get(name) === "off" ? "off" : "on") };
 }
 
-test("the author's own fence device switches a lost node off", async () => {
+test("the author's own fence device powers off a lost node", async () => {
   const parameters = { url: "http://pdu.example.net", password: "secret" };
   const fencing = { device: powerSwitch, parameters, world: outlets };
   const cluster = await testCluster({ resources, fencing });
@@ -143,7 +143,7 @@ test("the author's own fence device switches a lost node off", async () => {
   assert.notEqual(cluster.where("db"), "n1");
 });
 
-test("a name that is none is told with those that there are", async () => {
+test("an unknown name is reported with the known ones", async () => {
   const cluster = await testCluster({ resources: { web: { agent: dummy } } });
   assert.throws(() => cluster.kill("n9"), /There is no node n9: there are n1, n2, n3\./);
   assert.throws(() => cluster.where("wbe"), /There is no resource wbe: there are web\./);

@@ -1,4 +1,4 @@
-// A configuration is tried before it is applied: the real scheduler places its services, and stand-ins play them.
+// Testing a configuration before it is applied: the real scheduler places its services, which are fakes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,11 +1,11 @@
-// Stories with a replicated agent: its record, reports, rechecks, veto and actions pass through the real services.
+// Scenarios with a replicated agent: its record, reports, rechecks, veto and actions pass through the real services.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineResourceAgent, Type } from "systole/sdk";
 import { testCluster } from "systole/testing";
 
-/** A story gives a replica its lag by this file. */
+/** A scenario sets a replica's lag through this file. */
 const LAG = "/data/lag";
 
 const agent = defineResourceAgent({
@@ -91,7 +91,7 @@ test("the record is shared, compared, and survives the loss of all nodes", async
   assert.equal(cluster.record("db"), "n1;n3;n3;");
 });
 
-test("a degraded instance is seen and not restarted, and is monitored as early as it asks", async () => {
+test("a degraded instance is reported and not restarted, and is monitored as early as it requests", async () => {
   const cluster = await laggingCluster();
   assert.deepEqual(cluster.report("db", "n2"), { degraded: "behind", figures: { lagBytes: 4_096, everyMs: 11_000 } });
   assert.deepEqual(cluster.report("db", "n1"), {});

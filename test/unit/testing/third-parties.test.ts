@@ -1,4 +1,4 @@
-// Stories with those outside of the cluster: who is told of it, who gives a third vote, and the watchdogs of nodes without a power switch.
+// Scenarios with external parties: alert recipients, arbiters, and the watchdogs of nodes without a power switch.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,7 +14,7 @@ const web = { agent: dummy, prefers: "n1" };
 
 const chat = { url: "https://chat.example.net/rooms/operators", token: "secret" };
 
-/** A chat that is down at first, so many times. */
+/** A chat service that fails the first `failures` requests. */
 function chatWith(lines: string[], failures = 0): () => FakeWorld {
   let left = failures;
   const answer = ({ body = "" }: { readonly body?: string }) => {
@@ -26,7 +26,7 @@ function chatWith(lines: string[], failures = 0): () => FakeWorld {
   return () => createFakeWorld({ urls: { [chat.url]: answer } });
 }
 
-test("when a node dies, the alert says so once, also when the chat was down", async () => {
+test("when a node dies, the alert is delivered once, even if the chat was down", async () => {
   for (const seed of SEEDS) {
     const lines: string[] = [];
     const alerts = { chat: { sink, parameters: chat, world: chatWith(lines, seed) } };
@@ -41,7 +41,7 @@ test("when a node dies, the alert says so once, also when the chat was down", as
 
 const register = { url: "https://consul.example.net:8501/v1/kv/systole/shop", token: "secret" };
 
-/** Consul with one key. `compares`: whether it looks at the index that a change names. */
+/** Consul with one key. `compares`: whether it checks the index that a write names. */
 function consul(compares = true): FakeWorld {
   let index = 0;
   let value = "";
@@ -70,7 +70,7 @@ const halves = (seed: number, world = consul): ClusterSetup => ({
   arbiter: { arbiter, parameters: register, world },
 });
 
-test("of two halves, only the one with the arbiter's vote goes on", async () => {
+test("of two partitions, only the one with the arbiter's vote continues", async () => {
   for (const seed of SEEDS) {
     const cluster = await testCluster(halves(seed));
     cluster.isolate("n1");
@@ -81,7 +81,7 @@ test("of two halves, only the one with the arbiter's vote goes on", async () => 
   }
 });
 
-test("an arbiter that gives its vote to both halves is seen: the service is active twice", async () => {
+test("an arbiter that votes for both partitions causes a split brain, which is detected", async () => {
   const tell = async (seed: number): Promise<void> => {
     const bad = { arbiter: compares, ...setup };
     const cluster = await testCluster({ ...halves(seed), arbiter: bad, fencing: "watchdog" });
@@ -112,7 +112,7 @@ test("a node without a power switch resets itself; its services wait until that 
   }
 });
 
-test("the same seed tells the same story of all of them", async () => {
+test("the same seed gives the same log with all of them", async () => {
   const tell = async () => {
     const alerts = { chat: { sink, parameters: chat, world: chatWith([]) } };
     const cluster = await testCluster({ ...halves(7), alerts, fencing: "watchdog" });

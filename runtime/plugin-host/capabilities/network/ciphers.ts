@@ -36,7 +36,7 @@ function cipherFunction(make: typeof createCipheriv | typeof createDecipheriv): 
       throw new AgentError("generic", `${cipher} takes a key of ${keyBytes} and an iv of ${ivBytes} bytes.`);
     try {
       const one = make(algorithm, asWanted(key), iv);
-      // SNMP pads by itself.
+      // SNMP does its own padding.
       one.setAutoPadding(false);
       return new Uint8Array(Buffer.concat([one.update(bytes), one.final()]));
     } catch (error) {

@@ -16,7 +16,7 @@ function endpoint(address: string | undefined, port: number | undefined): Endpoi
 export interface Peer {
   /** For messages: `host:port`, or a path. */
   readonly name: string;
-  /** What a TLS certificate must name. */
+  /** The name that a TLS certificate must match. */
   readonly host: string;
 }
 

@@ -1,4 +1,4 @@
-// Decodes the error with which the host answers a request.
+// Decodes an error response of the plugin host into an AgentError.
 
 import { AgentError } from "../../../../sdk/errors.ts";
 import { isRecord } from "../../../kernel/objects.ts";

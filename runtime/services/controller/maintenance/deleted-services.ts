@@ -11,7 +11,7 @@ import { lastCallId } from "../status/history.ts";
 import { type ConfiguredNode, statusBoot } from "../status/node-states.ts";
 import { isConfigured } from "./kept-services.ts";
 
-/** The configured timeout was deleted too. A probe that times out counts as a failure, so the service is stopped all the same. */
+/** The configured timeout was deleted too. A probe that times out counts as a failure, so the service is still stopped. */
 const PROBE_TIMEOUT_MS = 60_000;
 
 export function withDeletedServicesProbed(graph: TransitionGraph, context: ControllerContext): TransitionGraph {

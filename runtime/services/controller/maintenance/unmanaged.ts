@@ -18,7 +18,7 @@ const unmanagedIds = cachedPerConfiguration((configuration): ReadonlySet<string>
   return new Set(unmanaged.map(({ id }) => id));
 });
 
-/** What is active on a node and in maintenance (of the cluster, the node or itself) or has is-managed=false. */
+/** Services that are active on a node and in maintenance (of the cluster, the node or their own) or have is-managed=false. */
 export function unmanagedServices(cib: Element, configuration: Configuration, nodeId: string): string[] {
   const ofNode = nodeAttributes(configuration, nodeId, nodeState(cib, nodeId)).get("maintenance");
   if (propertiesIn(configuration).maintenance || isTrue(ofNode)) return activeResources(cib, nodeId);

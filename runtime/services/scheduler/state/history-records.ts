@@ -27,7 +27,7 @@ export interface HistoryResource {
   readonly id: string;
   /** In document order. */
   readonly operations: readonly HistoryOperation[];
-  /** Oldest first, as far as that can be told. */
+  /** Oldest first, as far as the order is known. */
   sorted: readonly HistoryOperation[];
 }
 

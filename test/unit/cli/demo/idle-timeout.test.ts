@@ -1,4 +1,4 @@
-// The demonstration waits for as long as something moves.
+// The demo's timeout is extended while there is progress.
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, mock, test } from "node:test";
@@ -14,7 +14,7 @@ function passMinutes(minutes: number, eachSecond: () => void): void {
   }
 }
 
-test("patience ends a minute after the last move, however late that is", () => {
+test("the timeout expires a minute after the last progress, however late that is", () => {
   let [moved, ended] = [0, false];
   onTimeout(
     () => moved,
@@ -30,7 +30,7 @@ test("patience ends a minute after the last move, however late that is", () => {
   assert.equal(ended, true);
 });
 
-test("what moves for ever and gets nowhere ends, too; what was forgotten does not end", () => {
+test("endless activity times out too; a cancelled timeout never fires", () => {
   let [moved, ended] = [0, false];
   const move = (): number => {
     moved += 1;
@@ -45,7 +45,7 @@ test("what moves for ever and gets nowhere ends, too; what was forgotten does no
   assert.equal(ended, true);
 });
 
-test("a number is a time", () => {
+test("a number is a fixed timeout", () => {
   let ended = false;
   onTimeout(100, () => {
     ended = true;

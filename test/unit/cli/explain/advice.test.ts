@@ -1,4 +1,4 @@
-// What `systole explain` advises can be typed: the commands of a change do what it says, and nothing else happens than it says.
+// The commands that `systole explain` advises are valid, and have exactly the effect that it predicts.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -25,7 +25,7 @@ import { FakeNode } from "../fake-node.ts";
 
 const RUNS = runs(25);
 const SEED = 20261220;
-/** These ask the node's services, which write what the edits of the part say. */
+/** These commands go through the node's services, which write the edits of that part of the advice. */
 const ASKS = / cleanup | --transient/;
 
 const plan: Planner = (cib, wish) =>
@@ -37,12 +37,12 @@ before(async () => {
 });
 after(() => node.stop());
 
-/** Words as a shell takes them. */
+/** Splits a line into arguments, as a shell does. */
 function wordsOf(line: string): string[] {
   return [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain ?? "");
 }
 
-/** Types what is advised; whether something was. */
+/** Runs the advised commands. Returns whether there were any. */
 async function follow(cib: Element, resource: string, where: string, goal: Goal): Promise<number> {
   const { change } = smallestChange({ cib, resource, node: where, goal, schedule: plan });
   if (change === undefined) return 0;
@@ -55,7 +55,7 @@ async function follow(cib: Element, resource: string, where: string, goal: Goal)
       node.cib = edited.cib;
     } else {
       typed += 1;
-      // Nothing moves here, so a move would be waited for in vain.
+      // Nothing moves here, so waiting for a move would time out.
       const words = [...wordsOf(command).slice(1), ...(command.includes("resource move") ? ["--no-wait"] : [])];
       const { code, err } = await node.type(words);
       assert.equal(code, 0, `${command}: ${err}`);
@@ -87,8 +87,8 @@ async function followRandom(
   assert.ok(typed > RUNS, `only ${typed} commands were typed`);
 }
 
-test("the commands of a change do what it says, in random clusters", () =>
+test("the advised commands have the predicted effect, in random clusters", () =>
   followRandom(randomCluster, PAIRS, ["runs", "absent"]));
 
-test("the commands of a change do what it says, with a promotable clone", () =>
+test("the advised commands have the predicted effect, with a promotable clone", () =>
   followRandom(randomPromotable, PROMOTABLE_PAIRS, ["promoted", "absent"]));

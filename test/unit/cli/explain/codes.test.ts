@@ -1,4 +1,4 @@
-// The table of codes has each code that is recorded, and none that is not.
+// The code table lists exactly the codes that are recorded.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -15,7 +15,7 @@ function texts(folder: string): string[] {
     .map((name) => readFileSync(join(folder, name), "utf8"));
 }
 
-/** Where a code is given: as a field, to the functions that make reasons, or in front of the words of a fencing or a tie. */
+/** Code sites: a field, an argument of the functions that build reasons, or the prefix of the text of a fencing or a tie. */
 const PLACES = [
   /\bcode: "([a-z-]+)"/g,
   /\bcode: [^,;"{}]*\? "([a-z-]+)"/g,

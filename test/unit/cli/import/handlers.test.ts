@@ -1,4 +1,4 @@
-// `systole import` as a command: files as people save them, where the result goes, and what is never written over.
+// The `systole import` command: input encodings, output destinations, and overwrite protection.
 
 import assert from "node:assert/strict";
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -62,7 +62,7 @@ for (const [how, bytes] of Object.entries(SAVED)) {
   });
 }
 
-test("the result goes to --out, and never over another file without --force", async () => {
+test("the result goes to --out, and never overwrites a file without --force", async () => {
   const source = file("corosync.conf", COROSYNC);
   chmodSync(source, 0o400);
   const out = join(folder, "node.json");
@@ -80,14 +80,14 @@ test("the result goes to --out, and never over another file without --force", as
   assert.equal(readFileSync(source, "utf8"), COROSYNC);
 });
 
-test("without --out, the result alone is on standard output", async () => {
+test("without --out, standard output has only the result", async () => {
   const { code, out, err } = await run("import", file("corosync.conf2", COROSYNC), "--node n1");
   assert.equal(code, 0, err);
   assert.equal(JSON.parse(out).node, "n1");
   assert.match(err, /line 3 .*token/);
 });
 
-test("with something missing, nothing is written and the way on is said", async () => {
+test("with missing information, nothing is written and the remedy is named", async () => {
   const out = join(folder, "none.json");
   const source = file("ha.cf", "bcast eth0\nautojoin any\n");
   const { code, err } = await run("import", source, "--out", out);

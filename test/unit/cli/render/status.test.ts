@@ -1,4 +1,4 @@
-// What stands under Failures: what failed alike on several nodes is one line.
+// The Failures section merges identical failures on several nodes into one line.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,7 +26,7 @@ function failuresOf(entries: readonly (readonly [node: string, attributes: strin
 
 const PROBE = 'interval="0" rc-code="5" exit-reason="there is no program"';
 
-test("a probe that fails alike everywhere is one line with all nodes and the last time", () => {
+test("a probe that fails identically everywhere is one line with all nodes and the latest time", () => {
   assert.deepEqual(
     failuresOf([
       ["n3", `${PROBE} last-rc-change="1795348740"`],
@@ -37,7 +37,7 @@ test("a probe that fails alike everywhere is one line with all nodes and the las
   );
 });
 
-test("other words, another result or another operation are lines of their own", () => {
+test("a different message, result or operation gets its own line", () => {
   assert.deepEqual(
     failuresOf([
       ["n1", PROBE],

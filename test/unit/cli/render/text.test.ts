@@ -11,12 +11,12 @@ test("widths: combining marks take none, wide characters two", () => {
   assert.equal(displayWidth("🔥"), 2);
 });
 
-test("control characters and overrides of direction do not reach a terminal", () => {
+test("control characters and bidirectional overrides do not reach a terminal", () => {
   assert.equal(printable("a\u001b[31mb\r\nc\u202ed\u0007"), "a [31mb c d ");
 });
 
 describe("lines", () => {
-  test("are cut with an ellipsis, at the right column, whatever is in them", () => {
+  test("are truncated with an ellipsis at the right column, whatever they contain", () => {
     assert.equal(line([span("12345678901234567890")], options), "12345678901234567890");
     assert.equal(line([span("123456789012345678901")], options), "1234567890123456789…");
     assert.equal(line([span("1234567890"), span("123456789012")], options), "1234567890123456789…");
@@ -24,7 +24,7 @@ describe("lines", () => {
     assert.ok(displayWidth(line([span("データデータデータデータ")], options)) <= 20);
   });
 
-  test("have colour only when asked for", () => {
+  test("have colour only on request", () => {
     assert.equal(line([span("a", "bad"), span("b")], { ...options, colour: true }), "\u001b[31ma\u001b[0mb");
   });
 

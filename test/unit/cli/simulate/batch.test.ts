@@ -1,4 +1,4 @@
-// The index of a batch comes from outside: what is wrong with it is said, and nothing is written where it was not asked for.
+// A batch index is untrusted input: errors in it are reported, and nothing is written outside the requested directory.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { systole } from "../fake-node.ts";
 
-/** Runs a batch with that index; the code of its failure. */
+/** Runs a batch with that index, and returns its error code. */
 async function failureOf(index: string | undefined, family?: string): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), "systole-batch-"));
   try {
@@ -22,19 +22,19 @@ async function failureOf(index: string | undefined, family?: string): Promise<st
   }
 }
 
-test("an index that is missing or no index is refused", async () => {
+test("a missing or invalid index is refused", async () => {
   assert.equal(await failureOf(undefined), "file-unreadable");
   assert.equal(await failureOf('{"f":'), "bad-index");
   assert.equal(await failureOf("[]"), "bad-index");
 });
 
-test("names that lead out of the folder are refused before anything is written", async () => {
+test("names that escape the directory are refused before anything is written", async () => {
   assert.equal(await failureOf('{"f": {"good": {}, "../../up": {}}}'), "bad-index");
   assert.equal(await failureOf('{"../up": {"a": {}}}'), "bad-index");
   assert.equal(await failureOf('{"..": {"a": {}}}'), "bad-index");
   assert.equal(await failureOf('{"f": {"": {}}}'), "bad-index");
 });
 
-test("a family that is not there is refused", async () => {
+test("an unknown family is refused", async () => {
   assert.equal(await failureOf('{"f": {}}', "g"), "unknown-family");
 });

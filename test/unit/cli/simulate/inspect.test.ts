@@ -1,4 +1,4 @@
-// What is planned in spite of its faults: all that Pacemaker has a plan for.
+// A faulty CIB is still planned if Pacemaker would plan it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -31,7 +31,7 @@ function codesOf(parts: Parts): string[] {
     });
 }
 
-test("what no schema forbids is told and planned", () => {
+test("a fault that no schema forbids is reported, and the CIB is planned", () => {
   assert.deepEqual(codesOf({ nodes: '<node id="2" uname="n1"/>' }), ["duplicate-node"]);
   assert.deepEqual(codesOf({ nodes: '<node id="1" uname="n2"/>' }), ["duplicate-id"]);
   const level = (devices: string) =>
@@ -44,12 +44,12 @@ test("what no schema forbids is told and planned", () => {
   assert.deepEqual(codesOf({ constraints: location }), ["missing-value"]);
 });
 
-test("permissions in the words of old schemas are planned", () => {
+test("ACLs in the syntax of old schemas are accepted", () => {
   const sections = '<acls><acl_user id="alice"><role_ref id="admin"/></acl_user></acls>';
   assert.deepEqual(codesOf({ schema: "pacemaker-1.2", sections }), ["unknown-element"]);
 });
 
-test("what only the upgrade has against a document is nobody's fault", () => {
+test("a problem that only the schema upgrade introduces is not reported", () => {
   const rule = (name: string) =>
     `<rule id="${name}" score="1"><expression id="${name}-e" attribute="x" operation="defined"/></rule>`;
   const set = '<resource_set id="s"><resource_ref id="a"/></resource_set>';
@@ -60,7 +60,7 @@ test("what only the upgrade has against a document is nobody's fault", () => {
   assert.deepEqual(codesOf({ schema: "pacemaker-3.9", constraints: lifetime, inside }), []);
 });
 
-test("what a schema forbids is refused", () => {
+test("a schema violation is refused", () => {
   assert.throws(
     () => codesOf({ constraints: '<rsc_order id="o" first="a" then="gone"/>' }),
     /nothing of it was planned/,

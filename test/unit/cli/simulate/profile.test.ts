@@ -1,4 +1,4 @@
-// Which files a profile takes, and that each pass is a whole one.
+// File selection and repeated passes of a profile.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -18,7 +18,7 @@ before(() => {
 
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-test("a profile of a folder takes its .xml files in the order of their bytes", async () => {
+test("a profile of a directory reads its .xml files in byte order", async () => {
   const { code, out } = await systole(["simulate", "--profile", folder, "--repeat", "2"]);
   const lines = out.replace(/\d+\.\d\d secs/g, "TIME").split("\n");
   const items = ["C", "a", "b"].map((name) => `  * Testing ${folder}/${name}.xml ... TIME`);
@@ -26,7 +26,7 @@ test("a profile of a folder takes its .xml files in the order of their bytes", a
   assert.equal(code, 0);
 });
 
-test("a profile of one file tells the passes and the seconds as data", async () => {
+test("a profile of one file reports the passes and the seconds as data", async () => {
   const { out } = await systole(["simulate", "-P", join(folder, "a.xml"), "-N", "3", "--json"]);
   const [timing, ...more] = JSON.parse(out).timings;
   assert.deepEqual(more, []);
@@ -35,7 +35,7 @@ test("a profile of one file tells the passes and the seconds as data", async () 
   assert.ok(timing.cpuSeconds > 0);
 });
 
-test("each pass plans anew: the scores are told as often as there are passes", async () => {
+test("each pass plans from scratch: the scores are printed once per pass", async () => {
   const { out } = await systole(["simulate", "-P", join(folder, "a.xml"), "-N", "3", "-s", "-Q"]);
   const scores = out
     .split("\n")
@@ -43,7 +43,7 @@ test("each pass plans anew: the scores are told as often as there are passes", a
   assert.equal(scores.length, 3);
 });
 
-test("a number of passes that is none, and a folder that is not there, are refused in words", async () => {
+test("an invalid number of passes and a missing directory are refused with a message", async () => {
   const often = await systole(["simulate", "-P", folder, "-N", "often"]);
   assert.equal(often.code, 64);
   assert.match(often.err, /--repeat says how often each file is planned, and "often" is not a whole number/);
@@ -52,7 +52,7 @@ test("a number of passes that is none, and a folder that is not there, are refus
   assert.match(nowhere.err, /cannot be read .* Name a CIB, or a directory with CIBs in files that end in \.xml\./);
 });
 
-test("a folder without a CIB is told of", async () => {
+test("a directory without a CIB is reported", async () => {
   const { code, out, err } = await systole(["simulate", "--profile", join(folder, "folder.xml")]);
   assert.equal(out, "");
   assert.match(err, /has no file that ends in \.xml, so nothing was timed/);

@@ -1,4 +1,4 @@
-// `simulate` and `explain` read times that name no zone as those of this machine's clocks, as crm_simulate does.
+// `simulate` and `explain` read times without a zone as local time, as crm_simulate does.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -33,7 +33,7 @@ async function run(timeZone: string, ...words: readonly string[]): Promise<strin
   return (await systole(words)).out;
 }
 
-test("office hours are those of the wall clock", async () => {
+test("office hours are in local time", async () => {
   const simulate = ["simulate", "-x", file, "-R", "-s"];
   assert.match(await run("Asia/Tokyo", ...simulate), /a allocation score on n1: 100/);
   assert.match(await run("UTC", ...simulate), /a allocation score on n1: 0/);

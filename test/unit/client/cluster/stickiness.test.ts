@@ -1,4 +1,4 @@
-// When `stop --keep-services` warns that services may be rebalanced.
+// The warning of `stop --keep-services` that services may be rebalanced.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

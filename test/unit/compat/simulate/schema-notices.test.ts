@@ -1,4 +1,4 @@
-// What is said about a CIB that uses something newer than the schema it names.
+// Notices about a CIB that uses features newer than its declared schema.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -49,7 +49,7 @@ test("a role of a location, a ticket and a set", () => {
   );
 });
 
-test("a type of comparison in a rule, from the inside out", () => {
+test("a comparison type in a rule, innermost first", () => {
   const rule =
     '<rsc_location id="l" rsc="a">\n<rule id="r" score="1">\n<expression id="e" attribute="x" operation="lt" type="integer" value="1"/>\n</rule>\n</rsc_location>\n';
   assert.deepEqual(notices("pacemaker-3.4", rule), [
@@ -60,7 +60,7 @@ test("a type of comparison in a rule, from the inside out", () => {
   ]);
 });
 
-test("no schema, no notice; none is said so", () => {
+test("an unknown schema gives no notice, and the schema none reports that validation is disabled", () => {
   assert.match(notices("none", "")[0] ?? "", /validation of configuration is disabled/);
   assert.deepEqual(notices("pacemaker-9.9", '<rsc_location id="l" role="Promoted"/>\n'), []);
 });

@@ -52,7 +52,7 @@ class Wire {
     this.#take(from, this.#end(from).step({ type: "submit", to, bytes }, this.queue.nowMs));
   }
 
-  /** Something else than a message of the channel has come. */
+  /** Signals traffic from the peer other than a channel message. */
   hear(at: number, from: number): void {
     this.#take(at, this.#end(at).step({ type: "heard", from }, this.queue.nowMs));
   }
@@ -129,7 +129,7 @@ describe("channel", () => {
     assertGot(wire, 1, [message(3, 1)]);
   });
 
-  it("random sizes over a wire that loses, doubles and reorders: each once and in order, both ways", () => {
+  it("delivers random sizes once and in order, both ways, despite loss, duplication and reordering", () => {
     for (let seed = 1; seed <= 60; seed++) {
       const random = new Random(`messages/${seed}`);
       const wire = new Wire({
@@ -153,7 +153,7 @@ describe("channel", () => {
     }
   });
 
-  it("one lost piece costs about a round trip, not a timeout", () => {
+  it("one lost fragment costs about a round trip, not a timeout", () => {
     const wire = new Wire();
     wire.join();
     wire.submit(1, message(20_000, 1));
@@ -172,7 +172,7 @@ describe("channel", () => {
     assert.ok(fragments < 20, `${fragments} datagrams since ${dropOne}`);
   });
 
-  it("a lost last piece is repeated after a short timeout", () => {
+  it("a lost last fragment is retransmitted after a short timeout", () => {
     const wire = new Wire();
     wire.join();
     for (let i = 0; i < 20; i++) {
@@ -196,7 +196,7 @@ describe("channel", () => {
     assert.ok(wire.largestBurst <= MAX_BURST_FRAGMENTS);
   });
 
-  it("is silent when nothing is to be said", () => {
+  it("sends nothing when idle", () => {
     const wire = new Wire();
     wire.join();
     wire.submit(1, message(5000, 1));
@@ -208,14 +208,14 @@ describe("channel", () => {
 });
 
 describe("channel and views", () => {
-  it("drops what is for no member", () => {
+  it("drops messages for non-members", () => {
     const wire = new Wire();
     wire.submit(1, message(10, 1));
     wire.run(100);
     assert.equal(wire.sent, 0);
   });
 
-  it("keeps what comes before the view that makes its sender a member", () => {
+  it("buffers messages that arrive before the view that makes their sender a member", () => {
     const wire = new Wire();
     wire.view(1, view(1, [1]));
     wire.view(2, view(1, [2]));
@@ -227,7 +227,7 @@ describe("channel and views", () => {
     assertGot(wire, 2, [message(3000, 1)]);
   });
 
-  it("goes on without loss through views that keep both", () => {
+  it("loses nothing across views that keep both nodes", () => {
     const wire = new Wire({ loss: 0.2 });
     wire.join();
     const messages = Array.from({ length: 40 }, (_, i) => message(4000, i));
@@ -241,7 +241,7 @@ describe("channel and views", () => {
     assertGot(wire, 2, messages);
   });
 
-  it("what waited for a member that dropped out is gone, and nothing of before reaches the next stream", () => {
+  it("discards the queue of a departed member, and nothing old reaches the next stream", () => {
     const wire = new Wire({ latencyMs: [1, 30] });
     wire.join(1);
     for (let i = 0; i < 20; i++) wire.submit(1, message(3000, i));
@@ -258,7 +258,7 @@ describe("channel and views", () => {
     assert.ok(Buffer.from(message(2500, 77)).equals(after[0] ?? new Uint8Array()));
   });
 
-  it("says that a peer is too slow when too much waits, and that nothing gets through", () => {
+  it("reports a slow peer when the queue is too long, and a stalled one when nothing gets through", () => {
     const full = new Wire({ loss: 1 });
     full.join();
     const chunk = new Uint8Array(MAX_QUEUED_BYTES / 4);
@@ -274,7 +274,7 @@ describe("channel and views", () => {
     assert.deepEqual(stalled.broken, [2]);
   });
 
-  it("does not take its own standstill for the peer's silence", () => {
+  it("does not mistake its own pause for the peer's silence", () => {
     const channel = new Channel({ self: 1, incarnation: 1, fragmentBytes: 1000 });
     channel.step({ type: "view", view: view(1, [1, 2]) }, 0);
     channel.step({ type: "submit", to: 2, bytes: message(10, 1) }, 0);

@@ -24,7 +24,7 @@ function edited(cib: Element, edits: readonly CibEdit[]): Element {
   return result.cib;
 }
 
-test("in every version of a list, however they branch, a child is found where a search finds it", () => {
+test("the index agrees with a linear search in every version of a list, however the versions branch", () => {
   const step = fc.tuple(
     fc.nat(),
     fc.array(fc.tuple(fc.nat(2), child), { maxLength: 1 }),
@@ -61,7 +61,7 @@ test("patchsets between long lists lead to the same tree, both ways", () => {
   fc.assert(holds, { seed: 1, numRuns: 300 });
 });
 
-test("a change does not look into the siblings of what it touches", () => {
+test("a change does not inspect the siblings of the elements that it touches", () => {
   let looks = 0;
   const watched = {
     ...element("a"),

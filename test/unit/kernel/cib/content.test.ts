@@ -1,5 +1,5 @@
-// Whatever anybody wants to have in the CIB: it is refused with a reason, or it is the same on every member, and none of them stops.
-// The messages go through the real codec, and must be readable for nodes of the first release, too.
+// Tests arbitrary CIB content: it is refused with a reason, or replicated identically, and no member stops.
+// Messages go through the real codec, and must also be readable at feature level 1.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -19,7 +19,7 @@ import { Cluster, nodeState, property, sha256 } from "../cluster.ts";
 const codec = createMessageCodec();
 const digestOf = createDigest(sha256);
 
-/** What a node of feature level 1 drops as unreadable, in whatever message: texts that it knows for no text, and elements that XML cannot hold. */
+/** Finds content that a node of feature level 1 drops in any message: invalid strings, and elements that XML cannot hold. */
 function unreadableForLevel1(value: unknown): string | undefined {
   if (typeof value === "string") {
     if (value === "__proto__") return "a text __proto__";
@@ -47,7 +47,7 @@ function wire(message: KernelMessage): KernelMessage | undefined {
   const decoded = codec.decode(codec.encode(message));
   const problem = "value" in decoded ? unreadableForLevel1(decoded.value) : decoded.rejection.text;
   if (problem !== undefined) unread.push(`${message.type}: ${problem}`);
-  // Only what the kernels say goes in, so nothing else comes out.
+  // Only kernel messages are encoded, so nothing else is decoded.
   return "value" in decoded && "view" in decoded.value ? decoded.value : undefined;
 }
 
@@ -67,7 +67,7 @@ const oddText = fc.oneof(
   fc.array(fc.integer({ min: 0, max: 0xffff }), { maxLength: 6 }).map((units) => String.fromCharCode(...units)),
   fc.string({ unit: "grapheme-ascii", maxLength: 12 }),
 );
-/** Rarely more than any message holds: each copy costs time. */
+/** Rarely larger than any message, because each copy costs time. */
 const longText = fc.constantFrom(1_048_576, 1_048_577, 3_000_000).map((length) => "x".repeat(length));
 const anyText = fc.oneof({ arbitrary: oddText, weight: 60 }, { arbitrary: longText, weight: 1 });
 
@@ -81,7 +81,7 @@ const attributes = fc.dictionary(
   },
 );
 
-/** What people ask for: any names and values, anywhere in the configuration. */
+/** User edits: any names and values, anywhere in the configuration. */
 const byPeople: fc.Arbitrary<CibEdit> = fc.oneof(
   fc.record({ id: oddText, attributes }).map(({ id, attributes }): CibEdit => {
     return { edit: "set", path: [...CONFIGURATION, { name: "nvpair", id }], attributes };
@@ -98,7 +98,7 @@ const byPeople: fc.Arbitrary<CibEdit> = fc.oneof(
   }),
 );
 
-/** What services write down of what programs have said. */
+/** Edits in which services record the output of programs. */
 function byServices(cib: () => Element): fc.Arbitrary<CibEdit> {
   const parent = [{ name: "status" }, { name: "node_state", id: "1" }, { name: "lrm", id: "1" }];
   return fc.oneof(
@@ -130,7 +130,7 @@ function clusterOfThree(): Cluster {
   return cluster;
 }
 
-/** All live, and have the same. */
+/** All nodes are running and have the same CIB. */
 function assertOneCluster(cluster: Cluster): void {
   assert.deepEqual(unread, []);
   const [first, ...others] = [...cluster.nodes.values()];
@@ -141,7 +141,7 @@ function assertOneCluster(cluster: Cluster): void {
   }
 }
 
-test("what people ask for is refused with a reason, or arrives whole on every member", () => {
+test("a user's edit is refused with a reason, or arrives intact on every member", () => {
   const cluster = clusterOfThree();
   const ids = numbered("change");
   fc.assert(
@@ -165,7 +165,7 @@ test("what people ask for is refused with a reason, or arrives whole on every me
   assert.equal(formatXml(parseXml(xml)), xml);
 });
 
-test("what programs have said is written down readably, never refused", () => {
+test("program output is sanitized, never refused", () => {
   const cluster = clusterOfThree();
   const ids = numbered("status");
   fc.assert(
@@ -181,7 +181,7 @@ test("what programs have said is written down readably, never refused", () => {
     ),
     { numRuns: 200, seed: 8 },
   );
-  // What a node says of itself when the next view forms is as readable.
+  // The state that a node reports when the next view forms is sanitized too.
   const own = nodeState(2, "\u001b[31mred\u001b[0m\u0007");
   cluster.crash(2);
   cluster.start(2);
@@ -193,7 +193,7 @@ test("what programs have said is written down readably, never refused", () => {
   assert.equal(said?.attributes["text"], "red\ufffd");
 });
 
-test("what a coordinator of the first release let into the status does not keep its own kind out of the next view", () => {
+test("status content accepted by a level 1 coordinator does not keep level 1 nodes out of the next view", () => {
   const viewOf = (featureLevel: number): View => {
     const member = { id: 1, incarnation: 1, primaryNumber: 0, seniority: 0, featureLevel };
     return { id: { number: 1, proposer: 1 }, members: [member], departures: [] };
@@ -213,7 +213,7 @@ test("a refusal names the character and where it is", () => {
   );
 });
 
-test("a CIB grows no further than a member that joins can be given whole", () => {
+test("a CIB grows no larger than can be sent to a joining member", () => {
   const cluster = clusterOfThree();
   cluster.crash(3);
   cluster.wipe(3, false);

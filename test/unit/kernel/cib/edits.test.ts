@@ -50,7 +50,7 @@ test("set merges and removes attributes, and makes the path", () => {
   assert.deepEqual(elementAt(cib, WEB)?.attributes, { id: "web", type: "dummy", provider: "systole" });
 });
 
-test("delete removes; what is not there is no error; nothing changed is the same tree", () => {
+test("delete removes; a missing element is no error; an edit without effect returns the same tree", () => {
   const cib = edit({ edit: "set", path: WEB, attributes: { class: "ocf" } }, { edit: "delete", path: WEB });
   assert.equal(elementAt(cib, WEB), undefined);
   const before = emptyCib();
@@ -62,7 +62,7 @@ test("delete removes; what is not there is no error; nothing changed is the same
   assert.equal(result.cib, before);
 });
 
-test("all edits or none, and nonsense is refused with a sentence", () => {
+test("edits are atomic, and invalid ones are refused with a message", () => {
   const bad: CibEdit[] = [
     { edit: "delete", path: [] },
     { edit: "delete", path: [{ name: "status" }] },

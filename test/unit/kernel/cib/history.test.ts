@@ -1,4 +1,4 @@
-// The history of the configuration: what is remembered, for how long, and that every way to the same log gives the same history.
+// Tests the configuration history: its content, its retention, and that equal logs have equal histories however they were built.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,7 +18,7 @@ import { FOUNDED, grow, newLog } from "./log-bench.ts";
 const digestOf = createDigest((text) => text);
 const BEHIND: LogPosition = { ...FOUNDED, intact: false };
 
-test("each change is there with its number, author, reason and time, and every document on the way can be seen again", () => {
+test("each change is recorded with its number, author, reason and time, and every earlier document can be reconstructed", () => {
   const log = newLog();
   const documents = [log.document];
   for (let i = 0; i < 30; i += 1) documents.push(grow(log, 1).document);
@@ -34,7 +34,7 @@ test("each change is there with its number, author, reason and time, and every d
   });
 });
 
-test("caught up by entries, with a whole document, or from the disk: the same history", () => {
+test("the history is the same after catching up by entries, by snapshot, or from disk", () => {
   const log = grow(newLog(), 40);
   const lagging = grow(newLog(), 10);
   const entries = extendLog(lagging, catchUpFor(log, lagging.position));
@@ -61,7 +61,7 @@ test("the history is bounded in number and in length, wherever it was cut before
   assert.match("refused" in beyond ? beyond.refused : "", /does not reach back to change \d+: it begins with/);
 });
 
-test("long changes go earlier, and one that is too long leaves its name only", () => {
+test("large changes expire earlier, and an oversized one keeps only its name", () => {
   const long = "x".repeat(HISTORY_CHANGE_CHARACTERS / 4);
   const log = grow(newLog(), 40, 1, (index) => [property("x", `${long}${index}`)]);
   const characters = log.history.reduce((sum, change) => sum + change.characters, 0);
@@ -75,7 +75,7 @@ test("long changes go earlier, and one that is too long leaves its name only", (
   assert.ok("document" in documentAfter(log.document, log.history, log.position.index));
 });
 
-test("no history, no past", () => {
+test("no past document is available without a history", () => {
   const none = documentAfter(emptyCib(), [], 0);
   assert.ok("refused" in none);
 });

@@ -1,4 +1,4 @@
-// A log that grows by as many changes as a test wants.
+// Builds a log with any number of changes.
 
 import assert from "node:assert/strict";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";

@@ -1,11 +1,11 @@
-// What a log that lags behind is given, and what it makes of it.
+// Tests how a lagging log catches up.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { catchUpFor, extendLog, RECENT_REQUESTS } from "../../../../runtime/kernel/cib/log.ts";
 import { grow, newLog } from "./log-bench.ts";
 
-test("who lacks the end is given the entries after its own, and comes to the same document", () => {
+test("a lagging log gets the missing entries, and reaches the same document", () => {
   const long = grow(newLog(), 9);
   for (const have of [0, 1, 8]) {
     const short = grow(newLog(), have);
@@ -20,7 +20,7 @@ test("who lacks the end is given the entries after its own, and comes to the sam
   assert.equal(catchUpFor(long, grow(newLog(), 9).position), undefined);
 });
 
-test("a tail of its own, a damaged store, or too old an end: everything", () => {
+test("a divergent tail, a damaged store or too great a lag needs a snapshot", () => {
   const long = grow(newLog(), 1500);
   const own = grow(grow(newLog(), 3), 2, 7);
   for (const position of [own.position, { ...long.position, intact: false }, grow(newLog(), 2).position]) {
@@ -33,13 +33,13 @@ test("a tail of its own, a damaged store, or too old an end: everything", () => 
   }
 });
 
-test("entries that do not follow are refused with a sentence", () => {
+test("non-consecutive entries are refused with a message", () => {
   const long = grow(newLog(), 5);
   const difference = { difference: "entries", entries: long.entries.slice(3) } as const;
   assert.equal(extendLog(newLog(), difference), "Entry 4 came after 0.");
 });
 
-test("what is kept in memory is bounded", () => {
+test("the entries kept in memory are bounded", () => {
   const log = grow(newLog(), RECENT_REQUESTS + 100);
   assert.ok(log.entries.length <= 1100);
   assert.equal(log.recent.size, RECENT_REQUESTS);

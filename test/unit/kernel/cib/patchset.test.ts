@@ -1,4 +1,4 @@
-// Difference and patch against a dumb truth: whatever two trees are, the patch of the difference leads from one to the other.
+// Tests diff and patch: for any two trees, applying their diff to the first gives the second.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -42,7 +42,7 @@ function document(epoch: number, parts: readonly Element[]): Element {
   return withVersion(root, { adminEpoch: 0, epoch, numUpdates: 0 });
 }
 
-test("the patch of the difference leads from any tree to any other, in this order of children", () => {
+test("applying the diff turns any tree into any other, including the order of children", () => {
   fc.assert(
     fc.property(fc.array(tree, { maxLength: 6 }), fc.array(tree, { maxLength: 6 }), (before, after) => {
       const from = document(1, before);
@@ -149,7 +149,7 @@ test("another version, a missing path and an attribute that is not there are ref
   assert.deepEqual(from, copy);
 });
 
-test("the durable part leads the durable document on, whatever the status does", () => {
+test("the durable part of a patchset updates the durable document, whatever the status does", () => {
   const from = withVersion(document(1, [element("x", { id: "1" })]), { adminEpoch: 0, epoch: 1, numUpdates: 7 });
   const configuration = element("configuration", {}, [element("x", { id: "1", a: "1" })]);
   const status = element("status", {}, [element("node_state", { id: "1" })]);
@@ -159,7 +159,7 @@ test("the durable part leads the durable document on, whatever the status does",
   assert.deepEqual(patched.cib, durableDocument(to));
 });
 
-test("a change in a document of 1,000 resources costs by what it touches", () => {
+test("in a document of 1,000 resources, the cost of a change depends only on what it touches", () => {
   const nvpairs = (i: number) =>
     Array.from({ length: 8 }, (_, k) => element("nvpair", { id: `r${i}-${k}`, name: `n${k}`, value: "v" }));
   const resources = Array.from({ length: 1000 }, (_, i) =>

@@ -9,7 +9,7 @@ function request(id: string): ChangeRequest {
   return { id, edits: [], who: "w", why: "y" };
 }
 
-test("what was sent to a primary view is not refused by one that is not", () => {
+test("a request sent to a primary view is not refused by a non-primary one", () => {
   const clients = new PendingChanges(1000);
   clients.add(request("a"), 0);
   clients.markSent("a", true);
@@ -23,7 +23,7 @@ test("what was sent to a primary view is not refused by one that is not", () => 
   assert.deepEqual(clients.expire(5000), []);
 });
 
-test("a refusal of a primary view is believed, and one of another view when nothing went to a primary one", () => {
+test("a refusal is final from a primary view, or from another view if the request never reached a primary one", () => {
   const clients = new PendingChanges(1000);
   clients.add(request("a"), 0);
   clients.markSent("a", true);
@@ -33,7 +33,7 @@ test("a refusal of a primary view is believed, and one of another view when noth
   assert.ok(clients.resolve("b", REFUSED, false));
 });
 
-test("ids have a bound, and so have open requests", () => {
+test("ids and pending requests are bounded", () => {
   const clients = new PendingChanges(1000);
   for (const id of ["", "x".repeat(300), "\u0007"]) {
     const effect = sanitizeRequest(request(id));
@@ -50,7 +50,7 @@ test("ids have a bound, and so have open requests", () => {
   assert.equal(clients.abortAll("Stopping.").length, 4096);
 });
 
-test("what was meant for one view only is answered when another begins", () => {
+test("a request bound to one view is answered when the next view begins", () => {
   const clients = new PendingChanges(1000);
   clients.add(request("status"), 0, true);
   clients.add(request("later"), 0);

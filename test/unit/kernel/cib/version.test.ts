@@ -11,7 +11,7 @@ import {
   versionOf,
 } from "../../../../runtime/kernel/cib/version.ts";
 
-test("cib-last-written is the date of the calendar, in UTC", () => {
+test("cib-last-written is the calendar date in UTC", () => {
   for (const epochMs of [
     0, 951_782_400_000, 1_700_000_000_000, 1_709_164_800_000, 4_102_444_799_000, 253_402_300_799_000,
   ]) {
@@ -29,7 +29,7 @@ test("versions are compared from left to right", () => {
   assert.ok(compareVersions(version(0, 1, 1), version(0, 1, 2)) < 0);
 });
 
-test("the durable document and what is shown are two views of one", () => {
+test("the durable and the visible document are two views of the same state", () => {
   const cib = emptyCib();
   const shown = composeCib(durableDocument(cib), statusOf(cib), 5, { quorate: true, coordinator: 3 });
   assert.deepEqual(versionOf(shown), { adminEpoch: 0, epoch: 0, numUpdates: 5 });

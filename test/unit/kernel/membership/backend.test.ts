@@ -1,4 +1,4 @@
-// Membership where the transport's backend agrees on views by itself. The tests speak for the backend.
+// Tests membership on a backend that agrees on views by itself. The tests play the backend.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -7,7 +7,7 @@ import { PulseNet, type PulseNetOptions } from "../../../sim/pulse-net.ts";
 
 const TIMEOUT_MS = 1_000;
 
-/** Every node that is in the ring hears of it. */
+/** Reports the ring to each of its nodes. */
 function tell(net: PulseNet, ring: string, members: readonly number[], quorate = true): void {
   for (const id of members) net.input(id, { type: "backend-view", view: { ring, members, quorate } });
 }
@@ -35,7 +35,7 @@ function viewOf(net: PulseNet, id: number): View {
 }
 
 describe("membership by the views of a backend", () => {
-  it("is alone and without quorum until the backend speaks, whoever is heard", () => {
+  it("is alone and without quorum until the backend reports, whichever nodes are reachable", () => {
     const net = new PulseNet({ nodes: 2, backendViews: true });
     net.startAll();
     net.run(1_000);
@@ -67,7 +67,7 @@ describe("membership by the views of a backend", () => {
     }
   });
 
-  it("suspects nobody who is silent while the ring stands", () => {
+  it("suspects no silent node while the ring is unchanged", () => {
     const net = formed();
     const views = net.ids.map((id) => net.viewOf(id));
     net.filter = () => false;
@@ -78,7 +78,7 @@ describe("membership by the views of a backend", () => {
     );
   });
 
-  it("nothing gets through while the ring looks for a lost node: the others stay together, and messages arrive afterwards", () => {
+  it("while ring recovery blocks all traffic, the survivors stay together, and messages arrive afterwards", () => {
     const net = formed();
     net.crash(3);
     net.filter = () => false;
@@ -105,7 +105,7 @@ describe("membership by the views of a backend", () => {
     assert.deepEqual(viewOf(net, 1).departures, [{ id: 3, incarnation: 1, cause: "silent" }]);
   });
 
-  it("a process that has started again within one ring is another life, though the backend lists the same nodes", () => {
+  it("a process that restarts within one ring is a new incarnation, although the backend lists the same nodes", () => {
     const net = formed();
     net.crash(3);
     net.start(3);
@@ -114,7 +114,7 @@ describe("membership by the views of a backend", () => {
     assert.ok(net.runUntil(isThere, 1_000));
   });
 
-  it("who does not answer when a new view is looked for has failed, though its node stays in the ring", () => {
+  it("a process that does not respond during view agreement has failed, although its node stays in the ring", () => {
     const net = formed({ nodes: 4 });
     net.pause(2);
     net.run(5 * TIMEOUT_MS);
@@ -127,7 +127,7 @@ describe("membership by the views of a backend", () => {
     assertAgree(net, [1, 2, 3], 10 * TIMEOUT_MS);
   });
 
-  it("a node whose main thread hangs says so, is left out, and comes back when it turns", () => {
+  it("a node whose main thread hangs reports that, is excluded, and rejoins when the thread resumes", () => {
     const net = formed({ mainSilenceMs: 3_000 });
     const turn = (ids: readonly number[]) => {
       for (const id of ids) net.input(id, { type: "alive" });
@@ -144,7 +144,7 @@ describe("membership by the views of a backend", () => {
     assert.ok(net.agree([1, 2, 3]), net.membersSeenBy(1));
   });
 
-  it("what the backend says while the main thread hangs counts when it turns", () => {
+  it("backend reports during a hang of the main thread take effect when it resumes", () => {
     const net = formed({ nodes: 4, mainSilenceMs: 1_000 });
     tell(net, "r2", [1, 2, 3]);
     const turn = (ids: readonly number[], times: number) => {
@@ -184,7 +184,7 @@ describe("the backend's quorum", () => {
     }
   });
 
-  it("counts only when all members are in one ring, and one word against it is enough", () => {
+  it("counts only when all members are in one ring, and one negative report is enough to deny it", () => {
     const net = formed();
     net.input(3, { type: "backend-view", view: { ring: "r1", members: [1, 2, 3], quorate: false } });
     assert.ok(net.runUntil(() => viewOf(net, 1).backendQuorate === false, 500));

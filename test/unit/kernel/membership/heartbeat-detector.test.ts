@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PulseNet, type PulseNetOptions } from "../../../sim/pulse-net.ts";
 
-/** Three nodes in one view, with the default times. `hailed`: who was asked for his heartbeat. */
+/** Three nodes in one view, with the default timeouts. Also records which nodes were probed for a heartbeat. */
 function formed(options: Partial<PulseNetOptions> = {}) {
   const net = new PulseNet({ nodes: 3, heartbeatIntervalMs: 200, detectionTimeoutMs: 1_000, ...options });
   const hailed: number[] = [];
@@ -21,17 +21,17 @@ function falseAlarmsInAnHour(net: PulseNet): number {
   return net.events.filter(({ effect }) => effect.type === "note" && effect.code === "peer-silent").length;
 }
 
-test("a link that loses a fifth of its datagrams costs no node its place", () => {
+test("a link that loses a fifth of its datagrams evicts no node", () => {
   assert.equal(falseAlarmsInAnHour(formed().net), 0);
 });
 
-test("nodes of an earlier level are not asked, and heartbeats alone are not enough on such a link", () => {
+test("nodes of an earlier feature level are not probed, and heartbeats alone are not enough on such a link", () => {
   const { net, hailed } = formed({ featureLevel: () => 2 });
   assert.ok(falseAlarmsInAnHour(net) > 10);
   assert.deepEqual(hailed, []);
 });
 
-test("nobody is asked while all are heard; a dead node is asked a few times, and given up in time", () => {
+test("no probes are sent while all are reachable; a dead node is probed a few times, and declared failed in time", () => {
   const { net, hailed } = formed();
   net.run(10_000);
   assert.equal(hailed.length, 0);

@@ -8,7 +8,7 @@ import { PulseNet, type PulseNetOptions } from "../../../sim/pulse-net.ts";
 /** Two round trips of the slowest datagram, and as much again for timers that fire a little apart. */
 const AGREEMENT_MS = 4 * 2 * 0.5;
 
-/** A network whose nodes have all formed one view and come to rest. */
+/** A network whose nodes have formed one stable view. */
 function formed(options: PulseNetOptions): PulseNet {
   const net = new PulseNet(options);
   net.startAll();
@@ -98,7 +98,7 @@ describe("membership: failures", () => {
     });
   }
 
-  it("tells when the departed was last heard", () => {
+  it("reports when the departed node was last reachable", () => {
     const net = formed({ nodes: 3 });
     net.crash(3);
     net.run(1100);
@@ -121,7 +121,7 @@ describe("membership: failures", () => {
     assertAgree(net, [3, 4, 6, 7], 1000 + AGREEMENT_MS);
   });
 
-  it("somebody who starts just now does not delay the view without the dead", () => {
+  it("a node that is just starting does not delay the view without the dead node", () => {
     const net = new PulseNet({ nodes: 5 });
     for (const id of [1, 2, 3, 4]) net.start(id);
     net.run(600);
@@ -171,7 +171,7 @@ describe("membership: failures", () => {
     assertAgree(net, [1, 2], 1000 + AGREEMENT_MS);
   });
 
-  it("a lost propose, accept or install costs a short repeat, not a detection time", () => {
+  it("a lost propose, accept or install costs a retransmission, not a detection time", () => {
     for (const lost of ["propose", "accept", "install"]) {
       const net = formed({ nodes: 4 });
       net.crash(4);
@@ -182,7 +182,7 @@ describe("membership: failures", () => {
     }
   });
 
-  it("an install that its proposer could not deliver before it died is brought by another member", () => {
+  it("another member forwards an install whose proposer died before delivering it", () => {
     const net = formed({ nodes: 4 });
     net.crash(4);
     net.filter = (from, to, _link, datagram) => !(datagram.type === "install" && from === 1 && to === 3);
@@ -200,7 +200,7 @@ function assertAgreeWithout(net: PulseNet, ids: readonly number[], gone: number,
   );
 }
 
-describe("membership: cuts", () => {
+describe("membership: partitions", () => {
   it("a partition makes one view a side, and one again when it heals", () => {
     const net = formed({ nodes: 5 });
     net.partition([1, 2], [3, 4, 5]);
@@ -228,7 +228,7 @@ describe("membership: cuts", () => {
     assertAgree(net, [1, 2, 3, 4], 6000);
   });
 
-  it("seniority decides who stays when two no longer hear each other", () => {
+  it("seniority decides which of two mutually unreachable nodes stays", () => {
     const net = formed({ nodes: 3 });
     net.crash(1);
     net.run(1100);
@@ -250,7 +250,7 @@ describe("membership: cuts", () => {
     assertAgree(net, [2, 3], 1000 + 150);
   });
 
-  it("a chain of nodes settles on cliques and rests", () => {
+  it("a chain of nodes settles into stable cliques", () => {
     const net = new PulseNet({ nodes: 4 });
     for (const [a, b] of [
       [1, 3],
@@ -267,7 +267,7 @@ describe("membership: cuts", () => {
     for (const id of net.ids) assert.equal(viewsOf(net, id, at).length, 0);
   });
 
-  it("whoever sits in the middle of a chain goes with the lower one, and the other is alone", () => {
+  it("the middle node of a chain joins the lower one, and the other is alone", () => {
     const net = formed({ nodes: 3 });
     net.partition([1], [2]);
     assertAgree(net, [1, 3], 1200);
@@ -288,8 +288,8 @@ describe("membership: cuts", () => {
   });
 });
 
-describe("membership: lives", () => {
-  it("a restart within the detection time: first a view without, then one with the new life", () => {
+describe("membership: incarnations", () => {
+  it("a restart within the detection time gives a view without the node, then one with its new incarnation", () => {
     const net = formed({ nodes: 3 });
     const at = net.nowMs;
     net.crash(2);
@@ -314,7 +314,7 @@ describe("membership: lives", () => {
     assert.ok(codes(net, 1, at).includes("peer-restarted"));
   });
 
-  it("datagrams of an earlier life are dropped", () => {
+  it("datagrams of an earlier incarnation are dropped", () => {
     const net = formed({ nodes: 2 });
     net.crash(2);
     net.run(20);
@@ -327,7 +327,7 @@ describe("membership: lives", () => {
     assert.deepEqual(net.viewOf(1), before);
   });
 
-  it("datagrams of strangers and of the departed are dropped and counted", () => {
+  it("datagrams of unknown and departed nodes are dropped and counted", () => {
     const net = new PulseNet({ nodes: 2 });
     const membership = new Membership(net.config(1, 1));
     const take = (from: number, incarnation: number) =>
@@ -341,7 +341,7 @@ describe("membership: lives", () => {
     assert.equal(membership.dropped, 3);
   });
 
-  it("members go over to a larger view, not to one that is no larger", () => {
+  it("members switch to another view only if it is larger", () => {
     const net = new PulseNet({ nodes: 5 });
     net.partition([1], [3, 4, 5]);
     net.start(1);
@@ -379,7 +379,7 @@ describe("membership: lives", () => {
     assert.ok(alone.events.some(({ node, effect }) => node === 2 && effect.type === "gone"));
   });
 
-  it("who left cleanly is known to those who come later, until it comes back", () => {
+  it("later joiners learn of a clean leave, until that node returns", () => {
     const net = new PulseNet({ nodes: 3 });
     net.start(1);
     net.start(2);
@@ -395,8 +395,8 @@ describe("membership: lives", () => {
   });
 });
 
-describe("membership: sleep", () => {
-  it("a newcomer that sleeps between its accept and the install joins all the same", () => {
+describe("membership: pauses", () => {
+  it("a newcomer that is paused between its accept and the install still joins", () => {
     const net = new PulseNet({ nodes: 3 });
     net.start(1);
     net.start(2);
@@ -411,7 +411,7 @@ describe("membership: sleep", () => {
     assertAgree(net, net.ids, 10_000);
   });
 
-  it("a node that slept longer than the detection timeout is alone before anything else, then joins", () => {
+  it("a node paused for longer than the detection timeout first installs a view of itself alone, then joins", () => {
     const net = formed({ nodes: 3 });
     net.pause(1);
     net.run(3000);
@@ -425,7 +425,7 @@ describe("membership: sleep", () => {
     assertAgree(net, [1, 2, 3], 400);
   });
 
-  it("even a message to submit finds it alone", () => {
+  it("it is alone even if its first input is a message to submit", () => {
     const net = formed({ nodes: 2 });
     net.pause(1);
     net.run(3000);
@@ -436,7 +436,7 @@ describe("membership: sleep", () => {
     assert.equal(delivered, false);
   });
 
-  it("a short sleep is nobody's failure", () => {
+  it("a short pause causes no failure", () => {
     const net = formed({ nodes: 3 });
     const at = net.nowMs;
     net.pause(2);
@@ -446,7 +446,7 @@ describe("membership: sleep", () => {
     for (const id of net.ids) assert.equal(viewsOf(net, id, at).length, 0);
   });
 
-  it("what waits in the socket is read before a peer is taken as silent", () => {
+  it("the socket is drained before a peer counts as silent", () => {
     const net = formed({ nodes: 2 });
     const at = net.nowMs;
     net.cut(2, 1);
@@ -459,7 +459,7 @@ describe("membership: sleep", () => {
     for (const id of net.ids) assert.equal(viewsOf(net, id, at).length, 0);
   });
 
-  it("all sleep and wake, one after the other: their view stands", () => {
+  it("the view survives when all nodes pause and resume one after the other", () => {
     const net = formed({ nodes: 3 });
     const at = net.nowMs;
     for (const id of net.ids) net.pause(id);
@@ -473,7 +473,7 @@ describe("membership: sleep", () => {
     assert.deepEqual(codes(net, 1, at), ["woke"]);
   });
 
-  it("all sleep and one does not wake: the others go on without it, from the view that they had", () => {
+  it("if all pause and one does not resume, the others continue from their view without it", () => {
     const net = formed({ nodes: 3 });
     const at = net.nowMs;
     for (const id of net.ids) net.pause(id);
@@ -484,7 +484,7 @@ describe("membership: sleep", () => {
     for (const id of [1, 2]) assert.equal(viewsOf(net, id, at).length, 1);
   });
 
-  it("all sleep and wake without a network: each is alone after the detection timeout", () => {
+  it("if all pause and resume without a network, each is alone after the detection timeout", () => {
     const net = formed({ nodes: 3 });
     for (const id of net.ids) net.pause(id);
     net.run(5000);
@@ -494,7 +494,7 @@ describe("membership: sleep", () => {
     for (const id of net.ids) assert.equal(net.membersSeenBy(id), String(id));
   });
 
-  it("a main thread that hangs silences the pulse; the others go on without it", () => {
+  it("a hanging main thread stops the heartbeats, and the others continue without the node", () => {
     const net = new PulseNet({ nodes: 3, mainSilenceMs: 700 });
     const turn = (until: (id: number) => number) => {
       for (const id of net.ids) {
@@ -517,7 +517,7 @@ describe("membership: sleep", () => {
     assert.deepEqual(seen, [1, 3], "it has been silent: it is alone as soon as it hears of their view");
   });
 
-  it("who takes leave after his main thread has hung is gone, though nobody said before that it turns again", () => {
+  it("a node can leave after its main thread has hung, even without an earlier sign of recovery", () => {
     const net = new PulseNet({ nodes: 2, mainSilenceMs: 700 });
     net.startAll();
     net.run(1500);

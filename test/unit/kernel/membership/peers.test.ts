@@ -20,7 +20,7 @@ function configure(net: PulseNet, id: number, peers: readonly number[]): void {
   net.input(id, { type: "peers", peers });
 }
 
-/** No node has another view than it had. */
+/** No node's view changes. */
 function assertNothingChanges(net: PulseNet, ids: readonly number[], forMs: number): void {
   const before = ids.map((id) => net.viewOf(id));
   net.run(forMs);
@@ -31,7 +31,7 @@ function assertNothingChanges(net: PulseNet, ids: readonly number[], forMs: numb
 }
 
 describe("membership: nodes are added and removed", () => {
-  it("who is on nobody's list disturbs nobody, and joins when the others have it on theirs", () => {
+  it("an unlisted node disturbs nobody, and joins once the others list it", () => {
     const { net } = three();
     net.start(4);
     assertNothingChanges(net, [1, 2, 3], 3_000);
@@ -41,13 +41,13 @@ describe("membership: nodes are added and removed", () => {
         id,
         FOUR.filter((peer) => peer !== id),
       );
-      // The lists change one after the other. Nobody of the view is lost on the way.
+      // The lists change one after the other. No member is lost meanwhile.
       if (id < 3) assertNothingChanges(net, [1, 2, 3], 1_500);
     }
     assert.ok(net.runUntil(() => net.agree(FOUR), 300));
   });
 
-  it("who has left and was removed stays out, whatever its own list says", () => {
+  it("a node that has left and was removed stays out, whatever its own list says", () => {
     const { net } = three();
     net.input(3, { type: "leave" });
     assert.ok(net.runUntil(() => net.agree([1, 2]), 300));
@@ -66,7 +66,7 @@ describe("membership: nodes are added and removed", () => {
     assert.ok(net.runUntil(() => net.agree([1, 2]), 50));
   });
 
-  it("who comes back with the list of before waits outside, and joins when its list is right", () => {
+  it("a node that returns with an old list stays out, and joins once its list is correct", () => {
     const { net, known } = three();
     net.crash(3);
     for (const id of [1, 2]) {

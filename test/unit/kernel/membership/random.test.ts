@@ -1,6 +1,5 @@
-// Random lives on a random network. The net itself checks, at each installed view, that one id means one view, that all its
-// members accepted it, and that the numbers of a node only grow. Here: when the faults stop, all come together; and on
-// a network that stays broken, the views come to rest.
+// Random faults on a random network. At each installed view, the network checks that one id means one view, that all its members accepted it, and that a node's
+// view numbers only grow. This file checks that all nodes reunite when the faults stop, and that views stabilize on a network that stays broken.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

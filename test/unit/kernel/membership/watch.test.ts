@@ -1,4 +1,4 @@
-// Whether a life is still heard after its fence device has said "off": asked once, told when it is silent, and told when it lives.
+// Tests the liveness watch after a fence device has reported "off": one request, then a report when the incarnation is silent and when it is alive.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import { Membership } from "../../../../runtime/kernel/membership/membership.ts"
 const INTERVAL_MS = 200;
 const TIMEOUT_MS = 1_000;
 
-/** Node 1, which hears node 2 as the test says. */
+/** Node 1, which receives heartbeats of node 2 as the test directs. */
 class Bench {
   nowMs = 0;
   readonly told: { readonly atMs: number; readonly heard: boolean }[] = [];
@@ -52,14 +52,14 @@ class Bench {
     }
   }
 
-  /** Nothing turns here; what was sent meanwhile is read in one go. */
+  /** Pauses this node. Datagrams sent meanwhile are read in one batch. */
   sleep(forMs: number): void {
     this.nowMs += forMs;
     for (let sent = 0; sent < forMs / INTERVAL_MS; sent += 1) this.beat();
   }
 }
 
-test("who has long been silent is silent at once", () => {
+test("a node that has long been silent is reported silent at once", () => {
   const bench = new Bench();
   bench.pass(1_000, true);
   bench.pass(1_500, false);
@@ -67,7 +67,7 @@ test("who has long been silent is silent at once", () => {
   assert.deepEqual(bench.told, [{ atMs: 2_500, heard: false }]);
 });
 
-test("who falls silent now is silent after the detection timeout", () => {
+test("a node that falls silent now is reported after the detection timeout", () => {
   const bench = new Bench();
   bench.pass(1_000, true);
   bench.watch();
@@ -75,7 +75,7 @@ test("who falls silent now is silent after the detection timeout", () => {
   assert.deepEqual(bench.told, [{ atMs: 2_000, heard: false }]);
 });
 
-test("who goes on talking lives, which is told once", () => {
+test("a node that keeps sending is reported alive once", () => {
   const bench = new Bench();
   bench.pass(1_000, true);
   bench.watch();
@@ -83,7 +83,7 @@ test("who goes on talking lives, which is told once", () => {
   assert.deepEqual(bench.told, [{ atMs: 3_000, heard: true }]);
 });
 
-test("who is heard again after the silence lives; a single straggler does not", () => {
+test("a node that resumes after the silence is alive; a single late datagram does not count", () => {
   const bench = new Bench();
   bench.pass(1_000, true);
   bench.pass(1_500, false);
@@ -99,7 +99,7 @@ test("who is heard again after the silence lives; a single straggler does not", 
   assert.equal(bench.told.length, 2);
 });
 
-test("a later life is another one: the earlier is silent", () => {
+test("a later incarnation does not keep the earlier one alive", () => {
   const bench = new Bench();
   bench.pass(1_000, true);
   bench.watch();
@@ -109,7 +109,7 @@ test("a later life is another one: the earlier is silent", () => {
   assert.equal(bench.told.length, 1);
 });
 
-test("what waited while this node slept proves no life", () => {
+test("datagrams queued while this node was paused do not prove liveness", () => {
   const bench = new Bench();
   bench.pass(1_000, true);
   bench.watch();

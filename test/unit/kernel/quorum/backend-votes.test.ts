@@ -54,7 +54,7 @@ describe("the votes of the transport's cluster engine", () => {
   const two: BackendVotes = { expected: 2, twoNode: true };
   const device: BackendVotes = { expected: 5, twoNode: false, device: 1 };
 
-  it("let one of two nodes go on, once the other one is off, and never at a start", () => {
+  it("let one of two nodes continue once the other is off, but never at a start", () => {
     assert.equal(judge(2, 1, undefined, true).quorate, false);
     assert.deepEqual([judge(2, 1, two, false).quorate, judge(2, 1, two, false).primary], [true, false]);
     assert.equal(judge(2, 1, two, true).primary, true);
@@ -63,7 +63,7 @@ describe("the votes of the transport's cluster engine", () => {
     assert.match(start.reason, /wait_for_all/);
   });
 
-  it("let half of the nodes go on with a quorum device, once the others are off, and never at a start", () => {
+  it("let half of the nodes continue with a quorum device once the others are off, but never at a start", () => {
     assert.equal(judge(4, 2, undefined, true).quorate, false);
     assert.equal(judge(4, 2, { ...device, device: 0 }, true).quorate, false);
     assert.deepEqual([judge(4, 2, device, false).quorate, judge(4, 2, device, false).primary], [true, false]);
@@ -72,7 +72,7 @@ describe("the votes of the transport's cluster engine", () => {
     assert.equal(judge(4, 2, device, true, false).quorate, false);
   });
 
-  it("start a cluster of which a node is there that the quorum device can have let go on", () => {
+  it("start a cluster only with a node from every partition that the quorum device may have let continue", () => {
     // Of 3, at least 2 went on with one vote of the device, and of 4, at least 1 with three.
     assert.equal(judge(3, 2, { expected: 4, twoNode: false, device: 1 }, false, false).quorate, true);
     assert.equal(judge(3, 1, { expected: 4, twoNode: false, device: 1 }, false, false).quorate, false);
@@ -80,12 +80,12 @@ describe("the votes of the transport's cluster engine", () => {
     assert.equal(judge(4, 4, { expected: 7, twoNode: false, device: 3 }, false, false).quorate, true);
   });
 
-  it("let no fewer nodes go on when somebody has told the engine to expect less", () => {
+  it("do not let fewer nodes continue when the engine's expected votes were lowered", () => {
     assert.equal(judge(5, 2, { expected: 5, twoNode: false, device: 1 }, true).quorate, false);
     assert.equal(judge(3, 1, { expected: 1, twoNode: false }, true).quorate, false);
   });
 
-  it("let nobody go on by the quorum device where an arbiter of our own has a vote: it would not know of them", () => {
+  it("ignore the quorum device when Systole's own arbiter has a vote, since the arbiter would not know of that partition", () => {
     assert.equal(judge(4, 2, device, true).quorate, true);
     assert.equal(judge(4, 2, device, true, true, "r1").quorate, false);
     assert.equal(judge(4, 3, device, true, true, "r1").quorate, true);
@@ -98,7 +98,7 @@ describe("the votes of the transport's cluster engine", () => {
     assert.match(more.reason, /2 of 5 expected votes .* reports a quorum, but both have to agree/);
   });
 
-  it("are together what is asked more of, and nothing while a member says nothing", () => {
+  it("combine to the strictest report, and to nothing while a member has not reported", () => {
     assert.equal(combineVotes([two, undefined]), undefined);
     assert.deepEqual(combineVotes([two, { expected: 3, twoNode: false }]), { expected: 3, twoNode: false });
     assert.deepEqual(combineVotes([device, { ...device, device: 0 }]), { ...device, device: 0 });

@@ -1,4 +1,4 @@
-// How a half asks for the arbiter's vote: what it believes, and what it takes for "perhaps".
+// Tests how a half claims the arbiter's vote, including calls with an unknown outcome.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -9,7 +9,7 @@ import { formatLineage, type Lineage, parseLineage } from "../../../../runtime/k
 const FREE: Lineage = { cluster: "c", register: "r1", number: 4, members: [1, 2], base: 4, claim: "set-up" };
 const TIMEOUT: ArbiterOutcome = { outcome: "timeout", reason: "No answer." };
 
-/** A claim of node 1 that has adopted primary view 4, and what it asks. */
+/** A claim of node 1, which has adopted primary view 4, and its calls. */
 function claiming(adopted = 4) {
   const calls: { id: string; call: ArbiterCall }[] = [];
   const claim = new ArbiterClaim(
@@ -58,7 +58,7 @@ describe("a claim", () => {
     assert.equal(claim.deadlineMs, undefined);
   });
 
-  it("takes a replacement without an answer for perhaps done: reads, and knows its own writing", () => {
+  it("treats an unanswered replacement as possibly done: reads, and recognizes its own write", () => {
     const { claim, answer, last } = claiming();
     answer(read(FREE), 10);
     const own = written(last());
@@ -70,7 +70,7 @@ describe("a claim", () => {
     assert.equal(claim.state.state, "granted");
   });
 
-  it("asks anew when the register is still as it was, and yields when another half was faster", () => {
+  it("retries if the register is unchanged, and yields if another half was faster", () => {
     const { claim, answer, last, calls } = claiming();
     answer(read(FREE), 10);
     const first = written(last()).claim;
@@ -88,7 +88,7 @@ describe("a claim", () => {
     assert.equal(calls.length, asked + 1);
   });
 
-  it("does not listen to what comes late, or was never asked", () => {
+  it("ignores late and unsolicited responses", () => {
     const { claim, answer, calls } = claiming();
     const [firstRead] = calls;
     assert.ok(firstRead);
@@ -110,7 +110,7 @@ describe("a claim", () => {
     assert.match(claim.state.text, /has not answered within 2000 ms/);
   });
 
-  it("says what is wrong: an empty register, one with something else in it, an arbiter that cannot be asked", () => {
+  it("reports an empty register, foreign content, and an unreachable arbiter", () => {
     const cases: readonly (readonly [ArbiterOutcome, string, RegExp])[] = [
       [{ outcome: "absent" }, "refused", /is empty: it has lost what it knew/],
       [{ outcome: "read", text: "hello", tag: "t" }, "refused", /something else is kept there/],
@@ -125,7 +125,7 @@ describe("a claim", () => {
     }
   });
 
-  it("is refused what it lacks, until the operator takes the loss", () => {
+  it("is refused while it lacks later changes, until the operator accepts the loss", () => {
     const { claim, answer, last } = claiming(3);
     answer(read({ ...FREE, number: 9, members: [2], base: 4 }), 10);
     assert.equal(claim.state.state, "refused");

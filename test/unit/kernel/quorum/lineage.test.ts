@@ -1,4 +1,4 @@
-// Who may write himself into the arbiter's register, and who may not.
+// Tests which partitions may claim the arbiter's register.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -24,17 +24,17 @@ describe("the arbiter's register", () => {
     );
   });
 
-  it("takes whoever has adopted that primary view or a later one; what was before is then no matter", () => {
+  it("accepts a half that has adopted that primary view or a later one, whatever came before", () => {
     for (const adopted of [7, 8, 100]) {
       assert.deepEqual(evaluateLineage(HELD, half({ adopted })), { granted: true, base: 7, above: 0 });
     }
   });
 
-  it("takes a member of the registered half that never adopted it: then nobody has", () => {
+  it("accepts a member of the registered half that never adopted the view, since then no node has", () => {
     assert.deepEqual(evaluateLineage(HELD, half({ intact: [1, 2], adopted: 6 })), { granted: true, base: 6, above: 0 });
   });
 
-  it("but not one that an earlier half has gone on without", () => {
+  it("refuses such a member if an earlier half continued without it", () => {
     const refused = evaluateLineage(HELD, half({ intact: [1, 2], adopted: 5 }));
     assert.equal(refused.granted, false);
   });
@@ -43,11 +43,11 @@ describe("the arbiter's register", () => {
     assert.equal(evaluateLineage(HELD, half({ intact: [], adopted: 0 })).granted, false);
   });
 
-  it("gives way to the operator, with a number above all that others may have", () => {
+  it("yields to the operator, with a number above any that others may have", () => {
     assert.deepEqual(evaluateLineage(HELD, half({ override: true })), { granted: true, base: 6, above: 7 });
   });
 
-  it("is nobody's when it is not the one that the cluster has agreed on, even for the operator", () => {
+  it("cannot be claimed, even by the operator, if it is not the one that the cluster agreed on", () => {
     const other = evaluateLineage({ ...HELD, register: "r0" }, half({ adopted: 9, override: true }));
     assert.equal("code" in other ? other.code : "", "unknown-register");
   });

@@ -1,4 +1,4 @@
-// The watchdog and the vote count must agree: a node may not stay fed while the nodes that it does not hear could have quorum.
+// Tests that the watchdog agrees with the vote count: a node must not feed its watchdog while the unreachable nodes could have quorum.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-// The way out for those who are left: whoever does what the reason names, step after step, comes to a view that acts.
+// Tests quorum recovery: following the commands in the reason, step by step, leads to a view that may act.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -48,7 +48,7 @@ function judge({ nodes, here, before, running = true, config, featureLevel = 2 }
   return evaluateQuorum({ nodes: all, ...plain, ...config }, view, states, word);
 }
 
-/** Does the commands that a reason names, the first or the last of them first, until none is named. */
+/** Runs the commands that a reason names, the first or the last of them first, until none is named. */
 function follow(scene: Scene, lastFirst: boolean): string[] {
   const commands: string[] = [];
   let done: Done = { confirmed: [], accepted: false };
@@ -87,7 +87,7 @@ for (const [name, scene] of Object.entries(SCENES)) {
   });
 }
 
-test("a new node names no way out until the operator has begun it", () => {
+test("a new node suggests no recovery until the operator has begun one", () => {
   const scene: Scene = { nodes: 3, here: [1], before: [], running: false };
   for (const config of [{}, { waitForAll: true }])
     assert.equal(
@@ -99,7 +99,7 @@ test("a new node names no way out until the operator has begun it", () => {
   assert.equal(judge(scene, { confirmed: [2, 3], accepted: true }).primary, true);
 });
 
-test("who was seen again after it was confirmed off has to be confirmed again", () => {
+test("a node seen again after it was confirmed off must be confirmed again", () => {
   const scene: Scene = { nodes: 3, here: [1], before: [1, 2, 3] };
   assert.equal(judge(scene, { confirmed: [2, 3], accepted: true }).primary, true);
   const { primary, reason } = judge({ ...scene, before: [] }, { confirmed: [2], accepted: true });
@@ -107,12 +107,12 @@ test("who was seen again after it was confirmed off has to be confirmed again", 
   assert.match(reason, /One step is left: make sure that n3 is off/);
 });
 
-test("a view with a node of the first release judges as that does", () => {
+test("a view with a node of feature level 1 decides as that node does", () => {
   const scene: Scene = { nodes: 5, here: [1, 2], before: [1, 2, 3, 4, 5], featureLevel: 1 };
   assert.equal(judge(scene, { confirmed: [3, 4, 5], accepted: true }).primary, false);
 });
 
-/** The view after {1} of three went on by the operator's word: nobody remembers the word any more. */
+/** The next view after {1} of three continued by the operator's override, which no node remembers. */
 function judgeAfter(
   here: readonly number[],
   change: { isNew?: boolean; before?: readonly number[]; level?: number } = {},
@@ -140,14 +140,14 @@ function judgeAfter(
   return evaluateQuorum({ nodes, ...plain }, view, states);
 }
 
-test("who goes on by the operator's word still does in the next view, also when new nodes join", () => {
+test("the operator's override carries over to the next view, also when new nodes join", () => {
   assert.equal(judgeAfter([1]).primary, true);
   assert.equal(judgeAfter([1, 2]).primary, true);
   assert.equal(judgeAfter([1, 2, 3]).primary, true);
   assert.match(judgeAfter([1, 2]).reason, /^1 of 3 expected votes are here, and continue by operator override/);
 });
 
-test("but not when a member of that view is missing, nor beside a node that judges otherwise", () => {
+test("the override does not carry over if a member of that view is missing, or with a node that decides differently", () => {
   assert.equal(judgeAfter([1], { before: [1, 2] }).primary, false);
   assert.equal(judgeAfter([1, 3], { before: [1, 2] }).primary, false);
   assert.equal(judgeAfter([1, 2], { level: 1 }).primary, false);

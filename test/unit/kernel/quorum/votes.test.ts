@@ -27,7 +27,7 @@ function view(ids: readonly number[], running = true, departures: readonly Depar
   };
 }
 
-/** What the members said: their last primary view had these members. */
+/** The members' reported states, whose last primary view had these members. */
 function states(ids: readonly number[], previous: readonly number[], more: Partial<VoterState> = {}): VoterState[] {
   return ids.map((id) => ({
     id,
@@ -125,7 +125,7 @@ describe("quorum", () => {
     assert.match(verdict.reason, /node3 count no vote until caught up/);
   });
 
-  it("a member that has said nothing counts no vote", () => {
+  it("a member that has not reported its state counts no vote", () => {
     assert.equal(evaluateQuorum(config(3), view([1, 2]), states([1], [1, 2, 3])).votes, 1);
   });
 });
@@ -141,12 +141,12 @@ describe("two nodes", () => {
     assert.equal(evaluateQuorum(two, view([1]), states([1], [1, 2], { fenced })).primary, true);
   });
 
-  it("the fence of an earlier life is no fence of this one", () => {
+  it("the fence of an earlier incarnation does not cover the current one", () => {
     const fenced = [{ id: 2, incarnation: 0 }];
     assert.equal(evaluateQuorum(two, view([1]), states([1], [1, 2], { fenced })).primary, false);
   });
 
-  it("who left cleanly needs no fence; who was only silent does", () => {
+  it("a node that left cleanly needs no fence, but a silent one does", () => {
     const left = view([1], true, [{ id: 2, incarnation: 1, cause: "left" }]);
     assert.equal(evaluateQuorum(two, left, states([1], [1, 2])).primary, true);
     const laterLife = view([1], true, [{ id: 2, incarnation: 2, cause: "left" }]);
@@ -213,7 +213,7 @@ describe("the previous primary view", () => {
     );
   });
 
-  it("does not miss a node that is here in a later life", () => {
+  it("does not count a node as missing that is present in a later incarnation", () => {
     const now = view([1, 2]);
     const later = {
       ...now,
@@ -227,7 +227,7 @@ describe("the previous primary view", () => {
 });
 
 describe("options that can lose changes", () => {
-  it("are refused in a sentence that says what to do, unless the loss is accepted", () => {
+  it("are refused with a message that says what to do, unless the loss is accepted", () => {
     const lossy: [Partial<QuorumConfig>, RegExp][] = [
       [{ twoNode: true, waitForAll: true, fencing: false }, /two_node without fencing.*Configure a fence device/],
       [{ twoNode: true }, /two_node without wait_for_all/],
@@ -286,12 +286,12 @@ describe("quorum with an arbiter", () => {
     );
   });
 
-  it("the word of another register counts for nothing", () => {
+  it("the vote of another register is ignored", () => {
     assert.equal(evaluateQuorum(four, view([3, 4]), said, word(5, "r0")).quorate, false);
     assert.equal(evaluateQuorum(config(4), view([3, 4]), said, word(5)).quorate, false, "nor where none is agreed on");
   });
 
-  it("neither less than half nor more than half asks for it", () => {
+  it("only an exact half requests the vote", () => {
     assert.equal(evaluateQuorum(four, view([4]), states([4], [1, 2, 3, 4]), word(5)).quorate, false);
     const majority = evaluateQuorum(four, view([2, 3, 4]), states([2, 3, 4], [1, 2, 3, 4]));
     assert.deepEqual([majority.primary, majority.arbiter], [true, "none"]);
@@ -301,7 +301,7 @@ describe("quorum with an arbiter", () => {
     );
   });
 
-  it("a damaged store counts no vote, so it can make a half of a majority", () => {
+  it("a damaged store counts no vote, so it can reduce a majority to a half", () => {
     const [first, second] = states([1, 2], [1, 2]);
     assert.ok(first && second);
     const two = config(2, { arbiter: "r1" });

@@ -17,7 +17,7 @@ function votesOf(...ids: number[]): OtherPartition {
   return { votes: ids.map((id) => ({ id, votes: 1 })), all: ids.length + 1, half: "none" };
 }
 
-/** The keeper of node 1, and others that vouch for it while they are said to. */
+/** The watchdog lease of node 1, and peers that grant it as the test directs. */
 class Bench {
   nowMs = 1_000;
   readonly keeper = new WatchdogLease({ id: 1, incarnation: 1 });
@@ -73,7 +73,7 @@ class Bench {
   }
 }
 
-test("A node that the others vouch for is fed, and one of three that falls silent changes nothing", () => {
+test("A node with lease grants feeds its watchdog, even if one of three falls silent", () => {
   const bench = new Bench();
   bench.terms();
   bench.run(60_000);
@@ -84,7 +84,7 @@ test("A node that the others vouch for is fed, and one of three that falls silen
   assert.ok(bench.resetAtMs > bench.nowMs);
 });
 
-test("A node that nobody vouches for any more is reset within the total, and not before the lease is over", () => {
+test("A node without lease grants is reset within the total timeout, and not before the lease expires", () => {
   const bench = new Bench();
   bench.terms();
   bench.run(30_000);
@@ -96,7 +96,7 @@ test("A node that nobody vouches for any more is reset within the total, and not
   assert.ok(bench.resetAtMs >= cutMs + LEASE_MS / 2);
 });
 
-test("An answer counts from the moment of the question, however late it comes", () => {
+test("A grant counts from the time of the request, however late it arrives", () => {
   const bench = new Bench();
   bench.terms();
   bench.run(5_000);
@@ -108,7 +108,7 @@ test("An answer counts from the moment of the question, however late it comes", 
   assert.ok(bench.resetAtMs <= cutMs + TOTAL_MS, `reset ${bench.resetAtMs - cutMs} ms after the last answer was given`);
 });
 
-test("In another view than the primary one, answers extend nothing", () => {
+test("Outside the primary view, grants do not extend the lease", () => {
   const bench = new Bench();
   bench.terms();
   bench.run(5_000);
@@ -120,7 +120,7 @@ test("In another view than the primary one, answers extend nothing", () => {
   assert.equal(bench.held, true);
 });
 
-test("A node on which nothing runs is fed without anybody, and a doomed one never", () => {
+test("An idle node feeds its watchdog without grants, and a node to be reset never does", () => {
   const bench = new Bench();
   bench.vouching = [];
   bench.terms({ idle: true });
@@ -134,7 +134,7 @@ test("A node on which nothing runs is fed without anybody, and a doomed one neve
   assert.ok(bench.resetAtMs <= doomedMs + TIMEOUT_MS);
 });
 
-test("Half of the votes: what the others could do with them decides", () => {
+test("With half of the votes, the lease depends on whether the other half could have quorum", () => {
   const cases = [
     { half: "none", vouching: [], held: true },
     { half: "any", vouching: [], held: false },
@@ -152,7 +152,7 @@ test("Half of the votes: what the others could do with them decides", () => {
   }
 });
 
-test("A node vouches only for a member of its own view, in the life that is in it, and not while it is in doubt", () => {
+test("A node grants a lease only to an incarnation in its own view, and not while it is in doubt", () => {
   const keeper = new WatchdogLease({ id: 1, incarnation: 1 });
   const view = viewOf(4, 1, 2);
   const ask = (from: number, incarnation: number, about: View, mute = false) =>
@@ -164,7 +164,7 @@ test("A node vouches only for a member of its own view, in the life that is in i
   );
 });
 
-test("With a shared disk, a slot without a message is enough; a message dooms the node, whoever vouches for it", () => {
+test("With a shared disk, an empty SBD slot is enough; a message resets the node despite any grants", () => {
   const bench = new Bench();
   bench.vouching = [];
   bench.terms({ usesDisk: true });

@@ -1,4 +1,4 @@
-// A file neither exports nor changes what agents and the cluster write.
+// A configuration file neither exports nor changes state that agents and the cluster write.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -38,7 +38,7 @@ function edited(cib: Element, result: EditResult | Pick<Exclude<EditResult, { re
   return next.cib;
 }
 
-/** After an agent on n1 has called these tools. */
+/** The CIB after an agent on n1 has called these tools. */
 function after(cib: Element, ...lines: string[]): Element {
   return lines.reduce((now, line) => {
     const [name = "", ...words] = line.split(" ");
@@ -116,7 +116,7 @@ test("a property that a cluster stop has set aside is exported, and is no drift"
   assert.deepEqual(planOf(exported(CIB), held), SAME);
 });
 
-test("a default timeout beats the agent's advice for a new resource, and leaves the timeouts of an existing one", () => {
+test("a default timeout overrides the agent's advice for a new resource, and leaves the timeouts of an existing one", () => {
   const cib = edited(CIB, defaultEdits(CIB, "operations", "timeout", "30s"));
   const explicit = 'timeouts: { stop: "90s" }';
   assert.ok(exported(cib).includes(explicit));

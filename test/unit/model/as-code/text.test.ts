@@ -1,4 +1,4 @@
-// Whatever text a CIB can hold, the exported file says the same text, and runs nothing else.
+// Any text in a CIB survives the export, and cannot inject code.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

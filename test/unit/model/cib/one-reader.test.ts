@@ -54,7 +54,7 @@ test("stonith-enabled=false ends with its date rule, for the same document", () 
   assert.deepEqual(fencingEnabled(cib, END_OF_2020 + 1), all(true));
 });
 
-test("cib-bootstrap-options wins over a set that stands before it", () => {
+test("cib-bootstrap-options wins over a set that precedes it", () => {
   const cib = cibOf(`
     <cluster_property_set id="first"><nvpair id="off" name="stonith-enabled" value="false"/></cluster_property_set>
     <cluster_property_set id="cib-bootstrap-options"><nvpair id="on" name="stonith-enabled" value="true"/></cluster_property_set>`);
@@ -90,12 +90,12 @@ test("the status names as left behind only the maintenance that is in effect", (
   assert.deepEqual([left(END_OF_2020 - 1), left(END_OF_2020)], [["m"], []]);
 });
 
-test("without a clock, rules count as of the last change", () => {
+test("without a clock, rules are evaluated at the time of the last change", () => {
   const written = withAttributes(cibOf(""), { "cib-last-written": formatLastWritten(END_OF_2020 * 1000 + 3_723_000) });
   assert.equal(lastWritten(written).nowEpochSeconds, END_OF_2020 + 3_723);
 });
 
-test("setting or deleting a property also reaches its other name", () => {
+test("setting or deleting a property also affects its alias", () => {
   const cib = cibOf(
     '<cluster_property_set id="o"><nvpair id="off" name="fencing-enabled" value="false"/></cluster_property_set>',
   );

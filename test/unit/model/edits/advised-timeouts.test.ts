@@ -47,7 +47,7 @@ test("a default timeout applies whether it is set before or after the creation, 
   }
 });
 
-test("a timeout that somebody has chosen stays", () => {
+test("an explicit timeout stays", () => {
   const edited = parseXml(formatXml(created(cibWith())).replace('timeout="1min"', 'timeout="2min"'));
   const cib = withDefault(edited, "5min");
   assert.equal(timeouts(cib), "start:2min stop:default monitor:default");
@@ -68,7 +68,7 @@ test("the monitor that a promotable clone gets follows the default too", () => {
   assert.equal(timeouts(withDefault(promotable, "5min")), `${DEFAULTED} monitor:default`);
 });
 
-test("a default below the advice is warned of, in either order", () => {
+test("a default below the advice gives a warning, in either order", () => {
   const results = [
     createEdits(withDefault(cibWith(), "70s"), WEB),
     defaultEdits(created(cibWith()), "operations", "timeout", "70s"),

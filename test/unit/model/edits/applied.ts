@@ -1,4 +1,4 @@
-// What a plan of edits makes of a CIB, for the tests of commands: nothing that a node would refuse.
+// Applies planned edits to a CIB for the tests of commands, and asserts that a node would accept the result.
 
 import assert from "node:assert/strict";
 import { formatXml } from "../../../../runtime/compat/xml.ts";
@@ -7,7 +7,7 @@ import { childNamed, type Element } from "../../../../runtime/kernel/cib/element
 import type { EditResult } from "../../../../runtime/model/edits/plan.ts";
 import { validateCib } from "../../../../runtime/model/validate.ts";
 
-/** The CIB afterwards. A refusal, and an error in what comes out, fail the test. */
+/** The resulting CIB. A refusal or a validation error fails the test. */
 export function after(cib: Element, result: EditResult): Element {
   assert.ok("edits" in result, "refused" in result ? result.refused : "");
   const edited = applyEdits(cib, result.edits);

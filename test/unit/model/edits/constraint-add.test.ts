@@ -40,14 +40,14 @@ function say(cib: Element, sentence: string): Element {
   return edited.cib;
 }
 
-describe("constraints in words", () => {
+describe("constraints in sentence syntax", () => {
   for (const [form] of FORMS.filter(([one]) => !one.includes(" rule "))) {
     test(`"${form}" is listed as it was said`, () => {
       assert.deepEqual(constraints(say(CIB, form)).map(constraintText), [form]);
     });
   }
 
-  test("a new sentence about the same replaces the old one, with its name", () => {
+  test("a new sentence about the same subject replaces the old constraint, and keeps its id", () => {
     const sentences = ["web prefers n1 5", "web avoids n1 6", "web only-on n1", "web only-on n2 n3", "web with db"];
     const cib = [...sentences, "web apart-from db"].reduce(say, CIB);
     const found = constraints(cib).map((one) => `${one.attributes["id"]}: ${constraintText(one)}`);
@@ -55,7 +55,7 @@ describe("constraints in words", () => {
     assert.deepEqual(found, [...wanted, "web-apart-from-db: web apart-from db"]);
   });
 
-  test("what other tools have made has words too", () => {
+  test("constraints from other tools are shown as sentences too", () => {
     const words = (xml: string): string => constraintText(parseXml(xml));
     const sets =
       '<resource_set id="a"><resource_ref id="x"/><resource_ref id="y"/></resource_set><resource_set id="b"><resource_ref id="z"/></resource_set>';
@@ -131,7 +131,7 @@ describe("a new order", () => {
     assert.equal(refusal("g1 before web", "web before g2"), undefined);
   });
 
-  test("is accepted beside a cycle that exists", () => {
+  test("is accepted beside an existing cycle", () => {
     const old = parseXml('<rsc_order id="old" first="g2" then="g1"/>');
     const edited = applyEdits(CIB, [
       { edit: "put", parent: [{ name: "configuration" }, { name: "constraints" }], element: old },
@@ -141,7 +141,7 @@ describe("a new order", () => {
     assert.ok("edits" in removeConstraint(edited.cib, "g2 before g1"));
   });
 
-  test("cannot promote or demote what is not promotable", () => {
+  test("cannot promote or demote a resource that is not promotable", () => {
     for (const order of ["promoted plain before web", "db after promoted web", "stop of web before demote of g1"])
       assert.equal(refusal(order), "not-promotable", order);
   });
@@ -180,7 +180,7 @@ describe("location rules", () => {
     });
   }
 
-  test("the examples of the manual are accepted, and both columns say the same", () => {
+  test("the examples of the manual are accepted, and both columns are equivalent", () => {
     const page = readFileSync(join(ROOT, "docs/constraints.md"), "utf8");
     const rows = [...page.matchAll(/^\| `([^`]+ nodes where [^`]+)` \| `([^`]+)` \|$/gm)];
     assert.ok(rows.length > 0);
@@ -221,7 +221,7 @@ describe("location rules", () => {
     test(`refused: ${rule.slice(0, 50)}`, () => assert.equal(refusal(`web rule ${rule}`), "rule"));
   }
 
-  test("whatever is typed is refused, or is valid and is listed in words that say the same", () => {
+  test("any input is refused, or is valid and is listed as an equivalent sentence", () => {
     const junk = fc.constantFrom(..."and or ( ) date lt to duration number defined by = \" ' \\ 5 a:".split(" "));
     const text = fc.string({ unit: fc.constantFrom(..."a1 \"'\\()=:é\n", "and", "date", "param{a}"), maxLength: 3 });
     const value = fc.oneof(

@@ -38,7 +38,7 @@ const NEW: NewResource = {
 const refusal = (result: EditResult): string => ("refused" in result ? result.refused : `done: ${result.summary}`);
 
 describe("a new resource", () => {
-  test("keeps values as they are typed, and gives equal ids to nothing", () => {
+  test("keeps values verbatim, and gets unique ids", () => {
     const value = "a=b \"<&'\n\té  ";
     const params = [["x y", value] as const, ["x.y", "2"] as const];
     const cib = after(CIB, createEdits(CIB, { ...NEW, params }));
@@ -48,14 +48,14 @@ describe("a new resource", () => {
     assert.deepEqual(pairs, [value, "2"]);
   });
 
-  test("has the times of its agent, and promote only where it can be promoted", () => {
+  test("has its agent's timeouts, and a promote operation only if it is promotable", () => {
     const text = section(after(CIB, createEdits(CIB, NEW)), "resources");
     assert.match(text, /name="start" interval="0s" timeout="7s"/);
     assert.match(text, /name="monitor" interval="10s" timeout="9s"/);
     assert.doesNotMatch(text, /"promote"/);
   });
 
-  test("that is promotable is watched in both roles, at different intervals", () => {
+  test("that is promotable is monitored in both roles, at different intervals", () => {
     const meta = [["promoted-max", "2"] as const, ["priority", "3"] as const];
     const text = section(
       after(CIB, createEdits(CIB, { ...NEW, clone: "promotable", monitor: "1min", meta })),
@@ -70,7 +70,7 @@ describe("a new resource", () => {
     assert.match(text, /<meta_attributes id="new-meta_attributes"><nvpair [^>]*name="priority"/);
   });
 
-  test("stands in its group where it was asked for", () => {
+  test("is placed at the requested position in its group", () => {
     const members = (place: object): string[] => {
       const cib = after(CIB, createEdits(CIB, { ...NEW, group: { id: "site", ...place } }));
       const group = childNamed(childNamed(childNamed(cib, "configuration"), "resources"), "group");
@@ -91,8 +91,8 @@ describe("a new resource", () => {
   });
 });
 
-describe("a resource that is deleted", () => {
-  test("takes its own constraints with it", () => {
+describe("deleting a resource", () => {
+  test("deletes its constraints too", () => {
     const done = deleteEdits(CIB, "web", true);
     const text = section(after(CIB, done), "constraints");
     assert.doesNotMatch(text, /"web"|web-with-db|api-apart/);
@@ -101,7 +101,7 @@ describe("a resource that is deleted", () => {
     assert.deepEqual(done.notes, ["Deleted with it: constraint web-with-db, constraint api-apart."]);
   });
 
-  test("stays when others need it", () => {
+  test("is refused when others depend on it", () => {
     assert.match(refusal(deleteEdits(CIB, "db")), /Others need "db".*"web" runs with it \(constraint web-with-db\)/);
     assert.match(refusal(deleteEdits(CIB, "disk")), /"address" after it in the group "site"/);
     assert.match(refusal(deleteEdits(CIB, "spare")), /level 1 of n1 uses it; level 1 of n2 uses it/);

@@ -39,7 +39,7 @@ function section(cib: Element, name: string): string {
 }
 
 describe("resource start and stop", () => {
-  test("stop sets target-role in Pacemaker's place, start takes it away again", () => {
+  test("stop sets target-role where Pacemaker does, and start removes it", () => {
     const stopped = after(CIB, stopEdits(CIB, "web"));
     assert.match(
       section(stopped, "resources"),
@@ -60,7 +60,7 @@ describe("resource start and stop", () => {
     );
   });
 
-  test("where rsc_defaults stops everything, start says Started", () => {
+  test("if rsc_defaults stops everything, start sets Started", () => {
     const text = formatXml(CIB).replace(
       "</configuration>",
       '<rsc_defaults><meta_attributes id="d"><nvpair id="d1" name="target-role" value="Stopped"/></meta_attributes></rsc_defaults></configuration>',
@@ -69,12 +69,12 @@ describe("resource start and stop", () => {
     assert.match(section(after(cib, startEdits(cib, "web")), "resources"), /name="target-role" value="Started"/);
   });
 
-  test("new ids are fresh ones", () => {
+  test("new ids are unused", () => {
     const taken = parseXml(formatXml(CIB).replace('id="options"', 'id="web-meta_attributes"'));
     assert.match(section(after(taken, stopEdits(taken, "web")), "resources"), /id="web-meta_attributes-1"/);
   });
 
-  test("a name that does not exist gets the nearest one", () => {
+  test("an unknown name gets the nearest one as a suggestion", () => {
     assert.equal(refusal(stopEdits(CIB, "wbe")), 'There is no resource "wbe". Did you mean "web"?');
     assert.match(refusal(stopEdits(CIB, "mailserver")), /"systole resource list" lists them/);
   });
@@ -92,7 +92,7 @@ describe("resource move and clear", () => {
     assert.equal(section(after(elsewhere, clearEdits(elsewhere, "web")), "constraints"), "<constraints/>");
   });
 
-  test("away from where it runs, and a later move there takes the ban back", () => {
+  test("away from its current node, and a later move there removes the ban", () => {
     const moved = after(CIB, moveEdits(CIB, "web", {}));
     assert.match(
       section(moved, "constraints"),
@@ -102,7 +102,7 @@ describe("resource move and clear", () => {
     assert.doesNotMatch(section(back, "constraints"), /cli-ban/);
   });
 
-  test("to a node that takes nothing now: what it waits for, and how to change that", () => {
+  test("to an unavailable node: the notes name the cause and the remedy", () => {
     const said = (cib: Element): string[] => {
       const result = moveEdits(cib, "web", { to: "n2" });
       return "edits" in result ? [result.summary, ...result.notes] : [];
@@ -143,7 +143,7 @@ describe("resource move and clear", () => {
     );
   });
 
-  test("for a time", () => {
+  test("for a limited time", () => {
     const moved = after(CIB, moveEdits(CIB, "web", { to: "n2", until: "2026-11-22T12:00:00Z" }));
     assert.match(
       section(moved, "constraints"),
@@ -153,7 +153,7 @@ describe("resource move and clear", () => {
     assert.equal(section(after(moved, clearEdits(moved, "web", "n2")), "constraints"), "<constraints/>");
   });
 
-  test("what is not clear is asked back", () => {
+  test("an ambiguous request is refused with a hint", () => {
     assert.match(refusal(moveEdits(CIB, "shop", {})), /it runs nowhere. Name the target node/);
     assert.match(refusal(moveEdits(CIB, "web", { to: "n3" })), /There is no node "n3". Did you mean "n1"\?/);
     assert.match(refusal(moveEdits(CIB, "web", { to: "n1", from: "n2" })), /not both/);
@@ -188,7 +188,7 @@ describe("nodes and the cluster", () => {
     assert.match(refusal(nodeAttributeEdits(CIB, "n2", "rak", undefined)), /Did you mean "rack"/);
   });
 
-  test("properties: known ones with values they can have", () => {
+  test("properties: only known names and valid values", () => {
     assert.equal(
       clusterProperties(after(CIB, propertyEdits(CIB, "no-quorum-policy", "freeze")))["no-quorum-policy"],
       "freeze",
@@ -223,7 +223,7 @@ describe("settings of resources", () => {
     assert.doesNotMatch(meta(less, "web"), /priority/);
   });
 
-  test("what nothing knows, or cannot be, is refused with the nearest", () => {
+  test("an unknown name or invalid value is refused with the nearest suggestion", () => {
     assert.match(
       refusal(metaEdits(CIB, "web", [["is-manged", "false"]])),
       /Unknown meta attribute.*Did you mean "is-managed"/,
@@ -233,7 +233,7 @@ describe("settings of resources", () => {
     assert.ok("edits" in metaEdits(CIB, "web", [["is-manged", "false"]], true));
   });
 
-  test("defaults hold for all", () => {
+  test("defaults apply to all", () => {
     const set = after(CIB, defaultEdits(CIB, "resources", "resource-stickiness", "100"));
     assert.deepEqual(configuredDefaults(set, "resources"), { "resource-stickiness": "100" });
     assert.deepEqual(
@@ -244,7 +244,7 @@ describe("settings of resources", () => {
   });
 });
 
-test("capacities of nodes stand apart from their attributes", () => {
+test("node capacities are stored apart from node attributes", () => {
   const set = after(CIB, nodeAttributeEdits(CIB, "n1", "memory", "64000", "capacity"));
   assert.match(
     section(set, "nodes"),
@@ -253,7 +253,7 @@ test("capacities of nodes stand apart from their attributes", () => {
   assert.match(refusal(nodeAttributeEdits(CIB, "n1", "memory", "64 GB", "capacity")), /"64 GB" is none/);
 });
 
-test("a constraint is removed by its words, unless several say the same", () => {
+test("a constraint is removed by its sentence, unless that is ambiguous", () => {
   const one = after(CIB, addConstraint(CIB, ["web", "prefers", "n2", "50"]));
   for (const said of ["web prefers n2 50", "web prefers n2"])
     assert.doesNotMatch(section(after(one, removeConstraint(one, said)), "constraints"), /rsc_location/);

@@ -42,7 +42,7 @@ const updated = (cib: Element, texts: Texts, id = "web"): Element => after(cib, 
 const operations = (cib: Element, id = "web"): string[] =>
   (childNamed(resourcePlaces(cib).get(id)?.element, "operations")?.children ?? []).map(operationText);
 
-test("a new resource gets the operations that are given, and the usual ones besides", () => {
+test("a new resource gets the given operations, and the default ones too", () => {
   assert.deepEqual(operations(created("start timeout=5min monitor,interval=30s,on-fail=STOP monitor interval=1h")), [
     "stop timeout=90s",
     "monitor interval=30s timeout=20s on-fail=stop",
@@ -51,7 +51,7 @@ test("a new resource gets the operations that are given, and the usual ones besi
   ]);
 });
 
-test("a monitor without a role is meant for each role that is not named", () => {
+test("a monitor without a role applies to each role that is not named", () => {
   const monitors = (text: string): string[] => operations(created(text, "promotable")).slice(1);
   assert.deepEqual(monitors("monitor interval=10s timeout=1min"), [
     "monitor interval=10s timeout=1min role=Promoted",
@@ -81,7 +81,7 @@ test("one of several monitors is added, changed and removed by its interval", ()
   assert.deepEqual(operations(updated(changed, { remove: "monitor interval=5min" })), operations(created()));
 });
 
-test("a chosen timeout beats the default even if it equals the advice, and the advice returns when it is deleted", () => {
+test("an explicit timeout overrides the default even if it equals the advice, and the advice returns when it is deleted", () => {
   const chosen = created("stop timeout=90s");
   const defaulted = after(chosen, defaultEdits(chosen, "operations", "timeout", "5min"));
   assert.deepEqual(operations(defaulted), ["stop timeout=90s", "monitor interval=10s"]);
@@ -94,13 +94,13 @@ test("an operation of a template keeps its other options when one is changed", (
   assert.deepEqual(operations(cib, "heir"), ["monitor interval=7s timeout=70s on-fail=block"]);
 });
 
-test("the same change twice changes nothing", () => {
+test("repeating a change is a no-op", () => {
   const set = "start timeout=1min monitor interval=3s timeout= OCF_CHECK_LEVEL=10";
   const again = update(updated(created(), { set }), { set });
   assert.deepEqual("edits" in again && again.edits, []);
 });
 
-test("what the cluster would ignore or misread is refused", () => {
+test("an operation that the cluster would ignore or misread is refused", () => {
   const words = [
     "strat timeout=1s",
     "timeout=1s",
@@ -132,7 +132,7 @@ test("what the cluster would ignore or misread is refused", () => {
   for (const texts of refusals) assert.ok("refused" in update(created(), texts), JSON.stringify(texts));
 });
 
-test("any words are refused, or leave a valid configuration", () => {
+test("any arguments are refused, or leave a valid configuration", () => {
   const options = [
     "interval=10s",
     "interval=11s",

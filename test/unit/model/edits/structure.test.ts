@@ -27,7 +27,7 @@ const CIB = parseXml(`<cib epoch="3" num_updates="0" admin_epoch="0"><configurat
 
 const refusal = (result: EditResult): string => ("refused" in result ? result.refused : `done: ${result.summary}`);
 
-/** The ids of resources as they stand in each other. */
+/** The ids of the resources, showing their nesting. */
 function tree(cib: Element): string {
   const text = (one: Element): string[] => {
     const inner = one.children.flatMap(text);
@@ -38,7 +38,7 @@ function tree(cib: Element): string {
 }
 
 describe("resource update", () => {
-  test("sets, deletes and adds parameters, and keeps what a value holds", () => {
+  test("sets, deletes and adds parameters, and keeps values verbatim", () => {
     const once = after(CIB, updateEdits(CIB, "web", { params: [["delay", 'a=<"b"']], meta: [["priority", "2"]] }));
     assert.match(section(once, "resources"), /name="delay" value="a=&lt;&quot;b&quot;"/);
     assert.match(section(once, "resources"), /name="priority" value="2"/);
@@ -53,7 +53,7 @@ describe("resource update", () => {
     assert.match(refusal(updateEdits(CIB, "site", { params: [["delay", "1"]] })), /Name one of disk, address/);
   });
 
-  test("changes the monitor of each role, makes one, and takes all away", () => {
+  test("changes the monitor of each role, adds one, and removes all", () => {
     const promotable = after(CIB, cloneEdits(CIB, "db", true));
     const text = section(after(promotable, updateEdits(promotable, "db-clone", { monitor: "5s" })), "resources");
     assert.match(text, /interval="5s" timeout="5s" role="Promoted"/);
@@ -65,7 +65,7 @@ describe("resource update", () => {
   });
 });
 
-describe("resources in another place", () => {
+describe("regrouped resources", () => {
   test("join a group in the order that was given, and leave it", () => {
     const joined = after(CIB, groupEdits(CIB, { id: "site", after: "disk" }, ["db", "web"]));
     assert.equal(tree(joined), "site(disk db web address) cache-clone(cache)");
@@ -74,7 +74,7 @@ describe("resources in another place", () => {
     assert.match(refusal(groupEdits(CIB, { id: "new" }, ["disk"])), /Take it out first: systole resource ungroup disk/);
   });
 
-  test("a group of one that is left is gone, and its constraints hold for the member", () => {
+  test("a group is removed when its only member leaves, and its constraints pass to the member", () => {
     const alone = after(CIB, groupEdits(CIB, { id: "solo" }, ["web"]));
     const text = formatXml(alone).replace('rsc="cache-clone"', 'rsc="solo"');
     const named = parseXml(text);
@@ -83,7 +83,7 @@ describe("resources in another place", () => {
     assert.match(section(left, "constraints"), /rsc="web"/);
   });
 
-  test("a clone that ends leaves its constraints and a monitor that runs", () => {
+  test("removing a clone keeps its constraints and an effective monitor", () => {
     const plain = after(CIB, uncloneEdits(CIB, "cache"));
     assert.match(section(plain, "constraints"), /id="cache-here" rsc="cache"/);
     const promotable = after(CIB, cloneEdits(CIB, "cache", true));
@@ -91,14 +91,14 @@ describe("resources in another place", () => {
     const back = section(after(promotable, uncloneEdits(promotable, "cache-clone")), "resources");
     assert.doesNotMatch(back, /role=/);
     assert.match(back, /id="cache-m"/);
-    // A monitor for the unpromoted role alone would never look at a resource without roles.
+    // A monitor for the unpromoted role alone would never run for a resource without roles.
     const roles = parseXml(formatXml(promotable).replace('id="cache-m" name', 'id="cache-m" role="Unpromoted" name'));
     assert.doesNotMatch(section(after(roles, uncloneEdits(roles, "cache")), "resources"), /role=/);
   });
 });
 
 describe("resource restart and manage", () => {
-  test("only what was started last is started anew", () => {
+  test("a restart marks one resource only, and is refused for a stopped one", () => {
     const text = formatXml(after(CIB, restartEdits(CIB, "web", "noon")));
     assert.equal(text.split(RESTART_REQUESTED).length, 2);
     assert.match(text, /name="systole-restarted" value="noon"/);

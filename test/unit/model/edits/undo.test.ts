@@ -1,4 +1,4 @@
-// Taking a change back: exactly it, or nothing.
+// Undo reverts exactly one change, or nothing.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,7 +14,7 @@ function cib(resources: string, constraints = "", attributes = ""): Element {
   );
 }
 
-/** The CIB after the undo, or why there is none. */
+/** The CIB after the undo, or the reason for its refusal. */
 function undone(before: Element, after: Element, now: Element): string {
   const made = undoEdits(7, { before, after, now });
   if ("refused" in made) return made.refused;
@@ -28,14 +28,14 @@ const B = `<primitive id="b" class="ocf"/>`;
 const C = `<primitive id="c"/>`;
 const D = `<primitive id="d"/>`;
 
-test("what was created goes, what was deleted comes back to its place, what came since stays", () => {
+test("created elements are removed, deleted ones return to their position, and later ones stay", () => {
   assert.equal(undone(cib(A), cib(A + B), cib(A + B + C)), formatXml(cib(A + C)));
   assert.equal(undone(cib(A + B), cib(A), cib(A + C)), formatXml(cib(A + B + C)));
   assert.equal(undone(cib(B + A), cib(A), cib(A)), formatXml(cib(B + A)));
   assert.equal(undone(cib(A), cib(A, C), cib(B + A, C)), formatXml(cib(B + A)));
 });
 
-test("attributes go back one by one, those of the root too", () => {
+test("attributes are reverted individually, also those of the root", () => {
   const [before, after, now] = [`<x id="1" p="1"/>`, `<x id="1" p="2" q="2"/>`, `<x id="1" p="2" q="2" r="3"/>`];
   assert.equal(undone(cib(before), cib(after), cib(now)), formatXml(cib(`<x id="1" p="1" r="3"/>`)));
   const root = undone(
@@ -46,12 +46,12 @@ test("attributes go back one by one, those of the root too", () => {
   assert.equal(root, formatXml(cib(A, "", 'validate-with="x" epoch="5"')));
 });
 
-test("the order goes back when nobody has changed it since", () => {
+test("the order is restored unless it has changed since", () => {
   assert.equal(undone(cib(A + B + C), cib(C + A + B), cib(C + A + B + D)), formatXml(cib(A + B + C + D)));
   assert.match(undone(cib(A + B + C), cib(C + A + B), cib(B + C + A)), /the order in \/cib\/configuration\/resources/);
 });
 
-test("what was touched again is refused whole, with the place", () => {
+test("a conflict with a later change refuses the whole undo, with its location", () => {
   const changed = `<primitive id="b" class="lsb"/>`;
   assert.match(undone(cib(A), cib(A + B), cib(A + changed)), /nothing was changed.*primitive\[@id='b'\]/);
   assert.match(undone(cib(A + B), cib(A + changed), cib(A)), /primitive\[@id='b'\] is gone/);
@@ -67,7 +67,7 @@ test("what was touched again is refused whole, with the place", () => {
   );
 });
 
-test("what is taken back already needs nothing", () => {
+test("a change that is already reverted needs no edits", () => {
   for (const [before, after] of [
     [A, A + B],
     [A + B, A],
@@ -78,7 +78,7 @@ test("what is taken back already needs nothing", () => {
   }
 });
 
-test("without later changes an undo leads back exactly, whatever the change was", () => {
+test("without later changes, an undo restores any change exactly", () => {
   const id = fc.constantFrom("a", "b", "c", "d");
   const leaf = fc.record({ id, p: fc.option(fc.constantFrom("1", "2"), { nil: undefined }) });
   const list = fc.uniqueArray(leaf, { selector: (each) => each.id, maxLength: 4 });

@@ -1,4 +1,4 @@
-// The lock: what stands in the CIB, what is read of it, and what the verbs make of it.
+// The plugin lock: its format in the CIB, parsing, and edits.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -60,7 +60,7 @@ function refusal(result: EditResult): string {
 
 const added = made(EMPTY, addPluginEdits(EMPTY, "resource-agent", "blinker", version("a")));
 
-test("an entry is written in a set of its own and read again, with sorted patterns", () => {
+test("an entry round-trips through its own set, with sorted patterns", () => {
   const { plugins, unreadable } = readPluginLock(added);
   assert.deepEqual(unreadable, []);
   const permissions = { net: ["{address}:1/tcp"], read: ["/a", "/b"] };
@@ -83,7 +83,7 @@ test("an entry is written in a set of its own and read again, with sorted patter
   );
 });
 
-test("the same bytes again change nothing, other bytes are no addition", () => {
+test("adding the same bytes again is a no-op, and other bytes cannot be added", () => {
   const again = addPluginEdits(added, "resource-agent", "blinker", version("a"));
   assert.ok(!("refused" in again) && again.edits.length === 0);
   assert.match(
@@ -92,7 +92,7 @@ test("the same bytes again change nothing, other bytes are no addition", () => {
   );
 });
 
-test("an update remembers what was before, and a rollback goes back and forth", () => {
+test("an update records the previous version, and a rollback toggles between the two", () => {
   const updated = made(added, updatePluginEdits(added, "resource-agent", "blinker", version("b")));
   const [entry] = readPluginLock(updated).plugins;
   assert.equal(entry?.current.sha512, digest("b"));
@@ -104,7 +104,7 @@ test("an update remembers what was before, and a rollback goes back and forth", 
   assert.match(refusal(updatePluginEdits(EMPTY, "resource-agent", "blinker", version("b"))), /has no plugin "blinker"/);
 });
 
-test("an approval can be of less than is asked for, never of more", () => {
+test("an approval may grant less than is requested, never more", () => {
   const waiting = made(
     EMPTY,
     addPluginEdits(EMPTY, "resource-agent", "blinker", (({ grants: _, ...rest }) => rest)(version("a"))),
@@ -116,7 +116,7 @@ test("an approval can be of less than is asked for, never of more", () => {
   assert.match(refusal(approvePluginEdits(waiting, "blinker", { run: ["*"] })), /does not ask for run/);
 });
 
-test("what is used cannot be removed; the rest can", () => {
+test("only an unused plugin can be removed", () => {
   assert.deepEqual(usersOf(added, "resource-agent", "blinker"), ["lamp"]);
   assert.deepEqual(usersOf(added, "fence-device", "blinker"), ["power"]);
   assert.deepEqual(usersOf(added, "alert", "blinker"), ["ops"]);
@@ -125,7 +125,7 @@ test("what is used cannot be removed; the rest can", () => {
   assert.deepEqual(readPluginLock(removed).plugins, []);
 });
 
-test("two kinds of one name have to be told apart", () => {
+test("a name shared by two kinds must be qualified", () => {
   const both = made(added, addPluginEdits(added, "fence-device", "blinker", version("c")));
   assert.match(
     refusal(rollbackPluginEdits(both, "blinker")),
@@ -164,7 +164,7 @@ for (const [what, name, value] of BAD) {
   });
 }
 
-test("the lock has bounds", () => {
+test("the lock has size limits", () => {
   let cib = EMPTY;
   for (let at = 0; at < MAX_LOCKED_PLUGINS; at += 1)
     cib = made0(cib, addPluginEdits(cib, "fence-device", `x${at}`, version("a")));
@@ -176,7 +176,7 @@ test("the lock has bounds", () => {
   );
 });
 
-/** Without the validation, which takes its time on a long list. */
+/** Skips the validation, which is slow on a long list. */
 function made0(cib: Element, result: EditResult): Element {
   assert.ok(!("refused" in result));
   const edited = applyEdits(cib, result.edits);
@@ -184,7 +184,7 @@ function made0(cib: Element, result: EditResult): Element {
   return edited.cib;
 }
 
-test("what is new in permissions is told from what was there", () => {
+test("new permissions are distinguished from existing ones", () => {
   const changes = permissionChanges({ read: ["/a", "/b"], run: ["ip"] }, { read: ["/b", "/c"], net: ["x:1/udp"] });
   assert.deepEqual(
     changes.map(({ kind, pattern, change }) => `${change} ${kind} ${pattern}`),
@@ -194,7 +194,7 @@ test("what is new in permissions is told from what was there", () => {
   assert.ok(!isWidened({ read: ["/a", "/b"] }, { read: ["/a"] }));
 });
 
-test("whatever stands in the property, reading it does not fail, and what was read can be compared and written", () => {
+test("reading never fails on any property value, and the result can be compared and written", () => {
   const key = fc.constantFrom(
     "read",
     "constructor",

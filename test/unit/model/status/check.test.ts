@@ -10,7 +10,7 @@ const state = (id: number, online: boolean, resources = ""): string =>
 const ran = (id: string, rc = "0"): string =>
   `<lrm_resource id="${id}" class="ocf" provider="systole" type="dummy"><lrm_rsc_op id="${id}_last_0" operation="start" interval="0" call-id="2" rc-code="${rc}" op-status="0"/></lrm_resource>`;
 
-/** Two nodes with quorum; web shall run. */
+/** Two nodes with quorum; web should be running. */
 function status(states: string, meta = ""): ClusterStatus {
   const web = `<primitive id="web" class="ocf" provider="systole" type="dummy">${meta}</primitive>`;
   const power =
@@ -24,15 +24,15 @@ function status(states: string, meta = ""): ClusterStatus {
 
 const texts = (of: ClusterStatus): string[] => findingsOf(of).map(({ level, text }) => `${level} ${text}`);
 
-describe("the state in one word", () => {
+describe("the overall state", () => {
   const stopped = '<meta_attributes id="m"><nvpair id="m-r" name="target-role" value="Stopped"/></meta_attributes>';
 
-  test("nothing is wrong while all runs, and while what does not run was stopped by somebody", () => {
+  test("is healthy while everything runs or was stopped on purpose", () => {
     assert.deepEqual(texts(status(state(1, true, ran("web")) + state(2, true))), []);
     assert.deepEqual(texts(status(state(1, true) + state(2, true), stopped)), []);
   });
 
-  test("a service that is down comes before a node that is away", () => {
+  test("a service that is down ranks before a node that is offline", () => {
     const probed = state(1, true, ran("web", "7").replace('"start"', '"monitor"'));
     assert.deepEqual(texts(status(probed + state(2, false))), ["2 web does not run", "1 node n2 is offline"]);
     assert.equal(texts(status(state(1, true) + state(2, false)))[0], "2 web is not probed on n1 yet");

@@ -1,4 +1,4 @@
-// What an agent may know of the cluster, read from a CIB.
+// An agent's view of the cluster, read from a CIB.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -27,7 +27,7 @@ const cib = parseXml(`<cib><configuration><crm_config/><nodes>
   ${node(4, resource("db", op("db", "start", 1, 0), op("db", "stop", 2, 0)), "", { crmd: "offline", join: "down" })}
   </status></cib>`);
 
-test("nodes, sorted by name, with whether they take part", () => {
+test("nodes, sorted by name, with whether they participate", () => {
   assert.deepEqual(
     clusterNodes(cib).map(({ name, online }) => `${name} ${online}`),
     ["n1 true", "n2 true", "n3 true", "n4 false"],
@@ -43,14 +43,14 @@ test("a node that has stopped with --keep-services is in maintenance", () => {
   );
 });
 
-test("an attribute: that of this life of the node before the permanent one", () => {
+test("a transient attribute overrides the permanent one", () => {
   assert.equal(nodeAttribute(cib, "n1", "lag"), "0");
   assert.equal(nodeAttribute(cib, "n1", "site"), "north");
   assert.equal(nodeAttribute(cib, "n2", "site"), undefined);
   assert.equal(nodeAttribute(cib, "nobody", "site"), undefined);
 });
 
-test("instances of the same resource that run, with their role; not one that is just being started", () => {
+test("running instances of the same resource, with their role, but not one that is starting", () => {
   const found = [
     { instance: "db", node: "n1", role: "promoted" },
     { instance: "db", node: "n2", role: "running" },

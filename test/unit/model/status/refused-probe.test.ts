@@ -1,4 +1,4 @@
-// A probe that was refused is not running: so says the scheduler, and so must the status.
+// A refused probe means "not running" to the scheduler, so the status must agree.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-// The check by what has changed against the check of everything: whatever is done to a configuration, both refuse the same.
+// Incremental validation against full validation: both refuse the same changes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -72,7 +72,7 @@ const VALUES = [
   "o1",
 ];
 
-/** Does something to the configuration: sensible or not. */
+/** Applies a random change, valid or not, to the configuration. */
 function disturbed(configuration: Element, random: () => number): Element {
   const pick = <T>(from: readonly T[]): T => {
     const found = from[Math.floor(random() * from.length)];
@@ -97,7 +97,7 @@ function disturbed(configuration: Element, random: () => number): Element {
   return replaced(configuration, path, { ...target, children });
 }
 
-/** As it comes back from the log: the same in content, other objects on the way to what has changed. */
+/** The tree as replayed from the log: equal content, but new objects on the path to each change. */
 function stored(before: Element, after: Element): Element {
   const patched = applyPatchset(before, makePatchset(before, after));
   return patched.ok ? patched.cib : after;
@@ -109,7 +109,7 @@ function errors(problems: ReturnType<typeof validateConfiguration>): string[] {
     .map(({ code, path, text }) => `${code} ${path} ${text}`);
 }
 
-test("both checks refuse the same, whatever was done before", () => {
+test("both validations refuse the same changes, after any history", () => {
   let [good, bad] = [0, 0];
   for (let seed = 1; seed <= 60; seed += 1) {
     const random = seeded(seed);
@@ -129,7 +129,7 @@ test("both checks refuse the same, whatever was done before", () => {
   assert.ok(good > 300 && bad > 1000, `${good} good and ${bad} bad changes`);
 });
 
-/** A configuration of so many resources, known to be good. */
+/** A validated configuration of `count` resources. */
 function known(count: number): { readonly known: IncrementalValidator; readonly configuration: Element } {
   const resources = Array.from({ length: count }, (_, index) => at(START, [2, 2]).attributes && primitive(index));
   const configuration = replaced(START, [2], {
@@ -150,7 +150,7 @@ function primitive(index: number): Element {
   );
 }
 
-test("ordinary changes need no look at the whole: options, attributes, moves, new resources and their going", () => {
+test("ordinary changes need no full validation: options, attributes, moves, new and deleted resources", () => {
   const { known: good, configuration } = known(50);
   const option = replaced(configuration, [0, 0, 0], parseXml(`<nvpair id="o1" name="batch-limit" value="4"/>`));
   const more = replaced(option, [2], { ...at(option, [2]), children: [...at(option, [2]).children, primitive(99)] });

@@ -1,4 +1,4 @@
-// Patterns mean what they mean to the C library. The expected parts were taken from regcomp and regexec of glibc 2.36 (REG_EXTENDED).
+// Patterns have the semantics of the C library. The expected results come from regcomp and regexec of glibc 2.36 (REG_EXTENDED).
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -35,18 +35,18 @@ const CASES: readonly (readonly [string, string, readonly (string | undefined)[]
   ["^a|b$", "cb", ["b"]],
 ];
 
-test("what matches is what the C library matches", () => {
+test("matches agree with the C library", () => {
   for (const [pattern, text, expected] of CASES) assert.deepEqual(parts(pattern, text), expected, `${pattern} ${text}`);
 });
 
-test("what the C library refuses is refused", () => {
+test("patterns that the C library refuses are refused", () => {
   const refused = ["*a", "a|*b", "(*a)", "^*", "$+", "a{", "a{x}", "{1}", "a{2,1}", "(a", "[a", "[z-a]", "[[:foo:]]"];
   for (const pattern of [...refused, "[[.hyphen.]]", "a\\", "(?:a)", "(?=a)", "[[:alpha:]"]) {
     assert.equal(parts(pattern, "a"), "fault", pattern);
   }
 });
 
-test("no pattern takes long, whatever it repeats and however deep", () => {
+test("no pattern is slow, whatever its repetition and nesting", () => {
   assert.equal(parts("^(([a-z]+)-?)+$", `${"database-primary".repeat(30)}_`), undefined);
   assert.equal(parts("((((a*)*)*)*)*b", "a".repeat(500)), undefined);
   for (const pattern of [
@@ -59,7 +59,7 @@ test("no pattern takes long, whatever it repeats and however deep", () => {
   }
 });
 
-test("an exclamation mark in front of a resource's pattern turns it round", () => {
+test("a leading exclamation mark negates a resource pattern", () => {
   const read = readResourcePattern("!^db");
   assert.ok("pattern" in read);
   assert.equal(read.inverted, true);

@@ -7,7 +7,7 @@ import { ChangeLock } from "../../../../runtime/node/config/change-lock.ts";
 
 const nodes = [1, 2, 3].map((id) => ({ id, name: `n${id}`, links: [{ address: `192.0.2.${id}`, port: 7405 }] }));
 
-test("pieces of one version add up over lossy rounds, and never with those of another", () => {
+test("fragments of one version are reassembled over lossy rounds, and never mixed with those of another", () => {
   const assembler = new AnnouncementAssembler();
   const [first, second, third] = splitAnnouncement({ version: 7, nodes }, 1, 5);
   const [newer] = splitAnnouncement({ version: 8, nodes }, 1, 5);

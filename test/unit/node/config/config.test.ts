@@ -1,4 +1,4 @@
-// A node's configuration: what is right is completed, and what is wrong is refused in one line with place and remedy.
+// A node's configuration: a valid file gets its defaults, and an invalid one is refused in one line with location and remedy.
 
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
@@ -41,7 +41,7 @@ function refused(written: unknown, code: ErrorCode, words: RegExp): void {
   );
 }
 
-test("what is not said is filled in, paths count from the file, nodes are sorted", () => {
+test("defaults are filled in, paths are relative to the file, and nodes are sorted", () => {
   const config = parse(good());
   assert.equal(config.self.id, 2);
   assert.deepEqual(
@@ -66,12 +66,12 @@ test("what is not said is filled in, paths count from the file, nodes are sorted
   ]);
 });
 
-test("two_node brings wait_for_all with it", () => {
+test("two_node implies wait_for_all", () => {
   const two = { ...good(), nodes: good().nodes.slice(1), quorum: { twoNode: true } };
   assert.equal(parse(two).quorum.waitForAll, true);
 });
 
-test("a file that cannot be read says so", () => {
+test("an unreadable file is reported", () => {
   for (const path of [join(directory, "none.json"), directory]) {
     assert.throws(
       () => loadConfig(path),
@@ -80,12 +80,12 @@ test("a file that cannot be read says so", () => {
   }
 });
 
-test("what is not JSON says where", () => {
+test("invalid JSON is reported with its position", () => {
   refused("{ cluster: demo }", "config-not-json", /not JSON/);
   refused("", "config-not-json", /not JSON/);
 });
 
-test("an unknown key is named with its path and what was perhaps meant", () => {
+test("an unknown key is named with its path and a suggestion", () => {
   refused(
     { ...good(), detectionTimeoutMS: 5 },
     "config-unknown-key",
@@ -153,7 +153,7 @@ test("options that can lose acknowledged changes need acceptLoss", () => {
   assert.equal(parse({ ...two, quorum: { ...lossy, acceptLoss: true } }).quorum.acceptLoss, true);
 });
 
-test("options of other cluster managers that lose changes are refused by their names, with what to do instead", () => {
+test("options of other cluster managers that lose changes are refused by name, with an alternative", () => {
   for (const [key, instead] of [
     ["last_man_standing", /last one continues alone.*taken out of "nodes"/],
     ["lastManStanding", /quorum\.lastManStanding/],
@@ -166,11 +166,11 @@ test("options of other cluster managers that lose changes are refused by their n
   }
 });
 
-test("a socket path that the system cannot take is refused before anything starts", () => {
+test("a socket path that the system cannot use is refused before anything starts", () => {
   refused({ ...good(), socket: `/run/${"x".repeat(110)}` }, "socket-path", /103/);
 });
 
-test("what is asked of signatures: keys are read when the node starts, and a policy that lets nothing run is refused", () => {
+test("signature policy: keys are read at startup, and a policy that allows no plugin is refused", () => {
   assert.deepEqual(parse(good()).pluginSignatures, { policy: "off", keys: [] });
   const { publicKey } = generateKeyPairSync("ed25519");
   const file = join(directory, "release.pub.pem");

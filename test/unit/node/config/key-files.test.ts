@@ -1,4 +1,4 @@
-// Nodes take the steps of a change of the key one after the other, and any of them may start again in between.
+// Key rotation: nodes take each step in turn, and any of them may restart in between.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
@@ -26,7 +26,7 @@ const STEPS: readonly ((keys: KeyFiles) => string | undefined)[] = [
   (keys) => keys.forget(FINGERPRINT),
 ];
 
-/** How a node that starts now with these files hears another one. */
+/** Whether a node that starts with these files can decrypt the sender's datagrams. */
 function hears(receiver: KeyFiles, sender: KeyFiles): boolean {
   const common = { cluster: "c", incarnation: 1, featureLevel: 1 };
   const sealed = new DatagramCipher({ ...common, ...sender.read(), self: 1, peers: [2] }).encrypt(
@@ -36,7 +36,7 @@ function hears(receiver: KeyFiles, sender: KeyFiles): boolean {
   return typeof new DatagramCipher({ ...common, ...receiver.read(), self: 2, peers: [1] }).decrypt(sealed) !== "string";
 }
 
-test("two nodes that are a step apart hear each other, and each step may be taken twice", (t) => {
+test("two nodes one step apart can communicate, and each step is idempotent", (t) => {
   const [one, two] = [files(t), files(t)];
   for (const step of STEPS) {
     for (const node of [one, two]) {
@@ -59,7 +59,7 @@ test("without the new key nothing changes", (t) => {
   assert.deepEqual(keys.read().key, Buffer.from(OLD));
 });
 
-test("a third key does not come before a change has ended, and a key that not all have learned is dropped", (t) => {
+test("a third key is refused during a rotation, and a key that not all nodes have learned is dropped", (t) => {
   const [one, two] = [files(t), files(t)];
   const third = newKey();
   for (const keys of [one, two]) keys.learn(FINGERPRINT, NEW);
@@ -75,7 +75,7 @@ test("a third key does not come before a change has ended, and a key that not al
   assert.equal(two.learn(keyFingerprint(third), third), undefined);
 });
 
-test("a life that goes on hears both keys while both count, and forgets the old one", () => {
+test("a running node accepts both keys during a rotation, and then drops the old one", () => {
   const common = { cluster: "c", incarnation: 1, featureLevel: 1 };
   const one = new DatagramCipher({ ...common, key: OLD, self: 1, peers: [2] });
   const two = new DatagramCipher({ ...common, key: OLD, self: 2, peers: [1] });

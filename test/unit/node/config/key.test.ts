@@ -1,4 +1,4 @@
-// Key files: made private, refused when others may read them, and never overwritten.
+// Key files are created private, refused when others may read them, and never overwritten.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -13,7 +13,7 @@ after(() => rmSync(directory, { recursive: true }));
 const refused = (code: string, words: RegExp) => (error: unknown) =>
   error instanceof SystoleError && error.code === code && words.test(error.message);
 
-test("a new key is private, is read back, and has a fingerprint that differs from that of another", () => {
+test("a new key is private, can be read back, and has a distinct fingerprint", () => {
   const path = join(directory, "key");
   const { fingerprint } = createKeyFile(path);
   assert.equal(statSync(path).mode & 0o777, 0o600);
@@ -22,7 +22,7 @@ test("a new key is private, is read back, and has a fingerprint that differs fro
   assert.notEqual(createKeyFile(join(directory, "key2")).fingerprint, fingerprint);
 });
 
-test("an existing file is left as it is", () => {
+test("an existing file is not overwritten", () => {
   const path = join(directory, "kept");
   createKeyFile(path);
   const before = readFileSync(path, "utf8");
@@ -44,7 +44,7 @@ test("a key that others may read is refused with the remedy", () => {
   }
 });
 
-test("what is no key is refused with the remedy", () => {
+test("an invalid key is refused with the remedy", () => {
   assert.throws(() => readKeyFile(join(directory, "none")), refused("key-unreadable", /systole key new /));
   const path = join(directory, "bad");
   for (const text of ["", "hello", "0".repeat(63), "0".repeat(65), `${"0".repeat(63)}g`, `${"0".repeat(64)} x`]) {

@@ -1,4 +1,4 @@
-// A nearly full state disk is published as a node attribute: seldom, without flapping, and again after a rejoin.
+// A nearly full state disk is published as a node attribute: rarely, without flapping, and again after a rejoin.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,7 +13,7 @@ function cibWith(value: string | null) {
     </instance_attributes></transient_attributes></node_state></status></cib>`);
 }
 
-/** What is published while the disk shows these figures, one for each poll. */
+/** The values published while the disk shows these figures, one for each poll. */
 async function published(polls: readonly (number | "error" | "rejoin")[]): Promise<(string | null)[]> {
   const values: (string | null)[] = [];
   const host = {
@@ -51,7 +51,7 @@ test("only the crossing of a threshold is published, and the end of the shortage
   assert.deepEqual(await published([900, 199, 150, 60, 49, 0, 5_000, 5_000]), ["200", "50", "1", null]);
 });
 
-test("free space that wavers around a threshold does not flap", async () => {
+test("free space that fluctuates around a threshold does not flap", async () => {
   assert.deepEqual(await published([199, 201, 199, 210, 230, 210]), ["200", null]);
 });
 

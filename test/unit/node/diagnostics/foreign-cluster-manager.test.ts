@@ -43,7 +43,7 @@ const OURS = parseXml(
   ),
 );
 
-test("nothing is said without another cluster manager, or when its files alone are there", () => {
+test("nothing is reported without another cluster manager, or when only its files exist", () => {
   assert.equal(
     refuseForeignManager(OURS, machine(undefined, { [PACEMAKER_FILE]: cib(resource("x", "ocf:heartbeat:Dummy")) })),
     undefined,
@@ -93,7 +93,7 @@ test("Heartbeat with services of its own is a warning", () => {
   assert.match(refuseForeignManager(OURS, look) ?? "", /^Heartbeat \(process 12\) runs services/);
 });
 
-/** Resources of Systole that Pacemaker has, too. */
+/** The resources of Systole that Pacemaker manages too. */
 function sharedBetween(ours: string, theirs: string): string {
   try {
     refuseForeignManager(parseXml(ours), machine("pacemakerd", { [PACEMAKER_FILE]: theirs }));
@@ -121,7 +121,7 @@ test("Heartbeat with the same address, disk or service is refused", () => {
   });
 });
 
-test("different things that look alike do not keep a node from starting", () => {
+test("similar but distinct objects do not prevent a start", () => {
   assert.equal(sharedBetween(mounted("-U 1111"), mounted("-U 2222")), "");
   assert.equal(sharedBetween(mounted("nas:/export/1", "/a"), mounted("nas:/export/2", "/b")), "");
   assert.equal(sharedBetween(mounted("tmpfs", "/a"), mounted("tmpfs", "/b")), "");
@@ -129,7 +129,7 @@ test("different things that look alike do not keep a node from starting", () => 
   assert.equal(sharedBetween(ping, ping), "");
 });
 
-test("one thing under two names is found: a disk, a mount, a service, an address from a template", () => {
+test("one object under two names is detected: a disk, a mount, a service, an address from a template", () => {
   assert.equal(sharedBetween(mounted("/dev/vg/data"), mounted("UUID=1111")), "disk");
   assert.equal(sharedBetween(mounted("nas:/export/1"), mounted("nas:/export/2")), "disk");
   const unit = cib(resource("mail", "ocf:systole:systemd-unit", { unit: "postfix.service" }));
@@ -140,7 +140,7 @@ test("one thing under two names is found: a disk, a mount, a service, an address
   assert.equal(sharedBetween(address, cib(template).replace(/<.?group[^>]*>/g, "")), "address");
 });
 
-test("a process counts for every user that looks, but not in a container, and not when it has ended", () => {
+test("a process is detected by any user, but not in a container or after its exit", () => {
   assert.ok(runsHere("Name:\tpacemakerd\nState:\tS (sleeping)\nNSpid:\t812\n"));
   assert.ok(runsHere("Name:\tpacemakerd\nState:\tS (sleeping)\n"));
   assert.ok(!runsHere("Name:\tpacemakerd\nState:\tS (sleeping)\nNSpid:\t812\t7\n"));
@@ -148,7 +148,7 @@ test("a process counts for every user that looks, but not in a container, and no
   assert.ok(!runsHere(""));
 });
 
-test("a Pacemaker that starts after the node is told of once, and again when it comes back", (t) => {
+test("a Pacemaker that starts after the node is reported once, and again when it restarts", (t) => {
   t.mock.timers.enable({ apis: ["setInterval"] });
   const told: string[] = [];
   let running: string | undefined;

@@ -34,7 +34,7 @@ function following(parameters: Readonly<Record<string, string>>, history: readon
   return { store, secrets };
 }
 
-test("a secret stays one after it was changed", () => {
+test("a secret is still redacted after it was changed", () => {
   const { store, secrets } = following({ password: "kiwi-1", arguments: "--token kiwi-2 --token-ttl 3600" });
   assert.equal(secrets.redact("kiwi-1, kiwi-2, 3600"), "******, ******, 3600");
   store.cib = cibWith({ password: "kiwi-3" });
@@ -55,7 +55,7 @@ test("after a restart, the history has the former secrets, also those that only 
   assert.equal(secrets.redact("anna: kiwi-2"), "anna: ******");
 });
 
-test("names and flags that only sound like secrets leave the log readable", () => {
+test("names and flags that only resemble secrets leave the log readable", () => {
   const { secrets } = following({ passive: "true", key: "n1", password: "secret:file:/etc/db" });
   for (const text of [
     "db-token-server started on n1",
@@ -65,7 +65,7 @@ test("names and flags that only sound like secrets leave the log readable", () =
     assert.equal(secrets.redact(text), text);
 });
 
-test("a secret of several lines is redacted line by line, and a long one also where it was cut", () => {
+test("a multi-line secret is redacted line by line, and a long one also when truncated", () => {
   const long = "abcdefghijklmnopqrstuvwxyz0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ-+";
   assert.equal(redact("log: second line", ["first line\nsecond line"]), "log: ******");
   assert.equal(redact(`${long.slice(0, 32)}…`, [long]), "******…");
@@ -84,7 +84,7 @@ test("no secret is left in a text, however the secrets overlap", () => {
   fc.assert(property, { seed: 28, numRuns: runs(300) });
 });
 
-// Quadratic work on these takes hours, and the runner ends the file.
+// Quadratic work on these takes hours, so the runner would time out.
 test("the longest values are redacted, whatever they repeat and however many secrets there are", () => {
   const secrets = Array.from({ length: 5_000 }, (_, at) => `pass-${at}`);
   for (const unit of [
@@ -106,7 +106,7 @@ test("the longest values are redacted, whatever they repeat and however many sec
   }
 });
 
-test("in an answer the sentences are redacted, and names and structure are not", () => {
+test("in a response, messages are redacted, and names and structure are not", () => {
   const clean = (text: string) => redact(text, ["admin"]);
   const answer = { name: "admin", fencingProblems: ["admin"], history: [{ cause: { code: "admin", text: "admin" } }] };
   assert.deepEqual(withRedactedTexts(answer, clean), {

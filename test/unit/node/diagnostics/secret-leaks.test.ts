@@ -1,4 +1,4 @@
-// However a password is written inside a value, no part of it shows in the configuration or in what a program prints.
+// No part of a password inside a value appears in the configuration or in a program's output, however it is written.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -113,7 +113,7 @@ test("the passwords inside a referenced file are secrets, and its other values a
   assert.equal(redact("5432: kiwi lime, plum, pear", secrets), "5432: ******, ******, ******");
 });
 
-test("the last output of a program is redacted before it is cut", (t) => {
+test("the last output of a program is redacted before it is truncated", (t) => {
   const file = fileWith(t, "kiwi lime plum pear fig ".repeat(100));
   const said = lastOutput(file, (text) => redact(text, ["kiwi lime plum pear fig"]));
   assert.match(said, /^[* ]+$/);

@@ -1,4 +1,4 @@
-// Events that are written down, found again, and gathered from all members.
+// Event history: persistence, queries, and collection from all members.
 
 import assert from "node:assert/strict";
 import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -26,7 +26,7 @@ function folder(t: TestContext): string {
   return path;
 }
 
-/** Writing happens behind the node's back. */
+/** Waits for the asynchronous writes. */
 async function written(path: string, lines: number): Promise<void> {
   const count = () => {
     try {
@@ -38,7 +38,7 @@ async function written(path: string, lines: number): Promise<void> {
   while (count() < lines) await turn();
 }
 
-test("events are found by time, resource and node, over a restart and between damaged lines", async (t) => {
+test("events are found by time, resource and node, across a restart and between damaged lines", async (t) => {
   const path = folder(t);
   const first = new EventHistory(path);
   first.add(event(1_000, "web stops", { resource: "web", node: "n1" }));
@@ -79,13 +79,13 @@ test("the files are of bounded size, and the older one is read as well", async (
   assert.deepEqual(found, texts.slice(-found.length));
 });
 
-test("a folder without a history has no events", async (t) => {
+test("a directory without a history has no events", async (t) => {
   const history = new EventHistory(folder(t));
   t.after(() => history.close());
   assert.deepEqual(await history.find(ALL, String), []);
 });
 
-test("all members are asked, what several say is told once, and who is silent is named", async (t) => {
+test("all members are queried, duplicates are merged, and unresponsive members are named", async (t) => {
   mock.timers.enable({ apis: ["setTimeout"] });
   t.after(() => mock.timers.reset());
   const seen = [
@@ -106,7 +106,7 @@ test("all members are asked, what several say is told once, and who is silent is
   assert.deepEqual(answer?.silent, [3]);
 });
 
-test("the reasons of a plan are told a moment later, with the time of the plan; of too many plans the latest", async (t) => {
+test("the reasons of a plan are emitted shortly after, with the plan's time; of too many plans, only the latest", async (t) => {
   mock.timers.enable({ apis: ["setTimeout"] });
   t.after(() => mock.timers.reset());
   const told: ClusterEvent[] = [];
@@ -138,7 +138,7 @@ test("the reasons of a plan are told a moment later, with the time of the plan; 
   assert.equal(told.length, 10);
 });
 
-test("what is told while a node closes is no error", async (t) => {
+test("an event during shutdown is no error", async (t) => {
   const path = folder(t);
   const history = new EventHistory(path);
   history.add(event(1, "one"));

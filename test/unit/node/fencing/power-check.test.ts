@@ -1,4 +1,4 @@
-// Reading the power of the other nodes: through every device that may be used, one after the other, and switching nothing.
+// Power checks of the other nodes: through every eligible device, in sequence, without switching anything.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,7 +17,7 @@ const CIB = parseXml(
 <constraints><rsc_location id="b" rsc="banned" node="n2" score="-INFINITY"/></constraints></configuration></cib>`,
 );
 
-test("each other node is read through what may be used for it, one call at a time, beginning behind the own", async () => {
+test("each other node is checked through its eligible devices, one call at a time, starting after this node", async () => {
   const calls: DeviceCall[] = [];
   let underWay = 0;
   const look = new PowerCheck({
@@ -55,7 +55,7 @@ test("each other node is read through what may be used for it, one call at a tim
   assert.notEqual(await look.read(), first, "a later look is a new one");
 });
 
-test("who is asked asks the others, and tells who did not answer by an absent reading", async (t) => {
+test("the queried node queries the others, and an unresponsive one has no reading", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const { node, sent } = rpcNetwork(3, { dead: [1, 3] });
   const reading = (node: string): PowerReading => ({

@@ -1,4 +1,4 @@
-// Reading the power of the others now and then: a device that has stopped working is a problem before it is needed.
+// Periodic power checks of the other nodes, which reveal a broken device before it is needed.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,7 +13,7 @@ const reading = (node: string, said: Partial<PowerReading>): PowerReading => ({
   ...said,
 });
 
-test("what cannot be read is told once, and again when it can; meanwhile it is a problem", async () => {
+test("a failed reading is reported once, and so is the recovery; in between it is a problem", async () => {
   const waits: number[] = [];
   const told: string[] = [];
   let readings: readonly PowerReading[] = [];
@@ -66,7 +66,7 @@ test("what cannot be read is told once, and again when it can; meanwhile it is a
   assert.deepEqual(waits, [60_000, 600_000, ...Array(6).fill(60_000), 600_000]);
 });
 
-test("a call that works has a failing device read again at once, but not after each call", async () => {
+test("a successful call triggers an immediate recheck of a failing device, but not every time", async () => {
   let timer = { delayMs: 0, call: () => {} };
   let said: Partial<PowerReading> = { problem: "It does not answer." };
   const watch = new PowerMonitor({

@@ -50,7 +50,7 @@ function watching(t: TestContext, content: Buffer) {
   return { path, readings, problems, reads };
 }
 
-test("a disk that fails while the node looks for its slot: afterwards the node obeys its own reset, and no other", async (t) => {
+test("after a disk failure during the slot lookup, the node obeys its own reset, and no other", async (t) => {
   const { path, readings, problems, reads } = watching(t, BROKEN);
   await eventually(() => problems.length > 0, "the failure");
   writeFileSync(path, image(NODES));

@@ -3,7 +3,7 @@ import { closeSync, openSync } from "node:fs";
 import { test } from "node:test";
 import { armedWatchdog, unfitDriver } from "../../../../runtime/node/fencing/watchdog-device.ts";
 
-/** Whether a driver is accepted that answers WDIOC_GETSUPPORT with these options and this identity. */
+/** Whether a driver that returns these options and this identity for WDIOC_GETSUPPORT is accepted. */
 function isAccepted(options: number, identity: string, ipmiAction = "reset"): boolean {
   const info = new Int32Array(10);
   info.set([options, 1]);
@@ -19,7 +19,7 @@ test("a driver must stay armed after a crash: it reports WDIOF_MAGICCLOSE, or it
   assert.equal(isAccepted(0, "IPMI-like"), false);
 });
 
-test("a feeding that the device refuses is reported, not thrown", (t) => {
+test("a keepalive that the device refuses is reported, not thrown", (t) => {
   const descriptor = openSync("/dev/full", "w");
   t.after(() => closeSync(descriptor));
   assert.match(armedWatchdog(descriptor, 5_000, "unused").feed() ?? "", /ENOSPC|space/);

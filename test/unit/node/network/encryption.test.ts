@@ -1,4 +1,4 @@
-// Sealing: only what a configured peer of this cluster sealed for this node comes through, and each datagram once.
+// Datagram encryption: only datagrams that a configured peer of this cluster encrypted for this node are accepted, and each only once.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -25,7 +25,7 @@ const text = (opened: Decrypted | string): string =>
   typeof opened === "string" ? opened : Buffer.from(opened.bytes).toString();
 const bytes = (content: string): Uint8Array => new TextEncoder().encode(content);
 
-test("what is sealed is opened, with sender, life and feature level", () => {
+test("a datagram is decrypted with its sender, incarnation and feature level", () => {
   const one = new DatagramCipher(options(1));
   const two = new DatagramCipher(options(2));
   const sealed = one.encrypt(2, bytes("hello"));
@@ -37,7 +37,7 @@ test("what is sealed is opened, with sender, life and feature level", () => {
   assert.ok(!Buffer.from(sealed).includes("hello"));
 });
 
-test("a datagram is taken once, whatever the order in which they come", () => {
+test("a datagram is accepted once, in any order of arrival", () => {
   const one = new DatagramCipher(options(1));
   const two = new DatagramCipher(options(2));
   const sealed = Array.from({ length: 50 }, (_, i) => one.encrypt(2, bytes(`${i}`)));
@@ -46,7 +46,7 @@ test("a datagram is taken once, whatever the order in which they come", () => {
   for (const i of order) assert.equal(two.decrypt(sealed[i] ?? bytes("")), "replayed");
 });
 
-test("the replay window agrees with remembering everything", () => {
+test("the replay window agrees with an unbounded history", () => {
   fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 19_999 }), { maxLength: 200 }), (order) => {
       const two = new DatagramCipher(options(2));
@@ -65,7 +65,7 @@ test("the replay window agrees with remembering everything", () => {
 const streamer = new DatagramCipher(options(1));
 const STREAM = Array.from({ length: 20_000 }, () => streamer.encrypt(2, bytes("x")));
 
-test("a changed byte, anywhere, is not taken", () => {
+test("a datagram with any modified byte is rejected", () => {
   const one = new DatagramCipher(options(1));
   const sealed = one.encrypt(2, bytes("hello"));
   for (let at = 0; at < sealed.length; at += 1) {
@@ -106,7 +106,7 @@ test("each cause has its own name", () => {
   assert.equal(two().decrypt(newer), "too-old");
 });
 
-test("a later life of a sender replaces the earlier one, never the other way round", () => {
+test("a later incarnation of a sender replaces the earlier one, never the reverse", () => {
   const two = new DatagramCipher(options(2));
   const early = new DatagramCipher(options(1, { incarnation: 5 }));
   const twin = new DatagramCipher(options(1, { incarnation: 5 }));
@@ -118,7 +118,7 @@ test("a later life of a sender replaces the earlier one, never the other way rou
   assert.equal(two.decrypt(kept), "old-life");
 });
 
-test("a forged header of a later life does not displace the real one", () => {
+test("a forged header of a later incarnation does not displace the real one", () => {
   const two = new DatagramCipher(options(2));
   const real = new DatagramCipher(options(1));
   assert.equal(text(two.decrypt(real.encrypt(2, bytes("a")))), "a");
@@ -139,7 +139,7 @@ test("garbage never throws", () => {
   );
 });
 
-test("a node that has the id of another one in its own file does not pass for that one's next life", () => {
+test("a node configured with another node's id is not mistaken for that node's next incarnation", () => {
   const three = new DatagramCipher(options(3));
   const impostor = new DatagramCipher(options(3, { incarnation: 999 }));
   const one = new DatagramCipher(options(1));

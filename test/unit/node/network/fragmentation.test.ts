@@ -1,4 +1,4 @@
-// No datagram is larger than an MTU of 1,280 allows, and parts are joined whatever their order.
+// No datagram exceeds an MTU of 1,280, and fragments are reassembled in any order.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,7 +24,7 @@ function install(nodes: number): Datagram {
   return { type: "install", incarnation: INCARNATION, view: { id: { number: 9, proposer: 1 }, members, departures } };
 }
 
-/** What a receiver makes of these, without what is incomplete. */
+/** The complete datagrams that a receiver reassembles from these. */
 function received(receiver: DatagramParts, sent: readonly Uint8Array[], incarnation = INCARNATION): unknown[] {
   return sent.flatMap((bytes) => receiver.decode({ from: 1, incarnation, bytes }) ?? []);
 }
@@ -42,7 +42,7 @@ test("the view of any cluster fits, and arrives whole in any order", () => {
   }
 });
 
-test("a node of an earlier release gets no parts, nor does one that was not heard yet", () => {
+test("no fragments are sent to a node of an earlier release, or to one that has sent nothing yet", () => {
   for (const level of [undefined, 1, 4]) {
     const sent = new DatagramParts(DATAGRAM_BYTES).encode(install(64), level);
     assert.deepEqual(
@@ -52,7 +52,7 @@ test("a node of an earlier release gets no parts, nor does one that was not hear
   }
 });
 
-test("a lost part loses one datagram; parts of other datagrams and incarnations do not stand in for it", () => {
+test("a lost fragment loses one datagram; fragments of other datagrams and incarnations do not replace it", () => {
   const [sender, receiver] = [new DatagramParts(DATAGRAM_BYTES), new DatagramParts(DATAGRAM_BYTES)];
   const first = sender.encode(install(30), LEVEL);
   assert.deepEqual(received(receiver, [...first.slice(1), ...first.slice(1)]), []);

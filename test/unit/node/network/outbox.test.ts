@@ -1,4 +1,4 @@
-// What is sent in one turn goes together, in order, and what is broken in a bundle touches nothing else.
+// Messages sent in one event loop turn are batched in order, and an invalid message in a batch does not affect the others.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -44,7 +44,7 @@ function makeOutbox() {
   return { outbox, endTurn, handed, read, machine, timers };
 }
 
-test("what goes to one node in a turn is one message, and all of it is handed over at once", () => {
+test("messages to one node in a turn form one batch, and all batches are sent at once", () => {
   const { outbox, endTurn, handed, read } = makeOutbox();
   for (const sequence of [1, 2, 3]) for (const to of [2, 3]) outbox.send(to, commit(sequence));
   outbox.send(2, commit(4));
@@ -61,7 +61,7 @@ test("what goes to one node in a turn is one message, and all of it is handed ov
   assert.deepEqual(read(3).at(-1), commit(5));
 });
 
-test("a flush hands over before the end of the turn, and once", () => {
+test("a flush sends before the end of the turn, and only once", () => {
   const { outbox, endTurn, handed } = makeOutbox();
   outbox.flush();
   outbox.send(2, commit(1));
@@ -70,7 +70,7 @@ test("a flush hands over before the end of the turn, and once", () => {
   assert.equal(handed.length, 1);
 });
 
-test("long messages keep their place and do not make long bundles", () => {
+test("long messages keep their order and do not make long batches", () => {
   const { outbox, endTurn, handed, read } = makeOutbox();
   const messages = Array.from({ length: 1_200 }, (_, at) => (at % 2 === 0 ? commit(at) : large("x")));
   for (const message of messages) outbox.send(2, message);
@@ -80,7 +80,7 @@ test("long messages keep their place and do not make long bundles", () => {
   assert.ok(handed[0]?.every(({ bytes }) => bytes.length < 70_000));
 });
 
-test("what is not a message in a bundle is refused alone; what is no bundle is refused whole", () => {
+test("an invalid message in a batch is rejected alone; an invalid batch is rejected entirely", () => {
   const codec = createMessageCodec();
   const kinds = (bytes: Uint8Array) =>
     codec.decodeAll(bytes).map((decoded) => ("value" in decoded ? decoded.value.type : decoded.rejection.code));
@@ -92,7 +92,7 @@ test("what is not a message in a bundle is refused alone; what is no bundle is r
   assert.deepEqual(kinds(Uint8Array.of(0x9a, 0xff, 0xff, 0xff, 0xff)), ["truncated"]);
 });
 
-test("long bundles are packed, but not for a node of an earlier level", () => {
+test("long batches are compressed, but not for a node of an earlier feature level", () => {
   const { outbox, endTurn, handed, read } = makeOutbox();
   const messages = Array.from({ length: 20 }, () => large("x"));
   for (const message of messages) for (const to of [2, 3]) outbox.send(to, message);
@@ -104,7 +104,7 @@ test("long bundles are packed, but not for a node of an earlier level", () => {
   );
 });
 
-test("what is packed wrongly, twice, or into more than a message may be is refused", () => {
+test("a batch that is corrupt, compressed twice, or too large when decompressed is rejected", () => {
   const codec = createMessageCodec();
   const codes = (bytes: Uint8Array) => codec.decodeAll(bytes).map((one) => "rejection" in one && one.rejection.code);
   const deflated = (bytes: Uint8Array) => encodeCbor(deflateRawSync(bytes, { level: 1 }));
@@ -113,7 +113,7 @@ test("what is packed wrongly, twice, or into more than a message may be is refus
   assert.deepEqual(codes(deflated(new Uint8Array(65 * 1024 * 1024))), ["too-large"]);
 });
 
-test("among many operations, their messages wait for one another, or for any other message", () => {
+test("under load, operation messages are held for batching, or until any other message is sent", () => {
   const { outbox, endTurn, read, machine, timers } = makeOutbox();
   const noted = (callId: number): Message => ({ type: "operation-noted", callId });
   const sentAfter = (message: Message): number => {

@@ -1,4 +1,4 @@
-// What was dropped of each peer: counted each time, told once a minute, in words that name the cause and the remedy.
+// Dropped datagrams per peer: always counted, and reported once a minute with cause and remedy.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +11,7 @@ const counters = () =>
     { number: 3, id: "c", addresses: ["127.0.0.3:7000", "127.1.0.3:7000"] },
   ]);
 
-test("a cause is told of a peer once a minute and counted always", () => {
+test("a cause is reported once a minute per peer, and always counted", () => {
   const count = counters();
   const told = [0, 10, 59_999, 60_000, 60_001].map((atMs) => count.dropped("b", 0, "wrong-key", NOTHING, atMs));
   assert.deepEqual(
@@ -28,7 +28,7 @@ test("a cause is told of a peer once a minute and counted always", () => {
   assert.deepEqual(c?.dropped, { "wrong-key": 1 });
 });
 
-test("every cause has words with a next step, and other cluster managers are known by their first bytes", () => {
+test("every cause has a message with a remedy, and other cluster managers are recognised by their first bytes", () => {
   const causes: DropCause[] = ["not-systole", "too-new", "too-old", "foreign-cluster", "unknown-node", "misdirected"];
   for (const cause of [...causes, "wrong-key", "old-life", "replayed", "wrong-life", "invalid"] as const) {
     const text = counters().dropped("b", 1, cause, Uint8Array.of(0x53, 9), 0)?.text ?? "";

@@ -4,13 +4,13 @@ import { detectionAdvice, SilenceHistory } from "../../../../runtime/node/networ
 
 const DAY_MS = 86_400_000;
 
-/** A node that is heard every 200 ms. */
+/** A node whose heartbeat arrives every 200 ms. */
 class Peer {
   readonly silences = new SilenceHistory();
   nowMs = 0;
   incarnation = 1;
 
-  /** The detection time that is proposed after so many further days. */
+  /** The detection time that is proposed after this many further days. */
   after(days: number): string | undefined {
     for (const endMs = this.nowMs + days * DAY_MS; this.nowMs < endMs; this.nowMs += 200)
       this.silences.received(this.incarnation, this.nowMs);
@@ -18,7 +18,7 @@ class Peer {
   }
 }
 
-test("a shorter detection time is proposed after a quiet week, and one pause takes that back for a week", () => {
+test("a shorter detection time is proposed after a quiet week, and one pause withdraws that for a week", () => {
   const peer = new Peer();
   assert.equal(peer.after(6.9), undefined);
   assert.equal(peer.after(0.2), "300");
@@ -41,7 +41,7 @@ test("a restart is no pause, but days without the node prove nothing", () => {
   assert.equal(peer.after(0.1), undefined);
 });
 
-test("the worst node counts, and nothing is proposed that is not shorter", () => {
+test("the worst node counts, and only a shorter time is proposed", () => {
   assert.equal(detectionAdvice([210, 900], 1_000), undefined);
   assert.equal(detectionAdvice([70], 300), undefined);
   assert.equal(detectionAdvice([], 1_000), undefined);

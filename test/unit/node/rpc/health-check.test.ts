@@ -1,4 +1,4 @@
-// What each node finds wrong comes together, and clocks are compared without taking the time on the way for a difference.
+// Health checks are collected from all nodes, and network latency is not mistaken for clock skew.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import { rpcNetwork } from "./network.ts";
 
 const FULL: Finding = { topic: "space", text: "The disk is full.", command: "df" };
 
-/** Two nodes; each message is `wayMs` on its way. The second one's clock is ahead, and it examines for 100 ms. */
+/** Two nodes with the given one-way latency. The second one's clock is ahead, and its health check takes 100 ms. */
 function twoNodes(aheadMs: number, wayMs: number) {
   let nowMs = 1_000_000;
   const { node } = rpcNetwork(2, { onDeliver: () => (nowMs += wayMs) });
@@ -22,7 +22,7 @@ function twoNodes(aheadMs: number, wayMs: number) {
   return collectHealthChecks(node(1), own);
 }
 
-test("each node says what it finds, its release, and how its clock goes", async () => {
+test("each node reports its findings, its release and its clock offset", async () => {
   for (const [aheadMs, clockAheadMs] of [
     [0, 0],
     [300, 0],
@@ -37,7 +37,7 @@ test("each node says what it finds, its release, and how its clock goes", async 
   }
 });
 
-test("who does not answer is named, after a while", async (t) => {
+test("an unresponsive node is named after a timeout", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const asked = collectHealthChecks(rpcNetwork(2, { dead: [2] }).node(1));
   t.mock.timers.tick(15_000);

@@ -1,4 +1,4 @@
-// New bytes of a plugin, proven by every member: who is asked, what is believed, and for how long it is waited.
+// Trials of a new plugin version on every member: requests, accepted results and timeouts.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -28,7 +28,7 @@ const throws: Prove = async () => {
   throw new Error("There is no Deno.");
 };
 
-test("every other member is asked, and says what it saw or why it could not look", async () => {
+test("every other member is queried, and reports its result or why it could not run the trial", async () => {
   const { first } = nodes([good, good, bad, throws]);
   assert.deepEqual(await collectTrials(first, WISH), [
     { id: 2, state: "proven", text: "lamp starts." },
@@ -38,7 +38,7 @@ test("every other member is asked, and says what it saw or why it could not look
   assert.deepEqual(await collectTrials(nodes([good]).first, WISH), []);
 });
 
-test("who does not answer is not waited for for ever, and is told apart from who refuses", async (t) => {
+test("an unresponsive member times out, and is distinguished from one that refuses", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const { first, sent } = nodes([good, good, good], [2]);
   const asked = collectTrials(first, WISH);
@@ -52,7 +52,7 @@ test("who does not answer is not waited for for ever, and is told apart from who
   assert.equal(third?.state, "proven");
 });
 
-test("a node proves only so many at a time", async () => {
+test("a node limits its concurrent trials", async () => {
   const ends: (() => void)[] = [];
   const waits: Prove = () => new Promise((resolve) => ends.push(() => resolve({ good: true, text: "done" })));
   const { first } = nodes([good, waits]);

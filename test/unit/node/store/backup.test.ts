@@ -1,4 +1,4 @@
-// Backups: what was written comes back, what was changed or is something else does not, and nothing is overwritten by accident.
+// Backups round-trip, modified or foreign files are refused, and nothing is overwritten by accident.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -33,7 +33,7 @@ function failsWith(code: string, words: RegExp) {
   return (error: unknown) => error instanceof SystoleError && error.code === code && words.test(error.message);
 }
 
-test("what was written comes back whole, and only its owner may read it", async () => {
+test("a backup round-trips, and only its owner may read it", async () => {
   const file = fresh();
   const backup = backupOf(12);
   await writeBackup(file, backup, false);
@@ -45,7 +45,7 @@ test("what was written comes back whole, and only its owner may read it", async 
   );
 });
 
-test("a file that is there is left alone unless it is meant, and stays private", async () => {
+test("an existing file is overwritten only on request, and stays private", async () => {
   const file = fresh();
   await writeBackup(file, backupOf(1), false);
   chmodSync(file, 0o644);
@@ -60,7 +60,7 @@ test("a file that is there is left alone unless it is meant, and stays private",
   );
 });
 
-test("anything else than what was written is refused with a sentence", async () => {
+test("a modified or foreign file is refused with a message", async () => {
   const file = fresh();
   await writeBackup(file, backupOf(3), false);
   const good = readFileSync(file);
@@ -79,7 +79,7 @@ test("anything else than what was written is refused with a sentence", async () 
   await assert.rejects(readBackup(fresh()), failsWith("backup-unreadable", /ENOENT/));
 });
 
-test("a restored store starts with configuration, history and requests, and waits for nobody", async () => {
+test("a restored store starts with configuration, history and requests, and waits for no other node", async () => {
   const state = fresh();
   const backup = backupOf(20);
   assert.deepEqual(await restoreBackup(state, backup, false), { aside: undefined });
@@ -94,7 +94,7 @@ test("a restored store starts with configuration, history and requests, and wait
   }
 });
 
-test("a store that holds something is left alone unless it is meant, and then moved aside; an empty one is used", async () => {
+test("a non-empty store is replaced only on request, and is then moved aside; an empty one is used", async () => {
   const state = fresh();
   await (await opened(state)).close();
   await restoreBackup(state, backupOf(2), false);

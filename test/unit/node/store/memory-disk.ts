@@ -1,4 +1,4 @@
-// A disk in memory that forgets what was not synced, as POSIX allows it to: for tests of the store and of power cuts.
+// A disk in memory that loses unsynced data, as POSIX allows, for tests of the store and of power cuts.
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -11,7 +11,7 @@ interface Inode {
   dirty: Set<number>;
 }
 
-/** What a disk writes at once. */
+/** The unit of an atomic write. */
 const SECTOR = 512;
 
 /** A disk in memory: names and bytes become durable only by sync; a crash keeps any part of the rest, in units of sectors and names. */
@@ -97,7 +97,7 @@ export class MemoryDisk {
     },
   };
 
-  /** What a power cut leaves: of what was not synced, each sector and each name is old or new as the kind and chance have it. */
+  /** The disk after a power cut: each unsynced sector and name is old or new, depending on `kind` and `random`. */
   cut(random: () => number, kind: CutKind = "torn"): MemoryDisk {
     const left = new MemoryDisk();
     const all = new Set([...this.durableNames.keys(), ...this.names.keys()]);
@@ -123,10 +123,7 @@ export class MemoryDisk {
   }
 }
 
-/**
- * What of the unsynced writes survives a power cut: nothing, all, the first ones, the last ones without the first (reordered), or any
- * sectors (torn).
- */
+/** The unsynced writes that survive a power cut: nothing, all, the first ones, the last ones without the first (reordered), or any sectors (torn). */
 export const CUT_KINDS = ["nothing", "all", "first", "reordered", "torn"] as const;
 export type CutKind = (typeof CUT_KINDS)[number];
 

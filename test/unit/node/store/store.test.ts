@@ -1,4 +1,4 @@
-// The store on a real directory, and on a disk that forgets what was not synced: every prefix of what it did is started from.
+// The store on a real directory, and on a disk that loses unsynced data, where it is recovered from every prefix of its operations.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -32,7 +32,7 @@ const FOUNDED: LogPosition = {
   empty: false,
 };
 
-/** The records of a life: promise, whole document, then one change after the other. */
+/** The records of one incarnation: a promise, a full document, then a sequence of changes. */
 function* life(): Generator<StoreRecord[], never> {
   let document = durableDocument(emptyCib());
   yield [{ record: "promise", primaryNumber: 1, members: FOUNDED.promisedMembers }];
@@ -73,7 +73,7 @@ async function write(store: Store, records: Generator<StoreRecord[], never>, bat
   for (let i = 0; i < batches; i += 1) await store.persist(records.next().value);
 }
 
-test("an empty directory: empty, not intact, private; after a life everything is there again", async () => {
+test("an empty directory gives an empty, private store that is not intact; written records survive a restart", async () => {
   const directory = join(root, "a", "b");
   const store = await openStore(directory);
   assert.equal(store.initial.position.empty, true);
@@ -92,7 +92,7 @@ test("an empty directory: empty, not intact, private; after a life everything is
   for (const name of readdirSync(directory)) assert.equal(statSync(join(directory, name)).mode & 0o777, 0o600);
 });
 
-test("an interrupted founding is still an empty store", async () => {
+test("an interrupted initialisation leaves an empty store", async () => {
   const directory = join(root, "founding");
   const store = await openStore(directory);
   await write(store, life(), 1);
@@ -103,7 +103,7 @@ test("an interrupted founding is still an empty store", async () => {
   await again.close();
 });
 
-test("the log gives way to the next generation and stays bounded", async () => {
+test("the log rotates to the next generation and stays bounded", async () => {
   const directory = join(root, "rotate");
   const store = await openStore(directory, { rotateBytes: 4000 });
   await write(store, life(), 102);
@@ -117,7 +117,7 @@ test("the log gives way to the next generation and stays bounded", async () => {
   await again.close();
 });
 
-test("a torn tail is cut off and the store goes on", async () => {
+test("a torn tail is truncated and the store continues", async () => {
   const directory = join(root, "torn");
   const store = await openStore(directory);
   const records = life();
@@ -127,7 +127,7 @@ test("a torn tail is cut off and the store goes on", async () => {
   const bytes = readFileSync(log);
   const files: StoreFiles = realFiles;
   writeFileSync(log, bytes.subarray(0, bytes.length - 10));
-  // Nobody waits for the mark, so a power cut takes it too.
+  // The mark is written without waiting, so a power cut loses it too.
   rmSync(join(directory, MARK));
   const again = await openStore(directory, { files });
   assert.equal(again.initial.position.index, 3);
@@ -142,7 +142,7 @@ test("a torn tail is cut off and the store goes on", async () => {
   await third.close();
 });
 
-test("any flipped bit in what was acknowledged is damage: set aside, no vote, and a start that succeeds", async () => {
+test("any flipped bit in acknowledged data is damage: the store is set aside, has no vote, and starts", async () => {
   const directory = join(root, "rot");
   const random = seeded(11);
   for (let round = 0; round < 60; round += 1) {
@@ -154,7 +154,7 @@ test("any flipped bit in what was acknowledged is damage: set aside, no vote, an
     const bytes = readFileSync(join(directory, name));
     let at = 0;
     for (let flips = 1 + (round % 8); flips > 0; flips -= 1) {
-      // The end of the log is where a torn write would stand.
+      // Damage at the end of the log looks like a torn write.
       at = Math.floor(random() * bytes.length);
       if (round % 4 === 0) at = bytes.length - 1 - Math.floor(random() * 200);
       bytes[at] = (bytes[at] ?? 0) ^ (1 << Math.floor(random() * 8));
@@ -176,7 +176,7 @@ test("any flipped bit in what was acknowledged is damage: set aside, no vote, an
   }
 });
 
-test("what had been on the disk and is gone is damage: the end of the log, or all of it", async () => {
+test("the loss of synced data is damage: the end of the log, or all of it", async () => {
   const directory = join(root, "gone");
   for (const gone of ["end", "log", "everything"] as const) {
     rmSync(directory, { recursive: true, force: true });
@@ -196,7 +196,7 @@ test("what had been on the disk and is gone is damage: the end of the log, or al
   }
 });
 
-test("a mark that cannot be read says nothing, and an old one only what it knows", async () => {
+test("an unreadable mark is ignored, and an old one covers only its own records", async () => {
   const directory = join(root, "mark");
   const store = await openStore(directory);
   const records = life();
@@ -213,7 +213,7 @@ test("a mark that cannot be read says nothing, and an old one only what it knows
   }
 });
 
-test("once the log rests its last change can rot, even before a power cut: that is damage, not a write that had not ended", async () => {
+test("corruption of the last change of an idle log is damage, not a torn write, even before a power cut", async () => {
   for (const rested of [true, false]) {
     const disk = new MemoryDisk();
     const rests: (() => void)[] = [];
@@ -241,7 +241,7 @@ test("once the log rests its last change can rot, even before a power cut: that 
   }
 });
 
-test("damage again and again keeps a bounded number of files", async () => {
+test("repeated damage keeps a bounded number of files", async () => {
   const directory = join(root, "again");
   for (let round = 0; round < 8; round += 1) {
     const store = await openStore(directory);
@@ -269,7 +269,7 @@ test("a store of a later release is left alone", async () => {
   );
 });
 
-test("a failing disk says what, where and what to do, and nothing is taken after it", async () => {
+test("a disk failure is reported with path and remedy, and no further write is accepted", async () => {
   const directory = join(root, "failing");
   for (const [system, code] of [
     ["ENOSPC", "disk-full"],
@@ -299,10 +299,10 @@ test("a failing disk says what, where and what to do, and nothing is taken after
 /** User and group "nobody" on every Linux. */
 const NOBODY = 65_534;
 
-test("a directory that may not be written is refused at the start", async () => {
+test("an unwritable directory is refused at startup", async () => {
   const directory = mkdtempSync(join(root, "locked-"));
   chmodSync(directory, 0o500);
-  // Root may write everywhere, so root looks at it as nobody does.
+  // Root may write everywhere, so the test drops to the user nobody.
   const isRoot = process.geteuid?.() === 0;
   if (isRoot) process.seteuid?.(NOBODY);
   try {
@@ -317,7 +317,7 @@ test("a directory that may not be written is refused at the start", async () => 
 
 // --- power cuts ------------------------------------------------------------------------------------------------------------------
 
-test("a power cut at any moment: it starts, and nothing that was acknowledged is missing", async () => {
+test("after a power cut at any moment, the store starts and has all acknowledged records", async () => {
   let cuts = 0;
   for (let seed = 1; seed <= 40; seed += 1) {
     const random = seeded(seed);
@@ -343,7 +343,7 @@ test("a power cut at any moment: it starts, and nothing that was acknowledged is
   assert.ok(cuts > 1000, `${cuts} cuts`);
 });
 
-/** Starts on what is left, checks it, and is cut off once more while it starts. */
+/** Recovers from the disk, checks the result, and cuts the power once more during recovery. */
 async function startFrom(disk: MemoryDisk, acknowledged: number, about: string, random: () => number): Promise<void> {
   const again: MemoryDisk[] = [];
   disk.onStep = () => {

@@ -1,4 +1,4 @@
-// Calls take turns at a BMC, and the more urgent one goes first.
+// Calls to a BMC are serialised, in order of urgency.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -9,7 +9,7 @@ const TIMEOUT_MS = 20_000;
 
 class Bench {
   readonly queue = new BmcQueue();
-  /** By name: how to end the work that runs now. */
+  /** Functions that finish the running work, by name. */
   readonly #running = new Map<string, () => void>();
   readonly results = new Map<string, unknown>();
   readonly #t: TestContext;
@@ -42,7 +42,7 @@ class Bench {
     this.#running.get(name)?.();
   }
 
-  /** What runs after so much time. */
+  /** The work that is running after this delay. */
   async running(afterMs = 0): Promise<string[]> {
     await new Promise(setImmediate);
     this.#t.mock.timers.tick(afterMs);
@@ -95,7 +95,7 @@ test("a monitor that lost time to others is skipped before its timeout; one that
   assert.deepEqual([...bench.results], [["waiting", SKIPPED]]);
 });
 
-test("a reservation aborts monitors and keeps them off until it is lifted or over; fences pass", async (t) => {
+test("a reservation aborts monitors and blocks them until it is released or expires; fences pass", async (t) => {
   const bench = new Bench(t);
   bench.call("monitor", "monitor");
   await bench.running();
@@ -111,7 +111,7 @@ test("a reservation aborts monitors and keeps them off until it is lifted or ove
   assert.deepEqual(await bench.running(1), ["monitor"]);
 });
 
-test("a call that ends while it waits never runs", async (t) => {
+test("a call that is aborted while queued never runs", async (t) => {
   const bench = new Bench(t);
   bench.call("off", "fence");
   bench.call("on", "power-on").end(new Error("cancelled"));

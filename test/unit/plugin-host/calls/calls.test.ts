@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { createCalls } from "../../../../runtime/plugin-host/calls/calls.ts";
 import { devicePlan } from "../../../../runtime/plugin-host/calls/devices.ts";
 
-test("behind eight hung calls, the next one of that resource waits; one that is given up meanwhile never begins", async (t) => {
+test("after eight hung calls of a resource, the next one waits; one that is aborted meanwhile never starts", async (t) => {
   const calls = createCalls(() => undefined);
   t.after(() => calls.close(0));
   const begun = new Map<number, () => void>();

@@ -1,4 +1,4 @@
-// What an author sees of the calls of a plugin: all of them with their deeds while somebody asks, nothing that is endless, and nothing when nobody asks.
+// Call tracing for plugin authors: all calls with their capability calls, bounded in size, and only while there is a subscriber.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,7 @@ import { CallRecorder } from "../../../../runtime/plugin-host/calls/recorder.ts"
 const web = { subject: "web", plugin: "ocf:systole:shop" };
 const deed = { resource: "web", name: "run", args: ["shopctl", ["status"]], tookMs: 2 };
 
-test("a call is told with its deeds, their results and denials, to who asks for this plugin", async () => {
+test("a call is reported to the plugin's subscribers with its capability calls, their results and denials", async () => {
   const watch = new CallRecorder();
   await watch.follow("resource-agent", "monitor", web, Promise.resolve({ outcome: "done" }));
   const { last, calls } = await watch.after("resource-agent", "shop");
@@ -32,7 +32,7 @@ test("a call is told with its deeds, their results and denials, to who asks for 
   ]);
 });
 
-test("long texts and endless deeds are cut", async () => {
+test("long texts and long lists of capability calls are truncated", async () => {
   const watch = new CallRecorder();
   const { last } = await watch.after("resource-agent", "shop");
   const call = Promise.resolve().then(() => {
@@ -45,7 +45,7 @@ test("long texts and endless deeds are cut", async () => {
   assert.ok(JSON.stringify(seen).length < 200_000);
 });
 
-test("a call has the lines of its resource and of its plugin's console, in the order of its deeds", async () => {
+test("a call has the log lines of its resource and of its plugin's console, in order with its capability calls", async () => {
   const watch = new CallRecorder();
   const { last } = await watch.after("resource-agent", "shop");
   const plugin = "Plugin ocf:systole:shop";

@@ -62,7 +62,7 @@ test("an unchanged report is written again only if the attribute was lost", (t) 
   assert.deepEqual([node.value, node.writes], [reportText({ detail: "streaming" }), 2]);
 });
 
-test("a report from before a restart is removed by a plain answer", (t) => {
+test("a report from before a restart is removed by a result without a report", (t) => {
   const { node, publisher } = open(t, '{"degraded":"old"}');
   publisher.publish("db:0", undefined);
   assert.equal(node.value, undefined);

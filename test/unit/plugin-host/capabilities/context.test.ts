@@ -1,4 +1,4 @@
-// What a ctx makes of wishes that would otherwise cost the node its power: a stop has to work.
+// ctx corrects stop requests that would otherwise fail and get the node fenced.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,7 +10,7 @@ import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import type { Daemon, DaemonStop } from "../../../../sdk/mod.ts";
 import { Signal, Type } from "../../../../sdk/mod.ts";
 
-/** A stop as the daemon is told of it, when the call has so many milliseconds left. */
+/** The stop options that the daemon gets when the call has this many milliseconds left. */
 async function stopAsTold(
   options: DaemonStop,
   leftMs: number | undefined,
@@ -49,7 +49,7 @@ async function stopAsTold(
   return { told, warnings };
 }
 
-test("a signal has many names; a word that is none still stops the service", async () => {
+test("a signal has several spellings; an invalid one still stops the service", async () => {
   for (const signal of ["SIGINT", "int", "Sigint", " 2 "])
     assert.equal((await stopAsTold({ signal }, undefined)).told.signal, "SIGINT", signal);
   const { told, warnings } = await stopAsTold({ signal: "SIGNOTHING" }, undefined);
@@ -57,7 +57,7 @@ test("a signal has many names; a word that is none still stops the service", asy
   assert.match(warnings.join(), /SIGNOTHING is not a signal that stops a program; SIGTERM is sent instead/);
 });
 
-test("however long a service may take to end, it is killed while its stop still has time", async () => {
+test("whatever its grace period, a service is killed before its stop times out", async () => {
   const hour = 3_600_000;
   const graceOf = async (graceMs: number | undefined, leftMs?: number): Promise<number> =>
     (await stopAsTold(graceMs === undefined ? {} : { graceMs }, leftMs)).told.graceMs ?? -1;
@@ -69,7 +69,7 @@ test("however long a service may take to end, it is killed while its stop still 
   assert.equal(await graceOf(hour), hour, "nobody knows how long the call has");
 });
 
-test("a parameter for a signal is read in every spelling, and refused before anything is started", () => {
+test("a signal parameter is accepted in every spelling, and an invalid one is refused before anything starts", () => {
   const schema = Type.Object({ stopSignal: Signal("Signal that asks it to end", { default: "SIGTERM" }) });
   const read = (stopSignal: string) => readParameters(schema, { stopSignal }, "web").values["stopSignal"];
   assert.deepEqual(["15", "TERM", "sigterm", "SIGHUP", "1"].map(read), [

@@ -1,4 +1,4 @@
-// The one check: what a manifest's patterns allow for an instance, and what they do not.
+// The permission check: what a manifest's patterns allow and deny for an instance.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -61,7 +61,7 @@ test("commands: a program alone, with argument patterns, with an open end", () =
   check({}, {}, [], [run("ip")]);
 });
 
-test("a parameter is text: no star, blank or dot of it widens a pattern", () => {
+test("a parameter is literal: its stars, spaces and dots do not widen a pattern", () => {
   check(
     { run: ["{program} {word}"] },
     { program: "*", word: ".* b" },
@@ -87,7 +87,7 @@ test("users, and attributes that all instances of a clone share", () => {
   assert.equal(permissionProblem({ cluster: ["yes"] }, new Set()), "permissions.cluster must be true");
 });
 
-test("a star in a command becomes no option, and leads no way back", () => {
+test("a wildcard in a command matches no option and no parent directory", () => {
   check(
     { run: ["ping -c 1 *", "cat /var/lib/x/*", "grep -e* /etc/x", "ls /a/../b"] },
     {},
@@ -96,7 +96,7 @@ test("a star in a command becomes no option, and leads no way back", () => {
   );
 });
 
-test("variables that decide what code runs: as the operator wrote them, or as the manifest says", () => {
+test("variables that control which code runs must come from the operator or the manifest", () => {
   const env = (variable: string): GrantRequest => ({ kind: "env", variable });
   check(
     { env: ["{environment}", "PATH=/opt/x/bin"] },
@@ -110,7 +110,7 @@ test("variables that decide what code runs: as the operator wrote them, or as th
   );
 });
 
-test("a path in percent signs is what a lax server takes it for", () => {
+test("a percent-encoded path is checked as a lax server would decode it", () => {
   check(
     { net: ["http://h/a/*", "http://h/b%2Fc", "http://h/d;v=1/*"] },
     {},
@@ -134,7 +134,7 @@ test("a path in percent signs is what a lax server takes it for", () => {
   );
 });
 
-test("stars fit what a regular expression would let them fit", () => {
+test("wildcards match like the equivalent regular expression", () => {
   const piece = fc.stringMatching(/^[ab/*]{0,7}$/);
   const dumb = (pattern: string, text: string, star: string): boolean =>
     new RegExp(`^${pattern.replaceAll("*", star)}$`).test(text);
@@ -195,7 +195,7 @@ test("URLs: origin and path", () => {
   check({ net: ["{unset}"] }, {}, [], [url("http://127.0.0.1/")]);
 });
 
-test("what is spelled in another way is the same: paths, commands, addresses, URLs", () => {
+test("equivalent spellings match: paths, commands, addresses, URLs", () => {
   const file = "//srv//app/./x/../state/";
   check(
     { read: ["{file}", "{file}/*.d/**"], run: ["{program} -d {file} {word}"] },
@@ -243,7 +243,7 @@ test("UDP endpoints, IPv6 among them", () => {
   );
 });
 
-test("paths: a file, one folder, everything below", () => {
+test("paths: a file, one directory, everything below", () => {
   check(
     { read: ["/etc/app.conf", "{directory}/*.power", "/srv/**"] },
     { directory: "/var/lib/x" },
@@ -270,7 +270,7 @@ test("processes by their marker", () => {
   );
 });
 
-test("a denial names the manifest line that would allow it, and is heard of", () => {
+test("a denial names the manifest line that would allow it, and is reported", () => {
   const heard: string[] = [];
   const grants = createGrants("agents/x", "r1", { run: ["ip"] }, {}, (error) => heard.push(error.code));
   assert.throws(() => grants.check(run("sh", "-c", "id")), {
@@ -281,7 +281,7 @@ test("a denial names the manifest line that would allow it, and is heard of", ()
   assert.deepEqual(heard, ["permission-denied"]);
 });
 
-test("what the manifest asks for and the operator withheld is told apart from what it does not ask for", () => {
+test("a permission that the operator withheld is distinguished from one that the manifest does not request", () => {
   const heard: string[] = [];
   const asked = { run: ["ip", "arping *"], net: ["{address}:80/tcp"] };
   const tell = (error: { readonly code: string }): void => void heard.push(error.code);
@@ -306,7 +306,7 @@ test("what the manifest asks for and the operator withheld is told apart from wh
   assert.deepEqual(heard, ["permission-denied", "permission-withheld", "permission-withheld", "permission-denied"]);
 });
 
-test("what is wrong with permissions is said", () => {
+test("invalid permissions are reported", () => {
   const known = new Set(["port"]);
   assert.equal(permissionProblem({ net: ["a:{port}/udp"], promotionScore: true }, known), undefined);
   assert.match(permissionProblem([], known) ?? "", /must be an object/);

@@ -13,7 +13,7 @@ function bench() {
   return { events, clock, limits };
 }
 
-/** How many of so many attempts are allowed. */
+/** Counts how many of the attempts are allowed. */
 function allowed(attempts: number, attempt: (number: number) => void): number {
   let done = 0;
   for (let number = 0; number < attempts; number += 1) {
@@ -27,7 +27,7 @@ function allowed(attempts: number, attempt: (number: number) => void): number {
   return done;
 }
 
-test("changes of attributes are counted in a time, refused beyond, and told once", () => {
+test("attribute changes are rate-limited, and the refusal is reported once", () => {
   const { events, clock, limits } = bench();
   const one = limits.of("agents/x", "r1");
   assert.equal(
@@ -57,7 +57,7 @@ test("changes of attributes are counted in a time, refused beyond, and told once
   assert.equal(events.length, 2);
 });
 
-test("an instance sets only so many different attributes", () => {
+test("the number of distinct attributes of an instance is limited", () => {
   const { limits } = bench();
   const one = limits.of("agents/x", "r1");
   assert.equal(
@@ -67,7 +67,7 @@ test("an instance sets only so many different attributes", () => {
   one.countName("a7");
 });
 
-test("programs, requests and searches are counted while they are under way", async () => {
+test("concurrent programs, requests and searches are limited", async () => {
   const { events, limits } = bench();
   const one = limits.of("agents/x", "r1");
   const ends: (() => void)[] = [];

@@ -1,4 +1,4 @@
-// What an instance remembers: kept over a restart, bounded, one file each whatever the instance is called.
+// Persistent state of an instance: it survives a restart, is bounded, and has one file whatever the instance's name.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { openStateStore } from "../../../../runtime/plugin-host/capabilities/sta
 const folder = mkdtempSync(join(tmpdir(), "systole-state-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-test("kept over a restart, apart for each instance, gone when empty", () => {
+test("state survives a restart, is separate for each instance, and is removed when empty", () => {
   openStateStore(folder).of("db:0").set("role", "promoted");
   openStateStore(folder).of("../db").set("role", "other");
   const later = openStateStore(folder);
@@ -22,7 +22,7 @@ test("kept over a restart, apart for each instance, gone when empty", () => {
   assert.deepEqual(openStateStore(folder).instances(), ["../db"]);
 });
 
-test("too much is refused, and nothing is changed", () => {
+test("oversized state is refused, and nothing is changed", () => {
   const state = openStateStore(folder).of("big");
   state.set("a", "1");
   assert.throws(() => state.set("b", "x".repeat(70_000)), {
@@ -32,12 +32,12 @@ test("too much is refused, and nothing is changed", () => {
   assert.deepEqual([state.get("a"), state.get("b")], ["1", undefined]);
 });
 
-test("a damaged file is not a state", () => {
+test("a damaged file is not read as state", () => {
   writeFileSync(join(folder, "torn.json"), '{"a": "1');
   assert.equal(openStateStore(folder).of("torn").get("a"), undefined);
 });
 
-test("the host's own notes are written in place, longer or shorter; what a plugin keeps gets a new file", () => {
+test("the host's own records are overwritten in place, longer or shorter; a plugin's state gets a new file", () => {
   const state = openStateStore(folder).of("web");
   const inode = () => statSync(join(folder, "web.json")).ino;
   state.set("host:daemon", "first");

@@ -1,4 +1,4 @@
-// What `cib verify` and `fence-device create` find in devices that are fence agents.
+// Checks of fence agent devices in `cib verify` and `fence-device create`.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -35,7 +35,7 @@ async function codes(...what: Parameters<typeof configuration>): Promise<string[
   return problems.map(({ severity, code }) => `${severity} ${code}`);
 }
 
-test("what works with the agent passes: old names, hyphens, any case of a choice, and the settings of the cluster", async () => {
+test("valid parameters pass: old names, hyphens, any case of a choice, and the settings of the cluster", async () => {
   const ours = { pcmk_host_map: "n1:1;n2:2", priority: "1", action: "off", "stonith-timeout": "90s" };
   assert.deepEqual(await codes({ ipaddr: "pdu", "power-wait": "5", level: "OPERATOR", ...ours }), []);
   assert.deepEqual(await codes({ ip: "pdu", power_wait: "secret:env:WAIT", port: "dynamic" }), []);
@@ -84,7 +84,7 @@ test("fence_sbd is refused by the check, but a stored configuration that has it 
   );
 });
 
-test("a change may not add fence_sbd, but one that is there keeps no change from being made", () => {
+test("a change may not add fence_sbd, but an existing one blocks no change", () => {
   const cibWith = (...what: Parameters<typeof configuration>) => ({
     name: "cib",
     attributes: {},
@@ -111,7 +111,7 @@ test("the settle time and the minimum off time are durations", () => {
     assert.deepEqual(problems(value), ["invalid-value", "invalid-value"], value);
 });
 
-test("an agent is described by its current names, and nobody has to give the plug", async () => {
+test("an agent is described by its current names, and the plug is never required", async () => {
   const [described] = await describeFenceAgent("stonith:fence_strip", lookup);
   assert.deepEqual([described?.summary, described?.verbs], ["A power strip", ["off", "reboot", "status"]]);
   assert.deepEqual(
@@ -120,7 +120,7 @@ test("an agent is described by its current names, and nobody has to give the plu
   );
 });
 
-test("agents that only cut the network get no on after a fence", () => {
+test("agents that only cut the network get no \"on\" action after a fence", () => {
   assert.ok(staysOff("fence_aws_vpc_net", {}));
   for (const name of ["network-fencing", "network_fencing"])
     assert.ok(staysOff("fence_azure_arm", { [name]: "false" }));

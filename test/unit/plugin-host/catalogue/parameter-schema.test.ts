@@ -1,4 +1,4 @@
-// Schemas of parameters, rebuilt from what a hostile process says of them.
+// Parameter schemas, rebuilt from the description that an untrusted process sends.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,7 +18,7 @@ function problemOf(properties: Readonly<Record<string, unknown>>): string {
   }
 }
 
-test("what the SDK builds comes out as it went in, and reads the same values", () => {
+test("a schema built with the SDK round-trips, and parses the same values", () => {
   const schema = Type.Object({
     address: Type.String({ minLength: 1, pattern: "^[0-9.]+$" }),
     port: Type.Integer({ default: 80, minimum: 1, maximum: 65_535 }),
@@ -38,7 +38,7 @@ test("what the SDK builds comes out as it went in, and reads the same values", (
   assert.throws(() => readParameters(rebuilt, { address: "here", mode: "c" }, "w"), /mode must be one of a, b/);
 });
 
-test("what no builder of the SDK makes is refused by its place", () => {
+test("a schema that the SDK cannot build is refused with its location", () => {
   assert.equal(
     problemOf({ a: { type: "string", $ref: "#" } }),
     "parameters.a has $ref, which the SDK does not support",

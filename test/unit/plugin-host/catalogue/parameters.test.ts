@@ -1,4 +1,4 @@
-// From the CIB's strings to a plugin's values.
+// Conversion of the CIB's strings to a plugin's parameter values.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -61,7 +61,7 @@ test("strings are read by their schema, defaults filled in, secrets named", () =
   });
 });
 
-test("everything that is wrong is named at once, without the values, with the remedy", () => {
+test("all errors are reported at once, with the remedy and without the values", () => {
   const wrong = {
     password: "hush",
     port: "eighty",
@@ -87,7 +87,7 @@ test("everything that is wrong is named at once, without the values, with the re
   );
 });
 
-test("numbers are numbers, and nothing else is", () => {
+test("only numeric strings are accepted as numbers", () => {
   for (const port of ["", "0x10", "1e400", "NaN", "Infinity", "8 0", "--1", "true"]) {
     assert.throws(() => readParameters(schema, { ...given, port }, "web"), { code: "plugin-parameters" }, port);
   }
@@ -109,7 +109,7 @@ test("durations", () => {
     assert.equal(readDuration(text), undefined, text);
 });
 
-test("words", () => {
+test("arguments are split as by a shell, without expansion", () => {
   const written: Readonly<Record<string, readonly string[] | undefined>> = {
     "": [],
     "  a   b ": ["a", "b"],
@@ -126,7 +126,7 @@ test("words", () => {
   for (const [text, words] of Object.entries(written)) assert.deepEqual(splitArguments(text), words, text);
 });
 
-test("a schema in words", () => {
+test("the description of a schema", () => {
   const described = describeParameters(schema);
   assert.deepEqual(described[0], {
     name: "port",
@@ -151,6 +151,6 @@ test("a schema in words", () => {
   );
 });
 
-test("secrets are blotted out wherever they stand", () => {
+test("secrets are redacted wherever they occur", () => {
   assert.equal(redact("login hush failed: hush", ["hush"]), "login ****** failed: ******");
 });

@@ -1,4 +1,4 @@
-// Patterns of parameters: the meaning is JavaScript's, the work is bounded, and no clock has a say in the answer.
+// Parameter patterns have JavaScript's semantics and bounded work, and the result does not depend on a clock.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -15,7 +15,7 @@ function agrees(pattern: string, text: string): void {
   assert.equal(boundedPattern(pattern)(text), native, `${pattern} on ${JSON.stringify(text)}`);
 }
 
-test("patterns of every kind mean what they mean in JavaScript", () => {
+test("patterns of every kind match as in JavaScript", () => {
   const texts = [
     "",
     "a",
@@ -67,7 +67,7 @@ test("patterns of every kind mean what they mean in JavaScript", () => {
   for (const pattern of patterns) for (const text of texts) agrees(pattern, text);
 });
 
-test("random patterns mean what they mean in JavaScript", () => {
+test("random patterns match as in JavaScript", () => {
   const atom = fc.constantFrom("a", "b", ".", "[ab]", "[^a]", "\\b", "^", "$", "(?=b)", "(?!a)", "(?<=a)");
   const { pattern } = fc.letrec((tie) => ({
     pattern: fc.oneof(
@@ -87,7 +87,7 @@ test("random patterns mean what they mean in JavaScript", () => {
   );
 });
 
-test("what takes JavaScript for ever has an answer", () => {
+test("patterns with catastrophic backtracking in JavaScript terminate", () => {
   const long = `${"a".repeat(5_000)}b`;
   for (const pattern of ["^(a+)+$", "^(a|a)*$", "^(a*)*$", "^(a|aa)+$", "(.*a){12}$"])
     assert.equal(boundedPattern(pattern)(long), false, pattern);
@@ -95,7 +95,7 @@ test("what takes JavaScript for ever has an answer", () => {
   assert.throws(() => boundedPattern("^(?:(?:.?){9000}){9000}c$")(long), StepLimitExceeded);
 });
 
-test("nothing that judges a parameter or a wish looks at a clock", () => {
+test("no check of a parameter or a request reads a clock", () => {
   for (const name of [
     "catalogue/patterns.ts",
     "catalogue/bounded-pattern.ts",
@@ -108,7 +108,7 @@ test("nothing that judges a parameter or a wish looks at a clock", () => {
   }
 });
 
-test("patterns within lists, objects and choices are tried too", () => {
+test("patterns within lists, objects and choices are checked too", () => {
   const word = Type.String({ pattern: "^a+$" });
   const schema = Type.Object({
     list: Type.Array(word),
@@ -121,7 +121,7 @@ test("patterns within lists, objects and choices are tried too", () => {
     assert.throws(() => readParameters(schema, { ...right, ...wrong }, "web"), { code: "plugin-parameters" });
 });
 
-test("every pattern of the plugins of this release is understood", () => {
+test("every pattern of the bundled plugins is supported", () => {
   const root = join(import.meta.dirname, "../../../..");
   let count = 0;
   for (const folder of ["plugins", "templates"]) {

@@ -1,4 +1,4 @@
-// Secrets are gone from a text in whatever way somebody has written them.
+// Secrets are redacted from a text in any encoding.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -28,7 +28,7 @@ for (const [name, form] of FORMS) {
 
 test("in JSON", () => assert.equal(redact(JSON.stringify({ p: 'a"b\nc' }), ['a"b\nc']), '{"p":"******"}'));
 
-test("of the Base64 of a whole header, nothing is left that says the secret", () => {
+test("nothing in the Base64 of a whole header reveals the secret", () => {
   fc.assert(
     fc.property(
       fc.string({ maxLength: 9 }),

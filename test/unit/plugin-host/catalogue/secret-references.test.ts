@@ -1,4 +1,4 @@
-// A secret that stands on the node, and not in the configuration.
+// References to secrets that are stored on the node instead of in the configuration.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { resolveSecrets } from "../../../../runtime/plugin-host/catalogue/secret-references.ts";
 
-test("files without their line end, variables, and everything else as it is", (context) => {
+test("files are read without their final newline, variables are resolved, and other values are unchanged", (context) => {
   const folder = mkdtempSync(join(tmpdir(), "systole-secret-"));
   context.after(() => rmSync(folder, { recursive: true }));
   const file = join(folder, "bmc");
@@ -21,7 +21,7 @@ test("files without their line end, variables, and everything else as it is", (c
   });
 });
 
-test("what is not there is refused with its place, or left out where nothing may be refused", () => {
+test("a missing secret is refused with its location, or omitted where refusal is not allowed", () => {
   for (const [value, problem] of [
     [
       "secret:file:/no/such/file",

@@ -7,7 +7,7 @@ import { API_VERSIONS } from "../../../../runtime/plugin-host/catalogue/api-vers
 import { checkManifest } from "../../../../runtime/plugin-host/catalogue/manifest.ts";
 import { summarize } from "../../../../runtime/plugin-host/catalogue/summary.ts";
 
-test("only a transport may ask for the corosync daemon", () => {
+test("only a transport may request the corosync daemon", () => {
   const check = (plugin: unknown) => checkManifest(summarize(plugin, PLUGIN_KINDS, API_VERSIONS), "It");
   assert.deepEqual(check(corosync).permissions, { corosync: true });
   const sink = defineAlertSink({

@@ -1,4 +1,4 @@
-// Which programs of others may run: real files in folders that are allowed, and in others.
+// The allowlist of directories for external programs, tested with real files.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -21,14 +21,14 @@ function program(path: string, mode = 0o755): string {
 const allowed = { directories: [join(root, "here"), join(root, "missing")], text: "They lie here." };
 const ask = (path: string, settings = {}) => allowedProgram({ subject: "ops", path, settings }, allowed);
 
-test("a program in an allowed folder, or below it, may run, also by a link to it", async () => {
+test("a program in or below an allowed directory may run, also through a link", async () => {
   const file = program("here/deep/tell.sh");
   assert.equal(await ask(file, { debug: "yes" }), file);
   symlinkSync(file, join(root, "link.sh"));
   assert.equal(await ask(join(root, "link.sh")), file, "what counts is where the program itself lies");
 });
 
-test("others are refused, with the reason and what to do", async () => {
+test("others are refused with the reason and the remedy", async () => {
   symlinkSync(program("elsewhere/tell.sh"), join(root, "here/out.sh"));
   const file = program("here/tell.sh");
   const cases: readonly (readonly [string, string, RegExp])[] = [

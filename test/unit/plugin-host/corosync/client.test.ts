@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readVotes } from "../../../../runtime/plugin-host/corosync/client.ts";
 
-/** `struct votequorum_info` with these numbers at these places. */
+/** `struct votequorum_info` with these numbers at these offsets. */
 function info(numbers: Readonly<Record<number, number>>): Uint8Array {
   const bytes = new Uint8Array(292);
   const view = new DataView(bytes.buffer);
@@ -10,7 +10,7 @@ function info(numbers: Readonly<Record<number, number>>): Uint8Array {
   return bytes;
 }
 
-test("votes are read with what the flags say of two nodes and of a quorum device", () => {
+test("votes are read with the flags for two nodes and for a quorum device", () => {
   assert.deepEqual(readVotes(info({ 4: 3, 7: 2 })), { expected: 3, twoNode: false });
   assert.deepEqual(readVotes(info({ 4: 2, 7: 1 + 2 + 4 })), { expected: 2, twoNode: true });
   assert.deepEqual(readVotes(info({ 4: 5, 7: 64 + 256, 8: 1 })), { expected: 5, twoNode: false, device: 1 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nodesOf } from "../../../../runtime/plugin-host/corosync/node-list.ts";
 
-test("the keys of a node make one node; without an id it is none, and a name may be missing", () => {
+test("keys are grouped by node; the id is required, and the name is optional", () => {
   const keys = new Map<string, string | number>([
     ["nodelist.node.0.name", "n9"],
     ["nodelist.node.0.nodeid", 9],

@@ -7,7 +7,7 @@ const NODE_DOWN = 3;
 const PROCESS_DOWN = 5;
 const none = new Uint32Array();
 
-test("members are told with the ring that they belong to", () => {
+test("members are reported with their ring", () => {
   const order = new RingOrder();
   const one = { node: 1, pid: 11 };
   const two = { node: 2, pid: 22 };
@@ -19,7 +19,7 @@ test("members are told with the ring that they belong to", () => {
   assert.deepEqual(died, { type: "members", ring: "1.a", members: [one] });
 });
 
-test("the loss of a node is told when the new ring has its name", () => {
+test("the loss of a node is reported once the new ring's id is known", () => {
   const order = new RingOrder();
   order.members(Uint32Array.of(1, 11, 0, 2, 22, 0), none, Uint32Array.of(1, 11, JOIN));
   order.ring("1.a");

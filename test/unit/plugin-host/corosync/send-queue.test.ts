@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SendQueue } from "../../../../runtime/plugin-host/corosync/send-queue.ts";
 
-test("what is refused waits, goes in order, and the oldest is lost when too much waits", (t) => {
+test("refused messages are queued and sent in order, and the oldest is dropped when the queue is full", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const taken: number[] = [];
   const warnings: string[] = [];

@@ -1,4 +1,4 @@
-// A package becomes one closed module: the same bytes wherever it lies, and nothing in it from anywhere else.
+// A package becomes one self-contained module, whose bytes do not depend on its location and include nothing from outside.
 
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -15,7 +15,7 @@ after(() => rmSync(scratch, { recursive: true, force: true }));
 
 let count = 0;
 
-/** A folder with these files. */
+/** Creates a directory with these files. */
 function folderOf(files: Readonly<Record<string, string | Uint8Array>>): string {
   count += 1;
   const folder = join(scratch, `${count}`);
@@ -37,7 +37,7 @@ async function bundle(path: string): Promise<Bundle> {
 
 const textOf = ({ bytes }: Bundle): string => new TextDecoder().decode(bytes);
 
-/** What bundling this index.ts is refused with. */
+/** The error with which bundling this index.ts is refused. */
 async function refusal(index: string | Uint8Array, files: Readonly<Record<string, string>> = {}): Promise<string> {
   const folder = folderOf({ ...files, "index.ts": index });
   const error = await bundle(folder).then(
@@ -67,7 +67,7 @@ const FILES = {
     'const { createHash } = require("crypto"); exports.hash = (text) => createHash("md5").update(text).digest("hex");',
 };
 
-test("the same package gives the same bytes, wherever it lies and whatever lies around it", async () => {
+test("the same package gives the same bytes, whatever its location and surrounding files", async () => {
   const first = folderOf(FILES);
   const second = join(scratch, "elsewhere", "deep", "down");
   cpSync(first, second, { recursive: true });
@@ -109,7 +109,7 @@ test("inputs from outside of the package are refused by name, also behind a link
   );
 });
 
-test("dependencies come from the package's own folder only", async () => {
+test("dependencies come from the package's own directory only", async () => {
   const folder = join(scratch, "nested", "plugin");
   mkdirSync(folder, { recursive: true });
   cpSync(join(folderOf(FILES), "node_modules"), join(scratch, "nested", "node_modules"), { recursive: true });
@@ -124,12 +124,12 @@ test("dependencies come from the package's own folder only", async () => {
   );
 });
 
-test("a file in another encoding than UTF-8 is refused, not read wrong", async () => {
+test("a file that is not UTF-8 is refused, not misread", async () => {
   const index = Buffer.from('export default "größer";', "latin1");
   assert.match(await refusal(index), /^plugin-syntax: .*index\.ts is not UTF-8 text\. Save it as UTF-8/);
 });
 
-test("text, binary and other files are refused, by ending and by attribute", async () => {
+test("text, binary and other files are refused, by extension and by import attribute", async () => {
   const key = { "cluster.key": "secret", "key.json": "1" };
   assert.match(
     await refusal('import a from "./cluster.key"; export default a;', key),
@@ -182,7 +182,7 @@ test("a dynamic import of an own file becomes part of the bundle", async () => {
   assert.ok(!/\bimport\s*\(/.test(textOf(await bundle(folder))));
 });
 
-test("what does not compile says where", async () => {
+test("a compile error names its location", async () => {
   assert.match(await refusal("export default {\n name: , }"), /^plugin-syntax: .* does not compile at index\.ts:2:8: /);
   assert.match(await refusal("export const a = 1;"), /^plugin-syntax: .*No matching export/);
 });
@@ -214,7 +214,7 @@ test("only a plugin that uses $ gets zx", async () => {
   assert.equal(await hasZx("export default (ctx) => ctx['$'];"), true);
 });
 
-test("no module of Node that reaches the machine is ever imported", async () => {
+test("no Node module with system access is ever imported", async () => {
   // Newer releases also list the modules that exist only with their prefix. The bundler does not know those.
   const names = builtinModules.filter((name) => !name.startsWith("node:"));
   const imports = names.map((name, at) => `import * as m${at} from "node:${name}";`).join("");
@@ -255,14 +255,14 @@ module.exports = { emits: new (class extends Emitter {})().emit("nothing"), late
   loads: [() => require("absent"), () => require("./addon.node"), () => require(String(1)), () => require("bun:ffi")].map(codeOf) };`,
 };
 
-test("a library's optional modules are missing when it asks for them", async () => {
+test("a library's optional modules are reported as missing when it requires them", async () => {
   const library = await exportOf('export { default } from "library";', LIBRARY);
   assert.equal(library.emits, false);
   assert.deepEqual(library.loads, Array(4).fill("MODULE_NOT_FOUND"));
   await assert.rejects(library.late(), { code: "MODULE_NOT_FOUND" });
 });
 
-test("npm: means the package in the plugin's folder, if its version fits", async () => {
+test("npm: resolves to the package in the plugin's directory, if its version matches", async () => {
   for (const name of ["library", "library@2", "library@^2.1/index.js", "library@2.3.4", "library@latest"])
     assert.equal((await exportOf(`export { default } from "npm:${name}";`, LIBRARY)).emits, false, name);
   assert.match(

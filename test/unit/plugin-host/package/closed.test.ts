@@ -1,4 +1,4 @@
-// The bytes that run are looked at once more, whoever made them.
+// The final check that a bundle is self-contained, whoever built it.
 
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
@@ -67,7 +67,7 @@ for (const [code, message] of OPEN) {
   });
 }
 
-test("what is no module, no text, or too large", async () => {
+test("input that is not a module, not text, or too large", async () => {
   await assert.rejects(look("export default {"), /plugin|does not parse as an ES module/);
   await assert.rejects(look("import defer * as x from 'y';"), /does not parse|imports by/);
   await assert.rejects(look("import source x from 'y';"), /does not parse|imports by/);
@@ -81,10 +81,10 @@ test("what is no module, no text, or too large", async () => {
 
 const BUILT = fileURLToPath(new URL("../../../../dist/plugins", import.meta.url));
 
-test("the release's own plugins are closed", {
+test("the bundled plugins are self-contained", {
   skip: existsSync(BUILT) ? false : "missing: dist (npm run build)",
 }, () => {
-  // Transports run in no sandbox.
+  // Transports are not sandboxed.
   const files = readdirSync(BUILT, { recursive: true, encoding: "utf8" }).filter(
     (file) => file.endsWith(".mjs") && !file.startsWith("comms"),
   );
@@ -92,7 +92,7 @@ test("the release's own plugins are closed", {
   for (const file of files) refuseOpenBundle(readFileSync(`${BUILT}/${file}`), file);
 });
 
-test("therefore a node does not parse them again, and nothing else is let through by that", () => {
+test("a node skips the check for marked bundles, and for no other bytes", () => {
   const bytes = Buffer.from('import "./released.mjs";');
   assert.throws(() => refuseOpenBundle(bytes, "x"), { code: "plugin-closed" });
   markClosed(bytes);

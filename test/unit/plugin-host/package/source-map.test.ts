@@ -1,4 +1,4 @@
-// The map that a bundle carries: its format, judged by Node's own reader, and what it leaves out.
+// The source map of a bundle: its format, checked with Node's own reader, and its omissions.
 
 import assert from "node:assert/strict";
 import { SourceMap } from "node:module";
@@ -79,7 +79,7 @@ function carried(code: string, ownText: string) {
   return parseMap(splitMap(bundle).map?.toString() ?? "");
 }
 
-test("a bundle carries the text of its own files only, whatever their line ends", () => {
+test("a bundle carries the text of its own files only, whatever their line endings", () => {
   const map = carried("export default 1;\n", "own\r\ntext");
   assert.deepEqual(map?.sourcesContent, ["own\ntext", null, null]);
   assert.equal([...decodeMappings(map?.mappings ?? "")].length, 3);

@@ -1,12 +1,11 @@
-// Makes tarballs for tests, good and bad ones: POSIX ustar headers of 512 bytes.
+// Builds valid and invalid tarballs for tests, with POSIX ustar headers of 512 bytes.
 
 import { gzipSync } from "node:zlib";
 
-/** An entry as a test wants it. */
 export interface TarEntry {
   readonly path: string;
   readonly text?: string;
-  /** ustar type flag: 0 file, 1 hard link, 2 symbolic link, 3 device, 5 folder, x pax header, L long name. */
+  /** ustar type flag: 0 file, 1 hard link, 2 symbolic link, 3 device, 5 directory, x pax header, L long name. */
   readonly type?: string;
   readonly link?: string;
 }

@@ -1,4 +1,4 @@
-// Tarballs of others: what is plain is unpacked, everything else refused before anything is written.
+// Untrusted tarballs: plain files are unpacked, and anything else is refused before a file is written.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -14,7 +14,7 @@ after(() => rmSync(scratch, { recursive: true, force: true }));
 
 let count = 0;
 
-/** Unpacks these bytes; the folder. */
+/** Unpacks these bytes, and returns the directory. */
 async function unpack(bytes: Uint8Array): Promise<string> {
   count += 1;
   const folder = join(scratch, `${count}`, "out");
@@ -23,7 +23,7 @@ async function unpack(bytes: Uint8Array): Promise<string> {
   return folder;
 }
 
-/** The message of the refusal; nothing may have been written. */
+/** The message of the refusal. Asserts that nothing was written. */
 async function refusal(bytes: Uint8Array): Promise<string> {
   try {
     await unpack(bytes);
@@ -36,7 +36,7 @@ async function refusal(bytes: Uint8Array): Promise<string> {
 
 const GOOD: TarEntry = { path: "package/package.json", text: "{}" };
 
-test("files and folders, long names of both forms", async () => {
+test("files and directories, long names of both forms", async () => {
   const long = `package/${"a".repeat(60)}/${"b".repeat(60)}.ts`;
   const record = ` path=${long}\n`;
   const pax = `${record.length + 3}${record}`;
@@ -78,7 +78,7 @@ for (const [name, [entry, message]] of Object.entries(BAD)) {
   });
 }
 
-test("refused: what is no tarball, is cut off, or is too large", async () => {
+test("invalid, truncated and oversized tarballs are refused", async () => {
   assert.match(await refusal(Buffer.from("hello")), /cannot be read/);
   assert.match(await refusal(gzipSync(Buffer.alloc(1024, "x"))), /it is damaged/);
   const whole = Buffer.concat([Buffer.from(tarball([GOOD]))]);

@@ -1,4 +1,4 @@
-// A call waits for a plugin that was only late, and for nothing else.
+// A call waits for a plugin that is slow to start, but not for one that has failed.
 
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
@@ -9,7 +9,7 @@ import { GuestGone } from "../../../../runtime/plugin-host/sandbox/session.ts";
 const late = new PluginError("plugin-import", "x was late.", { cause: new GuestGone("late", { late: true }) });
 const dead = new PluginError("plugin-import", "x died.", { isTransient: true, cause: new GuestGone("dead") });
 
-/** Loads that fail so, one after the other, and then work. */
+/** A load function that fails with these errors in turn, and then succeeds. */
 function loads(...errors: Error[]): { load: () => Promise<string>; left: Error[] } {
   const load = async (): Promise<string> => {
     const error = errors.shift();
@@ -19,7 +19,7 @@ function loads(...errors: Error[]): { load: () => Promise<string>; left: Error[]
   return { load, left: errors };
 }
 
-test("what was late is tried again; what failed is not", async () => {
+test("a late start is retried; a failed one is not", async () => {
   mock.timers.enable({ apis: ["setTimeout"] });
   try {
     const { signal } = new AbortController();
@@ -39,7 +39,7 @@ test("what was late is tried again; what failed is not", async () => {
   }
 });
 
-test("the end of the call ends the waiting, also for a load that never comes back", async () => {
+test("the end of the call ends the wait, also for a load that hangs", async () => {
   const call = new AbortController();
   const never = retryLateStart(() => new Promise(() => {}), call.signal);
   const again = retryLateStart(() => Promise.reject(late), call.signal);

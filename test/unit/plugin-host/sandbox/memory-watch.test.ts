@@ -1,4 +1,4 @@
-// How often a guest's memory is looked at: seldom while it rests, often while it works or grows, and never after its end.
+// Polling of a guest's memory: rarely while it is idle, often while it works or grows, and never after its exit.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +11,7 @@ import {
 
 const MIB = 1024 * 1024;
 
-/** A guest whose memory the test decides on. */
+/** A guest whose memory use the test controls. */
 class Guest implements MemoryWatchOptions {
   bytes = 30 * MIB;
   working = false;
@@ -26,7 +26,7 @@ class Guest implements MemoryWatchOptions {
   readonly onExceeded = (bytes: number): void => void this.excesses.push(bytes);
 }
 
-test("a guest that rests is looked at seldom, one that works or grows often", (t) => {
+test("an idle guest is polled rarely, a busy or growing one often", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
   const guest = new Guest();
   const watch = watchMemory(guest);
@@ -47,7 +47,7 @@ test("a guest that rests is looked at seldom, one that works or grows often", (t
   guest.working = false;
   looksIn(BUSY_POLL_MS + IDLE_POLL_MS);
   assert.equal(looksIn(5_000), 5_000 / IDLE_POLL_MS);
-  // Out of its rest, by 1 MiB in 10 ms.
+  // Starts to grow while idle, by 1 MiB in 10 ms.
   const often = looksIn(1_000, () => {
     guest.bytes += 0.5 * MIB;
   });
@@ -59,7 +59,7 @@ test("a guest that rests is looked at seldom, one that works or grows often", (t
   watch.stop();
 });
 
-test("all watches look at the same moments, and a stopped one no more", (t) => {
+test("all watches poll at the same times, and a stopped one does not poll", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
   const guests = [new Guest(), new Guest(), new Guest()];
   const moments = guests.map(() => new Set<number>());
@@ -88,7 +88,7 @@ test("all watches look at the same moments, and a stopped one no more", (t) => {
   );
 });
 
-test("short calls cost no look, and put off none", (t) => {
+test("short calls neither add nor delay a poll", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
   const guest = new Guest();
   const watch = watchMemory(guest);

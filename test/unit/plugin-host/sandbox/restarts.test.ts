@@ -1,4 +1,4 @@
-// When a process that ends again and again is started: ever later, unless a call waits for it.
+// Restart backoff for a process that keeps exiting, which a waiting call cuts short.
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, mock, test } from "node:test";
@@ -7,7 +7,7 @@ import { Restarts } from "../../../../runtime/plugin-host/sandbox/restarts.ts";
 beforeEach(() => mock.timers.enable({ apis: ["setTimeout"] }));
 afterEach(() => mock.timers.reset());
 
-/** Restarts of a process that has ended so often. */
+/** The restart state of a process that has exited this many times. */
 function after(ends: number): { restarts: Restarts; starts: () => number } {
   let count = 0;
   const restarts = new Restarts(() => {
@@ -17,7 +17,7 @@ function after(ends: number): { restarts: Restarts; starts: () => number } {
   return { restarts, starts: () => count };
 }
 
-test("at once, then ever later, with a bound", () => {
+test("the first restart is immediate, and the backoff grows up to a limit", () => {
   const { restarts, starts } = after(0);
   const pauses = Array.from({ length: 11 }, () => restarts.ended(false));
   assert.deepEqual(pauses, [0, 250, 500, 1_000, 2_000, 4_000, 8_000, 16_000, 30_000, 30_000, 30_000]);
@@ -27,14 +27,14 @@ test("at once, then ever later, with a bound", () => {
   assert.equal(starts(), 1, "once, though it was planned eleven times");
 });
 
-test("a call that waits when it ends waits half a second at most", () => {
+test("a call that is waiting at the exit waits half a second at most", () => {
   const { restarts, starts } = after(20);
   assert.equal(restarts.ended(true), 500);
   mock.timers.tick(500);
   assert.equal(starts(), 1);
 });
 
-test("a call that comes during a long pause ends it", () => {
+test("a call during a long backoff ends it", () => {
   const { restarts, starts } = after(20);
   restarts.hasten();
   mock.timers.tick(500);
@@ -44,7 +44,7 @@ test("a call that comes during a long pause ends it", () => {
   assert.equal(starts(), 1, "it was started already");
 });
 
-test("after its end nothing is started", () => {
+test("nothing is restarted after stop", () => {
   const { restarts, starts } = after(1);
   restarts.stop();
   restarts.hasten();

@@ -1,4 +1,4 @@
-// Bundles under their digests: what is read is what was asked for, or nothing.
+// The content-addressed bundle store returns the requested bytes or nothing.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -13,7 +13,7 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 const store = openBundleStore(join(folder, "agreed"));
 const bytes = Uint8Array.from(Buffer.from("export default 1;"));
 
-test("what was written is read; what was changed on the disk, or is not there, is not", () => {
+test("a stored bundle is read back; a modified or missing one is not", () => {
   assert.equal(store.read(digestOf(bytes)), undefined);
   const sha512 = store.write(bytes);
   assert.equal(sha512, digestOf(bytes));
@@ -24,7 +24,7 @@ test("what was written is read; what was changed on the disk, or is not there, i
   assert.deepEqual(store.read(sha512), bytes);
 });
 
-test("what nothing names goes away in the end, what is named stays", () => {
+test("unreferenced bundles are eventually removed, and referenced ones stay", () => {
   const named = store.write(bytes);
   for (let at = 0; at < 20; at += 1) store.write(Buffer.from(`export default ${at + 10};`));
   store.prune(new Set([named]));
@@ -32,7 +32,7 @@ test("what nothing names goes away in the end, what is named stays", () => {
   assert.equal(readdirSync(join(folder, "agreed")).length, 1 + 8);
 });
 
-test("a folder that cannot be written says so", () => {
+test("an unwritable directory is reported", () => {
   writeFileSync(join(folder, "file"), "");
   assert.throws(
     () => openBundleStore(join(folder, "file")).write(bytes),

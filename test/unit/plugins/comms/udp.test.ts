@@ -1,4 +1,4 @@
-// The backend udp on a machine that lacks the address of a link.
+// The udp transport on a machine that lacks the address of a link.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-// Heartbeat's messages as bytes: packets that real daemons have sent, and both forms with each digest.
+// Heartbeat's wire format: packets from real daemons, and both forms with each digest.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
@@ -69,7 +69,7 @@ test("a message is written as daemons write it, with each digest, and read back"
   }
 });
 
-test("the older form is read as well, wherever the digest stands, with newlines inside of texts", () => {
+test("the older form is read too, with the digest at any position and newlines inside values", () => {
   for (const method of ["crc", "md5", "sha1"] as const) {
     const { from, seq, fields } = read(classic(`1 ${CLASSIC_DIGESTS[method]}`), METHODS[method]);
     assert.deepEqual([from, seq, fields.get("srcuuid")?.length], ["ts1", 31, 16]);
@@ -93,7 +93,7 @@ test("a checksum has no leading zeros", () => {
   assert.equal(sign(METHODS.crc, Buffer.from("123456789")), "1 765e7680");
 });
 
-test("packets of real daemons are read: acknowledgements, requests, clients, nested and packed fields", () => {
+test("packets of real daemons are read: acknowledgements, requests, clients, nested and compressed fields", () => {
   const lines = readFileSync(new URL("packets.txt", import.meta.url), "utf8")
     .trimEnd()
     .split("\n");
@@ -117,7 +117,7 @@ test("packets of real daemons are read: acknowledgements, requests, clients, nes
   ]);
 });
 
-test("a packed message is unpacked; one that is too large, packed twice, or packed with bz2 is refused", () => {
+test("a compressed message is decompressed; one that is too large, compressed twice, or compressed with bz2 is refused", () => {
   const pack = (inner: Uint8Array, algorithm = "zlib"): Uint8Array => {
     const payload: Field = { name: "_compressed_payload", type: BINARY, value: inner };
     return writeDatagram([payload, text("_compression_algorithm", algorithm)], METHODS.sha1);
@@ -134,7 +134,7 @@ test("a packed message is unpacked; one that is too large, packed twice, or pack
   assert.equal(readDatagram(pack(deflateSync(pack(deflateSync(plain)))), METHODS.sha1), "malformed");
 });
 
-test("small messages that unpack to large ones cannot keep the node busy", () => {
+test("decompression bombs cannot keep the node busy", () => {
   let nowMs = 0;
   const budget = createBudget(1_000_000, () => nowMs);
   const inner = writeMessage([...STATUS, text("body", "x".repeat(1_500_000))]);
@@ -162,7 +162,7 @@ test("nothing is read without the right key; any key of authkeys will do", () =>
   assert.equal(readDatagram(writeDatagram([text("t", "status")], METHODS.sha1), METHODS.sha1), "incomplete");
 });
 
-test("what is wrong with authkeys is said without the key", () => {
+test("errors in authkeys are reported without the key", () => {
   const wrong = {
     "1 sha1 secret": 'there is no line "auth 1" that says which key to send with',
     "auth 2\n1 sha1 secret": '"auth 2" names a key that is not there',

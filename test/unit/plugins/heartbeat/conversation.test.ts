@@ -1,5 +1,5 @@
-// What two real daemons said to node ts1 in twelve seconds, as `conversation.txt` has it (milliseconds, address, datagram), while they lost 15 % of all
-// messages, and n2 lost its power and started again. It is heard as it was, and as no network should bring it.
+// Replays twelve seconds of traffic from two real daemons to node ts1, unchanged and with faults. `conversation.txt` has milliseconds, address and datagram.
+// During the recording 15 % of all messages were lost, and n2 lost power and restarted.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
@@ -25,7 +25,7 @@ const CONVERSATION: readonly Heard[] = readFileSync(new URL("conversation.txt", 
     return { atMs: Number(atMs), address, bytes: Buffer.from(bytes, "base64") };
   });
 
-/** Lets ts1 hear it; what it writes into its log, but for the lines on single messages. */
+/** Replays the datagrams to ts1. The returned log omits the lines about single messages. */
 function hear(conversation: readonly Heard[], nodes = ["n1", "n2"]): { readonly log: string[]; readonly sent: number } {
   const members = new Members(optionsOf("ts1", nodes));
   const countDrop = createDrops();
@@ -53,16 +53,16 @@ const TOLD = [
   "Heartbeat node n2 is active.",
 ];
 
-test("the death of a real daemon and its new start are heard, and no message is lost", () => {
+test("the death and restart of a real daemon are detected, and no message is lost", () => {
   assert.deepEqual(hear(CONVERSATION).log.sort(), [...TOLD].sort());
 });
 
-test("twice is as once", () => {
+test("duplicates have no effect", () => {
   const twice = CONVERSATION.flatMap((one) => [one, one]);
   assert.deepEqual(hear(twice), hear(CONVERSATION));
 });
 
-test("out of order, everybody is there in the end", () => {
+test("with reordered datagrams, all nodes are present in the end", () => {
   const random = new Random("order");
   const late = CONVERSATION.map((one) => ({ ...one, atMs: one.atMs + random.integer(0, 300) }));
   const { log } = hear(late.sort((a, b) => a.atMs - b.atMs));
@@ -72,7 +72,7 @@ test("out of order, everybody is there in the end", () => {
   );
 });
 
-test("cut or changed, no message is taken for one", () => {
+test("no truncated or modified message is accepted", () => {
   const random = new Random("damage");
   const cut = CONVERSATION.map((one) => ({
     ...one,
@@ -94,7 +94,7 @@ test("cut or changed, no message is taken for one", () => {
   }
 });
 
-test("from nodes that are not in ha.cf, it is dropped and told", () => {
+test("messages from nodes that are not in ha.cf are dropped and logged", () => {
   const { log, sent } = hear(CONVERSATION, []);
   assert.ok(log.length <= 3 && log.every((line) => line.includes("is not in ha.cf")), log.join("\n"));
   const silence = CONVERSATION.slice(-1).map((one) => ({ ...one, bytes: new Uint8Array() }));

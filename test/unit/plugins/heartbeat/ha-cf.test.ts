@@ -1,10 +1,10 @@
-// ha.cf as administrators have it.
+// Parsing of real-world ha.cf files.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readHaCf } from "../../../../plugins/comms/heartbeat/ha-cf.ts";
 
-test("ha.cf is read as it is, with all that does not concern this node", () => {
+test("ha.cf is read unchanged, including directives that do not concern this node", () => {
   const file = `
 # Logging
 use_logd yes
@@ -49,7 +49,7 @@ test("the defaults are those of Heartbeat", () => {
   assert.deepEqual(read("keepalive 0.2\ndeadtime 1500000us\ninitdead 60"), [694, 200, 1_500, 60_000, false]);
 });
 
-test("what is wrong is said with its line", () => {
+test("an error is reported with its line", () => {
   const wrong = {
     "node a": "it has no line ucast, bcast or mcast, so the other nodes are unreachable",
     "\nucast eth0 node2": "line 2 is wrong: ucast eth0 node2",

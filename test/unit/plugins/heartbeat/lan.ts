@@ -1,4 +1,4 @@
-// Machines of Heartbeat's members in one network, in virtual time: everything that one sends goes through its bytes to all others, or is lost.
+// Heartbeat member state machines on one simulated network, in virtual time. Each message is encoded and delivered to all others, or lost.
 
 import { textOf } from "../../../../plugins/comms/heartbeat/codec.ts";
 import { readDatagram, writeDatagram } from "../../../../plugins/comms/heartbeat/datagram.ts";
@@ -11,33 +11,32 @@ export const KEYS: Keys = { sending: 1, byNumber: new Map([[1, { method: "sha1",
 
 const STEP_MS = 10;
 
-/** What a member knows unless a test wants it otherwise. */
+/** The default options of a member. */
 export function optionsOf(name: string, nodes: readonly string[], generation = 100): MembersOptions {
   const origin = { name, generation, uuid: new Uint8Array(16).fill(name.charCodeAt(1)), epochMs: 1_700_000_000_000 };
   const timing = { keepaliveMs: 200, deadtimeMs: 2_000, initdeadMs: 4_000 };
   return { origin, nodes: nodes.filter((node) => node !== name), mayJoin: false, ...timing };
 }
 
-/** The network. */
 export class Lan {
   nowMs = 0;
-  /** Of 1. */
+  /** The probability of loss, from 0 to 1. */
   loss = 0;
   readonly #random = new Random("lan");
   readonly #members = new Map<string, Members>();
-  /** What each has written into its log, as `LEVEL text`. */
+  /** The log of each node, as `LEVEL text`. */
   readonly logs = new Map<string, string[]>();
   /** Every message that was sent, and by whom. */
   readonly sent: Message[] = [];
 
-  /** A node starts, also again. */
+  /** Starts or restarts a node. */
   start(options: MembersOptions): void {
     const { name } = options.origin;
     this.#members.set(name, new Members(options));
     if (!this.logs.has(name)) this.logs.set(name, []);
   }
 
-  /** A node ends without a word. */
+  /** Stops a node without notice. */
   stop(name: string): void {
     this.#members.delete(name);
   }
@@ -49,14 +48,14 @@ export class Lan {
     }
   }
 
-  /** A message to a node, from whomever. */
+  /** Delivers a message from any sender to a node. */
   give(to: string, message: Message): readonly MembersEffect[] {
     const effects = this.#members.get(to)?.step({ type: "message", message }, this.nowMs) ?? [];
     this.#perform(to, effects);
     return effects;
   }
 
-  /** The status that a node has said last. */
+  /** The last status that a node has sent. */
   said(name: string): string | undefined {
     const last = this.sent.findLast(({ type, from }) => type === "status" && from === name);
     return last && textOf(last.fields, "st");

@@ -1,4 +1,4 @@
-// The member among Heartbeat's daemons, in virtual time: what it says and notices from the first status to the last.
+// The member state machine among Heartbeat's daemons, in virtual time, from its first status to its last.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -23,7 +23,7 @@ function startAll(lan: Lan, names: readonly string[] = NODES): void {
 
 const STATUS = { t: "status", st: "active", dt: "7d0", protocol: "1" };
 
-test("a member begins with init and up, is told the nodes, and is active", () => {
+test("a member begins with init and up, receives the node list, and becomes active", () => {
   const lan = new Lan();
   startAll(lan);
   lan.run(1_000);
@@ -43,7 +43,7 @@ test("a member begins with init and up, is told the nodes, and is active", () =>
   assert.deepEqual(new Set(lists), new Set(["n1 n2 n3 "]));
 });
 
-test("a node alone is active after initdead, when it knows that nobody is there", () => {
+test("a lone node is active after initdead, when it knows that no other is there", () => {
   const lan = new Lan();
   startAll(lan, ["n1"]);
   lan.run(3_900);
@@ -68,7 +68,7 @@ test("where nodes may join that are not in ha.cf, a cluster that starts as a who
   );
 });
 
-test("in a large cluster that starts as a whole, each node asks for the nodes once a second", () => {
+test("in a large cluster that starts as a whole, each node requests the node list once a second", () => {
   const lan = new Lan();
   const names = Array.from({ length: 16 }, (_, index) => `m${index}`);
   for (const name of names) lan.start(optionsOf(name, names));
@@ -78,7 +78,7 @@ test("in a large cluster that starts as a whole, each node asks for the nodes on
   assert.ok(questions <= 3 * names.length, `${questions} questions`);
 });
 
-test("a dead node is missed within its deadtime and a keepalive, and comes back in a new life", () => {
+test("a dead node is detected within its deadtime and a keepalive, and returns as a new incarnation", () => {
   const lan = new Lan();
   startAll(lan);
   lan.run(1_000);
@@ -97,7 +97,7 @@ test("a dead node is missed within its deadtime and a keepalive, and comes back 
   ]);
 });
 
-test("a node that starts again before it is missed never counts as dead", () => {
+test("a node that restarts before its deadtime never counts as dead", () => {
   const lan = new Lan();
   startAll(lan);
   lan.run(10_000);
@@ -111,7 +111,7 @@ test("a node that starts again before it is missed never counts as dead", () => 
   ]);
 });
 
-test("a status that comes late changes nothing", () => {
+test("a late status changes nothing", () => {
   const { lan, hear } = besides();
   hear(STATUS, 3);
   hear({ ...STATUS, st: "up" }, 2);
@@ -157,7 +157,7 @@ test("with a fifth of all datagrams lost, every numbered message arrives", () =>
   }
 });
 
-/** n1 among others that a test plays itself. */
+/** n1 among peers that the test scripts. */
 function besides(): {
   readonly lan: Lan;
   readonly n2: Origin;
@@ -182,7 +182,7 @@ function besides(): {
   };
 }
 
-test("a missing message is asked for in decimal, and nothing behind it is acknowledged", () => {
+test("a missing message is requested in decimal, and no later one is acknowledged", () => {
   const { lan, hear } = besides();
   for (let seq = 2; seq <= 19; seq += 1) hear(STATUS, seq);
   const before = lan.sent.length;
@@ -199,7 +199,7 @@ test("a missing message is asked for in decimal, and nothing behind it is acknow
   assert.match(String(hear(STATUS, 20)), /^NS_ackmsg (2[4-9a-d])$/);
 });
 
-test("a message that its sender has no more is given up, and so is one that never comes", () => {
+test("a message that its sender no longer has is given up, and so is one that never arrives", () => {
   const { lan, hear } = besides();
   hear(STATUS, 31);
   for (let seq = 2; seq <= 29; seq += 1) hear({ t: "NS_nak_rexmit", dest: "n3", firstseq: seq.toString(16) });
@@ -214,7 +214,7 @@ test("a message that its sender has no more is given up, and so is one that neve
   assert.ok((hexIn(last?.fields ?? new Map(), "ackseq") ?? 0) > 90, "the sender does not wait for ever");
 });
 
-test("old messages are sent again as they were, unless they are acknowledged or gone", () => {
+test("old messages are retransmitted unchanged, unless they are acknowledged or discarded", () => {
   const { lan, hear } = besides();
   const ask = (first: number, last = first) =>
     hear({ t: "NS_rexmit", dest: "n1", firstseq: `${first}`, lastseq: `${last}` });
@@ -230,7 +230,7 @@ test("old messages are sent again as they were, unless they are acknowledged or 
   assert.deepEqual(ask(10), ["NS_nak_rexmit a"]);
 });
 
-test("programs of Heartbeat that are asked for here are offline", () => {
+test("a query for a Heartbeat client on this node gets the status offline", () => {
   const { hear } = besides();
   assert.deepEqual(hear({ t: "query-cstatus", dest: "n1", cn: "ping", from_id: "ping" }, 2), [
     "respond-cstatus offline",
@@ -238,7 +238,7 @@ test("programs of Heartbeat that are asked for here are offline", () => {
   assert.deepEqual(hear({ t: "query-cstatus", dest: "n3", cn: "ping", from_id: "ping" }, 3), []);
 });
 
-test("a node that was cut off comes back in the same life; an old status brings nobody back", () => {
+test("a partitioned node returns as the same incarnation; an old status revives no node", () => {
   const { lan, hear } = besides();
   hear(STATUS, 2);
   lan.run(3_000);
@@ -268,7 +268,7 @@ test("a node that is not in ha.cf is refused, or joins where autojoin allows it"
   assert.equal(textOf(lan.sent.at(-1)?.fields ?? new Map(), "nodelist"), "n1 n2 n3 n8 n9 ");
 });
 
-test("another program under this node's name is told of; the node's own broadcasts are not", () => {
+test("another program with this node's name is reported; the node's own broadcasts are not", () => {
   const lan = new Lan();
   startAll(lan, ["n1"]);
   lan.run(1_000);

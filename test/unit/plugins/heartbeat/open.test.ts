@@ -1,4 +1,4 @@
-// The transport as a node opens it: what it sends first, to whom, in which generation; and what it says when it cannot start.
+// Opening the transport: its first messages, their recipients and generation, and its startup errors.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -23,7 +23,7 @@ function worldOf(haCf = HA_CF, authkeys = AUTHKEYS): FakeWorld {
   return createFakeWorld({ node: "A", files: { [FILES.haCf]: haCf, [FILES.authkeys]: authkeys } });
 }
 
-/** Opens node A; it never sleeps to the end. */
+/** Opens node A; its sleeps never finish. */
 async function openIn(world: FakeWorld, udp: Udp, addresses = ["192.0.2.1:694"], others = ["B"]) {
   const peers = others.map((id) => ({ id, addresses: ["192.0.2.2:694"] }));
   const ctx = {
@@ -42,12 +42,12 @@ interface Sent {
   readonly size: number;
 }
 
-/** What is left of a frame for a datagram over IPv4. */
+/** The UDP payload of an Ethernet frame over IPv4. */
 const ETHERNET_BYTES = 1_472;
 /** Two names of 64 characters instead of one. */
 const LONGER_NAMES_BYTES = 126;
 
-/** Everything that is sent, with the address. */
+/** Records every sent datagram with its address. */
 function recorder(): { readonly udp: Udp; readonly sent: Sent[] } {
   const sent: Sent[] = [];
   const bind: Udp["bind"] = async ({ port }) => ({
@@ -62,7 +62,7 @@ function recorder(): { readonly udp: Udp; readonly sent: Sent[] } {
   return { udp: { bind }, sent };
 }
 
-test("each life begins with a status in a higher generation, to all others", async () => {
+test("each incarnation begins with a status in a higher generation, sent to all others", async () => {
   const world = worldOf();
   const { udp, sent } = recorder();
   for (let life = 0; life < 3; life += 1) await (await openIn(world, udp)).close();
@@ -79,7 +79,7 @@ test("each life begins with a status in a higher generation, to all others", asy
   assert.ok(one > 1_700_000_000 && two > one && three > two, generations.join());
 });
 
-test("a state file that holds no number does not end the life of the node among the daemons", async () => {
+test("a state file without a number does not lock the node out of the Heartbeat cluster", async () => {
   const world = worldOf();
   const { udp, sent } = recorder();
   const get = async (): Promise<string> => "\u0000";
@@ -97,7 +97,7 @@ test("a state file that holds no number does not end the life of the node among 
   await connection.close();
 });
 
-test("names that differ in upper and lower case only are refused: Heartbeat takes them for one", async () => {
+test("names that differ only in case are refused, because Heartbeat treats them as one", async () => {
   for (const others of [["a"], ["B", "b"]])
     await assert.rejects(
       openIn(worldOf(), recorder().udp, undefined, others),
@@ -105,7 +105,7 @@ test("names that differ in upper and lower case only are refused: Heartbeat take
     );
 });
 
-test("what Systole sends goes to its node alone, and fits an Ethernet frame", async () => {
+test("a Systole datagram goes only to its destination, and fits an Ethernet frame", async () => {
   const { udp, sent } = recorder();
   const connection = await openIn(worldOf(), udp);
   sent.length = 0;
@@ -118,7 +118,7 @@ test("what Systole sends goes to its node alone, and fits an Ethernet frame", as
   await connection.close();
 });
 
-test("whoever has Heartbeat's key cannot make a node send without end", async (t) => {
+test("a holder of Heartbeat's key cannot make a node send without limit", async (t) => {
   t.mock.method(performance, "now", () => 1_000);
   const { udp, sent } = recorder();
   let hear: (bytes: Uint8Array) => void = () => undefined;
@@ -131,13 +131,13 @@ test("whoever has Heartbeat's key cannot make a node send without end", async (t
   const say = (seq: number, type: string) =>
     hear(writeDatagram(complete(origin, [text("t", type), text("dest", "a"), text("st", "up")], 0, seq), KEYS));
   say(1, "status");
-  // Each question would be answered to two nodes.
+  // Each request would get a response to two nodes.
   for (let seq = 2; seq < 3_000; seq += 1) say(seq, "reqnodes");
   assert.ok(sent.length > 1_000 && sent.length < 4_100, `${sent.length} datagrams`);
   await connection.close();
 });
 
-test("what keeps it from starting is said with the remedy", async () => {
+test("startup errors are reported with the remedy", async () => {
   const start = async (world: FakeWorld, addresses?: string[]) => await openIn(world, recorder().udp, addresses);
   const missing = createFakeWorld({ node: "A" });
   await assert.rejects(start(missing), /ha\.cf is missing\. Copy it from another node/);
@@ -152,7 +152,7 @@ test("what keeps it from starting is said with the remedy", async () => {
   );
 });
 
-test("what is not used, and who is missing in ha.cf, is told at the start", async () => {
+test("unused settings and nodes missing from ha.cf are reported at startup", async () => {
   const world = worldOf("bcast eth0\nserial /dev/ttyS0\nnode a c");
   await (await openIn(world, recorder().udp)).close();
   assert.deepEqual(world.logged, [
@@ -161,7 +161,7 @@ test("what is not used, and who is missing in ha.cf, is told at the start", asyn
   ]);
 });
 
-test("a node with another key is named by its address, in few lines", async () => {
+test("a node with another key is named by its address, in few log lines", async () => {
   const world = worldOf();
   const network = createFakeNetwork();
   const connection = await openIn(world, network.machine(["192.0.2.1:694"]));

@@ -1,4 +1,4 @@
-// Who tells of what, in whole clusters of node machines under virtual time.
+// Tests which node sends which alerts, in whole clusters under virtual time.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -45,7 +45,7 @@ class Bench {
     this.cluster.run(3_000);
   }
 
-  /** What was told since the last time, as `SENDER: KIND ...`, sorted. */
+  /** The alerts since the last call, as `SENDER: KIND ...`, sorted. */
   words(kind?: Alert["kind"]): string[] {
     const taken = this.told.splice(0).filter(({ alert }) => kind === undefined || alert.kind === kind);
     return taken.map(({ by, alert }) => `${by}: ${inWords(alert)}`).sort();
@@ -67,7 +67,7 @@ function inWords(alert: Alert): string {
   }
 }
 
-test("a cluster that forms: the coordinator tells of the members, who ran something tells of it, and nobody twice", () => {
+test("when a cluster forms, the coordinator reports the members and each node its own operations, all once", () => {
   const bench = new Bench();
   bench.settle();
   assert.deepEqual(bench.checked, ["n1 ops", "n2 ops", "n3 ops"], "each node looks whether it could tell");
@@ -84,7 +84,7 @@ test("a cluster that forms: the coordinator tells of the members, who ran someth
   assert.equal(new Set(words).size, words.length);
 });
 
-test("facts are whole: id, order, time, sender, sentence", () => {
+test("an alert has an id, a sequence number, a time, a sender and a message", () => {
   const bench = new Bench();
   bench.settle();
   const own = bench.told.filter(({ by }) => by === "n1").map(({ alert }) => alert);
@@ -100,7 +100,7 @@ test("facts are whole: id, order, time, sender, sentence", () => {
   assert.equal(first.text, "n1 is a member of the cluster");
 });
 
-test("a node dies: its loss, the fence and the failover are told once, and its successor tells of a dead coordinator", () => {
+test("a node's loss, its fence and the failover are reported once, and a dead coordinator by its successor", () => {
   const bench = new Bench();
   bench.settle();
   bench.words();
@@ -136,7 +136,7 @@ test("a node that restarts within the detection time is lost and a member again"
   assert.deepEqual(bench.words("node"), ["n1: n3 lost restarted", "n1: n3 member"]);
 });
 
-test("a part that may not act says so; the other part's word counts; after the heal nobody is told again what stood", () => {
+test("a partition reports that it may not act, the other partition reports the changes, and nothing is repeated after healing", () => {
   const bench = new Bench();
   bench.settle();
   bench.words();
@@ -154,7 +154,7 @@ test("a part that may not act says so; the other part's word counts; after the h
   assert.deepEqual(bench.words("node"), ["n1: n3 member"]);
 });
 
-test("a failed fence and one that a person answers for are told", () => {
+test("a failed fence and a manually confirmed one are reported", () => {
   const bench = new Bench();
   bench.settle();
   bench.words();
@@ -173,7 +173,7 @@ test("a failed fence and one that a person answers for are told", () => {
   );
 });
 
-test("a result is told by its node, once, also when it is reported again to a new coordinator", () => {
+test("a result is alerted once by its node, even when it is resent to a new coordinator", () => {
   const bench = new Bench();
   bench.settle();
   bench.words();
@@ -198,7 +198,7 @@ test("a result is told by its node, once, also when it is reported again to a ne
   );
 });
 
-test("a node that starts alone is no news before it is part of a cluster that may act", () => {
+test("a node that starts alone causes no alert before it joins a cluster that may act", () => {
   const bench = new Bench();
   for (const id of [1, 2]) {
     bench.cluster.start(id);
@@ -211,7 +211,7 @@ test("a node that starts alone is no news before it is part of a cluster that ma
   assert.deepEqual(bench.words("node"), ["n1: n1 member", "n1: n2 member"]);
 });
 
-test("attributes: the coordinator tells of a new value, of no value, and not of what stays", () => {
+test("attributes: the coordinator reports new and removed values, but not unchanged ones", () => {
   const bench = new Bench();
   bench.settle();
   bench.words();
@@ -229,7 +229,7 @@ test("attributes: the coordinator tells of a new value, of no value, and not of 
   );
 });
 
-test("an attribute of the configuration is told like one of the status", () => {
+test("an attribute of the configuration is reported like one of the status", () => {
   const bench = new Bench();
   bench.settle();
   bench.words();
@@ -246,7 +246,7 @@ test("an attribute of the configuration is told like one of the status", () => {
   assert.deepEqual(bench.words("attribute"), ["n1: standby of n3 on"]);
 });
 
-test("attributes that nobody asked for are not told, nor those of other names", () => {
+test("attributes are reported only if selected, and only those of the selected names", () => {
   const some = `<alert id="a" path="systole:a"/><alert id="b" path="systole:b"><select><select_attributes><attribute id="x" name="ping"/></select_attributes></select></alert>`;
   const bench = new Bench(some);
   bench.settle();
@@ -259,7 +259,7 @@ test("attributes that nobody asked for are not told, nor those of other names", 
   );
 });
 
-test("with a node that is gone its attributes go untold", () => {
+test("the attributes of a departed node disappear without an alert", () => {
   const bench = new Bench();
   bench.settle();
   bench.cluster.input(3, { type: "attribute", name: "ping", value: "100" });
@@ -271,7 +271,7 @@ test("with a node that is gone its attributes go untold", () => {
   assert.deepEqual(bench.words("attribute"), []);
 });
 
-test("a recipient that hangs changes nothing: not for the cluster, not for another recipient", () => {
+test("a hanging recipient affects neither the cluster nor another recipient", () => {
   const run = (alerts: string, hang: boolean) => {
     const bench = new Bench(alerts);
     const { onAlertCall } = bench.cluster;
@@ -293,7 +293,7 @@ test("a recipient that hangs changes nothing: not for the cluster, not for anoth
   assert.deepEqual(stuck.lines, quiet.lines, "every step of the cluster at the same millisecond");
 });
 
-test("a node that leaves tells first of what it has stopped, but does not wait for ever", () => {
+test("a leaving node first reports what it has stopped, but does not wait forever", () => {
   for (const hangs of [false, true]) {
     const bench = new Bench();
     const { onAlertCall } = bench.cluster;
@@ -319,7 +319,7 @@ function reconfigure(bench: Bench, alerts: string): void {
   bench.cluster.run(500);
 }
 
-test("recipients come and go with the configuration; what one has still to hear goes with it", () => {
+test("recipients are added and removed with the configuration, and a removal drops their queue", () => {
   const bench = new Bench();
   bench.cluster.onAlertCall = (_node, call) => (call.alert === undefined ? undefined : "hang");
   bench.settle();
@@ -335,7 +335,7 @@ test("recipients come and go with the configuration; what one has still to hear 
   for (const { machine } of bench.cluster.nodes) assert.deepEqual(machine.alertProblems, []);
 });
 
-test("more recipients than can be told are named as a problem", () => {
+test("more recipients than the limit are reported as a problem", () => {
   const many = Array.from({ length: MAX_RECIPIENTS + 1 }, (_, at) => `<alert id="a${at}" path="systole:x"/>`).join("");
   const bench = new Bench(many, 1);
   bench.settle();
@@ -343,7 +343,7 @@ test("more recipients than can be told are named as a problem", () => {
   assert.ok(bench.cluster.events.some(({ code }) => code === "alert-recipients"));
 });
 
-test("what cannot work from here is said as soon as it is configured", () => {
+test("a recipient that cannot work on this node is reported as soon as it is configured", () => {
   const bench = new Bench();
   bench.cluster.onAlertCall = () => ({ outcome: "refused", reason: "There is no alert systole:webhook on this node." });
   bench.settle();

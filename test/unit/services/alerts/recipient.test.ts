@@ -36,7 +36,7 @@ function alert(sequence: number): Alert {
   };
 }
 
-/** What was delivered, in words. */
+/** A delivery as text. */
 function said(call: AlertCall | undefined): string {
   if (call === undefined) return "nothing";
   if (call.alert === undefined) return "check";
@@ -81,7 +81,7 @@ class Bench {
     this.recipient.proceed(this.nowMs);
   }
 
-  /** Lets time pass until it wants to do something; how long that was. */
+  /** Advances to the next deadline; returns the elapsed time. */
   wait(): number {
     const untilMs = this.recipient.deadlineMs();
     assert(untilMs !== undefined, "it waits for something");
@@ -91,7 +91,7 @@ class Bench {
     return pauseMs;
   }
 
-  /** What was called since the last time. */
+  /** The deliveries since the last call. */
   taken(): string[] {
     return this.calls.splice(0).map(said);
   }
@@ -113,7 +113,7 @@ test("alerts go one after the other, in order", () => {
   assert.deepEqual(bench.events, []);
 });
 
-test("a failure is tried again after growing pauses, under the same delivery id, and holds up what is behind it", () => {
+test("a failure is retried with backoff under the same delivery id, and blocks later alerts", () => {
   const bench = new Bench();
   bench.add(1, 2);
   bench.answer(ERROR);
@@ -133,7 +133,7 @@ test("a failure is tried again after growing pauses, under the same delivery id,
   assert.deepEqual(bench.codes, ["alert-failed", "alert-works"]);
 });
 
-test("an alert that never gets through is given up, the next is tried, and the recipient hears how many are gone", () => {
+test("an undeliverable alert is dropped, the next is tried, and the recipient gets the count of dropped alerts", () => {
   const bench = new Bench();
   bench.add(1, 2);
   const pauses: number[] = [];
@@ -151,7 +151,7 @@ test("an alert that never gets through is given up, the next is tried, and the r
   assert.equal(bench.recipient.deadlineMs(), undefined);
 });
 
-test("a count that is never taken does not hold up the alerts for ever", () => {
+test("a count that is never accepted does not block the alerts forever", () => {
   const bench = new Bench();
   bench.add(1, 2);
   for (let attempt = 0; attempt < 2 * MAX_ATTEMPTS; attempt += 1) {
@@ -161,7 +161,7 @@ test("a count that is never taken does not hold up the alerts for ever", () => {
   assert.equal(bench.taken().at(-1), "2");
 });
 
-test("the oldest give way when too many wait; the one on its way may still arrive", () => {
+test("a full queue drops the oldest alerts; the one in flight may still arrive", () => {
   const bench = new Bench();
   for (let sequence = 1; sequence <= MAX_WAITING_ALERTS + 3; sequence += 1) bench.add(sequence);
   assert.deepEqual(bench.taken(), ["1"]);
@@ -189,7 +189,7 @@ test("an alert that is refused is not tried again", () => {
   assert.match(bench.events[0]?.text ?? "", /Fix the alert ops/);
 });
 
-test("a recipient that wants to be left alone for a while is, and not for ever", () => {
+test("a delay that a recipient requests is honoured, up to a limit", () => {
   const bench = new Bench();
   bench.add(1);
   bench.answer({ ...ERROR, retryAfterMs: 120_000 });
@@ -200,7 +200,7 @@ test("a recipient that wants to be left alone for a while is, and not for ever",
   assert.equal(bench.wait(), MAX_RETRY_AFTER_MS);
 });
 
-test("where nobody is any more, nothing is sent until the configuration changes; then it hears what it missed", () => {
+test("a recipient that is gone gets nothing until the configuration changes, and then learns what it missed", () => {
   const bench = new Bench();
   bench.add(1, 2);
   bench.answer({ outcome: "gone", reason: "The server answered 410" });
@@ -214,7 +214,7 @@ test("where nobody is any more, nothing is sent until the configuration changes;
   assert.deepEqual(bench.taken(), ["check", "dropped 3"]);
 });
 
-test("a changed configuration is looked at, and what it had to make up for is told then", () => {
+test("a changed configuration is checked, and the count of dropped alerts is then reported", () => {
   const bench = new Bench();
   bench.add(1);
   bench.answer({ outcome: "refused", reason: "no such plugin" });
@@ -231,7 +231,7 @@ test("a changed configuration is looked at, and what it had to make up for is to
   assert.equal(bench.codes.at(-1), "alert-works");
 });
 
-test("a changed configuration ends the pause", () => {
+test("a changed configuration ends the backoff", () => {
   const bench = new Bench();
   bench.add(1);
   bench.answer(ERROR);
@@ -242,7 +242,7 @@ test("a changed configuration ends the pause", () => {
   assert.deepEqual(bench.taken(), ["check", "1"]);
 });
 
-test("a program is called once for each alert, and is not told of what it missed", () => {
+test("a program is called once for each alert, and is not notified of missed alerts", () => {
   const bench = new Bench({ ...SINK, path: "/usr/share/pacemaker/alerts/alert_file.sh" });
   bench.add(1, 2);
   bench.answer(ERROR);
@@ -251,7 +251,7 @@ test("a program is called once for each alert, and is not told of what it missed
   assert.deepEqual(bench.codes, ["alert-failed", "alert-dropped", "alert-works"]);
 });
 
-test("many that are given up are told of at the 1st, 10th and 100th", () => {
+test("dropped alerts are reported at the 1st, 10th and 100th", () => {
   const bench = new Bench({ ...SINK, path: "/bin/false" });
   for (let sequence = 1; sequence <= 120; sequence += 1) {
     bench.add(sequence);

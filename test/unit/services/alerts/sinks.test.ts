@@ -21,7 +21,7 @@ function sinks(alerts: string, nowEpochSeconds = 0) {
   return readSinks(section, { nowEpochSeconds, zoneMinutes: 0, resolve: makeResolver(section) });
 }
 
-test("an alert without recipients is told as it is, of everything but attributes", () => {
+test("an alert without recipients is a sink itself, for everything but attributes", () => {
   const [only, ...rest] = sinks(`<alert id="ops" path="systole:webhook"/>`);
   assert.deepEqual(rest, []);
   assert.ok(only);
@@ -38,7 +38,7 @@ test("an alert without recipients is told as it is, of everything but attributes
   });
 });
 
-test("each recipient is told by itself, and what it sets comes before what its alert sets", () => {
+test("each recipient is a separate sink, and its settings override those of its alert", () => {
   const first = `<recipient id="r1" value="one">${meta("r1", { timeout: "5s", "timestamp-format": "%s" })}${instance("r1", { level: "high" })}</recipient>`;
   const second = `<recipient id="r2" value="two"/>`;
   const own = `${meta("ops", { timeout: "15s" })}${instance("ops", { level: "low", url: "u" })}`;
@@ -64,7 +64,7 @@ test("each recipient is told by itself, and what it sets comes before what its a
   );
 });
 
-test("who is switched off is not told, and no recipient switches on what is off as a whole", () => {
+test("a disabled recipient gets nothing, and no recipient can enable a disabled alert", () => {
   const off = (id: string) => meta(id, { enabled: "false" });
   const on = (id: string) => meta(id, { enabled: "true" });
   const recipients = `<recipient id="r1" value="1">${on("r1")}</recipient><recipient id="r2" value="2">${off("r2")}</recipient>`;
@@ -77,14 +77,14 @@ test("who is switched off is not told, and no recipient switches on what is off 
   assert.deepEqual(sinks(`<alert id="a" path="/x">${allOff}</alert>`), [], "not even without a recipient");
 });
 
-test("a timeout that is none is the default", () => {
+test("an invalid timeout falls back to the default", () => {
   for (const timeout of ["0", "-5s", "soon", ""]) {
     const [sink] = sinks(`<alert id="a" path="/x">${meta("a", { timeout })}</alert>`);
     assert.equal(sink?.timeoutMs, DEFAULT_TIMEOUT_MS, timeout);
   }
 });
 
-test("select says of what, and of which attributes", () => {
+test("select chooses the kinds of alert and the attributes", () => {
   const select = (inner: string) => sinks(`<alert id="a" path="/x"><select>${inner}</select></alert>`)[0];
   const nodes = select("<select_nodes/><select_fencing/>");
   assert.ok(nodes);
@@ -105,7 +105,7 @@ test("select says of what, and of which attributes", () => {
   );
 });
 
-test("a rule decides by the time", () => {
+test("rules are evaluated at the given time", () => {
   const night = `<rule id="night"><date_expression id="night-x" operation="date_spec"><date_spec id="night-s" hours="22-23"/></date_expression></rule>`;
   const quiet = `<meta_attributes id="quiet" score="2">${night}${pairs("quiet", { enabled: "false" })}</meta_attributes>`;
   const loud = `<instance_attributes id="loud" score="2">${night}${pairs("loud", { level: "night" })}</instance_attributes>`;

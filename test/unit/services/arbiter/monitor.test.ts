@@ -1,4 +1,4 @@
-// When the arbiter gets a vote, and when it loses it: by the coordinator of a majority of the nodes, one step at a time.
+// Tests when the arbiter gains and loses its vote. The coordinator of a majority of the nodes decides, one step at a time.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -48,7 +48,7 @@ interface Setup {
   readonly self?: number;
 }
 
-/** A watch, what it does, and the way to answer it. */
+/** An arbiter monitor, its effects, and helpers to answer them. */
 class Bench {
   readonly watch: ArbiterMonitor;
   readonly events: string[] = [];
@@ -94,7 +94,7 @@ class Bench {
     this.wait();
   }
 
-  /** Until it wants to do something, which it does then. */
+  /** Advances to the next deadline and ticks. */
   wait(): void {
     const deadlineMs = this.watch.deadlineMs();
     assert.ok(deadlineMs !== undefined, "it waits for nothing");
@@ -119,7 +119,7 @@ class Bench {
 
 const read = (held: Lineage): ArbiterOutcome => ({ outcome: "read", text: formatLineage(held), tag: "t1" });
 
-test("a register is set up, proved to compare, and then gets a vote by its name", () => {
+test("a register is set up, tested for compare-and-swap, and then gets a vote under its name", () => {
   const bench = new Bench(cibWith("1:1 2:1 3:1 4:1"));
   bench.stand(standing([1, 2, 3]));
   assert.deepEqual(bench.calls.at(-1)?.call, { verb: "read" });
@@ -138,7 +138,7 @@ test("a register is set up, proved to compare, and then gets a vote by its name"
   assert.match(bench.watch.status?.text ?? "", /has a vote; it can be asked from here/);
 });
 
-test("when the list of nodes changes, the register is looked at soon: the vote has to go first", () => {
+test("when the node list changes, the register is checked soon, because its vote must be removed first", () => {
   const bench = new Bench(cibWith("1:1 2:1", "r1"), { wanted: "1 2" });
   bench.stand(standing([1, 2]));
   bench.answer(read(OURS));
@@ -150,7 +150,7 @@ test("when the list of nodes changes, the register is looked at soon: the vote h
   assert.equal(bench.register, undefined);
 });
 
-test("a server that replaces whatever is there gets no vote, and is told of once", () => {
+test("a server without compare-and-swap gets no vote, and is reported once", () => {
   const bench = new Bench(cibWith("1:1 2:1"), { wanted: "1 2" });
   bench.stand(standing([1, 2]));
   for (let round = 0; round < 2; round += 1) {
@@ -163,7 +163,7 @@ test("a server that replaces whatever is there gets no vote, and is told of once
   assert.deepEqual(bench.events, ["arbiter-unfit"]);
 });
 
-test("a register of another cluster, or with something else in it, is left alone", () => {
+test("a register of another cluster, or with foreign content, is left alone", () => {
   for (const held of [read({ ...OURS, cluster: "other" }), { outcome: "read", text: "hello", tag: "t" } as const]) {
     const bench = new Bench(cibWith("1:1 2:1"), { wanted: "1 2" });
     bench.stand(standing([1, 2]));
@@ -172,7 +172,7 @@ test("a register of another cluster, or with something else in it, is left alone
   }
 });
 
-test("an own register of earlier is taken over, with a new name", () => {
+test("an earlier register of this cluster is taken over under a new name", () => {
   const bench = new Bench(cibWith("1:1 2:1"), { wanted: "1 2" });
   bench.stand(standing([1, 2]));
   bench.answer(read(OURS));
@@ -199,7 +199,7 @@ test("nobody but the coordinator of a majority of nodes decides", () => {
   }
 });
 
-test("its vote goes when its register is another one, when the votes are to change, when it is ahead of the cluster, and when no arbiter is named", () => {
+test("the vote is removed when the register was replaced or is ahead of the cluster, when the votes are to change, and when no arbiter is configured", () => {
   const lost = new Bench(cibWith("1:1 2:1", "r9"), { wanted: "1 2" });
   lost.stand(standing([1, 2]));
   lost.answer(read(OURS));
@@ -221,7 +221,7 @@ test("its vote goes when its register is another one, when the votes are to chan
   }
 });
 
-test("it stays with its own register, and an arbiter that cannot be asked costs it nothing but a warning", () => {
+test("the vote stays while the register is unchanged, and an unreachable arbiter causes only a warning", () => {
   const bench = new Bench(cibWith("1:1 2:1", "r1"), { wanted: "1 2" });
   bench.stand(standing([1, 2]));
   bench.answer(read(OURS));
@@ -236,7 +236,7 @@ test("it stays with its own register, and an arbiter that cannot be asked costs 
   assert.deepEqual([bench.changes, bench.events], [0, ["arbiter-unreachable", "arbiter-reachable"]]);
 });
 
-test("of an odd number of votes there are no halves, and that is told once", () => {
+test("an odd number of votes cannot split evenly, which is reported once", () => {
   const bench = new Bench(cibWith("1:1 2:1 3:1"), { wanted: "1 2 3" });
   bench.stand(standing([1, 2, 3]));
   bench.answer({ outcome: "absent" });

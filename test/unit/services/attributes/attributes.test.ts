@@ -58,7 +58,7 @@ class Bench {
   }
 }
 
-test("the coordinator writes at once what has no dampening", () => {
+test("the coordinator writes an attribute without dampening at once", () => {
   const bench = new Bench(1);
   bench.give({ type: "coordinator", coordinator: 1 });
   bench.set("n2", "ping", "5");
@@ -96,7 +96,7 @@ test("a value that came back within its dampening is not written", () => {
   assert.equal(bench.attributes.deadlineMs(), undefined);
 });
 
-test("one write at a time, so that the last word is the one that stands", () => {
+test("one write at a time, so that the last value wins", () => {
   const bench = new Bench(1);
   bench.give({ type: "coordinator", coordinator: 1 });
   bench.set("n1", "a", "1");
@@ -108,7 +108,7 @@ test("one write at a time, so that the last word is the one that stands", () => 
   assert.equal(transientAttribute(bench.cib, "1", "a"), undefined);
 });
 
-test("what a node wants of itself is told to each new coordinator until it stands", () => {
+test("a node resends its own attributes to each new coordinator until they are committed", () => {
   const bench = new Bench(2);
   bench.give({ type: "own", name: "master-db", value: "10", dampeningMs: 0 });
   assert.equal(bench.sent.length, 0);
@@ -141,7 +141,7 @@ test("an attribute of a node whose node_state is not there yet waits for it", ()
   assert.equal(transientAttribute(bench.cib, "3", "master-db"), "10");
 });
 
-test("an unknown outcome is asked again under the same id", () => {
+test("a write with an unknown outcome is retried under the same id", () => {
   const bench = new Bench(1);
   bench.give({ type: "coordinator", coordinator: 1 });
   bench.set("n1", "a", "1");
@@ -153,14 +153,14 @@ test("an unknown outcome is asked again under the same id", () => {
   );
 });
 
-test("refusals name what can be named", () => {
+test("refusals list the valid names", () => {
   const bench = new Bench(1);
   assert.match(bench.attributes.refusal("n9") ?? "", /There is no node n9 in this cluster. Use one of n1, n2, n3./);
   assert.match(bench.attributes.refusal("n3") ?? "", /has not been in the cluster yet/);
   assert.equal(bench.attributes.refusal("n1"), undefined);
 });
 
-test("what somebody else has set takes the place of a node's own wish, also for the next coordinator", () => {
+test("a value set by another party replaces the node's own request, also for the next coordinator", () => {
   for (const coordinator of [1, 2]) {
     const bench = new Bench(2);
     bench.give({ type: "coordinator", coordinator });

@@ -1,4 +1,4 @@
-// A controller by script: plans that the test writes, answers that it gives, and what came of them.
+// Test harness for the controller: the test supplies plans and responses, and inspects the effects.
 
 import assert from "node:assert/strict";
 import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
@@ -62,7 +62,7 @@ export class Bench {
   readonly effects: ControllerEffect[] = [];
   readonly controller: Controller;
   holdCommits = false;
-  /** Members that do not answer the roll call, and what the others say in it. */
+  /** Members that do not answer the operation sync, and the responses of the others. */
   readonly silent = new Set<number>();
   readonly busy = new Map<number, readonly Operation[]>();
   /** Incarnations of nodes that have started again. */
@@ -134,19 +134,19 @@ export class Bench {
     for (const id of ids) if (!this.silent.has(id)) this.underWay(id, ...(this.busy.get(id) ?? []));
   }
 
-  /** Plans that were asked of the other thread. */
+  /** Plans requested from the planner thread. */
   get wishes(): readonly PlanRequest[] {
     return this.effects.filter((effect) => effect.type === "plan");
   }
 
-  /** The other thread answers the last wish with this plan. */
+  /** The planner thread answers the last request with this plan. */
   planArrives(...steps: readonly Step[]): void {
     const { id, cib, nowEpochSeconds } = this.wishes.at(-1) ?? assert.fail("no plan was asked for");
     this.plans.unshift(steps);
     this.give({ type: "planned", id, plan: this.#schedule(cib, { nowEpochSeconds, md5Hex: () => "0" }) });
   }
 
-  /** A member's answer to the roll call. */
+  /** A member's response to the operation sync. */
   underWay(node: number, ...operations: readonly Operation[]): void {
     const viewNumber = this.#viewNumber;
     this.give({ type: "operations-under-way", node, viewNumber, operations });

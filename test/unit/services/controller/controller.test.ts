@@ -1,4 +1,4 @@
-// The controller by script: what is walked when, what waits for what, what ends where.
+// Scripted tests of the controller: when actions run, what they wait for, and how transitions end.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,7 +12,7 @@ import {
 import { MAX_FOLLOW_UP_PLANS } from "../../../../runtime/services/controller/planning/planning.ts";
 import { Bench, fence, resource, started } from "./bench.ts";
 
-test("plans are made without reasons and scores, which cost time; who asks why has one made with them", () => {
+test("plans omit reasons and scores, which cost time, unless an explanation is requested", () => {
   const bench = new Bench();
   bench.view([1, 2, 3]);
   assert.equal(bench.planned, 1);
@@ -48,7 +48,7 @@ test("two actions of one resource on one node are never in flight together", () 
   assert.equal(bench.operations.length, 2);
 });
 
-test("a flood of changes costs a few plans: nothing new is begun until the next one, and that knows all of them", () => {
+test("a flood of changes costs few plans: no action begins until the next plan, which covers all of them", () => {
   const bench = started([resource(1, "start", "a", 2)]);
   const before = bench.planned;
   const seconds = 2;
@@ -72,7 +72,7 @@ test("a flood of changes costs a few plans: nothing new is begun until the next 
   assert.ok(bench.planned > urgent, "another view waits for nothing");
 });
 
-test("a change makes a new plan at once; what is related to an old operation waits for it, the rest goes ahead", () => {
+test("a change causes a new plan at once; actions related to a pending operation wait for it, the rest proceed", () => {
   const bench = started([resource(1, "start", "a", 2)]);
   const plan = [resource(1, "stop", "b", 2), resource(2, "start", "c", 3), fence(3, 3)];
   bench.plans.push(plan, [resource(1, "stop", "b", 2)]);
@@ -85,7 +85,7 @@ test("a change makes a new plan at once; what is related to an old operation wai
   assert.equal(bench.operations.at(-1), "n2 stop b");
 });
 
-test("an operation that the new plan wants just like that is taken over", () => {
+test("the new plan adopts an identical pending operation", () => {
   const bench = started([resource(1, "start", "a", 2)]);
   bench.plans.push([resource(7, "start", "a", 2), resource(8, "start", "b", 2, { after: [7] })]);
   bench.configurationChanges();
@@ -112,7 +112,7 @@ test("a failed start counts as INFINITY, a failed monitor as one more; a probe d
   assert(bench.events.some((text) => text === "start of a on n2 failed: error (no)"));
 });
 
-test("the same result twice counts once, and is noted when it is committed", () => {
+test("a duplicate result counts once, and is acknowledged when it is committed", () => {
   const bench = started([resource(1, "monitor", "c", 3, { attributes: { CRM_meta_interval: "10000" } })]);
   bench.result(0, 7, { callId: 5 });
   bench.result(0, 7, { callId: 5 });
@@ -121,7 +121,7 @@ test("the same result twice counts once, and is noted when it is committed", () 
   assert(noted.length >= 1);
 });
 
-test("a late word of a monitor that was cancelled is about nothing", () => {
+test("a late result of a cancelled monitor is ignored", () => {
   const bench = started(
     [resource(1, "monitor", "c", 3, { attributes: { CRM_meta_interval: "10000" } })],
     [],
@@ -139,7 +139,7 @@ test("a late word of a monitor that was cancelled is about nothing", () => {
   assert.doesNotMatch(bench.xml, /fail-count/);
 });
 
-test("an operation without a result in its time and more counts as timed out", () => {
+test("an operation without a result after its timeout and a margin counts as timed out", () => {
   const bench = started([resource(1, "start", "a", 2)]);
   const before = bench.planned;
   bench.nowMs += 20_000 + 60_000;
@@ -162,7 +162,7 @@ test("rechecks: when the plan says so, and after the interval", () => {
   assert.equal(bench.controller.deadlineMs(), 31_000 + 900_000);
 });
 
-test("plans that lead to nothing but plans end in words", () => {
+test("a planning loop without progress ends with a message", () => {
   const bench = new Bench();
   for (let i = 0; i < 3 * MAX_FOLLOW_UP_PLANS; i++) {
     bench.plans.push([{ id: 1, kind: "cluster", operation: "clear_failcount", node: "n1", nodeId: "1" }]);
@@ -176,7 +176,7 @@ test("plans that lead to nothing but plans end in words", () => {
   assert(bench.planned <= MAX_FOLLOW_UP_PLANS + 2);
 });
 
-test("nothing is promoted while something related is being looked for", () => {
+test("nothing is promoted while a related resource is being probed", () => {
   const target = { attributes: { CRM_meta_op_target_rc: "7" } };
   const bench = started([
     resource(1, "monitor", "a", 2, target),
@@ -196,7 +196,7 @@ test("an operation that was not begun counts for nothing, and a new plan is made
   assert.doesNotMatch(bench.xml, /fail-count|a_last/);
 });
 
-test("who makes a change does not pay for the plan: that is made by the next tick, and plans leave time for changes", () => {
+test("planning is deferred to the next tick, and leaves time for changes between plans", () => {
   const bench = started();
   const edit = { edit: "set", path: [{ name: "configuration" }, { name: "tags" }], attributes: { x: "y" } } as const;
   const edited = applyEdits(bench.cib, [edit]);
@@ -223,7 +223,7 @@ test("who makes a change does not pay for the plan: that is made by the next tic
   assert.deepEqual(bench.operations, ["n3 start a"], "what a view asks for waits for nothing");
 });
 
-test("a fence device is not started while a fence is under way: it may take one login only", () => {
+test("a fence device is not started during a fence, because it may allow only one login", () => {
   const device = resource(1, "start", "bmc", 2, { primitive: { id: "bmc", class: "stonith", type: "systole:ipmi" } });
   const bench = started();
   bench.plans.push([device, fence(2, 3), resource(3, "start", "c", 1)], [device]);
@@ -233,7 +233,7 @@ test("a fence device is not started while a fence is under way: it may take one 
   assert.deepEqual(bench.operations, ["n1 start c", "n2 start bmc"]);
 });
 
-test("a plan that does not know of a start never starts the same elsewhere, also when it could take over all that still runs", () => {
+test("a plan that is unaware of a start never starts that resource elsewhere, even if it could adopt all pending operations", () => {
   const [startB, startC] = [resource(2, "start", "b", 3), resource(3, "start", "c", 3)];
   const bench = started([resource(1, "start", "a", 2), startB, startC]);
   bench.plans.push([resource(1, "start", "a", 1), { ...startB, after: [3] }, startC], [resource(1, "stop", "a", 2)]);

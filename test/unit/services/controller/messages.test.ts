@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatChangedPath, formatLeaving } from "../../../../runtime/services/controller/messages.ts";
 
-test("places in the CIB are called what people call them", () => {
+test("CIB paths are described in the operator's terms", () => {
   const name = (id: string): string => `n${id}`;
   const words = (path: string): string => formatChangedPath(path, name);
   assert.equal(words("/cib/configuration/resources/primitive[web]"), "the configuration (resources)");

@@ -1,10 +1,10 @@
-// The controller in one view after the other: what ends, what is asked anew, and what another coordinator has left.
+// Tests the controller across view changes: what ends, what is requested again, and what it inherits from another coordinator.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Bench, fence, RUN_ID, resource, type Step, started } from "./bench.ts";
 
-test("a node is not let go while a probe of it has no result", () => {
+test("a node may not leave while one of its probes is pending", () => {
   const leave: Step = { id: 1, kind: "cluster", operation: "do_shutdown", node: "n2", nodeId: "2" };
   const target = { attributes: { CRM_meta_op_target_rc: "7" } };
   const bench = started([leave, resource(2, "monitor", "a", 2, target), resource(3, "monitor", "a", 3, target)]);
@@ -25,7 +25,7 @@ test("nothing is activated in a view that is not primary", () => {
   assert(bench.operations.includes("n2 start a"));
 });
 
-test("operations of a node that is gone have no result any more, and do not hold the plan up", () => {
+test("operations of a departed node are abandoned, and do not block the plan", () => {
   const bench = started([resource(1, "start", "a", 2)]);
   bench.plans.push([fence(1, 2), resource(2, "start", "a", 3, { after: [1] })]);
   bench.view([1, 3], { departures: [{ id: 2, incarnation: 1, cause: "silent" }] });
@@ -34,7 +34,7 @@ test("operations of a node that is gone have no result any more, and do not hold
   assert.deepEqual(bench.operations, ["n2 start a", "n3 start a"]);
 });
 
-test("another node becomes the coordinator: everything here ends", () => {
+test("all work ends when another node becomes the coordinator", () => {
   const bench = started([resource(1, "start", "a", 2), resource(2, "start", "b", 2, { after: [1] })]);
   bench.view([1, 2, 3], { coordinator: 2 });
   bench.result(0);
@@ -43,7 +43,7 @@ test("another node becomes the coordinator: everything here ends", () => {
   assert.equal(bench.controller.deadlineMs(), undefined);
 });
 
-test("in a new view nothing but a fence is asked of anybody before all have said what they do, or a time has gone by", () => {
+test("in a new view only fences are requested until all members have reported their operations, or a timeout", () => {
   const bench = new Bench();
   bench.silent.add(3);
   bench.plans.push([resource(1, "start", "a", 2), fence(2, 3)]);
@@ -65,7 +65,7 @@ test("in a new view nothing but a fence is asked of anybody before all have said
   assert.equal(bench.operations.at(-1), "n2 start c");
 });
 
-test("what another coordinator has asked for counts as under way until its result comes", () => {
+test("an operation of an earlier coordinator counts as pending until its result arrives", () => {
   const theirs = started([resource(1, "stop", "a", 2)]).sent[0]?.operation ?? assert.fail("nothing was sent");
   const bench = new Bench();
   const stop = { ...theirs, transitionKey: theirs.transitionKey.replace(RUN_ID, RUN_ID.replaceAll("1", "2")) };
@@ -82,7 +82,7 @@ test("what another coordinator has asked for counts as under way until its resul
   assert.equal(bench.operations.at(-1), "n3 start b");
 });
 
-test("what was lost on its way when the view changed is planned anew and counts for nothing", () => {
+test("an operation lost in a view change is planned again and does not count as failed", () => {
   const bench = started([resource(1, "start", "a", 2), resource(2, "start", "c", 3)]);
   const onItsWay = bench.sent.filter(({ to }) => to === 3).map(({ operation }) => operation);
   bench.busy.set(3, onItsWay);
@@ -116,7 +116,7 @@ test("the coordinator commits the list of votes and follows the configuration, a
   assert.ok(bench.events.some((text) => text.includes("votes are changed")));
 });
 
-test("a receipt goes to the life that has reported, not to a later one with results of its own", () => {
+test("a receipt goes to the incarnation that reported, not to a later one with results of its own", () => {
   const bench = new Bench();
   bench.holdCommits = true;
   bench.plans.push([resource(1, "start", "a", 2), resource(2, "start", "c", 3)]);

@@ -1,5 +1,4 @@
-// Votes change one at a time, and never so that those who are here lose their majority; any two majorities around a step have a member in
-// common.
+// Tests that votes change one at a time, that the present nodes never lose their majority, and that the majorities before and after a step intersect.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -25,7 +24,7 @@ function steps(from: string, to: string, here: readonly number[], expectedVotes?
   return assert.fail("it does not end");
 }
 
-test("what is no list of votes is none", () => {
+test("a malformed list of votes is rejected", () => {
   assert.deepEqual([...votes("2:1 1:3")].sort(), [
     [1, 3],
     [2, 1],
@@ -42,7 +41,7 @@ test("a cluster grows and shrinks by one vote at a time", () => {
   assert.deepEqual(steps("1:1 2:1", "1:3 2:1", [1, 2]), ["1:2 2:1", "1:3 2:1"]);
 });
 
-test("a node that is away gets no vote, and nobody votes himself out of his majority", () => {
+test("an absent node gets no vote, and no step costs the present nodes their majority", () => {
   assert.deepEqual(steps("1:1 2:1 3:1", "1:1 2:1 3:1 4:1 5:1", [1, 2, 3]), []);
   assert.deepEqual(steps("1:1 2:1 3:1", "1:1 2:1 3:1 4:1 5:1", [1, 2, 5]), ["1:1 2:1 3:1 5:1"]);
   assert.deepEqual(steps("1:1 2:1 3:1", "3:1", [1, 2]), [], "n3 alone would be all that counts, and it is away");

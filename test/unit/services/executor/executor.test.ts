@@ -92,7 +92,7 @@ class Bench {
   }
 }
 
-test("a start after a probe that found nothing is one call and one reading, in the same steps", () => {
+test("a start after a probe that found nothing is one call and one monitor, in the same steps", () => {
   const bench = new Bench();
   bench.run(operation("monitor", { expected: 7 }));
   bench.state("stopped");
@@ -105,7 +105,7 @@ test("a start after a probe that found nothing is one call and one reading, in t
   assert.equal(bench.last.status, "done");
 });
 
-test("a start of something unknown looks first, and does nothing when it runs already", () => {
+test("a start of a resource in unknown state probes first, and does nothing if it already runs", () => {
   const bench = new Bench();
   bench.run(operation("start"));
   bench.state("running");
@@ -113,7 +113,7 @@ test("a start of something unknown looks first, and does nothing when it runs al
   assert.equal(bench.last.rc, 0);
 });
 
-test("a start counts only when it was read as running, however long that takes within its time", () => {
+test("a start succeeds only when a monitor finds it running, however long that takes within the timeout", () => {
   const bench = new Bench();
   bench.run(operation("start", { timeoutMs: 10_000 }));
   bench.state("stopped");
@@ -166,7 +166,7 @@ for (const [action, before, after] of [
   });
 }
 
-test("where nothing is known of a service, it is looked at before its demotion", () => {
+test("a service in unknown state is probed before its demotion", () => {
   const bench = new Bench();
   bench.run(operation("demote"));
   bench.state("stopped");
@@ -190,7 +190,7 @@ test("a demotion that has stopped a running service waits until it runs again", 
   assert.equal(bench.last.rc, 0);
 });
 
-test("a stop of what the host never started is over with the host's word; an agent's word is read back", () => {
+test("a stop of a service that the host never started needs no check; an agent's stop is verified", () => {
   const bench = new Bench();
   bench.run(operation("stop"));
   bench.answer({ outcome: "state", state: "stopped", reason: "It was never started here." });
@@ -217,7 +217,7 @@ test("at the deadline the call is aborted, the result is a timeout, and a late o
   assert.equal(bench.calls.length, 2);
 });
 
-test("an aborted call that never comes back holds the next one up for a bounded time", () => {
+test("an aborted call that never returns blocks the next one for a bounded time", () => {
   const bench = new Bench();
   bench.run(operation("stop", { timeoutMs: 5000 }));
   bench.tickTo(6000);
@@ -237,14 +237,14 @@ test("operations of one resource wait for one another, those of another do not",
   );
 });
 
-test("a queue that is full refuses in words", () => {
+test("a full queue refuses with a message", () => {
   const bench = new Bench();
   for (let i = 0; i <= MAX_QUEUED + 1; i++) bench.run(operation("monitor"));
   assert.equal(bench.last.status, "error");
   assert.match(bench.last.reason, /operations wait for web/);
 });
 
-test("errors become OCF exit codes; a plugin that died says nothing", () => {
+test("errors become OCF exit codes; a crashed plugin gives no result", () => {
   const codes = { generic: 1, arguments: 2, unimplemented: 3, privileges: 4, "not-installed": 5, "not-configured": 6 };
   for (const [code, rc] of Object.entries(codes)) {
     const bench = new Bench();
@@ -257,7 +257,7 @@ test("errors become OCF exit codes; a plugin that died says nothing", () => {
   }
 });
 
-test("a plugin that died has said nothing: it is asked again while there is time", () => {
+test("a call to a crashed plugin is retried while there is time", () => {
   const died: AgentOutcome = { outcome: "unknown", reason: "the plugin died" };
   for (const intervalMs of [0, 10_000]) {
     const bench = new Bench();
@@ -275,7 +275,7 @@ test("a plugin that died has said nothing: it is asked again while there is time
   assert.match(bench.last.reason, /did not end within 5000 ms; last read: the plugin died/);
 });
 
-test("what a plugin died of is read: a start is tried once more, a stop as long as there is time", () => {
+test("after a plugin crash the state is checked: a start is retried once, a stop until the timeout", () => {
   const died: AgentOutcome = { outcome: "unknown", reason: "the plugin died" };
   const bench = new Bench();
   bench.run(operation("start"));
@@ -299,7 +299,7 @@ test("what a plugin died of is read: a start is tried once more, a stop as long 
   assert.equal(bench.last.rc, 0);
 });
 
-test("a stop that failed is no failure where nothing runs", () => {
+test("a failed stop is no failure if nothing runs", () => {
   const bench = new Bench();
   for (const code of ["generic", "privileges", "not-configured"] as const) {
     bench.run(operation("stop"));
@@ -313,7 +313,7 @@ test("a stop that failed is no failure where nothing runs", () => {
   assert.deepEqual([bench.last.rc, bench.last.reason], [1, "no"]);
 });
 
-test("a failure of what is promoted is 9", () => {
+test("a failure of a promoted service has exit code 9", () => {
   const bench = new Bench();
   bench.run(operation("monitor", { expected: 7 }));
   bench.state("promoted");
@@ -323,7 +323,7 @@ test("a failure of what is promoted is 9", () => {
   assert.equal(bench.last.rc, 9);
 });
 
-test("a recurring monitor right after the start takes over what was read, then reports changes only", () => {
+test("a recurring monitor right after the start reuses the last check, then reports only changes", () => {
   const bench = new Bench();
   bench.run(operation("start"));
   bench.state("stopped");
@@ -347,7 +347,7 @@ test("a recurring monitor right after the start takes over what was read, then r
   assert.equal(bench.results.length, reported + 1);
 });
 
-test("a recurring monitor without anything known runs at once", () => {
+test("a recurring monitor of a resource in unknown state runs at once", () => {
   const bench = new Bench();
   bench.run(operation("monitor", { intervalMs: 10_000 }));
   assert.deepEqual(bench.verbs, ["monitor"]);
@@ -355,7 +355,7 @@ test("a recurring monitor without anything known runs at once", () => {
   assert.equal(bench.last.rc, 0);
 });
 
-test("changing the state ends recurring monitors, also one that is being asked just now", () => {
+test("a state change ends recurring monitors, including one in progress", () => {
   const bench = new Bench();
   bench.run(operation("monitor", { intervalMs: 10_000 }));
   bench.state("running");
@@ -384,7 +384,7 @@ test("a cancelled monitor is gone, from the history too", () => {
   assert.equal(bench.executor.lrm.children[0]?.children[0]?.children.length, 0);
 });
 
-test("results are reported to a new coordinator until they are noted", () => {
+test("results are reported to a new coordinator until they are acknowledged", () => {
   const bench = new Bench();
   bench.run(operation("monitor", { expected: 7 }));
   bench.state("stopped");
@@ -406,7 +406,7 @@ test("the same request twice is carried out once", () => {
   assert.deepEqual(bench.verbs, ["stop", "monitor"]);
 });
 
-test("scripts of OCF are believed; their own start waits until the service works", () => {
+test("OCF scripts are trusted, since their start waits until the service works", () => {
   const bench = new Bench();
   const resource = { id: "ip", class: "ocf", provider: "heartbeat", type: "IPaddr2" };
   bench.run(operation("start", { id: "ip", resource }));
@@ -464,7 +464,7 @@ test("the history has Pacemaker's ids: last, last_failure, and a recurring opera
   assert.match(failure["transition-magic"] ?? "", /^0:1;\d+:1:0:/);
 });
 
-test("nothing is made active in a view that is not primary; while a view forms, what would be waits", () => {
+test("nothing is activated in a non-primary view; while a view forms, activations wait", () => {
   const bench = new Bench();
   bench.give({ type: "activation", allowed: undefined });
   bench.run(operation("start"));
@@ -484,7 +484,7 @@ test("nothing is made active in a view that is not primary; while a view forms, 
   assert.equal(history?.children[0]?.attributes["operation"], "start", "what was not begun left no trace");
 });
 
-test("the roll call names what has no result yet, after the results that are not noted", () => {
+test("the operation sync lists pending operations, after the unacknowledged results", () => {
   const bench = new Bench();
   bench.run(operation("monitor", { expected: 7 }));
   bench.state("stopped");
@@ -504,7 +504,7 @@ test("the roll call names what has no result yet, after the results that are not
   assert.deepEqual(called(), [...results, []]);
 });
 
-test("a recurring monitor that ends before its first result says so, or its coordinator would wait for it", () => {
+test("a recurring monitor that ends before its first result reports that, so that the coordinator does not wait for it", () => {
   const bench = new Bench();
   bench.run(operation("monitor", { intervalMs: 10_000 }));
   bench.give({ type: "history-clear", resource: "web" });
@@ -514,7 +514,7 @@ test("a recurring monitor that ends before its first result says so, or its coor
   assert.equal(bench.results.length, 1);
 });
 
-test("an operation whose time goes by before it may begin has not failed", () => {
+test("an operation that times out before it may begin has not failed", () => {
   const bench = new Bench();
   bench.give({ type: "activation", allowed: undefined });
   bench.run(operation("start"));

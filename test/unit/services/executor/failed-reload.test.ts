@@ -1,4 +1,4 @@
-// What becomes of a reload that fails: the service is read, and recovered only if it no longer runs.
+// Tests failed reloads: the service is checked, and recovered only if it no longer runs.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -28,7 +28,7 @@ function reload(provider = "systole"): Operation {
   };
 }
 
-/** The ending after exactly these answers of the agent. */
+/** The exit status after exactly these outcomes of the agent. */
 function endingAfter(operation: Operation, ...outcomes: readonly AgentOutcome[]): ExitStatus {
   const run = new OperationRun(operation, false, 0);
   let next = run.begin(undefined, 0);
@@ -80,7 +80,7 @@ test("a service that the reload has broken fails with the reload's error", () =>
   }
 });
 
-test("a reload has its whole timeout, and the service is read even after that", () => {
+test("a reload gets its whole timeout, and the service is checked even after that", () => {
   const run = new OperationRun(reload(), false, 0);
   assert.deepEqual(run.begin(undefined, 0), { next: "call", verb: "reload", timeoutMs: TIMEOUT_MS });
   const next = run.outcome({ outcome: "timeout", reason: "late" }, TIMEOUT_MS);

@@ -47,7 +47,7 @@ test("the digests are those of Pacemaker", () => {
   assert.equal(monitored["op-secure-digest"], "ad5758ca70898b9719e9ba3088e882c6");
 });
 
-test("a degraded service has not failed, and the reason stands in the history", () => {
+test("a degraded service has not failed, and the reason is in the history", () => {
   for (const [rc, expected] of [
     [190, 0],
     [191, 8],

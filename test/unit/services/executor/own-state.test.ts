@@ -1,4 +1,4 @@
-// What a node says of itself against what the status has: newer results and what is under way count, what was cleaned up does not.
+// Tests merging a node's own state into the status: newer results and pending operations count, cleaned-up ones do not.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,19 +16,19 @@ function state(incarnation: number, resources: Readonly<Record<string, readonly 
   return element("node_state", { id: "2", [INCARNATION]: `${incarnation}` }, [lrm]);
 }
 
-test("a start that is under way is known to the next coordinator", () => {
+test("a pending start is known to the next coordinator", () => {
   const recorded = state(1, { web: [entry("web_last_0", 3)] });
   const own = state(1, { web: [entry("web_last_0", -1)] });
   assert.deepEqual(mergeNodeState(recorded, own), own);
 });
 
-test("a result that nobody has written down counts, also of a resource that the status does not know", () => {
+test("an unrecorded result counts, even for a resource that the status lacks", () => {
   const recorded = state(1, { web: [entry("web_last_0", 3)] });
   const own = state(1, { web: [entry("web_last_0", 3)], shop: [entry("shop_last_0", 4)] });
   assert.deepEqual(mergeNodeState(recorded, own), own);
 });
 
-test("what was cleaned up does not come back", () => {
+test("a cleaned-up history does not come back", () => {
   const recorded = state(1, { web: [entry("web_last_0", 5)] });
   const own = state(1, {
     web: [entry("web_last_failure_0", 4), entry("web_last_0", 5)],
@@ -39,7 +39,7 @@ test("what was cleaned up does not come back", () => {
   assert.deepEqual(mergeNodeState(recorded, busy), state(1, { web: [entry("web_last_0", -1)] }));
 });
 
-test("what stands as under way, and is not as the node says, gives way to what the node has", () => {
+test("a pending entry that the node does not confirm is replaced by the node's state", () => {
   const pending = element("lrm_rsc_op", { id: "web_last_0", "call-id": "-1", "op-status": "-1" });
   const recorded = state(1, { web: [entry("web_monitor_10000", 2), pending], shop: [pending] });
   const own = state(1, { web: [entry("web_last_0", 1), entry("web_monitor_10000", 2)] });
@@ -49,14 +49,14 @@ test("what stands as under way, and is not as the node says, gives way to what t
   assert.deepEqual(mergeNodeState(busy, busy), busy);
 });
 
-test("what the node was told to forget does not stand as it was before, whether or not the cleanup was ever committed", () => {
+test("a history that the node has cleared does not stay in the status unchanged, whether or not the cleanup was committed", () => {
   const recorded = state(1, { web: [entry("web_last_0", 3)], shop: [entry("shop_last_0", 5)] });
   const own = state(1, { shop: [entry("shop_last_0", 5)] });
   assert.deepEqual(mergeNodeState(recorded, own), own);
   assert.deepEqual(mergeNodeState(recorded, state(1, {})), state(1, {}));
 });
 
-test("a monitor that the node has ended does not stand as if it went on, but the failure that one found does", () => {
+test("a monitor that the node has ended no longer counts as active, but a failure that it found stays", () => {
   const recurring = (id: string, callId: number) =>
     element("lrm_rsc_op", { id, "call-id": `${callId}`, interval: "10000" });
   const last = entry("web_last_0", 3);
@@ -67,7 +67,7 @@ test("a monitor that the node has ended does not stand as if it went on, but the
   assert.equal(mergeNodeState(recorded, going), recorded);
 });
 
-test("of another life only the node's own word counts", () => {
+test("for another incarnation, only the node's own state counts", () => {
   const own = state(2, {});
   assert.equal(mergeNodeState(state(1, { web: [entry("web_last_0", 9)] }), own), own);
 });

@@ -73,7 +73,7 @@ class Clock {
     this.nowMs = endMs;
   }
 
-  /** Different moments at which something started, from a time on. */
+  /** The number of distinct times at which calls started, from `fromMs` on. */
   wakeUps(fromMs: number): number {
     return new Set(this.calls.filter(({ atMs }) => atMs >= fromMs).map(({ atMs }) => atMs)).size;
   }
@@ -105,7 +105,7 @@ test("monitors that are due at nearly the same time start together, and none too
   }
 });
 
-test("switched off, each monitor starts when it is due", () => {
+test("with gathering disabled, each monitor starts when it is due", () => {
   const clock = new Clock(false);
   spread(clock, 100);
   clock.runTo(120_000);
@@ -123,7 +123,7 @@ test("no more than a few are gathered: an agent may run programs", () => {
   assert(clock.wakeUps(50_000) < 100);
 });
 
-test("the first run of a monitor and a script's monitor are not put off", () => {
+test("the first run of a monitor and a script's monitor are not delayed", () => {
   const clock = new Clock(true);
   clock.add(monitor("first", 3_000));
   clock.runTo(3_000);
@@ -143,7 +143,7 @@ test("a short interval has a small slack", () => {
 const callsIn = (effects: readonly ExecutorEffect[]): number[] =>
   effects.flatMap((effect) => (effect.type === "plugin-call" ? [effect.call.id] : []));
 
-test("after a long pause, the monitors that are due start in portions", () => {
+test("after a long pause, the monitors that are due start in batches", () => {
   const clock = new Clock(true);
   spread(clock, 2.5 * MAX_PER_STEP);
   const { executor } = clock;

@@ -1,4 +1,4 @@
-// Which device fences whom, under which name, and in which order: as Pacemaker reads the same configuration.
+// Tests which device fences which node, under which name and in which order, as Pacemaker reads the same configuration.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -27,14 +27,14 @@ test("each node has its own plug, with spaces in its name or without", () => {
   assert.deepEqual(plugs("n1:192.0.2.1:8443"), ["192.0.2.1:8443", undefined, undefined]);
 });
 
-test("a node whose plug is in doubt is not fenced with the device", () => {
+test("a node with an ambiguous plug is not fenced with the device", () => {
   assert.deepEqual(plugs("n1:plug 1;n2:plug 2;n3:3"), [undefined, undefined, "3"]);
   assert.deepEqual(plugs("n1:1;N1:2;n3:3;n3:3"), [undefined, undefined, "3"]);
   assert.deepEqual(plugs("n1:plug 1", { pcmk_host_list: "n1 n2", pcmk_host_check: "none" }), [undefined, "n2", "n3"]);
   assert.deepEqual(plugs("n1"), [undefined, undefined, undefined]);
 });
 
-test("names of nodes are the same in upper and lower case", () => {
+test("node names are case-insensitive", () => {
   assert.equal(canFence(device({ pcmk_host_list: "DB1,db2" }), "db1"), true);
   assert.equal(canFence(device({ pcmk_host_list: "DB1,db2" }), "db3"), false);
   assert.equal(
@@ -57,7 +57,7 @@ function levels(xml: string): string {
     .join(" ");
 }
 
-test("one topology counts for a node: its own, else the first that fits", () => {
+test("one topology applies to a node: its own, else the first that matches", () => {
   const byName = '<fencing-level id="a" target="DB1" index="1" devices="ipmi"/>';
   const byPattern = '<fencing-level id="b" target-pattern="^db[[:digit:]]+$" index="1" devices="pdu"/>';
   const second = '<fencing-level id="c" target-pattern="^db[[:digit:]]+$" index="2" devices="a,b"/>';

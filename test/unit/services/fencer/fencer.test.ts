@@ -50,7 +50,7 @@ class Bench {
     }
   }
 
-  /** All in their first life. */
+  /** All in their first incarnation. */
   members(...ids: number[]): void {
     this.give({ type: "members", members: ids.map((id) => ({ id, incarnation: 1 })) });
   }
@@ -85,7 +85,7 @@ class Bench {
     this.tickTo(Math.max(this.nowMs, deadlineMs));
   }
 
-  /** What is under way, in words. */
+  /** The pending calls as text. */
   get under(): string[] {
     return this.fencer.underWay(this.nowMs).map(({ what }) => what);
   }
@@ -97,7 +97,7 @@ class Bench {
   }
 }
 
-test("off is set, read at once, and counts only as read", () => {
+test("off is sent, verified at once, and counts only when verified", () => {
   const bench = new Bench(cib(device("power")));
   bench.fence();
   bench.done();
@@ -112,7 +112,7 @@ test("off is set, read at once, and counts only as read", () => {
   assert.equal(bench.fencer.deadlineMs(), undefined);
 });
 
-test("a reboot is confirmed at off; that on fails takes nothing back", () => {
+test("a reboot is confirmed at off; a failed on does not revoke that", () => {
   const bench = new Bench(cib(device("power")));
   bench.fence("reboot");
   bench.done();
@@ -133,7 +133,7 @@ test("a reboot is confirmed at off; that on fails takes nothing back", () => {
   );
 });
 
-test("an error of the switch is no verdict: the power is read all the same", () => {
+test("after a switching error the power state is still read", () => {
   const bench = new Bench(cib(device("power")));
   bench.fence();
   bench.answer({ outcome: "error", reason: "session lost" });
@@ -141,7 +141,7 @@ test("an error of the switch is no verdict: the power is read all the same", () 
   assert.equal(bench.outcomes[0]?.ok, true);
 });
 
-test("a device that refuses is read once and tried again, then the next one has its turn; nobody waits for the deadline", () => {
+test("a device that refuses is read once and retried, then the next one is used, without waiting for the deadline", () => {
   const bench = new Bench(cib(device("a", { pcmk_off_retries: "2" }) + device("b")));
   bench.fence();
   const startedMs = bench.nowMs;
@@ -209,7 +209,7 @@ test("levels in their order; all devices of a level are switched off before any 
   );
 });
 
-test("how far a fence is, and what has failed before, is said", () => {
+test("the progress of a fence and its earlier failures are reported", () => {
   const bench = new Bench(cib(device("a", { pcmk_off_retries: "1", pcmk_delay_base: "5s" }) + device("b")));
   bench.fence();
   assert.deepEqual(bench.under, ["fencing of n3 by a (begins in 5 s)"]);
@@ -223,7 +223,7 @@ test("how far a fence is, and what has failed before, is said", () => {
   assert.equal(bench.outcomes[0]?.record.text, "it is lost. Before that failed a: no route");
 });
 
-test("an agent of others switches one node after the other, if not configured otherwise; our own devices all at once", () => {
+test("by default a third-party agent switches one node at a time, and our own devices all at once", () => {
   const started = (type: string, settings = {}) => {
     const bench = new Bench(cib(device("power", settings, type)));
     for (const target of ["n3", "n2"]) bench.fence("off", { target });
@@ -239,7 +239,7 @@ test("an agent of others switches one node after the other, if not configured ot
     assert.deepEqual(other.log, ["n1 power setPower off n3", "n1 power setPower off n2"]);
 });
 
-test("who asks again joins, and off is the stronger wish", () => {
+test("a second request joins the fence, and off overrides reboot", () => {
   const bench = new Bench(cib(device("power")));
   bench.fence("reboot");
   bench.fence("off");
@@ -268,7 +268,7 @@ test("a script gets its pcmk_ parameters as well", () => {
   assert.deepEqual(bench.calls[0]?.call.device.parameters, { pcmk_host_list: "n3" });
 });
 
-test("delays: the base of the device, what is random of it, and what was asked for", () => {
+test("delays: the device's base delay, its random delay, and the requested one", () => {
   const bench = new Bench(cib(device("power", { pcmk_delay_base: "2s", pcmk_delay_max: "4s" })), 0.5);
   bench.fence("off", { delayMs: 1000 });
   assert.equal(bench.calls.length, 0);
@@ -298,7 +298,7 @@ test("of two nodes that can both go on alone, the one with the higher id waits l
   assert.equal(duel(1, "n2", {}, { isDecided: true, delayMs: 15_000 }), 15_000);
 });
 
-test("who comes back before anything was switched is left alone; the device is the one that is configured then", () => {
+test("a node that returns before any switching is left alone; the device configured at that time is used", () => {
   const bench = new Bench(cib(device("power")), 0.5, DUEL);
   bench.fence();
   assert.equal(bench.calls.length, 0);
@@ -339,7 +339,7 @@ test("a node that is being switched on does not keep another one from being swit
   );
 });
 
-test("the victim never switches itself; a banned node lets another one do it; if it is lost the try has failed", () => {
+test("the target never switches itself; a banned node delegates the call; if the delegate is lost the attempt fails", () => {
   const ban = `<constraints><rsc_location id="l" rsc="power" node="n1" score="-INFINITY"/></constraints>`;
   const bench = new Bench(cib(device("power"), ban));
   bench.fence();
@@ -353,7 +353,7 @@ test("the victim never switches itself; a banned node lets another one do it; if
   assert.deepEqual(self.log, ["n2 power setPower off n1"]);
 });
 
-test("who called the device and has started again does not answer: the next try does not wait for it", () => {
+test("the next attempt does not wait for a delegate that has restarted", () => {
   const ban = `<constraints><rsc_location id="l" rsc="power" node="n1" score="-INFINITY"/></constraints>`;
   const bench = new Bench(cib(device("power"), ban));
   bench.fence();
@@ -371,7 +371,7 @@ test("who called the device and has started again does not answer: the next try 
   assert.notEqual(bench.calls.at(-1)?.call.id, first?.call.id);
 });
 
-test("of itself the coordinator believes no off: it would not be there to hear it", () => {
+test("the coordinator never believes an off of itself, since it would not be running", () => {
   const bench = new Bench(cib(device("power")));
   bench.fence("off", { target: "n1" });
   bench.done();
@@ -380,7 +380,7 @@ test("of itself the coordinator believes no off: it would not be there to hear i
   assert.match(bench.outcomes[0]?.record.text ?? "", /power said that n1 is off, but n1 was still sending heartbeats/);
 });
 
-test("off also ends a life that joined while the device was slow, if that is silent; if not, it was started after it", () => {
+test("off also covers an incarnation that joined while the device was slow, if it is silent; otherwise it started afterwards", () => {
   for (const heard of [false, true]) {
     const bench = new Bench(cib(device("power")));
     bench.members(1, 2, 3);
@@ -407,7 +407,7 @@ test("an answer counts only from the node that was asked", () => {
   assert.equal(bench.outcomes[0]?.ok, true);
 });
 
-test("without a device the fence fails in words", () => {
+test("without a device the fence fails with a message", () => {
   const bench = new Bench(cib(""));
   bench.fence();
   assert.equal(bench.outcomes[0]?.ok, false);
@@ -423,7 +423,7 @@ test("on is read as on", () => {
   assert.equal(bench.outcomes[0]?.ok, true);
 });
 
-test("what another coordinator has fenced is remembered once, in the order of time", () => {
+test("fences of another coordinator are recorded once, in chronological order", () => {
   const bench = new Bench(cib(device("a")));
   const record = (target: string, epochMs: number) => ({
     target,

@@ -1,4 +1,4 @@
-// Fencing levels: which devices they may use, and what becomes of a level that fails halfway.
+// Tests fencing levels: which devices they may use, and levels that fail halfway.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -45,7 +45,7 @@ test("a fixed plug is a problem where the device is used for several nodes", () 
   assert.deepEqual([count(""), count("n2 n3"), count("n2"), count("", levels("any"))], [1, 1, 0, 0]);
 });
 
-test("a node whose device is merely stopped is told to start it", () => {
+test("the advice for a node whose device is merely stopped is to start it", () => {
   const stopped = `<primitive id="bmc" class="stonith" type="systole:dummy"><meta_attributes id="m"><nvpair id="r" name="target-role" value="Stopped"/></meta_attributes></primitive>`;
   const cib = parseXml(`<cib><configuration><resources>${stopped}</resources></configuration></cib>`);
   assert.match(runToCompletion(unfenceableNodes(cib, momentAt(0), ["n2", "n3"])).get("n3") ?? "", /resource start bmc/);

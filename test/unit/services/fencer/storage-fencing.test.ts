@@ -1,4 +1,4 @@
-// Fence devices that switch no power: who calls them, and each way in which a node could wrongly count as off through them.
+// Tests storage fence devices: which node calls them, and each way in which a node could wrongly count as off.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +16,7 @@ function cutting(id: string, map = ""): string {
 
 const POWER = `<primitive id="power" class="stonith" type="fence_apc"/>`;
 
-/** A fencer on n1; n1 to n3 are members in their first life. */
+/** A fencer on n1; n1 to n3 are members in their first incarnation. */
 class Bench {
   nowMs = 1_000;
   readonly effects: FencerEffect[] = [];
@@ -62,7 +62,7 @@ const DONE = { outcome: "done" } as const;
 const OFF = { outcome: "power", power: "off" } as const;
 const ON = { outcome: "power", power: "on" } as const;
 
-test("a node lets itself in through all such devices, and through no power switch", () => {
+test("a node unfences itself through all storage devices, and through no power switch", () => {
   const bench = new Bench(cutting("disk1") + POWER + cutting("disk2"));
   bench.fence("n3", "on");
   bench.answer(DONE, ON);
@@ -77,7 +77,7 @@ test("a node lets itself in through all such devices, and through no power switc
   assert.equal(bench.all("plugin-call")[0]?.call.device.parameters["provides"], "unfencing");
 });
 
-test("nodes let themselves in at the same time, although one agent cuts off one node after the other", () => {
+test("nodes unfence themselves concurrently, although one agent fences one node at a time", () => {
   const bench = new Bench(cutting("disk"));
   for (const target of ["n1", "n2", "n3"]) bench.fence(target, "on");
   assert.deepEqual(bench.log, ["n1 disk setPower on n1", "n2 disk setPower on n2", "n3 disk setPower on n3"]);
@@ -90,14 +90,14 @@ test("a node that is away is switched on with its power", () => {
   assert.deepEqual(bench.log, ["n1 power setPower on n3"]);
 });
 
-test("no off: the agent claims it, and the node is still let in", () => {
+test("not off: the agent reports success, but the node still has access", () => {
   const bench = new Bench(cutting("disk"));
   bench.fence("n3");
   bench.answer(DONE, ON);
   assert.deepEqual(bench.all("fence-outcome"), []);
 });
 
-test("no off: it is cut off and still heard; it is told to end, and counts as off when it is silent", () => {
+test("not off: a node that is cut off but reachable is told to exit, and counts as off once it is silent", () => {
   const bench = new Bench(cutting("disk"));
   bench.fence("n3", "reboot");
   bench.answer(DONE, OFF);
@@ -116,7 +116,7 @@ test("no off: it is cut off and still heard; it is told to end, and counts as of
   assert.deepEqual(bench.log, ["n1 disk setPower off n3", "n1 disk power  n3"], "nobody lets it in again");
 });
 
-test("no off: it does not end; the next device has its turn, and nobody says that the first one has lied", () => {
+test("not off: the node does not exit; the next device is used, and the first is not blamed for lying", () => {
   const bench = new Bench(cutting("disk") + cutting("other"));
   bench.fence("n3");
   bench.answer(DONE, OFF);
@@ -128,7 +128,7 @@ test("no off: it does not end; the next device has its turn, and nobody says tha
   assert.deepEqual(bench.fencer.trust.problems, []);
 });
 
-test("no off: the coordinator itself is cut off; it ends, and the next one fences it", () => {
+test("not off: the coordinator itself is cut off; it exits, and the next one fences it", () => {
   const bench = new Bench(cutting("disk"));
   bench.fence("n1");
   bench.answer(DONE, OFF);
@@ -137,7 +137,7 @@ test("no off: the coordinator itself is cut off; it ends, and the next one fence
   assert.deepEqual([...bench.all("fence-outcome"), ...bench.all("watch")], []);
 });
 
-test("no off: the power switch of the same level has not switched", () => {
+test("not off: the power switch of the same level has not switched", () => {
   const level = `<fencing-topology><fencing-level id="l" target="n3" index="1" devices="disk,power"/></fencing-topology>`;
   const bench = new Bench(cutting("disk") + POWER, level);
   bench.fence("n3", "reboot");
@@ -151,13 +151,13 @@ test("no off: the power switch of the same level has not switched", () => {
   assert.equal(bench.log.at(-1), "n1 power setPower on n3", "only its power is switched on again");
 });
 
-test("no off by the word of a node that the device is not there for: it could not tell forgetful storage", () => {
+test("not off: the report comes from a node that the device does not cover, which could not detect storage that lost its keys", () => {
   const bench = new Bench(cutting("disk", "n2:2;n3:3"));
   bench.fence("n3");
   assert.deepEqual(bench.log, ["n2 disk setPower off 3"]);
 });
 
-test("no node is let in outside of a primary view, and what is under way ends with that view", () => {
+test("no node is unfenced outside a primary view, and pending unfencing ends with that view", () => {
   const bench = new Bench(cutting("disk"));
   bench.fence("n1", "on");
   bench.give({ type: "established", coordinator: 1, primary: false });

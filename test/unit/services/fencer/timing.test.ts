@@ -1,4 +1,4 @@
-// When "off" counts, how long a device may take, and what becomes of the "on" of a reboot.
+// Tests fence timing: when "off" counts, device timeouts, and the "on" of a reboot.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -110,7 +110,7 @@ test("fence_sbd is not called, on whichever node it would run", () => {
   assert.deepEqual([rig.outcomes, rig.switches], [["0 failed"], []]);
 });
 
-test("on is retried until it works, or until the timeout; what cannot switch on is asked once", () => {
+test("on is retried until it works or times out; a device that cannot switch on is called once", () => {
   const tries = (refusal: (nowMs: number) => DeviceOutcome | undefined, settings = {}) => {
     const rig = new Rig(device("bmc", settings));
     rig.instead = ({ want }) => (want === "on" ? refusal(rig.nowMs) : undefined);
@@ -155,7 +155,7 @@ test("a newer fence, a confirmation, or the fence of another coordinator cancels
   }
 });
 
-test("a confirmation ends a reboot that is still switching off, and stands in the history", () => {
+test("a confirmation ends a reboot that is still switching off, and is recorded in the history", () => {
   const rig = rebooted(outlet(), 1_000);
   rig.give({ type: "fence-confirmed", record: CONFIRMED });
   rig.runTo(LATER_MS);
@@ -198,7 +198,7 @@ test("an on that is in flight is aborted by a confirmation, also on another node
   }
 });
 
-/** n2, which has heard all that n1 has sent so far, and has lost n1 at that moment. */
+/** n2, which has received all that n1 has sent so far, and has lost n1 at that moment. */
 function successorOf(coordinator: Rig): Rig {
   const rig = outlet({}, "", 2);
   rig.power.set("pdu", "off");
@@ -254,7 +254,7 @@ test("so does a confirmation that only another member knows of", () => {
   assert.deepEqual(rig.switches, []);
 });
 
-test("a reboot that leaves the node off stands in the history as off", () => {
+test("a reboot that leaves the node off is recorded as off", () => {
   const actions = [{}, { pcmk_reboot_action: "off" }].map(
     (settings) => rebooted(outlet(settings)).fencer.history[0]?.action,
   );

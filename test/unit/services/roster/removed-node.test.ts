@@ -14,7 +14,7 @@ const list = (...ids: number[]) =>
 const BEFORE: Roster = { version: 1, lastId: 4, nodes: list(1, 2, 3, 4), removed: [], unstarted: [], outdated: [] };
 const REMOVED: Roster = { ...BEFORE, version: 2, nodes: list(1, 2, 3), removed: list(4) };
 
-/** A node that is alone in its view. Returns what it does on a report of its host. */
+/** A node that is alone in its view. Returns its effects for a report from its host. */
 function withoutQuorum(self: number, file: number[], roster: Roster | undefined) {
   const edited = applyEdits(emptyCib(), roster === undefined ? [] : [rosterEdit(roster)]);
   assert.ok(edited.ok);
@@ -41,7 +41,7 @@ test("it does not while its file lists the node, because the removal may never h
   assert.deepEqual(withoutQuorum(1, [1, 2, 3, 4], REMOVED)({ report: "removed-node-runs", node: 4 }), []);
 });
 
-test("the removed node ends on that notice", () => {
+test("the removed node exits on that notice", () => {
   for (const roster of [BEFORE, REMOVED]) assert.ok(ends(withoutQuorum(4, [1, 2, 3, 4], roster)(NOTICE)));
 });
 

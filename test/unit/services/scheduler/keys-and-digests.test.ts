@@ -14,7 +14,7 @@ import {
 
 const COORDINATOR = "12345678-1234-1234-1234-123456789012";
 
-test("operation keys come apart as they were put together", () => {
+test("operation keys round-trip", () => {
   for (const [resource, operation, interval] of [
     ["web", "start", 0],
     ["a_b", "monitor", 10_000],
@@ -29,7 +29,7 @@ test("operation keys come apart as they were put together", () => {
   assert.equal(notifyKey("web", "pre", "start"), "web_pre_notify_start_0");
 });
 
-test("transition keys and magic come apart as they were put together", () => {
+test("transition keys and magic round-trip", () => {
   const key = { action: 4, transition: 12, expectedResult: 7, coordinator: COORDINATOR };
   assert.equal(formatTransitionKey(key), `4:12:7:${COORDINATOR}`);
   assert.deepEqual(parseTransitionKey(formatTransitionKey(key)), key);
@@ -44,7 +44,7 @@ test("the digest of no parameters is the one that every history has", () => {
   assert.equal(digest, "f2317cad3d54cec5d7d7aa7d0bf35cf8");
 });
 
-test("names are in order and values escaped in what a digest is made of", () => {
+test("the digest input has sorted names and escaped values", () => {
   assert.equal(
     digestText(
       new Map([

@@ -1,4 +1,4 @@
-// Nothing is kept from one plan to the next: a change of a single attribute is seen, and taking it back gives the plan of before.
+// Tests that planning is stateless: a change of a single attribute is seen, and reverting it gives the earlier plan.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -16,7 +16,7 @@ test("a plan is a function of the document and the time", () => {
   assert.deepEqual(schedule(cib, options), schedule(cibFromLines(BASIC), options));
 });
 
-test("the graph has the start, and the place says the same", () => {
+test("the graph has the start, and the placement agrees", () => {
   const plan = schedule(cibFromLines(BASIC), options);
   const [synapse] = plan.graph.synapses;
   assert.equal(plan.graph.synapses.length, 1);
@@ -33,7 +33,7 @@ test("when all is as it should be there is nothing to do", () => {
   assert.deepEqual(plan.summary, []);
 });
 
-test("scores are only there for who asks", () => {
+test("scores are included only on request", () => {
   assert.deepEqual(schedule(cibFromLines(BASIC), options).assignment, []);
   const { assignment } = schedule(cibFromLines(BASIC), { ...options, withScores: true });
   assert.deepEqual(assignment, [
@@ -48,7 +48,7 @@ test("an empty CIB has an empty plan", () => {
   }
 });
 
-test("references to what is not there do no harm", () => {
+test("dangling references do no harm", () => {
   const lines = [
     '<rsc_colocation id="c" rsc="web" with-rsc="nothing" score="INFINITY"/>',
     '<rsc_order id="o" first="nothing" then="web"/>',
@@ -59,7 +59,7 @@ test("references to what is not there do no harm", () => {
   assert.equal(plan.graph.synapses.length, 1);
 });
 
-test("after a failed live migration, what was done within the same second is known by its transition", () => {
+test("after a failed live migration, operations within the same second are ordered by their transition", () => {
   const machine = `<primitive id="vm" class="ocf" provider="own" type="machine"><meta_attributes id="m"><nvpair id="m1" name="allow-migrate" value="true"/></meta_attributes></primitive>`;
   const at = (node: string, transition: number) =>
     `on_node=${node} last-rc-change=1000 transition-key=1:${transition}:0:the-coordinator`;

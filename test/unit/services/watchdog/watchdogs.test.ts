@@ -84,7 +84,7 @@ class Bench {
     }
   }
 
-  /** The device is armed, and the others vouch for this node, or not. */
+  /** The device is armed, and the others grant this node a lease, or not. */
   answer(held: boolean): void {
     this.give({ type: "watchdog-device", device: { timeoutMs: this.order?.timeoutMs ?? 0 } });
     for (let number = 0; number !== (this.order?.terms?.number ?? 0); ) {
@@ -107,7 +107,7 @@ class Bench {
 
 const VERSION = { adminEpoch: 0, epoch: 1, numUpdates: 0 };
 
-test("A node promises only when its watchdog is armed and the others vouch for it; from then on nothing starts without that", () => {
+test("A node promises only with an armed watchdog and a lease; from then on nothing starts without them", () => {
   const bench = new Bench();
   bench.give({ type: "standing", standing: standing(1, [1, 2, 3]) });
   assert.equal(bench.order?.terms?.idle, true);
@@ -146,7 +146,7 @@ test("A promise that cannot be kept is taken back, and nothing starts before", (
   assert.match(bench.watchdogs.problems.join(), /n1 cannot be fenced by its watchdog\. This machine has no/);
 });
 
-test("What forbids the use of watchdogs", () => {
+test("Conditions that forbid the use of watchdogs", () => {
   const cases: readonly (readonly [string, Partial<QuorumConfig>, RegExp])[] = [
     [cib({ options: property("no-quorum-policy", "freeze") }), {}, /no-quorum-policy is freeze/],
     [cib(), { twoNode: true, nodes: QUORUM.nodes.slice(0, 2) }, /arbiter/],
@@ -163,7 +163,7 @@ test("What forbids the use of watchdogs", () => {
   }
 });
 
-test("A lost node counts as off after its time in a view with quorum; a new view begins the time anew", () => {
+test("A lost node counts as off after its timeout in a view with quorum; a new view restarts the timeout", () => {
   const bench = new Bench(cib({ promised: [3] }));
   bench.give({ type: "standing", standing: standing(1, [1, 2]) });
   bench.call("setPower", "off");
@@ -199,7 +199,7 @@ test("A node that has promised nothing is never off", () => {
   for (const outcome of bench.outcomes) assert.equal(outcome.outcome, "error");
 });
 
-test("A member is told to let itself be reset, and is off when a later life of it is there", () => {
+test("A member is asked to let itself be reset, and is off when a later incarnation appears", () => {
   const bench = new Bench(cib({ promised: [3] }));
   bench.give({ type: "standing", standing: standing(1, [1, 2, 3]) });
   bench.call("setPower", "off");
@@ -210,7 +210,7 @@ test("A member is told to let itself be reset, and is off when a later life of i
   assert.deepEqual([bench.outcomes, bench.resets], [[{ outcome: "done" }], [3]]);
 });
 
-test("A node that is to be reset is never fed again; one of an earlier life was meant, and nothing happens", () => {
+test("A node that is to be reset never feeds its watchdog again; a request for an earlier incarnation is ignored", () => {
   const bench = new Bench(cib({ promised: [1] }));
   bench.give({ type: "standing", standing: standing(1, [1, 2, 3]) });
   bench.give({ type: "doom", incarnation: 0 });
@@ -229,7 +229,7 @@ test("With a shared disk, a node promises only when it reads its slot, and so do
   assert.deepEqual(bench.changes, [`${TOTAL_MS} /dev/shared`]);
 });
 
-test("The time of a node with a slot begins when the message stands on the disk; what cannot be written is no fence", () => {
+test("The timeout of a node with an SBD slot begins when the message is on the disk; a failed write is no fence", () => {
   const bench = new Bench(cib({ device: WITH_DISK, promised: [3] }));
   bench.give({ type: "standing", standing: standing(1, [1, 2]) });
   bench.call("setPower", "off");
@@ -257,7 +257,7 @@ test("A node that leaves something running takes its promise back", () => {
   assert.equal(bench.watchdogs.isReliedOn, false);
 });
 
-test("Another disk is another promise, and until it is given nobody counts on a reading", () => {
+test("Another disk needs a new promise, and until then no node relies on the slot being read", () => {
   const bench = new Bench(cib({ device: WITH_DISK, promised: [1] }));
   bench.readsSlot = true;
   bench.give({ type: "standing", standing: standing(1, [1, 2]) });

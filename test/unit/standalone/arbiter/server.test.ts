@@ -1,4 +1,4 @@
-// The server of `systole arbiter`: conditional requests, the token, and what stands on the disk when somebody was told so.
+// The server of `systole arbiter`: conditional requests, the token, and the durability of acknowledged writes.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -44,7 +44,7 @@ async function serve(t: TestContext, store: RegisterStore) {
   return { ask, log, broken, port: server.port };
 }
 
-test("silent connections keep no node out", async (t) => {
+test("idle connections lock no node out", async (t) => {
   const { ask, port } = await serve(t, new RegisterStore(folderOf(t)));
   const silent = Array.from({ length: 400 }, () => connect(port, "127.0.0.1").on("error", () => {}));
   t.after(() => {
@@ -57,7 +57,7 @@ test("silent connections keep no node out", async (t) => {
   await ended;
 });
 
-test("who has to go: a stranger, of the address with the most of them, the oldest", () => {
+test("eviction takes the oldest unauthenticated connection of the address that has the most", () => {
   const ended: string[] = [];
   const connections = new ArbiterConnections(5);
   const enter = (remoteAddress: string, remotePort: number): void =>
@@ -73,7 +73,7 @@ test("who has to go: a stranger, of the address with the most of them, the oldes
   assert.equal(connections.count, 5);
 });
 
-test("a register is created once, read with its tag, and replaced by who has read it last", async (t) => {
+test("a register is created once, read with its entity tag, and replaced only with the current tag", async (t) => {
   const folder = folderOf(t);
   const { ask } = await serve(t, new RegisterStore(folder));
   const at = "/registers/shop";
@@ -86,7 +86,7 @@ test("a register is created once, read with its tag, and replaced by who has rea
   const second = await ask("PUT", at, { "if-match": first.etag }, "two");
   assert.equal(second.status, 204);
   assert.equal((await ask("PUT", at, { "if-match": first.etag }, "three")).status, 412);
-  // The same text again is another content.
+  // Writing the same text again gives a new entity tag.
   const again = await ask("PUT", at, { "if-match": second.etag }, "one");
   assert.notEqual(again.etag, first.etag);
   assert.equal((await ask("PUT", at, { "if-match": first.etag }, "four")).status, 412);
@@ -95,7 +95,7 @@ test("a register is created once, read with its tag, and replaced by who has rea
   assert.deepEqual(await later.ask("GET", at), { status: 200, text: "one", etag: again.etag });
 });
 
-test("of many at once exactly one replaces", async (t) => {
+test("exactly one of many concurrent replacements succeeds", async (t) => {
   const { ask } = await serve(t, new RegisterStore(folderOf(t)));
   const at = "/registers/shop";
   const { etag } = await ask("PUT", at, { "if-none-match": "*" }, "0");
@@ -107,7 +107,7 @@ test("of many at once exactly one replaces", async (t) => {
   assert.equal((await ask("GET", at)).text, `${winner + 1}`);
 });
 
-test("without the token, without a condition, with a wrong name, method or size, nothing is done", async (t) => {
+test("a request without token or condition, or with a wrong name, method or size, has no effect", async (t) => {
   const folder = folderOf(t);
   const { ask } = await serve(t, new RegisterStore(folder));
   const at = "/registers/shop";
@@ -129,7 +129,7 @@ test("without the token, without a condition, with a wrong name, method or size,
   assert.deepEqual(readdirSync(folder), []);
 });
 
-test("what is damaged is not told as empty, and a disk that fails ends the server", async (t) => {
+test("a damaged register is not reported as empty, and a disk failure terminates the server", async (t) => {
   const folder = folderOf(t);
   writeFileSync(join(folder, "torn.register"), '{"text":"on');
   const { ask, broken } = await serve(t, new RegisterStore(folder));

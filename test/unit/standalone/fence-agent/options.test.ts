@@ -1,4 +1,4 @@
-// What a fence agent is told, as Pacemaker and people write it.
+// Parsing of a fence agent's options, as Pacemaker and operators write them.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +11,7 @@ import type { Power } from "../../../../sdk/mod.ts";
 
 const options = allOptions(ipmilan);
 
-test("lines: white space, comments, quotes, signs in the value, older names, unknown ones", () => {
+test("input lines: white space, comments, quotes, special characters in values, older names, unknown names", () => {
   const text =
     '\n # no=1\n  action=OFF \nipaddr="192.0.2.1"\npasswd=a b"c#d=e\npower-wait=3\nnodename=n1\nlanplus\nlogin=x\nlogin=admin';
   const values = new OptionValues(readLines(text), options);
@@ -38,7 +38,7 @@ test("the command line: long and short options, and letters that mean something 
   );
 });
 
-test("what is no option, no number or no choice is refused, as nothing means: switch the machine off", () => {
+test("an invalid option, number or choice is refused, because the default action powers the machine off", () => {
   const wrong = {
     "--acton=status": "There is no option --acton",
     "-O status": "There is no option -O",
@@ -64,12 +64,12 @@ test("what is no option, no number or no choice is refused, as nothing means: sw
   );
 });
 
-test("a shortened option, and a value that begins with a hyphen", () => {
+test("an abbreviated option, and a value that begins with a hyphen", () => {
   const given = readArguments(["--act", "status", "-p", "--secret", "-AMD5"], options);
   assert.deepEqual(Object.fromEntries(given), { action: "status", password: "--secret", auth: "MD5" });
 });
 
-test("the faces: several plugs, the older SNMP passwords, addresses in brackets, and what cannot be done", async () => {
+test("the adapters: several plugs, the older SNMP passwords, addresses in brackets, and unsupported options", async () => {
   const wanted = async (face: AgentAdapter, given: Readonly<Record<string, string>>) =>
     await face.toRequest(new OptionValues(new Map(Object.entries(given)), allOptions(face)), { useNetwork: false });
   const { parameters, targets } = await wanted(apcSnmp, { ip: "192.0.2.1", snmp_version: "3", plug: "1:3,4" });
@@ -78,7 +78,7 @@ test("the faces: several plugs, the older SNMP passwords, addresses in brackets,
   await assert.rejects(wanted(ipmilan, { ip: "192.0.2.1", target: "0x24" }), /option target is set/);
 });
 
-test("work that never ends is late all the same", async () => {
+test("work that never finishes still times out", async () => {
   await assert.rejects(
     withTimeout(1, () => new Promise(() => undefined)),
     /timed out/,

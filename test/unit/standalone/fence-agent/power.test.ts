@@ -1,4 +1,4 @@
-// An exported fence agent keeps the times that its device declares.
+// An exported fence agent honours the timings that its device declares.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -41,7 +41,7 @@ function outlet(refusals = 0) {
   return { device, log };
 }
 
-test("a reboot reads again after the settle time, waits for the minimum off time, and repeats an on that is refused", async () => {
+test("a reboot reads again after the settle time, waits for the minimum off time, and retries a refused power-on", async () => {
   const { device, log } = outlet(2);
   assert.equal(await reboot(device, "1", PATIENCE), undefined);
   assert.equal(log.filter((line) => line === "read off").length, 2);

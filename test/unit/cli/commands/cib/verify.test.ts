@@ -13,7 +13,7 @@ const resource = (agentClass: string, type: string) =>
   `<resources><primitive id="a" class="${agentClass}" type="${type}"/></resources>`;
 const SYSTEMD = "/run/systemd/system";
 
-test("a program that this machine lacks is named, and one that it has is not", () => {
+test("a missing program is reported, and an installed one is not", () => {
   for (const [sections, file, ...machine] of [
     [resource("lsb", "mail"), "/etc/init.d/mail"],
     [resource("service", "mail"), "/etc/init.d/mail"],
@@ -33,13 +33,13 @@ test("the unit of the same name replaces a missing init script", () => {
   assert.match(problemsOf(resource("lsb", "mail"), "/lib/systemd/system/mail.service")[0]?.text ?? "", /systemd:mail/);
 });
 
-test("an alert program outside of the allowed directories is named, though it exists", () => {
+test("an alert program outside the allowed directories is reported, though it exists", () => {
   const alert = (path: string) => problemsOf(`<alerts><alert id="a" path="${path}"/></alerts>`, path);
   assert.match(alert("/opt/mail.sh")[0]?.text ?? "", /alertFolders/);
   assert.deepEqual(alert("systole:webhook"), []);
 });
 
-test("two nodes and no-quorum-policy=ignore are told what to set", () => {
+test("two nodes with no-quorum-policy=ignore get advice on what to set", () => {
   const nodes = (...types: string[]) =>
     `<nodes>${types.map((type, at) => `<node id="${at}" uname="n${at}" type="${type}"/>`).join("")}</nodes>`;
   const property = (name: string, value: string) =>

@@ -49,7 +49,7 @@ test("the metrics address becomes the new node's own, or is omitted and reported
   assert.deepEqual([chosen.file.metrics, chosen.omitted], [{ address: "203.0.113.2", port: 7406 }, []]);
 });
 
-test("flags and --set give values of the type that the key has", () => {
+test("flags and --set give values of the key's type", () => {
   const settings = [
     ...clusterSettings({ detectionTimeout: "1500ms", arbiter: "https://192.0.2.9/r" }, "secret"),
     ...readSettings(["mainSilenceMs=9000", "log.file=7", "sandbox.wall=false", "quorum.arbiter.parameters.ca=1=2"]),
@@ -65,7 +65,7 @@ test("flags and --set give values of the type that the key has", () => {
   });
 });
 
-test("--set adds to what the flags say, and cannot contradict them", () => {
+test("--set adds to the flags, and cannot contradict them", () => {
   const flags = clusterSettings({ twoNode: true, detectionTimeout: "10s" }, undefined);
   const merged = (...pairs: string[]) => withSettings({}, mergeSettings(flags, readSettings(pairs)));
   assert.deepEqual(merged('quorum={"waitForAll":true}', "detectionTimeoutMs=10000"), {
@@ -76,7 +76,7 @@ test("--set adds to what the flags say, and cannot contradict them", () => {
     assert.throws(() => merged(pair), { code: "usage" }, pair);
 });
 
-test("wrong settings are usage errors", () => {
+test("invalid settings are usage errors", () => {
   const usage = { code: "usage" };
   for (const pair of ["persistTimeout=1000", "persistTimeoutMs=5s", "persistTimeoutMs=1", "node=x", "log", "audit.x=1"])
     assert.throws(() => readSettings([pair]), usage, pair);

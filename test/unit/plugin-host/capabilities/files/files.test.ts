@@ -1,4 +1,4 @@
-// Files for plugins: what is granted, and no way around it by links.
+// File access for plugins: grants, and no bypass through links.
 
 import assert from "node:assert/strict";
 import {
@@ -42,7 +42,7 @@ test("writing, reading, removing", async () => {
   assert.equal(await files.readText(inOpen("a")), undefined);
 });
 
-test("what is not granted is denied, in whatever spelling", async () => {
+test("a path that is not granted is denied, in any spelling", async () => {
   for (const path of [join(folder, "closed/secret"), `${folder}/open/../closed/secret`, "/etc/passwd"]) {
     await assert.rejects(files.readText(path), { code: "permission-denied" }, path);
     await assert.rejects(files.writeText(path, "x"), { code: "permission-denied" }, path);
@@ -53,7 +53,7 @@ test("what is not granted is denied, in whatever spelling", async () => {
   assert.equal(readFileSync(join(folder, "closed/secret"), "utf8"), "secret");
 });
 
-test("a symbolic link in a granted folder opens nothing else", async () => {
+test("a symbolic link in a granted directory gives no further access", async () => {
   symlinkSync(join(folder, "closed"), inOpen("folder"));
   symlinkSync(join(folder, "closed/secret"), inOpen("link"));
   await assert.rejects(files.readText(inOpen("folder/secret")), { code: "permission-denied" });
@@ -63,7 +63,7 @@ test("a symbolic link in a granted folder opens nothing else", async () => {
   assert.equal(readFileSync(join(folder, "closed/secret"), "utf8"), "secret", "the link was replaced, not followed");
 });
 
-test("links in what the operator wrote are followed, as /var/run on every machine; nothing that a star stands for", async () => {
+test("links in a path that the operator wrote are followed, such as /var/run, but not in the part that a wildcard matches", async () => {
   for (const one of ["real/app", "real/other"]) mkdirSync(join(folder, one), { recursive: true });
   symlinkSync("real", join(folder, "written"));
   symlinkSync("../other", join(folder, "real/app/away"));
@@ -98,7 +98,7 @@ test("links in what the operator wrote are followed, as /var/run on every machin
   await assert.rejects(below.readText(`${folder}/written/app/away/secret`), { code: "permission-denied" });
 });
 
-test("a link that somebody else has made is not followed", {
+test("a link that another user has created is not followed", {
   skip: skipIfQuick || (process.getuid?.() !== 0 && "needs root"),
 }, async () => {
   symlinkSync("closed", join(folder, "foreign"));
@@ -108,7 +108,7 @@ test("a link that somebody else has made is not followed", {
   await assert.rejects(own.readText(file), { code: "permission-denied" });
 });
 
-test("too large, no folder: each says so", async () => {
+test("an oversized file and a missing directory have their own errors", async () => {
   writeFileSync(inOpen("large"), Buffer.alloc(1024 * 1024 + 1));
   await assert.rejects(files.readText(inOpen("large")), { code: "generic", message: /more than 1048576 bytes/ });
   await assert.rejects(files.writeText(inOpen("x"), "x".repeat(1024 * 1024 + 1)), { code: "generic" });
@@ -125,7 +125,7 @@ test("a file of the largest size is read whole", async () => {
   assert.equal(await files.readText(inOpen("whole")), `${text}\n`);
 });
 
-test("what the kernel answers at once is checked like any file", { skip: process.platform !== "linux" }, async () => {
+test("files in /sys and /proc are checked like any other", { skip: process.platform !== "linux" }, async () => {
   const kernel = (read: readonly string[], device: string) =>
     grantedFiles(createGrants("agents/x", "r", { read }, { device }, () => undefined));
   const flags = kernel(["/sys/class/net/{device}/flags", "/proc/self/mountinfo"], "lo");

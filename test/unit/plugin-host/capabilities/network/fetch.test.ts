@@ -7,7 +7,7 @@ import { after, before, test } from "node:test";
 import { fetchBuffered } from "../../../../../runtime/plugin-host/capabilities/network/fetch.ts";
 
 const never = new AbortController().signal;
-/** Whatever is asked for. */
+/** Allows every request. */
 const everything = { check: () => undefined };
 const seen: string[] = [];
 let base = "";
@@ -37,7 +37,7 @@ after(() => {
   server.close();
 });
 
-test("the whole answer comes back as plain data", async () => {
+test("the whole response is returned as plain data", async () => {
   const { status, headers, text } = await fetchBuffered(
     `${base}/a?b=c`,
     { method: "PUT", body: "on", headers: { "x-login": "me" } },
@@ -48,13 +48,13 @@ test("the whole answer comes back as plain data", async () => {
   assert.equal(seen.at(-1), "PUT /a?b=c me on");
 });
 
-test("a redirect is an answer, not a way around the grant", async () => {
+test("a redirect is returned, and cannot bypass the grant", async () => {
   const { status, headers } = await fetchBuffered(`${base}/elsewhere`, {}, never, everything);
   assert.deepEqual([status, headers["location"]], [302, "/secret"]);
   assert.equal(seen.at(-1), "GET /elsewhere");
 });
 
-test("unreachable, silent, too large, aborted: each says so", async () => {
+test("unreachable, timed out, too large, aborted: each has its own error", async () => {
   await assert.rejects(fetchBuffered("http://127.0.0.1:1/", {}, never, everything), {
     code: "generic",
     message: "http://127.0.0.1:1/ cannot be reached (ECONNREFUSED).",

@@ -8,7 +8,7 @@ const GROUP = "239.66.7.8";
 const ANY = "0.0.0.0";
 const granted = { check: () => undefined };
 
-test("a socket hears its groups and broadcast, and sends to them over its interface", async (t) => {
+test("a socket receives from its groups and broadcast, and sends to them over its interface", async (t) => {
   const closing = new AbortController();
   t.after(() => closing.abort());
   const warnings: string[] = [];
@@ -32,7 +32,7 @@ test("a socket hears its groups and broadcast, and sends to them over its interf
   assert.deepEqual(warnings, []);
 });
 
-test("while an interface is missing, nothing goes out, and one line says so", async (t) => {
+test("while an interface is missing, nothing is sent, and that is logged once", async (t) => {
   const closing = new AbortController();
   t.after(() => closing.abort());
   const warnings: string[] = [];

@@ -1,4 +1,4 @@
-// Which reloads of nginx and HAProxy are refused: only those that certainly cannot work.
+// A reload of nginx or HAProxy is refused only if it is certain to fail.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-// A conversation of real daemons is heard as it was, and as no daemon should bring it.
+// Replays a recording of real corosync daemons, unchanged and with faults.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,7 +6,7 @@ import { Random } from "../../../../../runtime/sim/random.ts";
 import { CONVERSATION, type Heard, listen } from "./recorded.ts";
 
 interface Result {
-  /** Members and quorum of one view after the other. */
+  /** The members and quorum of each view, in order. */
   readonly views: readonly string[];
   readonly datagrams: number;
   readonly logged: readonly string[];
@@ -26,7 +26,7 @@ async function hear(conversation: readonly Heard[]): Promise<Result> {
 
 const VIEWS = ["n1 n3", "n1 n2 n3", "n1 n2", "n1 n2 n3", "n1, no quorum", "n1 n2 n3"];
 
-test("nodes that come and go make the views, and every message for this node arrives", async () => {
+test("joining and leaving nodes produce the views, and every message for this node arrives", async () => {
   const { views, datagrams, logged } = await hear(CONVERSATION);
   assert.deepEqual(views, VIEWS);
   const forUs = CONVERSATION.filter(
@@ -37,13 +37,13 @@ test("nodes that come and go make the views, and every message for this node arr
   assert.deepEqual(logged, []);
 });
 
-test("twice, it makes the same views", async () => {
+test("duplicated callbacks produce the same views", async () => {
   const { views, logged } = await hear(CONVERSATION.flatMap((one) => [one, one]));
   assert.deepEqual(views, VIEWS);
   assert.deepEqual(logged, []);
 });
 
-test("out of order, the last word counts in the end", async () => {
+test("with reordered callbacks, the last ones determine the final view", async () => {
   const random = new Random("order");
   for (let run = 0; run < 50; run += 1) {
     const places = CONVERSATION.map((one, place) => ({ one, place: place + random.integer(0, 30) }));
@@ -53,7 +53,7 @@ test("out of order, the last word counts in the end", async () => {
   }
 });
 
-test("cut messages are none, and are told in few lines", async () => {
+test("truncated messages are dropped, with few log lines", async () => {
   const random = new Random("cut");
   const cut = CONVERSATION.map((one) =>
     one.what === "message" ? { ...one, bytes: one.bytes.subarray(0, random.integer(0, one.bytes.length - 1)) } : one,
@@ -64,7 +64,7 @@ test("cut messages are none, and are told in few lines", async () => {
   assert.ok(logged.length > 0 && logged.length < 12, logged.join("\n"));
 });
 
-test("from nodes that are not in the configuration, nothing is taken, and it is told in few lines", async () => {
+test("messages from unconfigured nodes are dropped, with few log lines", async () => {
   const strange = CONVERSATION.map((one, place) => (one.what === "message" ? { ...one, node: 4 + place } : one));
   const { views, datagrams, logged } = await hear(strange);
   assert.deepEqual(views, VIEWS);

@@ -1,4 +1,4 @@
-// The transport over daemons in memory: what it makes of a ring that is cut, of a daemon that ends, and of messages that are not ours.
+// The transport over daemons in memory: a partitioned ring, a daemon that exits, and foreign messages.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -37,7 +37,7 @@ async function settle(): Promise<void> {
 
 const membersOf = (node: Node): string | undefined => node.views.at(-1)?.members.join(" ");
 
-test("each part of a cut ring has a view of its own, with the daemon's word on the quorum", async () => {
+test("each partition of a ring has its own view, with the daemon's quorum state", async () => {
   const daemons = createFakeCorosync(NAMES);
   const nodes = await Promise.all(NAMES.map((name) => open(daemons, name)));
   await settle();
@@ -55,7 +55,7 @@ test("each part of a cut ring has a view of its own, with the daemon's word on t
   for (const { connection } of nodes) await connection.close();
 });
 
-test("a node whose daemon ends is alone without quorum, and joins again when the daemon is back", async () => {
+test("a node whose daemon exits is alone without quorum, and rejoins when the daemon is back", async () => {
   const daemons = createFakeCorosync(NAMES);
   const [first, second] = await Promise.all([open(daemons, "n1"), open(daemons, "n2")]);
   await settle();
@@ -79,7 +79,7 @@ test("a node whose daemon ends is alone without quorum, and joins again when the
   for (const { connection } of [first, second]) await connection.close();
 });
 
-test("the votes of the daemon are a part of the view, and a change of them makes another one", async () => {
+test("the daemon's votes are part of the view, and changing them gives a new view", async () => {
   const daemons = createFakeCorosync(NAMES);
   const node = await open(daemons, "n1");
   await settle();
@@ -94,12 +94,12 @@ test("the votes of the daemon are a part of the view, and a change of them makes
   await node.connection.close();
 });
 
-test("a node that corosync.conf does not have is refused, with the names that it has", async () => {
+test("a node that is not in corosync.conf is refused, with the names that are", async () => {
   const daemons = createFakeCorosync(["a", "b"]);
   await assert.rejects(open(daemons, "n1"), /no node with the name or an address of n1, n2, n3. It has a, b\./);
 });
 
-/** Numbers that look random and are the same in each run. */
+/** A seeded pseudo-random generator. */
 function random(seed: number): () => number {
   let state = seed;
   return () => {
@@ -108,7 +108,7 @@ function random(seed: number): () => number {
   };
 }
 
-test("messages that are not ours, cut or changed ones do no harm, are counted and told", async () => {
+test("foreign, truncated and modified messages are harmless, and are counted and logged", async () => {
   const daemons = createFakeCorosync([...NAMES, "stranger"]);
   const [first, second] = await Promise.all([open(daemons, "n1"), open(daemons, "n2")]);
   await settle();
@@ -129,7 +129,7 @@ test("messages that are not ours, cut or changed ones do no harm, are counted an
   const next = random(7);
   for (let trial = 0; trial < 2_000; trial += 1) {
     const bytes = Uint8Array.from(whole);
-    // Everything but the load itself is changed or cut: what the load says is for the seal to judge.
+    // Everything but the payload is modified or truncated: the encryption layer checks the payload.
     bytes[Math.floor(next() * 12)] = Math.floor(next() * 256);
     const isSame = bytes.every((byte, index) => byte === whole[index]);
     const length = isSame ? Math.floor(next() * whole.length) : bytes.length;

@@ -24,7 +24,7 @@ test("a node is found by its name, or else by an address", () => {
   );
 });
 
-test("capital letters make no difference, and no two nodes are taken for the same one", () => {
+test("names are case-insensitive, and no two nodes are confused", () => {
   const nodes = [
     { id: 1, name: "N1", addresses: ["192.0.2.1"] },
     { id: 2, name: "n2", addresses: ["192.0.2.2"] },

@@ -1,5 +1,5 @@
-// What the libraries of a real daemon called back with on node n1, as `conversation.txt` has it: milliseconds, what, and its arguments. Three nodes of
-// Systole met, n3 lost its power and came back, more votes were expected, n1 was cut off and came back. A part of the messages is left out.
+// The library callbacks of a real daemon on node n1, recorded in `conversation.txt` as milliseconds, callback and arguments. Three Systole nodes formed a
+// cluster, n3 lost power and came back, the expected votes were raised, and n1 was partitioned and came back. Some messages are omitted.
 
 import { Buffer } from "node:buffer";
 import { readFileSync } from "node:fs";
@@ -9,7 +9,7 @@ import corosync from "../../../../../plugins/comms/corosync/mod.ts";
 import { readVotes } from "../../../../../runtime/plugin-host/corosync/client.ts";
 import { RingOrder } from "../../../../../runtime/plugin-host/corosync/ring-order.ts";
 
-/** One call. */
+/** One recorded callback. */
 export type Heard =
   | { readonly what: "message"; readonly node: number; readonly bytes: Uint8Array }
   | { readonly what: "members"; readonly lists: readonly [Uint32Array, Uint32Array, Uint32Array] }
@@ -35,7 +35,7 @@ export const CONVERSATION: readonly Heard[] = readFileSync(new URL("conversation
   .split("\n")
   .map(read);
 
-/** A node of Systole that hears what it is told. */
+/** A Systole node to which callbacks are replayed. */
 export interface Listener {
   hear(one: Heard): void;
   readonly views: readonly TransportView[];
@@ -43,7 +43,7 @@ export interface Listener {
   readonly connection: TransportConnection;
 }
 
-/** Opens the transport of n1, without a daemon behind it. `onDatagram`: gets what comes through. */
+/** Opens the transport of n1 without a daemon. `onDatagram` gets the delivered datagrams. */
 export async function listen(onDatagram: (from: string, bytes: Uint8Array) => void): Promise<Listener> {
   const world = createFakeWorld({ node: "n1", timeoutMs: Number.POSITIVE_INFINITY });
   const views: TransportView[] = [];

@@ -8,7 +8,7 @@ const IDS = new Map([
   ["n3", 3],
 ]);
 
-test("a view is told when members and quorum are of one ring, once", () => {
+test("a view is emitted once, when members and quorum belong to the same ring", () => {
   const ring = new Ring("n1");
   const members = [1, 3, 9].map((node) => ({ node, pid: 7 }));
   ring.apply({ type: "quorum", ring: "1.a", quorate: true });
@@ -20,7 +20,7 @@ test("a view is told when members and quorum are of one ring, once", () => {
   assert.equal(ring.view(IDS), undefined);
 });
 
-test("two processes of a node are one member, and it is gone with the last of them", () => {
+test("two processes of a node are one member, which leaves with the last of them", () => {
   const ring = new Ring("n1");
   const take = (...pids: readonly number[]): string | undefined => {
     const others = pids.map((pid) => ({ node: 2, pid }));

@@ -1,4 +1,4 @@
-// The controller and those who are lost: node states, fences, their failures, and a person's word.
+// Tests how the controller handles lost nodes: node states, fences, fence failures, and manual confirmation.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -21,13 +21,13 @@ test("node states follow the view: online, unclean with a fence, then down", () 
   assert(bench.effects.some((effect) => effect.type === "fenced" && effect.node === 2 && effect.incarnation === 1));
 });
 
-test("who left cleanly is down without a fence", () => {
+test("a node that left cleanly is down without a fence", () => {
   const bench = started();
   bench.view([1, 3], { departures: [{ id: 2, incarnation: 1, cause: "left" }] });
   assert.match(bench.xml, /<node_state id="2"[^>]*expected="down"/);
 });
 
-test("a fence that fails is tried again after a pause, and nothing that needs it happens", () => {
+test("a failed fence is retried after a backoff, and dependent actions wait", () => {
   const bench = started();
   const plan = [fence(1, 2), resource(2, "start", "a", 3, { after: [1] })];
   bench.plans.push(plan, plan, plan);
@@ -44,7 +44,7 @@ test("a fence that fails is tried again after a pause, and nothing that needs it
   assert.deepEqual(bench.operations, ["n3 start a"]);
 });
 
-test("results that arrive together ask for one fence, and its failure pauses for the first pause only", () => {
+test("results that arrive together request one fence, and its failure causes only the first backoff", () => {
   const bench = started([resource(1, "stop", "a", 2), resource(2, "stop", "c", 2)]);
   const plan = [fence(1, 2)];
   bench.plans.push(plan, plan, plan, plan, plan);
@@ -58,7 +58,7 @@ test("results that arrive together ask for one fence, and its failure pauses for
   assert.equal(bench.controller.deadlineMs(), bench.nowMs + 1000, "a failure during the pause does not lengthen it");
 });
 
-test("other fence devices or another view end the pause after a failed fence; other changes do not", () => {
+test("other fence devices or another view end the backoff after a failed fence; other changes do not", () => {
   const bench = started();
   const plan = [fence(1, 2)];
   bench.plans.push(plan, plan, plan, plan, plan, plan);
@@ -79,7 +79,7 @@ test("other fence devices or another view end the pause after a failed fence; ot
   assert.equal(bench.fences.length, 3);
 });
 
-test("a person's word that a node is off counts like a fence, but not against a member", () => {
+test("an operator's confirmation counts as a fence, but not for a member", () => {
   const bench = started();
   bench.give({ type: "request", from: 1, request: { id: "r1", request: "fence-confirm", node: "n2", who: "op" } });
   bench.view([1, 3], { departures: [{ id: 2, incarnation: 1, cause: "silent" }] });
@@ -89,7 +89,7 @@ test("a person's word that a node is off counts like a fence, but not against a 
   assert.match(bench.xml, /<node_state id="2"[^>]*expected="down"/);
 });
 
-test("a person's word comes before the next try of a fence that has failed", () => {
+test("an operator's confirmation preempts the retry of a failed fence", () => {
   const bench = started();
   const plan = [fence(1, 2), resource(2, "start", "a", 3, { after: [1] })];
   bench.plans.push(plan, plan, [resource(1, "start", "a", 3)]);
@@ -116,7 +116,7 @@ test("a node that only the CIB lists is fenced once", () => {
   assert.match(bench.xml, /<node_state id="7"[^>]*expected="down"/);
 });
 
-test("a CIB that numbers a node otherwise gets the number of the configuration file, and keeps what it says of the node", () => {
+test("a CIB with a different id for a node adopts the id of the configuration file, and keeps the node's data", () => {
   const bench = started();
   const xml = `<cib><configuration><crm_config/><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/><node id="9" uname="n3"><instance_attributes id="i"/></node></nodes><resources/><constraints/></configuration><status/></cib>`;
   bench.cib = parseXml(xml);

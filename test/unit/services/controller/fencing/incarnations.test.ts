@@ -1,4 +1,4 @@
-// Which lives are accounted for: a life that leaves speaks for itself alone, power that goes ends every life before.
+// Tests which incarnations are accounted for: a clean leave covers only its own incarnation, and a power loss covers all earlier ones.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -30,7 +30,7 @@ function standing(lives: Readonly<Record<number, number>>, departures: readonly 
   };
 }
 
-test("a later life that leaves does not account for the one before", () => {
+test("a later incarnation that leaves does not account for the previous one", () => {
   const lives = new OpenIncarnations();
   lives.standing(standing({ 1: 1, 2: 1 }));
   assert.equal(lives.earlier(2, 2), 1);
@@ -45,7 +45,7 @@ function saying(incarnation: number, boot: string) {
   return element("cib", {}, [element("status", {}, [element("node_state", said)])]);
 }
 
-test("a machine that has booted anew runs nothing of an earlier life; a process that was started again proves nothing", () => {
+test("a reboot accounts for earlier incarnations; a process restart does not", () => {
   const comesBackOn = (boot: string) => {
     const lives = new OpenIncarnations();
     lives.standing(standing({ 1: 1, 2: 1 }));
@@ -59,14 +59,14 @@ test("a machine that has booted anew runs nothing of an earlier life; a process 
   assert.equal(comesBackOn(""), 1);
 });
 
-test("a life that leaves accounts for itself", () => {
+test("an incarnation that leaves accounts for itself", () => {
   const lives = new OpenIncarnations();
   lives.standing(standing({ 1: 1, 2: 1 }));
   lives.standing(standing({ 1: 1 }, [{ id: 2, incarnation: 1, cause: "left" }]));
   assert.equal(lives.earlier(2, 2), undefined);
 });
 
-test("a later life that leaves before the fence does not make its node clean, and the lost life is named for the next coordinator", () => {
+test("a later incarnation that leaves before the fence does not make its node clean, and the lost one is recorded for the next coordinator", () => {
   const state = element("node_state", {
     id: "2",
     uname: "n2",

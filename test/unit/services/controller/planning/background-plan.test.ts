@@ -1,4 +1,4 @@
-// Plans that another thread makes: none is carried out that is stale, and none is waited for without end.
+// Tests background planning: no stale plan is run, and none is awaited forever.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -21,7 +21,7 @@ function planning(...underWay: readonly Step[]): Bench {
   return bench;
 }
 
-test("a plan begins when it arrives, and nobody takes the cluster for idle before", () => {
+test("a plan begins when it arrives, and the cluster does not count as idle before", () => {
   const bench = planning();
   assert.equal(bench.controller.transition?.actions, 0);
   bench.planArrives(START_A);
@@ -50,7 +50,7 @@ test("a node that is no longer the coordinator drops the plan", () => {
   assert.equal(bench.controller.transition, undefined);
 });
 
-test("a result that comes meanwhile counts for the new plan, and the old plan does not go on", () => {
+test("a result that arrives meanwhile counts for the new plan, and the old plan does not continue", () => {
   const bench = planning(START_A, { ...START_C, after: [1] });
   bench.result(0);
   assert.deepEqual(bench.operations, ["n2 start a"]);
@@ -71,7 +71,7 @@ test("a result that was held back is not late", () => {
   assert.doesNotMatch(bench.xml, /fail-count/);
 });
 
-test("answers to the roll call count, however long the plan takes", () => {
+test("responses to the operation sync count, however long the plan takes", () => {
   const { operation } = started([resource(1, "stop", "a", 3)]).sent[0] ?? assert.fail();
   const bench = started();
   bench.plansAside = true;
@@ -82,7 +82,7 @@ test("answers to the roll call count, however long the plan takes", () => {
   assert.deepEqual(bench.operations, ["n3 start c"]);
 });
 
-test("changes without end do not put off a fence", () => {
+test("continuous changes do not delay a fence", () => {
   const bench = planning();
   bench.plans.push([fence(1, 3)]);
   for (let stale = 0; stale < MAX_STALE_PLANS; stale += 1) {
@@ -93,7 +93,7 @@ test("changes without end do not put off a fence", () => {
   assert.deepEqual(bench.fences, ["n3"]);
 });
 
-test("while there is nothing to do, changes without end are planned aside", () => {
+test("while the cluster is idle, continuous changes are planned in the background", () => {
   const bench = planning();
   for (let plans = 2; plans < 10; plans += 1) {
     bench.configurationChanges();

@@ -1,4 +1,4 @@
-// What nodes could not run for want of a plugin is looked at again when the cluster agrees on the plugin, and nothing else is.
+// Tests that resources with a missing plugin, and no others, are probed again when the cluster commits the plugin.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,7 +10,7 @@ import { type Bench, resource, started } from "../bench.ts";
 const PROBE = { attributes: { CRM_meta_op_target_rc: "7" } };
 const NOT_INSTALLED = 5;
 
-/** Node n2 has said of `a` and of `b` that they are not installed, and that `c` is stopped. */
+/** Node n2 has reported `a` and `b` as not installed, and `c` as stopped. */
 function missing(): Bench {
   const other = { primitive: { id: "b", class: "ocf", provider: "heartbeat", type: "Dummy" } };
   const bench = started([
@@ -37,7 +37,7 @@ const forgotten = (bench: Bench): string[] =>
       : [],
   );
 
-test("only what the new plugin runs is looked at again, where it was missing, and as soon as it may run", () => {
+test("only the new plugin's resources are probed again, where it was missing, and as soon as it may run", () => {
   const bench = missing();
   const permissions = { read: ["/x"] };
   const version = { sha512: `sha512-${"A".repeat(86)}==`, api: 1, source: "x", permissions };

@@ -1,4 +1,4 @@
-// Many results at once cost few plans and few changes.
+// Tests that a burst of results costs few plans and few CIB changes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -19,7 +19,7 @@ function surprised(): Bench {
   return bench;
 }
 
-test("probes that find services running go on without a plan for each, and nothing else does", () => {
+test("probes that find services running continue without a plan for each, and other actions wait", () => {
   const bench = surprised();
   for (let at = 1; at < 199; at += 1) bench.result(at, 0);
   assert.equal(bench.planned, 0);
@@ -28,7 +28,7 @@ test("probes that find services running go on without a plan for each, and nothi
   assert.equal(bench.planned, 1);
 });
 
-test("a result that does not come holds the plan up for a moment only, and a lost node not at all", () => {
+test("a missing result delays the plan only briefly, and a lost node not at all", () => {
   const slow = surprised();
   assert.equal(slow.controller.deadlineMs(), slow.nowMs + 50);
   slow.nowMs += 50;
@@ -41,7 +41,7 @@ test("a result that does not come holds the plan up for a moment only, and a los
   assert.deepEqual(lost.fences, ["n3"]);
 });
 
-test("results are written together while many are to come, and the last ones at once", () => {
+test("results are batched while many are outstanding, and the last ones are written at once", () => {
   const bench = started(many(60, "start"));
   const written = () => bench.xml.split("<lrm_rsc_op").length - 1;
   for (let at = 0; at < 20; at += 1) bench.result(at);
@@ -54,7 +54,7 @@ test("results are written together while many are to come, and the last ones at 
   assert.equal(written(), 60);
 });
 
-test("a new plan takes over what is under way, also when there is no room for more", () => {
+test("a new plan adopts pending operations, even when there is no room for more", () => {
   const bench = started(many(200, "start"), many(200, "start"));
   bench.configurationChanges();
   const { planned } = bench;

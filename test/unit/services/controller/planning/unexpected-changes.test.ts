@@ -22,7 +22,7 @@ function cib(
 const standard = [pair("o-1", "stonith-enabled", "true")];
 const state = (id: string, online: string) => element("node_state", { id, crmd: online });
 
-test("what was expected is no difference, nor is what has not come yet", () => {
+test("an expected change is no difference, whether or not it has arrived", () => {
   const before = cib(standard, [state("1", "online"), state("2", "online")]);
   const expected = cib(standard, [state("1", "offline"), state("2", "offline")]);
   assert.equal(unexpectedChange(before, expected, expected), undefined);
@@ -36,11 +36,11 @@ test("bookkeeping in the root does not count, another attribute does", () => {
   assert.equal(unexpectedChange(before, cib(standard, [], { "have-quorum": "0" }), before), "/cib");
 });
 
-test("a difference is named by where it is", () => {
+test("a difference is reported with its location", () => {
   const before = cib(standard, [state("1", "online"), state("2", "online")]);
   const where = "/cib/status/node_state[2]";
   assert.equal(unexpectedChange(before, cib(standard, [state("1", "online"), state("2", "lost")]), before), where);
-  // Also where children have come, gone or changed places.
+  // Also where children were added, removed or reordered.
   assert.equal(unexpectedChange(before, cib(standard, [state("2", "lost"), state("1", "online")]), before), where);
   assert.equal(unexpectedChange(before, cib(standard, [state("1", "online")]), before), where);
   const third = cib(standard, [state("1", "online"), state("2", "online"), state("3", "online")]);

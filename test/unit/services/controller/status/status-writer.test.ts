@@ -47,7 +47,7 @@ test("edits show at once, go out one batch at a time, and receipts follow the co
   assert(writer.isSettled);
 });
 
-test("what somebody else changed is told, with the place", () => {
+test("a change by another writer is reported with its location", () => {
   const writer = new StatusWriter("w", "test", CIB);
   const other = parseXml(
     `<cib num_updates="2"><configuration><resources><primitive id="web"/></resources></configuration><status><node_state id="1"/></status></cib>`,
@@ -70,7 +70,7 @@ test("a counter or a stamp is no change", () => {
   assert.equal(writer.committed(quorum), "/cib");
 });
 
-test("a write that fails is repeated, in its order, and given up in words", () => {
+test("a failed write is retried in order, and finally dropped with a message", () => {
   const writer = new StatusWriter("w", "test", CIB);
   writer.write([join("a")]);
   for (let attempt = 1; attempt <= MAX_WRITE_ATTEMPTS; attempt++) {
@@ -85,7 +85,7 @@ test("a write that fails is repeated, in its order, and given up in words", () =
   assert.equal(writer.flush(0, 0), undefined);
 });
 
-test("what cannot be written any more takes nothing with it that went out in the same batch", () => {
+test("an edit that no longer applies does not take the rest of its batch with it", () => {
   const writer = new StatusWriter("w", "test", CIB);
   const receipts: string[] = [];
   const parent = [{ name: "status" }, { name: "node_state", id: "2" }];
@@ -131,7 +131,7 @@ test("a report that was not committed does not outlive its view, another edit do
   assert.deepEqual(receipts, ["write"], "so the node reports its result again");
 });
 
-test("what the configuration does not allow is not written again and again, until the configuration is another one", () => {
+test("an edit that the configuration rejects is not retried until the configuration changes", () => {
   const writer = new StatusWriter("w", "test", CIB);
   const refused = { outcome: "refused", code: "invalid", reason: "the name is taken" } as const;
   const attempts = (): number => {

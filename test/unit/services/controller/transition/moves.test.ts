@@ -1,10 +1,10 @@
-// What the coordinator says of a service on its way, at each step of the way.
+// Tests the coordinator's progress reports for a moving service.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../../cluster.ts";
 
-test("a move is told from its beginning to its end", () => {
+test("a move is reported from beginning to end", () => {
   const options = `<crm_config><cluster_property_set id="o"><nvpair id="o-f" name="stonith-enabled" value="false"/></cluster_property_set></crm_config><nodes/>`;
   const web = `<primitive id="web" class="ocf" provider="systole" type="dummy"/>`;
   const place = (node: string) => `<rsc_location id="l" rsc="web" node="${node}" score="50"/>`;

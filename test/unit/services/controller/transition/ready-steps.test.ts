@@ -1,4 +1,4 @@
-// The list agrees with a plain one that is sorted anew each time.
+// Tests the ready list against a plain array that is sorted each time.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -54,7 +54,7 @@ test("higher priority first, then the lower number", () => {
   assert.deepEqual(ids(walk), [2, 1, 3]);
 });
 
-test("what depends on a failure does not happen, unless it may fail", () => {
+test("actions that depend on a failed one do not run, unless it may fail", () => {
   const walk = new TransitionRun(graph({ id: 1 }, { id: 2, after: [1] }, { id: 3 }), 1, "test");
   walk.start(1);
   walk.fail(1);

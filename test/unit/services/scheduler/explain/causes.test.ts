@@ -1,4 +1,4 @@
-// What is said of actions: each cause of fencing has words of its own, and changed parameters are narrowed down to names.
+// Tests explanations of actions: each cause of fencing has its own message, and changed parameters are narrowed down to names.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -14,7 +14,7 @@ import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
 const SCHEDULER = join(import.meta.dirname, "../../../../../runtime/services/scheduler");
 const OPTIONS = { nowEpochSeconds: 1_000_600, md5Hex, explain: true };
 
-test("each text with which the scheduler fences has words for people", () => {
+test("each fencing reason of the scheduler has a message for operators", () => {
   const [node] = unpackCluster(cibFromLines("nodes n1"), OPTIONS).nodes;
   assert.ok(node !== undefined);
   const texts = new Set<string>();
@@ -49,7 +49,7 @@ property stonith-enabled=false
 ran web start n1 0
 ran web monitor n2 7`;
 
-test("changed parameters make it restart, and those are named that can be the ones", () => {
+test("changed parameters cause a restart, and the candidates are named", () => {
   const digest = 'op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8"';
   const other = 'op-digest="00000000000000000000000000000000"';
   const unnamed = "parameters-changed: its parameters have changed since it was started";

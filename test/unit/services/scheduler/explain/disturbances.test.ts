@@ -1,4 +1,4 @@
-// What a plan does to resources that run, in a sentence each.
+// Tests the one-sentence summaries of how a plan disturbs running resources.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -44,7 +44,7 @@ function toldOf(cib: Element): string[] {
   return disturbances(plan).map(({ text }) => text);
 }
 
-test("a failure, a constraint and a lost node each say so", () => {
+test("a failure, a constraint and a lost node are each named as the cause", () => {
   const failed = ran("web", "monitor", 1, 'exit-reason="process 7 has gone."');
   assert.deepEqual(told(state(1, HERE, failed) + state(2, HERE)), [
     "web is restarted on n1, because its probe failed on n1: process 7 has gone (error)",
@@ -63,7 +63,7 @@ test("a failure, a constraint and a lost node each say so", () => {
   );
 });
 
-test("what is stopped for lack of quorum is not said to restart", () => {
+test("a resource stopped for lack of quorum is not reported as restarting", () => {
   const cib = clusterOf(state(1, HERE, ran("web", "start", 0)) + state(2, HERE));
   assert.deepEqual(
     toldOf({ ...cib, attributes: { ...cib.attributes, "have-quorum": "0" } }).map((text) => text.split(",")[0]),
@@ -71,7 +71,7 @@ test("what is stopped for lack of quorum is not said to restart", () => {
   );
 });
 
-test("what starts for the first time, or goes on, is no news", () => {
+test("a resource that starts for the first time, or keeps running, is not reported", () => {
   assert.deepEqual(told(state(1, HERE) + state(2, HERE)), []);
   assert.deepEqual(told(state(1, HERE, ran("web", "start", 0)) + state(2, HERE)), []);
 });

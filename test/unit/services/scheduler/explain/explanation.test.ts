@@ -1,4 +1,4 @@
-// Explaining changes nothing, leaves nothing without a reason, and its sums come out.
+// Tests that explaining does not change the plan, gives a reason for everything, and has scores that add up.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -38,7 +38,7 @@ test("a plan is the same with reasons as without", () => {
   );
 });
 
-test("every place, every node that was not taken and every action has a reason, and scores add up", () => {
+test("every placement, rejected node and action has a reason, and scores add up", () => {
   fc.assert(
     fc.property(randomCluster, ({ cib }) => {
       const { explanation, placements, graph } = plan(cib, { explain: true });
@@ -48,7 +48,7 @@ test("every place, every node that was not taken and every action has a reason, 
         for (const other of nodes) {
           assert.equal(other.excluded === undefined, other.node === node, `${resource} on ${other.node}`);
           const last = other.steps[other.steps.length - 1];
-          // Nothing came into a score without saying why.
+          // Every part of a score has a reason.
           assert.ok(
             other.steps.every(({ reason }) => reason.code !== "internal"),
             `${resource} on ${other.node}`,
@@ -85,7 +85,7 @@ score last-failure-db#monitor_10000 n1 1000000`);
   assert.equal(n1?.score, -1_000_000);
 });
 
-test("a report says how much was not searched for", () => {
+test("a report says how many searches were skipped", () => {
   const many = Array.from({ length: 70 }, (_, i) => `primitive a${i}`);
   const cib = cibFromLines(["nodes n1 n2 n3 n4", "property stonith-enabled=false", ...many].join("\n"));
   const unanswered = (filter: { resource?: string }) => explainReport({ cib, schedule: plan, ...filter })?.unanswered;
@@ -94,7 +94,7 @@ test("a report says how much was not searched for", () => {
   assert.equal(unanswered({ resource: "a69" }), 0);
 });
 
-test("a report is about what was asked for", () => {
+test("a report covers only the requested subject", () => {
   const cib = cibFromLines(`nodes n1 n2
 property stonith-enabled=false
 <group id="stack"><primitive id="ip" class="ocf" provider="pacemaker" type="Dummy"/><primitive id="app" class="ocf" provider="pacemaker" type="Dummy"/></group>

@@ -1,5 +1,5 @@
-// Each cause names something that is there: an element of the CIB, a node, a resource. What is said to be done is what the plan
-// does, and what is said to be impossible is not in it. On random clusters, and on reference cases where they are.
+// Tests that each cause names an existing CIB element, node or resource, that reported actions are in the plan, and that actions reported as impossible are
+// not. Runs on random clusters, and on reference cases if present.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -26,20 +26,20 @@ import { randomCluster } from "./random-cib.ts";
 const NOW_EPOCH_SECONDS = 1_000_600;
 const RUNS = runs(300);
 const SEED = 20261123;
-/** Every so many of the reference cases is looked at. */
+/** Only every nth reference case is checked. */
 const REFERENCE_STEP = 12;
-/** Operations that only look, or tell. */
+/** Operations that change nothing. */
 const SILENT = ["monitor", "notify"];
 
 function plan(cib: Element, nowEpochSeconds: number): Schedule {
   return schedule(cib, { nowEpochSeconds, md5Hex, secretsRemoved: true, explain: true });
 }
 
-/** What a CIB has, by id. */
+/** The contents of a CIB, by id. */
 class Known {
   readonly elements = new Map<string, Element>();
   readonly constraints = new Map<string, Element>();
-  /** Ids of a resource and of all around and in it. */
+  /** Ids of a resource, its ancestors and its descendants. */
   readonly families = new Map<string, ReadonlySet<string>>();
   readonly #cib: Element;
 
@@ -143,7 +143,7 @@ function check(cib: Element, nowEpochSeconds: number): void {
   const planned = new Set(done.map((one) => keyOf(one.internalOperationKey ?? one.operationKey, one.node)));
   for (const one of explanation.instances) checkInstance(known, one, planned);
   for (const action of explanation.nodeActions) checkAction(known, action.node ?? "", action, planned);
-  // Nothing that is done goes unmentioned.
+  // Every action is mentioned.
   const told = [...explanation.instances.flatMap(({ actions }) => actions), ...explanation.nodeActions];
   const mentioned = new Set(
     told.filter(({ state }) => state === "planned").map((one) => keyOf(one.operationKey, one.node)),
@@ -153,7 +153,7 @@ function check(cib: Element, nowEpochSeconds: number): void {
     const key = keyOf(action.internalOperationKey ?? action.operationKey, action.node);
     assert.ok(mentioned.has(key), `${key} is not explained`);
   }
-  // What people read of the plan is explained: each resource in it has something to do, or something that it cannot do.
+  // The printed plan is explained: each resource in it has an action, or one that is blocked.
   for (const { subject, verb } of summary) {
     if (/^(Fence|Leave|Shutdown)/.test(verb)) continue;
     const own = explanation.instances.filter(({ resource }) => resource === subject);
@@ -165,14 +165,14 @@ function check(cib: Element, nowEpochSeconds: number): void {
   }
 }
 
-test("in random clusters, each cause names what is there", () => {
+test("in random clusters, each cause names something that exists", () => {
   fc.assert(
     fc.property(randomCluster, ({ cib }) => check(cib, NOW_EPOCH_SECONDS)),
     { numRuns: RUNS, seed: SEED },
   );
 });
 
-test("in reference cases, each cause names what is there", { skip: skipReferenceCases }, () => {
+test("in reference cases, each cause names something that exists", { skip: skipReferenceCases }, () => {
   const step = Number(process.env["SYSTOLE_REFERENCE_STEP"] ?? REFERENCE_STEP);
   let place = 0;
   const wrong: string[] = [];

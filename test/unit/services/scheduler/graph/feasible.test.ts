@@ -1,4 +1,4 @@
-// Plans can be carried out to their end: what would wait for ever is left out, and it is said why.
+// Tests that plans can run to completion: actions that would wait forever are omitted, with a reason.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -19,7 +19,7 @@ order a then b
 order b then a
 order b then c`;
 
-test("actions that wait for each other are left out with what waits for them, naming the orders", () => {
+test("actions in a cycle are omitted with their dependents, and the orders are named", () => {
   const { graph, problems } = plan(CIRCLE);
   const operations = graph.synapses.map(({ action }) => action.operation);
   assert.deepEqual([...new Set(operations)], ["monitor"]);
@@ -36,7 +36,7 @@ test("actions that wait for each other are left out with what waits for them, na
   );
 });
 
-test("what waits for an action that cannot be done is left out, and it is said for what", () => {
+test("dependents of an unrunnable action are omitted, and that action is named", () => {
   const { graph, problems } = plan(`node n1 unclean
 cib have-quorum=false
 property placement-strategy=utilization

@@ -1,4 +1,4 @@
-// What people are told about a node that should be fenced and cannot be: the cause that holds, and the remedy for that cause.
+// Tests the message for a node that should be fenced and cannot be: the actual cause, and its remedy.
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -24,7 +24,7 @@ function problemText(options: {
   return problems.find((problem) => problem.code === "unclean-not-fenced")?.text ?? "";
 }
 
-test("a node that cannot be fenced is told with the cause and its remedy", () => {
+test("a node that cannot be fenced is reported with the cause and its remedy", () => {
   assert.match(problemText({ quorate: false, fencing: true, device: true }), /^Node "n2".*There is no quorum here/);
   assert.doesNotMatch(problemText({ quorate: false, fencing: true, device: true }), /confirm/);
   assert.match(

@@ -5,7 +5,7 @@ import { hashOrder } from "../../../../../runtime/services/scheduler/state/hash-
 
 const numbered = (count: number): string[] => Array.from({ length: count }, (_, index) => `n${index}`);
 
-test("names come in the order of their table, whatever the order in which they went in", () => {
+test("names come in table order, whatever their insertion order", () => {
   assert.deepEqual(hashOrder(["node1", "node2"]), ["node2", "node1"]);
   assert.deepEqual(hashOrder(["node2", "node1"]), ["node2", "node1"]);
   assert.deepEqual(hashOrder([]), []);
@@ -19,7 +19,7 @@ test("a table that grows loses nothing", () => {
   }
 });
 
-// What GLib 2.74 says, with the same hash of strings.
+// The order of GLib 2.74, with the same string hash.
 test("the order is that of GLib, before and after growing", () => {
   assert.equal(hashOrder(numbered(5)).join(" "), "n0 n2 n4 n1 n3");
   assert.equal(hashOrder(numbered(10)).join(" "), "n0 n6 n5 n4 n3 n9 n2 n8 n1 n7");

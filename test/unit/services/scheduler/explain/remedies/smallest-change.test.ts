@@ -1,4 +1,4 @@
-// The smallest change does what it says, and no proper part of it does: on random clusters, and on reference cases where they are.
+// Tests that the smallest change reaches its goal and no proper subset does, on random clusters, and on reference cases if present.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -26,7 +26,7 @@ import { PAIRS, PROMOTABLE_PAIRS, type RandomCluster, randomCluster, randomPromo
 const NOW_EPOCH_SECONDS = 1_000_600;
 const RUNS = runs(60);
 const SEED = 20261122;
-/** Every so many of the reference cases is looked at. */
+/** Only every nth reference case is checked. */
 const REFERENCE_STEP = 60;
 
 type Plan = (cib: Element, wish?: PlanOptions) => Schedule;
@@ -41,14 +41,14 @@ function edited(cib: Element, edits: readonly CibEdit[]): Element {
   return result.cib;
 }
 
-/** A wish: what is to be where. */
+/** The desired placement. */
 interface Wish {
   readonly resource: string;
   readonly node: string;
   readonly goal?: Goal;
 }
 
-/** Looks for a change and judges it; whether there was one. */
+/** Searches for a change and verifies it; returns whether one was found. */
 function judge(cib: Element, wish: Wish, plan: Plan, maxTrials?: number): boolean {
   const { resource, node, goal = "runs" } = wish;
   const limit = maxTrials === undefined ? {} : { maxTrials };
@@ -80,7 +80,7 @@ function judge(cib: Element, wish: Wish, plan: Plan, maxTrials?: number): boolea
   return true;
 }
 
-/** Judges the changes for one goal in random clusters. */
+/** Verifies the changes for one goal in random clusters. */
 function judgeRandom(clusters: fc.Arbitrary<RandomCluster>, pairs: typeof PAIRS, goal: Goal, share: number): void {
   const plan = planAt(NOW_EPOCH_SECONDS);
   let asked = 0;
@@ -107,15 +107,15 @@ test("in random clusters, the change helps and no part of it does", () => {
   judgeRandom(randomCluster, PAIRS, "runs", 0.9);
 });
 
-test("in random clusters, what takes a resource off a node does that, and no part of it does", () => {
+test("in random clusters, the change takes a resource off a node, and no part of it does", () => {
   judgeRandom(randomCluster, PAIRS, "absent", 0.9);
 });
 
-test("in random clusters with a promotable clone, what promotes it on a node does that, and no part of it does", () => {
+test("in random clusters with a promotable clone, the change promotes it on a node, and no part of it does", () => {
   judgeRandom(randomPromotable, PROMOTABLE_PAIRS, "promoted", 0.95);
 });
 
-test("in random clusters with a promotable clone, what takes it off a node does that, and no part of it does", () => {
+test("in random clusters with a promotable clone, the change takes it off a node, and no part of it does", () => {
   judgeRandom(randomPromotable, PROMOTABLE_PAIRS, "absent", 0.9);
 });
 
