@@ -1,4 +1,4 @@
-// What the editor knows of the plugins of this release. Written by the program. After a change of a plugin: npm run golden -- --rewrite
+// Type declarations of the bundled plugins, for editors. Generated; after a change of a plugin, run: npm run golden -- --rewrite
 
 /** A number, also as a text. */
 type Numeric = number | `${number}`;

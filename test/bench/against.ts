@@ -1,4 +1,4 @@
-// `--against COMMIT`: the same benchmark with the nodes of an earlier commit and with those of this folder, in turns.
+// `--against COMMIT`: runs a benchmark alternately with the nodes of an earlier commit and those of the working tree.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
@@ -8,7 +8,7 @@ import { PROGRAM } from "../process/field.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");
 
-/** With the packages that are installed here. */
+/** Builds the commit with the packages that are installed here. */
 function build(commit: string, folder: string): string {
   const archive = join(folder, "source.tar");
   execFileSync("git", ["archive", "--output", archive, commit], { cwd: PROJECT });
@@ -18,7 +18,7 @@ function build(commit: string, folder: string): string {
   return join(folder, "dist/systole.mjs");
 }
 
-/** `words`: the benchmark's name and options. */
+/** Runs the benchmark with the given name and options against both builds. */
 export function runInPairs(commit: string, pairs: number, words: readonly string[]): void {
   const folder = mkdtempSync(join(tmpdir(), "systole-against-"));
   try {

@@ -1,10 +1,10 @@
-// What a monitor costs: agents of the release beside the shell agents of Debian's resource-agents, which look at the very same services. Both take
-// turns, so that a busy machine treats them alike.
+// Benchmarks monitor cost: bundled agents against the shell agents of Debian's resource-agents, on the same services. They alternate, so that machine load
+// affects both equally.
 //
-// Of ours, everything is counted: this process with its host, the plugin's process, the programs that it runs, and the service while it answers. Of a shell
-// agent, only what the script and its programs take: what its executor takes to start it comes on top. Its calls of the cluster do nothing here.
+// For our agents everything is counted: this process with its plugin host, the plugin process, its child processes, and the service while it responds. For a
+// shell agent only the script and its children count, not the executor's cost of spawning it. Its calls to the cluster are no-ops here.
 //
-// It runs in network and mount namespaces of its own.
+// Runs in private network and mount namespaces.
 
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -22,15 +22,15 @@ const SHELL_AGENTS = "/usr/lib/ocf/resource.d/heartbeat";
 const INSIDE = "SYSTOLE_BENCH_INSIDE";
 const DEFAULT_ROUNDS = 10;
 const WARM = 40;
-/** A node loads some things only when it has been there for a while. */
+/** A node loads some modules only after it has run for a while. */
 const SETTLE_MS = 12_000;
-/** Monitors of a turn; the kernel counts ended programs in steps of 10 ms. */
+/** Monitors per turn. The kernel accounts for exited processes in steps of 10 ms. */
 const TURN = 10;
-/** Nothing is looked at without a pause in a cluster either, and a plugin may look at the cluster only so often. */
+/** A real cluster also pauses between monitors, and a plugin's cluster queries are rate-limited. */
 const PAUSE_MS = 120;
 const TICK_MS = 10;
 
-/** A service and how both agents know it. */
+/** A service and its configuration for both agents. */
 interface Pair {
   readonly ours: string;
   readonly parameters: Readonly<Record<string, string>>;
@@ -83,14 +83,14 @@ function pairsIn(folder: string): readonly Pair[] {
   ];
 }
 
-/** What all programs have taken that this process started and saw end. */
+/** CPU time of all child processes that have exited and been reaped. */
 function endedMs(): number {
   const stat = readFileSync("/proc/self/stat", "utf8");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return (Number(fields[13]) + Number(fields[14])) * TICK_MS;
 }
 
-/** The processor time of one of some monitors, one after the other. */
+/** Mean CPU time of several sequential monitors. */
 async function timeOf(look: () => Promise<unknown>, counted: () => number): Promise<number> {
   const before = counted();
   for (let turn = 0; turn < TURN; turn += 1) {
@@ -136,7 +136,7 @@ async function measure(pair: Pair, resource: AgentAtWork, folder: string, rounds
     if (state !== "running") throw new Error(`${pair.ours} does not see the service: ${state}`);
   };
   const [ours, theirs]: [number[], number[]] = [[], []];
-  // A node has compiled by then what it does all the time.
+  // Warms up the JIT, as on a long-running node.
   for (let turn = 0; turn < WARM; turn += 1) {
     await look();
     await wait(PAUSE_MS);
@@ -159,7 +159,7 @@ async function inside(rounds: number): Promise<void> {
     symlinkSync("/bin/true", join(folder, "cluster", program));
   for (const words of ["link set lo up", "link add v0 type veth peer name v1", "link set v0 up", "link set v1 up"])
     spawnSync("ip", words.split(" "));
-  // It shows the interfaces of the namespace in which it was mounted.
+  // sysfs shows the interfaces of the namespace in which it was mounted.
   spawnSync("mount", ["-t", "sysfs", "sysfs", "/sys"]);
   const agents = new AgentsAtWork();
   try {
@@ -178,7 +178,7 @@ async function inside(rounds: number): Promise<void> {
   }
 }
 
-/** Prints what monitors cost. */
+/** Prints the cost of each monitor. */
 export async function benchAgents(options: readonly string[]): Promise<void> {
   const rounds = numberOption(options, "rounds", DEFAULT_ROUNDS);
   if (process.env[INSIDE] === "1") return await inside(rounds);

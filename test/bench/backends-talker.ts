@@ -1,21 +1,21 @@
-// One node of three that measure their backend (backends.ts): only the thread that talks to the others, with a node's configuration. The first node
-// sends messages of 1 KB to the others in turn for some seconds, and tells its parent how many arrived in a second. The others answer each eighth.
+// One of the three nodes of the backend benchmark (backends.ts): only the network thread, with a node's configuration. The first node sends 1 KB messages
+// round-robin for some seconds and reports the throughput to its parent. The others acknowledge every eighth message.
 
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import type { FromNetwork, NetworkStart, ToNetwork } from "../../runtime/node/network/worker-protocol.ts";
 
-/** As it is built, so that nothing has to be translated first. */
+/** The built file, so that nothing has to be transpiled first. */
 const PULSE = fileURLToPath(new URL("../../dist/pulse.mjs", import.meta.url));
 const MESSAGE = new Uint8Array(1_024);
 const ANSWER = new Uint8Array(1);
 const ANSWERED = 8;
-/** So many are under way to each of the others. */
+/** Messages in flight to each peer. */
 const WINDOW = 256;
 const ALIVE_MS = 200;
 
-/** From the parent. */
+/** Message from the parent. */
 export interface Talk {
   readonly start: NetworkStart;
   readonly seconds: number;
@@ -28,7 +28,7 @@ const tell = (message: ToNetwork): void => pulse.postMessage(message);
 setInterval(() => tell({ type: "alive" }), ALIVE_MS);
 
 const isSender = start.self.number === 1;
-/** By node: messages from it, or to it and not yet answered. */
+/** Per node: messages received from it, or sent to it and not yet acknowledged. */
 const counts = new Map<NodeId, number>();
 let others: readonly NodeId[] = [];
 let arrived = 0;
@@ -65,7 +65,7 @@ pulse.on("message", (message: FromNetwork) => {
   if (message.type === "deliver") take(message.from);
   if (message.type !== "view" || message.view.members.length <= start.peers.length) return;
   others = start.peers.map(({ number }) => number);
-  // What was under way in the view before is lost.
+  // Messages in flight in the previous view are lost.
   counts.clear();
   if (!isSender) return;
   beganMs ??= performance.now();

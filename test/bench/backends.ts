@@ -1,5 +1,5 @@
-// What each backend costs, with three nodes and its recommended settings: the processor time of an idle node, the time until the others notice that a
-// node is gone, and how many messages it carries. All of them in one run, in turns, so that they have the same neighbours on a busy machine.
+// Benchmarks each backend with three nodes and its recommended settings: idle CPU time, failure detection time and throughput. The backends alternate within
+// one run, so that machine load affects all equally.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -21,10 +21,10 @@ import { ranMs } from "./processes.ts";
 
 const TALKER = fileURLToPath(new URL("./backends-talker.ts", import.meta.url));
 const NO_CHAIN = { primaryNumber: 0, seniority: 0 };
-/** As the thread of a node runs that talks to the others: before ordinary work. */
+/** Real-time priority, like a node's network thread. */
 const FIRST = ["chrt", "--rr", "10"];
 const DEFAULT_ROUNDS = 3;
-/** All have started and found each other by then. */
+/** Time for all nodes to start and form a view. */
 const SETTLE_MS = 15_000;
 const IDLE_MS = 10_000;
 const TALK_SECONDS = 5;
@@ -32,11 +32,11 @@ const TALK_SECONDS = 5;
 /** Three nodes on a backend. */
 interface Bed {
   readonly field: Field;
-  /** The words that run a program where the node runs. */
+  /** Command prefix that runs a program in the node's namespaces. */
   enter(node: FieldNode): readonly string[];
-  /** The process whose children are the daemons that the backend needs there. */
+  /** Parent process of the backend's daemons on that node. */
   readonly daemons?: (node: FieldNode) => number;
-  /** The others hear nothing more of the machine. */
+  /** Makes the machine unreachable for the others. */
   lose(node: FieldNode): void;
   mend?(node: FieldNode): void;
 }
@@ -87,7 +87,7 @@ const BACKENDS: Readonly<Record<string, (t: TestContext) => Promise<Bed>>> = {
   heartbeat: onHeartbeat,
 };
 
-/** Milliseconds of processor time that a node takes in a second, with its daemons. */
+/** CPU milliseconds per second of a node and its daemons. */
 async function idle({ field, daemons }: Bed): Promise<number> {
   const pids: number[] = [];
   for (const node of field.nodes) {
@@ -143,7 +143,7 @@ async function measure(bed: Bed): Promise<Figures> {
   await field.together(...field.nodes);
   const detectionMs = await detection(bed);
   for (const node of field.nodes) await field.powerOff(node);
-  // To be looked at costs a node more than to be idle.
+  // Answering status requests costs a node more than idling.
   field.watch.close();
   for (const node of field.nodes) field.start(node);
   await wait(SETTLE_MS);
@@ -165,7 +165,7 @@ export async function benchBackends(options: readonly string[]): Promise<void> {
   const all = new Map<string, Figures[]>(backends.map(([name]) => [name, []]));
   for (let round = 1; round <= rounds; round += 1) {
     for (const [name, make] of backends) {
-      // A field belongs to a test, which takes it away whatever happens.
+      // A test cluster needs a test context, which guarantees its cleanup.
       await test(`${name}, round ${round}`, async (t) => {
         const figures = await measure(await make(t));
         all.get(name)?.push(figures);

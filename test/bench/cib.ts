@@ -1,5 +1,5 @@
-// Changes of the configuration: how long one takes, and how many go in a second, on three nodes as processes on this machine; with a
-// small configuration and with one of 1,000 resources (over 1 MB), because a change is to cost by what it changes.
+// Benchmarks latency and throughput of configuration changes on three local nodes. Uses a small configuration and one with 1,000 resources (over 1 MB), because
+// the cost should depend only on the size of the change.
 
 import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -27,14 +27,14 @@ const DEFAULT_SEQUENTIAL = 300;
 const DEFAULT_SECONDS = 5;
 const DEFAULT_ROUNDS = 3;
 const PATIENCE_MS = 10_000;
-/** Of the fields of /proc/PID/stat. */
+/** Unit of the times in /proc/PID/stat. */
 const MS_PER_CLOCK_TICK = 10;
-/** Before anything is measured, so that the code is compiled and the disk is awake. */
+/** Changes before the measurement, to warm up the JIT and the disk. */
 const WARM_UP = 100;
 
 const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
 
-/** A configuration in which nothing runs: what is measured is the store and the agreement, not the resources. */
+/** A configuration in which nothing runs, so that only the store and replication are measured. */
 function configurationText(resources: number): string {
   const value = "a description that makes the configuration as long as one of a large shop ".repeat(6);
   const primitives = Array.from({ length: resources }, (_, at) => {
@@ -46,20 +46,20 @@ function configurationText(resources: number): string {
   return `<configuration><crm_config><cluster_property_set id="options"><nvpair id="options-1" name="stonith-enabled" value="false"/><nvpair id="options-2" name="stop-all-resources" value="true"/><nvpair id="options-3" name="enable-startup-probes" value="false"/></cluster_property_set></crm_config><nodes>${[1, 2, 3].map((id) => `<node id="${id}" uname="n${id}"/>`).join("")}</nodes><resources>${primitives}</resources><constraints/></configuration>`;
 }
 
-/** One change, answered. */
+/** Makes one change and waits for the response. */
 async function changeOnce(client: Connection, edit: CibEdit): Promise<void> {
   const change = { id: randomUUID(), edits: [edit], who: "bench", why: "bench" };
   const outcome = await client.call("cib-change", changeParams(client.hello, change, true));
   if (outcome.outcome !== "done") throw new Error(`a change was not done: ${JSON.stringify(outcome)}`);
 }
 
-/** An attribute of the writer's own, with another value each time. */
+/** Sets the writer's own attribute to a new value. */
 function noteEdit(writer: number, value: number): CibEdit {
   const path = [...OPTIONS, { name: "nvpair", id: `bench-${writer}` }];
   return { edit: "set", path, attributes: { name: `bench-${writer}`, value: `${value}` } };
 }
 
-/** Milliseconds of each change of one writer that waits for each answer. */
+/** Latency of each change of a single writer that waits for each response. */
 async function sequential(client: Connection, count: number): Promise<number[]> {
   const took: number[] = [];
   for (let value = 0; value < count; value += 1) {
@@ -70,7 +70,7 @@ async function sequential(client: Connection, count: number): Promise<number[]> 
   return took;
 }
 
-/** Changes a second of many writers, spread over the nodes. */
+/** Throughput of concurrent writers, spread over the nodes. */
 export async function changesPerSecond(clients: readonly Connection[], seconds: number): Promise<number> {
   const began = performance.now();
   const end = began + seconds * 1000;
@@ -92,17 +92,17 @@ interface Options {
   readonly rounds: number;
 }
 
-/** One round's figures. */
+/** Results of one round. */
 interface Row {
   readonly p50: number;
   readonly p95: number;
   readonly rate: number;
-  /** Processor time of all nodes for one change: of the single writer, and of one among many. It says little of how busy the machine is. */
+  /** CPU time of all nodes per change, with one writer and with many. Largely independent of machine load. */
   readonly singleMs: number;
   readonly parallelMs: number;
 }
 
-/** Starts three nodes with that configuration; returns connections, that to the coordinator first. */
+/** Starts three nodes with the configuration. Returns their connections, the coordinator's first. */
 async function begin(cluster: DemoCluster, configuration: Element): Promise<Connection[]> {
   const watch = new ClusterWatch(cluster.nodes);
   try {
@@ -137,7 +137,7 @@ async function measureRound(cluster: DemoCluster, clients: readonly Connection[]
 }
 
 async function measure(resources: number, options: Options): Promise<void> {
-  // A node that a busy machine keeps from speaking for a second is not what is looked for.
+  // A node that is starved of CPU for a second should not count as failed here.
   const cluster = await DemoCluster.create({ program: PROGRAM, detectionTimeoutMs: PATIENCE_MS });
   const configuration = parseXml(configurationText(resources));
   let clients: Connection[] = [];
@@ -166,7 +166,7 @@ async function measure(resources: number, options: Options): Promise<void> {
   }
 }
 
-/** Processor time of everything that the nodes have started, threads included, so far. */
+/** Total CPU time so far of the nodes and their children, including threads. */
 async function processorMs(cluster: DemoCluster): Promise<number> {
   let totalMs = 0;
   for (const { pid } of await cluster.leftovers()) {
@@ -174,13 +174,13 @@ async function processorMs(cluster: DemoCluster): Promise<number> {
       const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]?.split(" ") ?? [];
       totalMs += (Number(fields[11]) + Number(fields[12])) * MS_PER_CLOCK_TICK;
     } catch {
-      // It has ended.
+      // The process has exited.
     }
   }
   return totalMs;
 }
 
-/** Figures of three nodes on few cores say little without what else went on. */
+/** Describes the machine's load, without which results for three nodes on few cores mean little. */
 function busyWith(): string {
   return `load ${loadavg()[0]?.toFixed(1)} on ${availableParallelism()} cores`;
 }
@@ -190,7 +190,7 @@ function line(row: Row): string {
   return `${one}; ${WRITERS} writers ${row.rate.toFixed(0)} changes/s (${row.parallelMs.toFixed(1)} ms of processor each)`;
 }
 
-/** Prints the figures of Systole, then those of Pacemaker where it can be had. */
+/** Prints the results of Systole, then those of Pacemaker if it is available. */
 export async function benchCib(given: readonly string[]): Promise<void> {
   const number = (name: string, otherwise: number): number => numberOption(given, name, otherwise);
   const options = {

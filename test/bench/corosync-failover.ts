@@ -1,5 +1,5 @@
-// Failover on corosync daemons: Systole and Pacemaker on the same ones at the same time, each with a Dummy of its own. So the loss of one machine is
-// one loss for both, and both hear of it from the same ring.
+// Benchmarks failover on Corosync. Systole and Pacemaker share the same daemons, each with its own Dummy, so both learn of the same machine failure from the
+// same ring.
 
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -32,13 +32,13 @@ class Race {
     this.#lab = lab;
   }
 
-  /** Whether the Dummy of this cluster runs on the node, by the file that it makes there. */
+  /** Checks for the state file of that cluster's Dummy on the node. */
   #runs(who: Who, node: string): boolean {
     const pid = readFileSync(join(this.#lab.folder, "cluster", node, "pid"), "utf8").trim();
     return existsSync(`/proc/${pid}/root${STATE[who]}`);
   }
 
-  /** When it runs on one of these nodes, counted from `sinceMs`. */
+  /** Time from `sinceMs` until the Dummy runs on one of these nodes. */
   async started(who: Who, nodes: readonly string[], sinceMs: number): Promise<number> {
     while (!nodes.some((node) => this.#runs(who, node))) {
       if (performance.now() - sinceMs > MOST_MS) throw new Error(`${who} did not start the Dummy on ${nodes.join()}`);
@@ -71,7 +71,7 @@ class Race {
 
 /** Prints each run and the medians. */
 export async function benchCorosyncFailover(runs: number): Promise<void> {
-  // A field belongs to a test, which takes it away whatever happens.
+  // A test cluster needs a test context, which guarantees its cleanup.
   await test("failover on corosync daemons", async (t) => {
     const lab = new CorosyncLab(3, "--token", `${TOKEN_MS}`, "--token-coefficient", "0");
     const config = { transport: { name: "corosync" }, detectionTimeoutMs: TOKEN_MS };

@@ -1,4 +1,4 @@
-// What our client gets out of a corosync daemon: takes and prints the same as corosync-beside.c.
+// Measures our Corosync client. Has the same arguments and output as corosync-beside.c.
 
 import { openCorosync } from "../../runtime/plugin-host/corosync/client.ts";
 
@@ -13,7 +13,7 @@ const group = await openCorosync((text) => process.stderr.write(`${text}\n`)).jo
   onMessage();
 });
 
-/** Keeps so many messages under way; resolves with how many arrived in a second. */
+/** Keeps a fixed number of messages in flight. Resolves with the messages per second. */
 function flood(): Promise<number> {
   const begin = performance.now();
   const end = begin + seconds * 1_000;

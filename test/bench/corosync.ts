@@ -1,4 +1,4 @@
-// Messages through real corosync daemons: our client beside a C program, in pairs, so that both have the same neighbours on a busy machine.
+// Benchmarks throughput over real Corosync daemons: our client against a C program, alternating, so that machine load affects both equally.
 
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
@@ -13,14 +13,14 @@ const BESIDE = fileURLToPath(new URL("./corosync-beside.c", import.meta.url));
 
 const MESSAGE_BYTES = 1_024;
 const SECONDS = 3;
-/** Messages that are under way at the same time. */
+/** Messages in flight. */
 const WINDOW = 1_000;
 const ROUND_TRIPS = 1_000;
 const DEFAULT_ROUNDS = 5;
 const DEFAULT_RUNS = 5;
 const WORKLOAD = [SECONDS, MESSAGE_BYTES, WINDOW, ROUND_TRIPS].map(String);
 
-/** Both run as the threads of a node do: before ordinary work. */
+/** Both run at real-time priority, like a node's threads. */
 const FIRST = ["chrt", "--rr", "10"];
 
 interface Figures {
@@ -42,7 +42,7 @@ function inWords(who: string, rounds: readonly Figures[]): string {
   return `${who}: ${middle("perSecond")} messages/s, round trip ${middle("medianUs")} us, slowest 5 % ${middle("slowUs")} us\n`;
 }
 
-/** Messages beside C, then failover beside Pacemaker. */
+/** Compares throughput with C, then failover with Pacemaker. */
 export async function benchCorosync(options: readonly string[]): Promise<void> {
   const missing = corosyncMissing();
   if (missing !== false) {
@@ -55,7 +55,7 @@ export async function benchCorosync(options: readonly string[]): Promise<void> {
   if (runs > 0) await benchCorosyncFailover(runs);
 }
 
-/** Prints the medians of both, and how ours stands to C. */
+/** Prints both medians and their ratio. */
 function benchMessages(rounds: number): void {
   const lab = new CorosyncLab(3, "--no-pacemaker", "--transport", "udpu");
   try {

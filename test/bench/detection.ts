@@ -1,6 +1,6 @@
-// How short a silence can be taken for death: healthy nodes that are given up, with each detection time and each loss, idle and beside busy loops. Each
-// cluster has three nodes in network namespaces, and one link that works. Only a few clusters run at a time: all nodes have the same
-// precedence, and with 36 of them on two cores a pulse waited up to 0.9 s in a second for the others.
+// Counts false positives of the failure detector for each detection timeout and packet loss rate, idle and under CPU load. Each cluster has three nodes in
+// network namespaces and one working link. Only a few clusters run at a time: all nodes have the same scheduling priority, and with 36 on two cores a network
+// thread waited up to 0.9 s per second.
 
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -14,9 +14,9 @@ import { busyLoops } from "../soak/chaos/faults.ts";
 import { numberOption, numbersOption } from "./options.ts";
 import { comeFirst, type Member, withField } from "./with-field.ts";
 
-/** The clusters that started last have disturbed the others until then. */
+/** Until then, the startup of the last clusters disturbs the others. */
 const SETTLE_MS = 30_000;
-/** Above the nodes of tests, which may run beside a long measurement. A real machine has one node. */
+/** Higher than the nodes of tests, which may run during a long measurement. A real machine has one node. */
 const PRIORITY = 12;
 
 interface Trial {
@@ -45,7 +45,7 @@ async function prepare(field: Field, members: readonly [Member, ...Member[]], tr
   return counted;
 }
 
-/** Starts one cluster after the other, and measures when all are there. */
+/** Starts the clusters one by one, and measures once all are up. */
 function withAll([trial, ...rest]: readonly Trial[], measure: (all: Counted[]) => Promise<void>): Promise<void> {
   if (trial === undefined) return measure([]);
   const config = { detectionTimeoutMs: trial.detectionTimeoutMs };
@@ -55,7 +55,7 @@ function withAll([trial, ...rest]: readonly Trial[], measure: (all: Counted[]) =
   });
 }
 
-/** Prints a line for each load, detection time and loss. */
+/** Prints a line for each load, detection timeout and loss rate. */
 export async function benchDetection(options: readonly string[]): Promise<void> {
   const lacking = networksMissing();
   if (lacking !== undefined) throw new Error(lacking);

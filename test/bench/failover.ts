@@ -1,4 +1,4 @@
-// How long the demonstration's web address is silent after its node breaks, and where that time goes.
+// Measures and breaks down the downtime of the demo's web address after its node fails.
 
 import { spawnSync } from "node:child_process";
 import { PROGRAM } from "../process/field.ts";

@@ -1,5 +1,5 @@
-// How long a fence device takes to read a power and to reboot a node, called as a node calls it: through the plugin host, in a sandbox that
-// is there already. The devices are simulated, and Debian's fence agents do the same with them, in turns.
+// Benchmarks power status and reboot of fence devices, called as a node calls them: through the plugin host, in a running sandbox. The devices are simulated.
+// Debian's fence agents run against the same devices, alternating with ours.
 
 import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
@@ -8,9 +8,9 @@ import { median } from "./figures.ts";
 import { ranMs } from "./processes.ts";
 
 const DEFAULT_ROUNDS = 30;
-/** One of theirs for so many of ours. */
+/** Debian's agent runs once per this many calls of ours. */
 const THEIRS_EVERY = 5;
-/** Readings of a power for one reading of the processor time, which itself takes a quarter of what one of them does. */
+/** Status calls per CPU time sample, because sampling costs a quarter of one call. */
 const STATUSES_AT_ONCE = 10;
 
 interface Rival {

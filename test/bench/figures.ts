@@ -1,6 +1,6 @@
-// Small sums over measured values.
+// Statistics helpers.
 
-/** The middle value (the mean of the two in the middle); NaN of nothing. */
+/** Returns NaN for an empty list. For an even count, the mean of the two middle values. */
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
   const middle = sorted.length / 2;
@@ -9,7 +9,7 @@ export function median(values: readonly number[]): number {
   return (low + high) / 2;
 }
 
-/** The value that so many of a hundred do not exceed; NaN of nothing. */
+/** The percentile is from 0 to 100. Returns NaN for an empty list. */
 export function percentile(values: readonly number[], hundredth: number): number {
   const sorted = [...values].sort((a, b) => a - b);
   return sorted[Math.max(0, Math.ceil((hundredth / 100) * sorted.length) - 1)] ?? Number.NaN;

@@ -1,4 +1,4 @@
-// Many dummies at once under a real Corosync and Pacemaker on three nodes.
+// Starts many dummies at once under a real three-node Corosync and Pacemaker cluster.
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,7 +15,7 @@ export function dummies(count: number, provider: string, type: string): string {
   return Array.from({ length: count }, (_, at) => one(`r${at}`)).join("");
 }
 
-/** How many run after which time, in words. They are counted by their files, which costs Pacemaker nothing. */
+/** Describes how many run after what time. Counts their state files, which puts no load on Pacemaker. */
 export async function startUnderPacemaker(resources: number, limitMs: number): Promise<string> {
   const lacking = corosyncMissing() || missing({ pacemakerd: "pacemaker" });
   if (lacking) return `skipped: ${lacking}`;

@@ -1,5 +1,5 @@
-// A cluster with more and more resources: how long until all run, what an action costs, and how well the coordinator answers meanwhile. Then the
-// coordinator loses its power, and in the end everything is stopped. Three nodes as processes with their default times, dummies with a monitor every 10 s.
+// Benchmarks a cluster with growing numbers of resources: time until all run, cost per action, and the coordinator's latency meanwhile. Then the coordinator
+// loses power, and finally everything is stopped. Uses three local nodes with default timeouts, and dummies with a 10 s monitor.
 
 import { readFileSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";
@@ -18,19 +18,19 @@ import { comeFirst, type Member, withField } from "./with-field.ts";
 const SIZES = [100, 1_000, 3_000, 10_000];
 const LARGEST_OF_PACEMAKER = 1_000;
 const DEFAULT_LIMIT_SECONDS = 300;
-/** Of each resource: a probe on each node, a start and the first monitor. */
+/** Actions per resource: a probe on each node, a start and the first monitor. */
 const ACTIONS = 5;
-/** Between two small questions, which show whether the main thread turns. */
+/** Interval of the small requests that measure the main thread's responsiveness. */
 const TOUCH_EVERY_MS = 50;
-/** Before the coordinator dies. Most deaths hit a quiet cluster. */
+/** Idle time before the coordinator is killed. Most failures hit an idle cluster. */
 const REST_MS = 8_000;
-/** So that a failover moves only what was lost. */
+/** Stickiness, so that a failover moves only the lost resources. */
 const STICKY = `<rsc_defaults><meta_attributes id="all">${pairs("all", { "resource-stickiness": "1" })}</meta_attributes></rsc_defaults>`;
 const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
 
 /**
- * The longest time that the node needed for a small answer, until it is over. Three nodes share the cores here, so the most that its main thread has
- * computed before such an answer stands beside it.
+ * Maximum latency of a small request until the signal aborts. Three nodes share the cores here, so the maximum CPU time of the main thread before a
+ * response is reported too.
  */
 async function longestAway(client: Connection, over: AbortSignal): Promise<string> {
   const { pid } = client.hello;
@@ -45,14 +45,14 @@ async function longestAway(client: Connection, over: AbortSignal): Promise<strin
   return `${longestMs.toFixed(0)} ms at most (computing ${busyMs.toFixed(0)})`;
 }
 
-/** Something is done to the cluster; it is over when so many resources run on so many nodes. */
+/** An action on the cluster. It is complete when the given number of resources run on the given number of nodes. */
 interface Phase {
   readonly act: () => Promise<void>;
   readonly running: number;
   readonly online: number;
 }
 
-/** The figures of a phase, in words. */
+/** Runs a phase and formats its results. */
 async function follow(client: Connection, phase: Phase, resources: number, limitMs: number): Promise<string> {
   const over = new AbortController();
   const beganMs = performance.now();

@@ -1,5 +1,5 @@
-// `npm run bench -- NAME [OPTIONS]`: figures, never verdicts. Each benchmark says what it measures and against what; a machine that is
-// busy with other things shows in the spread between the least and the greatest value.
+// `npm run bench -- NAME [OPTIONS]`: prints measurements, never pass or fail. Each benchmark states what it measures and its baseline. Other load on the
+// machine shows as spread between minimum and maximum.
 
 import { existsSync } from "node:fs";
 import { PROGRAM } from "../process/field.ts";
@@ -90,7 +90,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
 };
 
-/** These measure the built program alone. The others measure code that they import. */
+/** These measure only the built program. The others measure code that they import. */
 const PAIRED = ["cib", "detection", "failover", "live", "memory", "monitors", "overload", "power-cut"];
 
 const [name = "", ...options] = process.argv.slice(2);

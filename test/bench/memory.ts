@@ -1,4 +1,4 @@
-// Memory of one idle node: three nodes with the demonstration's resources, looked at when all is quiet.
+// Measures the memory of an idle node, in a settled three-node cluster with the demo's resources.
 
 import { readFileSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";
@@ -10,7 +10,7 @@ import { PROGRAM } from "../process/field.ts";
 import { family, proportionalMebibytes } from "./processes.ts";
 
 const WAIT_MS = 30_000;
-/** Long enough for what starting has left behind to be collected. */
+/** Long enough for the garbage from startup to be collected. */
 const QUIET_MS = 20_000;
 
 function isPlugin(pid: number): boolean {

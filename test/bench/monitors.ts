@@ -1,6 +1,6 @@
-// What a monitor costs a whole node at the pace of a cluster: a node of its own that watches its resources every 10 seconds, evenly
-// spread, with monitors gathered (timetable.ts) and without. Counted is what the kernel says that the node's main thread and the plugin's
-// process have run, less what they take in the same seconds on a node of the same age whose monitors are not due.
+// Benchmarks the cost of a monitor to a whole node: a single node monitors its resources every 10 seconds, evenly spread, with and without batching
+// (timetable.ts). The result is the CPU time of the main thread and the plugin process, minus that of a node of the same age with no monitors due, in the same
+// period.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -22,7 +22,7 @@ const DEFAULT_RESOURCES = 100;
 const INTERVAL_MS = 10_000;
 const NEVER_MS = 86_400_000;
 const DEFAULT_SECONDS = 90;
-/** Rounds of monitors in which they find together, and the garbage of the change is collected. */
+/** Time for the monitors to form batches, and for the garbage of the change to be collected. */
 const GATHER_MS = 45_000;
 const PORT = 47_311;
 
@@ -34,7 +34,7 @@ function children(pid: number): number[] {
     .map(Number);
 }
 
-/** The processes below one whose command line says that they are a plugin's. */
+/** Finds the plugin processes among a process's descendants, by command line. */
 function pluginProcesses(pid: number): number[] {
   const isPlugin = (one: number): boolean =>
     /deno|guest/.test(readFileSync(`/proc/${one}/cmdline`, "latin1").slice(0, 4_000));
@@ -54,14 +54,14 @@ function ranMs(pid: number, plugins: readonly number[]): Ran {
   return { main: threadMs(pid, pid), plugin };
 }
 
-/** How many resources a node has, and how often it looks at each. */
+/** Number of resources on a node, and their monitor interval. */
 interface Watch {
   readonly count: number;
   readonly intervalMs: number;
 }
 
 function configurationText({ intervalMs, count }: Watch): string {
-  // A plan waits for each delay. Many resources need none: their starts are spread enough.
+  // A transition waits for each delay. Many resources need none, because their starts are spread enough.
   const delayMs = (at: number): number => (count > DEFAULT_RESOURCES ? 0 : Math.floor((at * INTERVAL_MS) / count));
   const monitor = (at: number): string =>
     `<op id="r${at}-m" name="monitor" interval="${intervalMs}ms" timeout="20s" start-delay="${delayMs(at)}ms"/>`;
@@ -95,7 +95,7 @@ function begin(folder: string, port: number, gatherMonitors: boolean): ChildProc
   return spawn(process.execPath, [PROGRAM, "node", join(folder, "node.json")], { stdio: "ignore" });
 }
 
-/** What a node takes in each round of its monitors. */
+/** Measures a node's CPU time per round of monitors. */
 async function measure(node: ChildProcess, socket: string, watch: Watch, seconds: number): Promise<Ran[]> {
   const { pid } = node;
   if (pid === undefined) throw new Error("The node did not start.");
@@ -128,7 +128,7 @@ function costText(busy: readonly Ran[], idle: readonly Ran[], count: number): st
   return `${middle} ms of processor a monitor (${least} to ${most}; plugin ${plugin}, the node's main thread ${main})`;
 }
 
-/** Prints what a monitor costs with and without gathering. */
+/** Prints the cost of a monitor with and without batching. */
 export async function benchMonitors(options: readonly string[]): Promise<void> {
   const count = numberOption(options, "resources", DEFAULT_RESOURCES);
   const seconds = numberOption(options, "seconds", DEFAULT_SECONDS);

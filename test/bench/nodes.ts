@@ -1,5 +1,5 @@
-// What more nodes cost: views, changes and bytes on the wire. Up to 16 as processes in network namespaces, and the pulses and kernels of up to 64 in virtual
-// time. Two links, and the default times.
+// Benchmarks scaling with the number of nodes: view changes, configuration changes and network traffic. Runs up to 16 nodes as processes in network namespaces,
+// and the membership and kernels of up to 64 in virtual time. Uses two links and the default timeouts.
 
 import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -22,14 +22,14 @@ import { comeFirst, type Member, withField } from "./with-field.ts";
 const SECONDS = 5;
 const SIMULATED_CHANGES = 1_000;
 const TIMES = { detectionTimeoutMs: 1_000, heartbeatIntervalMs: 200 };
-/** Sixteen nodes that share two cores wait for one another longer than a second. */
+/** Sixteen nodes on two cores can wait more than a second for the CPU. */
 const PATIENT = { ...TIMES, detectionTimeoutMs: 5_000, persistTimeoutMs: 30_000 };
 /** Ethernet, IPv4, UDP. */
 const HEADER_BYTES = 42;
-/** A real node numbers its lives by the clock, which takes so many bytes more than a simulated one. */
+/** Extra bytes of a real incarnation number, which comes from the clock, over a simulated one. */
 const INCARNATION_BYTES = 8;
 
-/** Bytes that all have sent, as their network interfaces count them. */
+/** Total bytes sent, from the interface counters. */
 function sentBytes(members: readonly Member[]): number {
   const lines = members.flatMap(({ client }) => readFileSync(`/proc/${client.hello.pid}/net/dev`, "utf8").split("\n"));
   return lines
@@ -81,7 +81,7 @@ function simulate(nodes: number): string {
   return `an idle node sends ${(bytes / nodes / 1e3).toFixed(0)} kB/s; a view ${viewMs.toFixed(1)} ms after a death was noticed`;
 }
 
-/** The kernels alone, all on one core, with disks that take a millisecond. What one says to another in a millisecond is packed together. */
+/** Simulates only the kernels, on one core, with a disk latency of 1 ms. Messages to the same peer within 1 ms are batched. */
 function simulateChanges(nodes: number): string {
   const cluster = new Cluster({ nodes, featureLevel: FEATURE_LEVEL, wire: (message) => message });
   cluster.view([...cluster.nodes.keys()]);

@@ -1,6 +1,6 @@
-// The options of a benchmark.
+// Parses benchmark options.
 
-/** The word after `--NAME`. */
+/** The argument after `--NAME`. */
 export function textOption(options: readonly string[], name: string): string | undefined {
   const at = options.indexOf(`--${name}`);
   return at < 0 ? undefined : (options[at + 1] ?? "");

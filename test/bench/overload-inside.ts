@@ -1,5 +1,5 @@
-// The benchmark "overload" inside its capsule: both clusters get the same machines, services, monitors and changes, and the same busy loops beside
-// them, at the same time.
+// The part of the "overload" benchmark that runs inside the capsule. Both clusters get the same machines, services, monitors, changes and CPU load, at the same
+// time.
 
 import { execFile } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -27,7 +27,7 @@ const CHANGE_PAUSE_MS = 500;
 const LOOK_MS = 50;
 const MOVED = "web";
 
-/** What went wrong on machines where nothing was wrong but the load. */
+/** Spurious failures caused by load alone. */
 interface Losses {
   readonly membersLost: number;
   readonly monitorsFailed: number;
@@ -35,7 +35,7 @@ interface Losses {
   readonly fences: number;
 }
 
-/** Three machines with their networks, power and services; what runs on them is the difference. */
+/** Three machines with networks, power and services. Subclasses supply the cluster manager. */
 abstract class Cluster {
   abstract readonly name: string;
   readonly folder: string;
@@ -64,7 +64,7 @@ abstract class Cluster {
     this.power = new PowerSwitch({ folder: this.switchFolder, machines: this.machines, story, lies: false });
   }
 
-  /** Starts the cluster and gives it its services. */
+  /** Starts the cluster and configures its services. */
   abstract begin(): Promise<void>;
   /** Changes the configuration; it may fail. */
   abstract change(number: number): Promise<void>;
@@ -78,7 +78,7 @@ abstract class Cluster {
     if (wrong !== undefined) throw new Error(`${this.name} does not get well: ${wrong}`);
   }
 
-  /** Cuts the power under a service; after how many milliseconds it starts elsewhere. */
+  /** Powers off the machine of a service. Returns the milliseconds until the service starts elsewhere. */
   async failover(): Promise<number> {
     const on = this.services.running().find(({ name }) => name === MOVED)?.machine;
     const machine = this.machines.find(({ name }) => name === on);
@@ -174,7 +174,7 @@ class PacemakerCluster extends Cluster {
   }
 }
 
-/** The services run on, with monitors and changes, for so many seconds; then one machine loses its power. */
+/** Runs the services with monitors and changes for `seconds`, then powers off one machine. */
 async function measure(cluster: Cluster, seconds: number): Promise<string> {
   const before = cluster.losses();
   const endMs = epochMs() + seconds * 1_000;
@@ -202,7 +202,7 @@ async function run({ folder, program, loops, seconds }: OverloadOptions): Promis
   else process.stdout.write(`Pacemaker beside it: skipped, ${missing}\n`);
   const processors = availableParallelism();
   for (const each of loops) {
-    // Each measurement begins with clusters that are well, on a machine that does nothing else.
+    // Each measurement starts with healthy clusters on an idle machine.
     await Promise.all(clusters.map((cluster) => (each === loops[0] ? cluster.begin() : undefined)));
     await Promise.all(clusters.map((cluster) => cluster.settled()));
     const busy = busyLoops(each * processors);

@@ -1,5 +1,5 @@
-// Corosync and Pacemaker, as Debian installs them, on machines of the same kind as those of the chaos campaign. What they need in the system's
-// folders is laid over these in the capsule, and is gone with it.
+// Runs Debian's Corosync and Pacemaker on the same kind of machines as the chaos campaign. Their files are overlaid on the system directories inside the
+// capsule and disappear with it.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -17,7 +17,7 @@ export const AGENTS: Agents = { provider: "bench", device: "fence_bench" };
 export const COROSYNC_LOG = "var/log/corosync/corosync.log";
 export const PACEMAKER_LOG = "var/log/pacemaker/pacemaker.log";
 
-/** A machine's first process. Pacemaker may want to reset a machine through sysrq: that must not reach the real one. */
+/** A machine's init process. Pacemaker may try to reset a machine through sysrq, which must not reach the host. */
 export const INIT = `
 own=$5
 [ ! -e /proc/sysrq-trigger ] || mount --bind /dev/null /proc/sysrq-trigger || exit 1
@@ -29,7 +29,7 @@ until corosync-quorumtool -s >/dev/null 2>&1 || [ $? = 2 ]; do sleep 0.1; done
 pacemakerd -f >/dev/null 2>&1 &
 while :; do sleep 86400 & wait $!; done`;
 
-/** The same as the agent "process" here, as far as this benchmark needs it. */
+/** Equivalent of the bundled `process` agent, as far as this benchmark needs it. */
 const AGENT = `#!/bin/sh
 pid=/run/bench-$OCF_RESOURCE_INSTANCE
 alive() { [ -s "$pid" ] && kill -0 "$(cat "$pid")" 2>/dev/null; }
@@ -53,7 +53,7 @@ END
 esac
 `;
 
-/** Speaks to the power switch (test/soak/chaos/power-switch.ts) as the fence device of Systole does. */
+/** Controls the power switch (test/soak/chaos/power-switch.ts), like Systole's fence device. */
 const fenceAgent = (switchFolder: string): string => `#!/bin/sh
 action=reboot port= folder=${switchFolder}
 while IFS='=' read -r key value; do case $key in action) action=$value ;; port|plug|nodename) port=$value ;; esac; done
@@ -75,13 +75,13 @@ esac
 exit 0
 `;
 
-/** Why Corosync and Pacemaker cannot take part; undefined if they can. */
+/** The reason why Corosync and Pacemaker are unavailable, or undefined. */
 export function pacemakerMissing(): string | undefined {
   const missing = PROGRAMS.filter((program) => spawnSync("sh", ["-c", `command -v ${program}`]).status !== 0);
   return missing.length === 0 ? undefined : `${missing.join(", ")} not found`;
 }
 
-/** Lays the agents over the system's folders, and writes what each machine needs. */
+/** Overlays the agents on the system directories, and writes each machine's files. */
 export function preparePacemaker(folder: string, switchFolder: string, machines: readonly { folder: string }[]): void {
   layOver(folder, "/usr/sbin", { fence_bench: fenceAgent(switchFolder) });
   layOver(folder, AGENTS_FOLDER, { "bench/process": AGENT });
@@ -99,7 +99,7 @@ export function preparePacemaker(folder: string, switchFolder: string, machines:
   }
 }
 
-/** How often a machine's logs say that a member was lost, and that a monitor failed. */
+/** Counts lost members and failed monitors in a machine's logs. */
 export function pacemakerLosses(folder: string): { readonly membersLost: number; readonly monitorsFailed: number } {
   const count = (path: string, pattern: RegExp): number =>
     readFileSync(join(folder, path), "latin1").match(pattern)?.length ?? 0;

@@ -1,6 +1,6 @@
-// What an overloaded machine does to a cluster: three nodes with services, monitors and changes, beside ever more busy loops, and then a failover
-// among them. Corosync with Pacemaker does the same beside it, in the same minutes, where it is installed. All of it lives in a capsule
-// (test/soak/chaos/capsule.ts); this is the part outside.
+// Benchmarks a cluster on an overloaded machine: three nodes with services, monitors and changes under increasing CPU load, followed by a failover under that
+// load. Corosync and Pacemaker, if installed, run the same workload concurrently. Everything runs in a capsule (test/soak/chaos/capsule.ts); this file is the
+// launcher.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,13 +13,13 @@ import { textOption } from "./options.ts";
 const DEFAULT_LOOPS = "2,4,10";
 const DEFAULT_SECONDS = "30";
 
-/** What the benchmark in the capsule is told. */
+/** Options passed into the capsule. */
 export interface OverloadOptions {
   readonly folder: string;
   readonly program: string;
-  /** Busy loops for each processor, one measurement after the other. */
+  /** Busy loops per CPU, one entry per measurement. */
   readonly loops: readonly number[];
-  /** How long each is watched before the failover. */
+  /** Duration of each measurement before the failover. */
   readonly seconds: number;
 }
 

@@ -1,4 +1,4 @@
-// The same on a real Corosync and Pacemaker, where the laboratory beside the project can start one (Debian's packages, root).
+// The CIB benchmark on a real Corosync and Pacemaker, if the lab next to the project can start them (needs Debian's packages and root).
 
 import type { SpawnSyncReturns } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -9,12 +9,12 @@ import { fileURLToPath } from "node:url";
 
 const LAB = join(dirname(fileURLToPath(import.meta.url)), "../../../shared/lab/real-cluster");
 const NODES = 3;
-/** Until the cluster has elected its coordinator. */
+/** Attempts while waiting for the cluster to elect its DC. */
 const START_TRIES = 60;
 const CHANGES = 60;
 const WRITERS = 4;
 
-/** What is needed of the operating system. */
+/** Operating system dependencies. */
 export interface Shell {
   exists(path: string): boolean;
   run(
@@ -24,13 +24,13 @@ export interface Shell {
   ): SpawnSyncReturns<string>;
 }
 
-/** Prints how many changes a second Pacemaker's own command line makes, one after the other and four at once; or why not. */
+/** Prints the changes per second of Pacemaker's command line, sequentially and four at a time, or the reason for skipping. */
 export function benchPacemaker(shell: Shell): void {
   if (!shell.exists(LAB)) {
     process.stdout.write("Pacemaker beside it: skipped, there is no ../shared/lab/real-cluster here\n");
     return;
   }
-  // A laboratory of its own: others may be using theirs.
+  // Uses a private lab, because other labs may be in use.
   const directory = mkdtempSync(join(tmpdir(), "systole-bench-lab-"));
   const env = { ...process.env, LAB_DIR: join(directory, "lab") };
   const lab = (...words: readonly string[]) => shell.run(LAB, words, { encoding: "utf8", env });

@@ -1,5 +1,5 @@
-// What a failover takes besides the detection, step by step. A node of three loses its power, and its BMC goes on answering. The service is a dummy, so its
-// own start takes next to no time. Each run has a new cluster: it is the first failover that these nodes see.
+// Breaks down failover time after detection, step by step. One of three nodes loses power while its BMC keeps responding. The service is a dummy, so its start
+// time is negligible. Each run uses a new cluster, so it measures the nodes' first failover.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
@@ -12,12 +12,12 @@ import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { comeFirst, type Member, withField } from "./with-field.ts";
 
-/** The cluster is left alone for so long before the cut. After a minute, each node has read the power once. */
+/** Idle time before the power cut. After a minute, each node has read the power status once. */
 const QUIET_SECONDS = 65;
 /** Each step ends with an event of this code. */
 const STEPS = { view: "view", quorum: "primary", fence: "fenced", start: "start-done" };
 
-/** The first of these events of `app` from now on, with all others until then. */
+/** Collects events until the first one with this code for `app`. */
 function eventsUntil({ client }: Member, code: string, act: () => Promise<void>): Promise<readonly ClusterEvent[]> {
   return new Promise((resolve, reject) => {
     const events: ClusterEvent[] = [];
@@ -46,7 +46,7 @@ function withBmc(field: Field, victim: string, { address, port }: ServedDevice):
   });
 }
 
-/** Milliseconds, by what they were spent on. */
+/** Returns the milliseconds of each step. */
 async function measure(
   field: Field,
   members: readonly Member[],
@@ -81,7 +81,7 @@ async function measure(
   }
 }
 
-/** Prints medians for the death of a member, and for that of the coordinator. */
+/** Prints the medians for the failure of a member and of the coordinator. */
 export async function benchPowerCut(options: readonly string[]): Promise<void> {
   const config = { detectionTimeoutMs: numberOption(options, "detection", 1_000) };
   const quietMs = numberOption(options, "quiet", QUIET_SECONDS) * 1_000;

@@ -1,8 +1,8 @@
-// The processor time and memory of processes, as the kernel has counted them.
+// Reads the CPU time and memory of processes from /proc.
 
 import { readdirSync, readFileSync } from "node:fs";
 
-/** Processes behind a process: the wall's child is the plugin. */
+/** A process and its descendants. The plugin is a child of bubblewrap. */
 export function family(pid: number): number[] {
   const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8")
     .split(" ")
@@ -10,12 +10,12 @@ export function family(pid: number): number[] {
   return [pid, ...children.flatMap((child) => family(Number(child)))];
 }
 
-/** Milliseconds that a thread has run. */
+/** CPU time of a thread. */
 export function threadMs(pid: number, thread: number | string): number {
   return Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8").split(" ")[0]) / 1e6;
 }
 
-/** Milliseconds that all threads of a process and its children have run. */
+/** CPU time of all threads of a process and its children. */
 export function ranMs(pid: number | undefined): number {
   if (pid === undefined) return 0;
   let sumMs = 0;
@@ -25,7 +25,7 @@ export function ranMs(pid: number | undefined): number {
   return sumMs;
 }
 
-/** Memory of a process, with its share of what it has in common with others (PSS). */
+/** Proportional set size (PSS) of a process. */
 export function proportionalMebibytes(pid: number): number {
   const text = readFileSync(`/proc/${pid}/smaps_rollup`, "utf8");
   return Number(/^Pss:\s+(\d+) kB$/m.exec(text)?.[1] ?? "NaN") / 1024;

@@ -1,7 +1,7 @@
-// What it costs that plugins live in processes of their own: time to start, memory, a round trip, and the processor time of a
-// monitor when a node watches 100 resources every 10 seconds. Beside it the same agent in this process, and in a Node child.
+// Benchmarks the overhead of plugin processes: startup time, memory, round trip, and CPU time per monitor with 100 resources at a 10 s interval. Baselines are
+// the same agent in this process and in a plain Node child.
 //
-// Processor time is what the kernel counted for this process and the plugin's together, less what both take when idle.
+// CPU time is the sum for this process and the plugin process, minus their idle usage.
 
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -31,7 +31,7 @@ const RESOURCES = 100;
 const INTERVAL_MS = 10_000;
 const BURST = 5_000;
 const CONCURRENCY = 20;
-/** What a burst has left behind is collected meanwhile. */
+/** Time for the garbage of a burst to be collected. */
 const SETTLE_MS = 3_000;
 const IDLE_MS = 5_000;
 const DEFAULT_SECONDS = 20;
@@ -118,7 +118,7 @@ async function startIn(
   return { pluginProcess, readyMs: performance.now() - startedMs };
 }
 
-/** Calls in turn and side by side, and at the pace of a cluster. */
+/** Measures sequential calls, concurrent calls, and calls at a cluster's monitor rate. */
 async function measure(place: Place, seconds: number): Promise<void> {
   for (let warm = 0; warm < BURST; warm += 1) await place.monitor("warm");
   const alone: number[] = [];
@@ -162,7 +162,7 @@ async function measurePace(place: Place, seconds: number): Promise<void> {
   );
 }
 
-/** Prints the figures of each way of running a plugin. */
+/** Prints the results for each way of running a plugin. */
 export async function benchSandbox(options: readonly string[]): Promise<void> {
   const seconds = numberOption(options, "seconds", DEFAULT_SECONDS);
   const folder = mkdtempSync(join(tmpdir(), "systole-bench-"));
@@ -209,7 +209,7 @@ export async function benchSandbox(options: readonly string[]): Promise<void> {
   }
 }
 
-/** The host's context with the type that this agent wants. */
+/** Gives the host's context the type that this agent expects. */
 function inProcess(context: ReturnType<typeof inProcessContextOf>) {
   const { daemon } = context;
   if (daemon === undefined) throw new Error("The agent dummy declares a daemon.");

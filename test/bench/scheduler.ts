@@ -1,6 +1,6 @@
-// How fast plans are made, beside crm_simulate in the same run. A figure is the processor time of one pass: that of a whole process
-// which makes six passes, less that of one which makes two, divided by four, so that starting and reading do not count but
-// compiling and collecting garbage do. The programs take turns, because a busy machine slows down both.
+// Benchmarks the scheduler against crm_simulate in the same run. The result is the CPU time of one pass: a process with six passes minus a process with two,
+// divided by four. That excludes startup and parsing, but includes JIT compilation and garbage collection. The programs alternate, so that machine load affects
+// both.
 
 import { spawnSync } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -17,17 +17,17 @@ const MANY = 6;
 const DEFAULT_ROUNDS = 3;
 const SHARED = join(dirname(fileURLToPath(import.meta.url)), "../../../shared");
 const CASES = join(SHARED, "data/scheduler/cts");
-/** Makes the large clusters that the limits speak of. Where it is not, a cluster of the same size stands in, of other groups and constraints. */
+/** Generates the large clusters that the limits refer to. If it is missing, a cluster of the same size with other groups and constraints is used. */
 const MAKER = join(SHARED, "lab/make-scale-cib");
 
-/** Limits of what a pass may take, as parts of the time of something else. */
+/** Limits for one pass, as ratios to a baseline. */
 const LIMITS = { cases: 0.5, failedNode: 0.02, moreResources: 4, moreNodes: 2.5 };
 
 type Program = readonly string[];
 const OURS: Program = [process.execPath, PROGRAM, "simulate"];
 const THEIRS: Program = ["crm_simulate"];
 
-/** Processor milliseconds of a whole process. */
+/** CPU time of a whole process. */
 function processorMs(program: Program, path: string, passes: number): number {
   const script = 'TIMEFORMAT="%3U %3S"; time "$@" >/dev/null 2>&1';
   const command = [...program, "--profile", path, "--repeat", String(passes)];
@@ -50,7 +50,7 @@ function passMs(program: Program, path: string): number {
   );
 }
 
-/** Prints the median of the ratios of pairs that were measured one right after the other. */
+/** Prints the median ratio of back-to-back measurements. */
 function compare(title: string, rounds: number, limit: number, one: () => number, other: () => number): void {
   const pairs = Array.from({ length: rounds }, () => ({ left: one(), right: other() }));
   const ratios = pairs.map(({ left, right }) => left / right);
@@ -112,7 +112,7 @@ export function benchScheduler(options: readonly string[]): void {
   const folder = mkdtempSync(join(tmpdir(), "systole-bench-"));
   try {
     const scale = (nodes: number, resources: number) => {
-      // A folder of its own: crm_simulate profiles folders alone.
+      // Uses a separate directory, because crm_simulate profiles only directories.
       const place = join(folder, `${nodes}-${resources}`);
       mkdirSync(place);
       writeFileSync(join(place, "cib.xml"), largeCib(nodes, resources));

@@ -1,4 +1,4 @@
-// A cluster of real nodes for the time of one measurement.
+// Runs a cluster of real nodes for one measurement.
 
 import { type Connection, connectApi } from "../../runtime/client/connection.ts";
 import { setScheduling } from "../../runtime/os/native.ts";
@@ -10,10 +10,10 @@ export interface Member {
   readonly client: Connection;
 }
 
-/** Above that of nodes. */
+/** Higher than the priority of nodes. */
 const PRIORITY = 11;
 
-/** Nodes come before ordinary work, and several of them take all cores. Who waited for his turn would measure that. */
+/** Raises this process's priority. Nodes run at real-time priority and can occupy all cores, which would otherwise be measured as latency. */
 export function comeFirst(): void {
   setScheduling(0, { policy: "real-time", priority: PRIORITY, inherited: false });
 }
@@ -29,7 +29,7 @@ export async function withField<Result>(
     for (const node of field.nodes) field.start(node);
     await field.together(...field.nodes);
     const coordinator = field.watch.reports()[0]?.report.standing?.coordinator;
-    // It asks each node for everything after each change.
+    // It would request the full state of each node after every change.
     field.watch.close();
     const nodes = field.nodes.toSorted((a, b) => Number(b.id === coordinator) - Number(a.id === coordinator));
     const [first, ...others] = await Promise.all(

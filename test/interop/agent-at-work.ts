@@ -1,5 +1,4 @@
-// Resource agents of the release at work on this machine, without a cluster: in their sandbox, with parameters as a CIB has them, and
-// nothing allowed but what their permissions name.
+// Runs bundled resource agents on this machine without a cluster: sandboxed, with parameters in CIB form and only their declared permissions.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -12,32 +11,32 @@ import type { AgentOutcome, AgentVerb } from "../../runtime/services/calls.ts";
 /** Long enough for a busy machine. */
 const CALL_MS = 30_000;
 
-/** Which of these programs (with the Debian package of each) is missing; false if none is. */
+/** Names the missing programs with their Debian packages; false if none is missing. */
 export function missing(programs: Readonly<Record<string, string>>): string | false {
   const gone = Object.entries(programs).filter(([program]) => spawnSync("which", [program]).status !== 0);
   if (gone.length === 0) return false;
   return `missing: ${gone.map(([program, name]) => `the program ${program} (Debian: ${name})`).join(", ")}`;
 }
 
-/** How a call is made, where it is not as usual. */
+/** Overrides for one call. */
 export interface CallOptions {
   readonly timeoutMs?: number;
-  /** Not 0 for the recurring monitors of the cluster. */
+  /** Nonzero for recurring monitors. */
   readonly intervalMs?: number;
   readonly meta?: Readonly<Record<string, string>>;
 }
 
-/** The plugin host of a node, and what it was told. */
+/** A plugin host that records the agents' calls to it. */
 export class AgentsAtWork {
   /** Node attributes that are set. */
   readonly attributes = new Map<string, string>();
-  /** What plugins logged and what they were refused. */
+  /** Plugin log lines and permission denials. */
   readonly said: string[] = [];
   readonly #folder = mkdtempSync(join(tmpdir(), "systole-agents-"));
   readonly #host: ReturnType<typeof createPluginHost>;
   #calls = 0;
 
-  /** `path`: where programs are looked for. */
+  /** `path`: the search path for programs. */
   constructor(path = process.env["PATH"] ?? "") {
     this.#host = createPluginHost({
       nodeName: "n1",
@@ -50,7 +49,7 @@ export class AgentsAtWork {
       onEvent: ({ text }) => this.said.push(text),
       onAttribute: (name, value) =>
         void (value === null ? this.attributes.delete(name) : this.attributes.set(name, value)),
-      // A cluster of this node alone, which runs nothing else.
+      // A single-node cluster with no other resources.
       cluster: {
         nodes: () => [{ name: "n1", online: true }],
         instances: () => [],
@@ -78,7 +77,7 @@ export class AgentsAtWork {
     return { call, state, does };
   }
 
-  /** Ends what was started, too. */
+  /** Also stops everything that was started. */
   async close(): Promise<void> {
     await this.#host.close({ stopDaemons: true });
     rmSync(this.#folder, { recursive: true, force: true });
@@ -87,8 +86,8 @@ export class AgentsAtWork {
 
 export interface AgentAtWork {
   readonly call: (verb: AgentVerb, options?: CallOptions) => Promise<AgentOutcome>;
-  /** What a recurring monitor says: a state, or what is wrong. */
+  /** Result of a recurring monitor: a state or the failure reason. */
   readonly state: (options?: CallOptions) => Promise<string>;
-  /** Does it, or fails the test with the reason. */
+  /** Runs the operation, or fails the test with the reason. */
   readonly does: (verb: AgentVerb, options?: CallOptions) => Promise<void>;
 }

@@ -1,5 +1,4 @@
-// Pacemaker's own sample of an alert agent, run as an alert of Systole: it writes into its recipient's file what it writes there for
-// Pacemaker. And Pacemaker's tools take a CIB whose alerts name plugins.
+// Runs Pacemaker's sample alert agent under Systole, and checks that Pacemaker's tools accept a CIB whose alerts name plugins.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -65,7 +64,7 @@ test("Pacemaker's sample agent writes what it writes for Pacemaker", { skip: wit
   ]);
 });
 
-test("crm_verify takes alerts that name plugins", { skip: withoutTools }, () => {
+test("crm_verify accepts alerts that name plugins", { skip: withoutTools }, () => {
   const folder = mkdtempSync(join(tmpdir(), "systole-verify-"));
   const file = join(folder, "cib.xml");
   const alert = `<alert id="ops" path="systole:webhook"><meta_attributes id="ops-m"><nvpair id="ops-t" name="timeout" value="5s"/></meta_attributes><instance_attributes id="ops-i"><nvpair id="ops-k" name="key" value="k"/></instance_attributes><select><select_nodes/><select_attributes><attribute id="ops-a" name="ping"/></select_attributes></select><recipient id="ops-1" value="https://hooks.example.net/"/></alert>`;

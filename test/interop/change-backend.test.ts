@@ -1,4 +1,4 @@
-// A running cluster changes between different backends, among real daemons. Each service goes on as the same process, and nobody is fenced.
+// Switches a running cluster between backends, with real daemons. Each service keeps its process, and no node is fenced.
 
 import { test } from "node:test";
 import { begin, changeBackend } from "../process/change-backend.ts";
@@ -8,7 +8,7 @@ import { ADDRESSES, HeartbeatLab, heartbeatMissing } from "./heartbeat-lab.ts";
 
 const PORT = 7_001;
 
-test("from heartbeat, beside a real Heartbeat daemon, to udp", { skip: heartbeatMissing() }, async (t) => {
+test("switches from heartbeat to udp, next to a real Heartbeat daemon", { skip: heartbeatMissing() }, async (t) => {
   const lab = new HeartbeatLab(t, 1, ["ts1", "ts2", "ts3"], "--media", "bcast");
   const nodes = Object.entries(ADDRESSES).map(([name, address], index) => ({
     id: index + 1,
@@ -26,7 +26,7 @@ test("from heartbeat, beside a real Heartbeat daemon, to udp", { skip: heartbeat
   for (const { name } of field.nodes) lab.sees("n1", name, "dead");
 });
 
-test("from udp to corosync, and back", { skip: corosyncMissing() }, async (t) => {
+test("switches from udp to corosync and back", { skip: corosyncMissing() }, async (t) => {
   const lab = new CorosyncLab(3, "--no-pacemaker", "--token", "1000", "--token-coefficient", "0");
   t.after(() => lab.remove());
   const nodes = [1, 2, 3].map((id) => ({ id, name: `n${id}`, links: [{ address: `10.77.0.${id}`, port: PORT }] }));

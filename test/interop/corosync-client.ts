@@ -1,20 +1,20 @@
-// A program for tests: the client of the daemon beside which it was started, told by its parent what to do (corosync-daemons.ts).
+// Test program: a client of the Corosync daemon in its namespaces, controlled by its parent (corosync-daemons.ts).
 
 import type { CorosyncEvent, CorosyncGroup, CorosyncNode, CorosyncProcess } from "systole/sdk";
 import { openCorosync } from "../../runtime/plugin-host/corosync/client.ts";
 
-/** From the parent. */
+/** Commands from the parent. */
 export type ToClient =
   | { readonly type: "nodes" }
   | { readonly type: "join"; readonly group: string }
   | { readonly type: "send"; readonly bytes: Uint8Array }
-  /** From now on so many messages are on their way at any time, and nothing is said of them. */
+  /** Keeps this many messages in flight from now on, without reporting them. */
   | { readonly type: "pour"; readonly messages: number }
   | { readonly type: "close" }
-  /** Says `here`, as soon as it has done everything before. */
+  /** Barrier: replies `here` once all earlier commands are done. */
   | { readonly type: "call" };
 
-/** To the parent. */
+/** Messages to the parent. */
 export type FromClient =
   | { readonly type: "event"; readonly event: CorosyncEvent }
   | { readonly type: "nodes"; readonly nodes: readonly CorosyncNode[] }

@@ -1,4 +1,5 @@
-// Real daemons for the transport kit: it runs in one process, and each daemon takes only clients of its own namespaces, so each has one there.
+// Real Corosync daemons for the transport kit. The kit runs in one process, but a daemon accepts only clients in its own namespaces, so each daemon gets a
+// client process.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -10,14 +11,14 @@ import type { CorosyncLab } from "./corosync-lab.ts";
 
 const CLIENT = fileURLToPath(new URL("./corosync-client.ts", import.meta.url));
 
-/** What shows that everything before it has arrived. */
+/** Marker message: everything before it has been delivered. */
 const BARRIER = "barrier";
 
-/** A program beside a daemon. */
+/** A client process in a daemon's namespaces. */
 export class Client {
   readonly #child: ChildProcess;
   #answer: ((message: FromClient) => void) | undefined;
-  /** Of the present group. */
+  /** Event handler of the current group. */
   receive: ((event: CorosyncEvent) => void) | undefined;
   readonly barriers = new Set<string>();
   onBarrier: (() => void) | undefined;
@@ -67,7 +68,7 @@ export class Client {
   }
 }
 
-/** Clients beside the daemons of a laboratory, for the kit. */
+/** Clients of a lab's daemons, for the kit. */
 export class RealDaemons implements TransportDaemons {
   readonly #lab: CorosyncLab;
   readonly #clients = new Map<string, Client[]>();
@@ -113,7 +114,7 @@ export class RealDaemons implements TransportDaemons {
     },
   };
 
-  /** A client that is in no group. */
+  /** Takes a client that has not joined a group. */
   #take(node: string): Client {
     const all = this.#clients.get(node) ?? [];
     const client = all.find(({ isFree }) => isFree) ?? new Client(this.#lab.enter(node));
@@ -122,7 +123,7 @@ export class RealDaemons implements TransportDaemons {
     return client;
   }
 
-  /** Messages have one order, so whoever has heard a last one of everybody has heard everything before. */
+  /** Messages are totally ordered, so a client that has received everyone's barrier has received all earlier messages. */
   async settle(): Promise<void> {
     this.#settled += 1;
     const members = [...this.#clients.values()].flat().filter(({ isFree }) => !isFree);

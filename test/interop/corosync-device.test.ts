@@ -1,5 +1,5 @@
-// A real quorum device (corosync-qdevice beside each daemon, corosync-qnetd on a third machine) has a vote in our own count: with it, one of two nodes
-// goes on alone; without it, that one stops its services.
+// Tests that the vote of a real quorum device (corosync-qdevice on each node, corosync-qnetd on a third machine) counts in our quorum. With it, one of two
+// nodes continues alone; without it, that node stops its services.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -13,7 +13,7 @@ import { missing } from "./fence-bench.ts";
 const skip =
   corosyncMissing() || missing({ "corosync-qdevice": "corosync-qdevice", "corosync-qnetd": "corosync-qnetd" });
 
-/** The machine that is no node, and has the vote. */
+/** The machine that runs qnetd. It is not a node. */
 const WITNESS = "n3";
 const DEVICE = `device {
 model: net
@@ -33,7 +33,7 @@ function startWitness(lab: CorosyncLab): void {
   lab.run("exec", WITNESS, "sh", "-c", command);
 }
 
-/** Makes a node's daemon one of two, with the device. */
+/** Configures a node's daemon for two nodes and the quorum device. */
 function useDevice(lab: CorosyncLab, node: string): void {
   const file = join(lab.folder, "cluster", node, "etc-corosync/corosync.conf");
   const before = readFileSync(file, "utf8");
@@ -46,7 +46,7 @@ function useDevice(lab: CorosyncLab, node: string): void {
   lab.run("exec", node, "sh", "-c", command);
 }
 
-test("the vote of a real quorum device lets one of two nodes go on, and its loss stops that one", {
+test("a real quorum device lets one of two nodes continue, and losing the device stops that node", {
   skip,
 }, async (t) => {
   const lab = new CorosyncLab(3, "--no-pacemaker", "--token", "1000", "--token-coefficient", "0");

@@ -1,5 +1,5 @@
-// However a node on a corosync daemon ends, it ends with its own exit code: its pulse's thread is nearly always inside of the native library here,
-// because the daemon has far more messages for it than a cluster sends.
+// Tests that a node on Corosync always exits with its own exit code. The daemon is flooded with messages, so the network thread is nearly always inside the
+// native library.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import { Client } from "./corosync-daemons.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 
 const ENDS = 8;
-/** At once, as SIGINT or SIGTERM wants it; or in peace, where the node was faster than the second signal. */
+/** Immediate exit on SIGINT or SIGTERM, or a clean exit if the node finished before the second signal. */
 const EXITS: readonly (number | string)[] = [130, 143, 0];
 
 test(`a node that ends ${ENDS} times while messages pour in never crashes`, {
@@ -34,7 +34,7 @@ test(`a node that ends ${ENDS} times while messages pour in never crashes`, {
   for (let count = 1; count <= ENDS; count += 1) {
     field.start(node);
     await field.together(node);
-    // The second signal ends it at once, as a failure does.
+    // The second signal terminates the node immediately, like a fatal error.
     field.signal(node, "SIGINT");
     field.signal(node, "SIGTERM");
     const end = await field.ended(node);

@@ -1,4 +1,4 @@
-// Real corosync daemons for tests, one for each node in namespaces of its own, and how a node of ours gets to its daemon.
+// Lab of real Corosync daemons, one per node in separate namespaces.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { enterMachine } from "./enter-machine.ts";
 import { LAB, missing } from "./fence-bench.ts";
 
-/** Why there can be no such laboratory here; false when there can. */
+/** The reason why the lab is unavailable, or false. */
 export function corosyncMissing(): string | false {
   if (process.getuid?.() !== 0) return "root, to make network namespaces";
   return missing({ corosync: "corosync", ip: "iproute2", nsenter: "util-linux" });
@@ -18,7 +18,7 @@ export function corosyncMissing(): string | false {
 export class CorosyncLab {
   readonly folder = mkdtempSync(join(tmpdir(), "systole-corosync-"));
 
-  /** `options`: of the laboratory's `up`. */
+  /** `options`: passed to the lab's `up` command. */
   constructor(nodes: number, ...options: readonly string[]) {
     this.run("up", `${nodes}`, ...options);
     for (let node = 1; node <= nodes; node += 1) this.#waitForDaemon(`n${node}`);
@@ -29,7 +29,7 @@ export class CorosyncLab {
     this.run("exec", node, "sh", "-c", `for i in $(seq 600); do ${answers} && exit; sleep 0.1; done; exit 1`);
   }
 
-  /** A command of the laboratory. */
+  /** Runs a lab command. */
   run(...words: readonly string[]): string {
     const env = { ...process.env, LAB_DIR: join(this.folder, "cluster") };
     const { status, stdout, stderr } = spawnSync(join(LAB, "real-cluster"), words, { env, encoding: "utf8" });
@@ -37,12 +37,12 @@ export class CorosyncLab {
     return stdout;
   }
 
-  /** The words that run a program beside a node's daemon. */
+  /** Command prefix that runs a program in the namespaces of a node's daemon. */
   enter(node: string): readonly string[] {
     return enterMachine(join(this.folder, "cluster", node, "pid"));
   }
 
-  /** The daemon dies (KILL), hangs (STOP) or goes on (CONT), and so does the rest of the machine. */
+  /** Kills, freezes or resumes the daemon and the rest of its machine. */
   signalDaemon(node: string, signal: "KILL" | "STOP" | "CONT"): void {
     this.run("exec", node, "sh", "-c", `kill -${signal} $(pidof corosync)`);
   }
@@ -52,7 +52,7 @@ export class CorosyncLab {
     this.#waitForDaemon(node);
   }
 
-  /** A machine that has died is there again. */
+  /** Restarts a killed machine. */
   start(node: string): void {
     this.run("start", node);
     this.#waitForDaemon(node);

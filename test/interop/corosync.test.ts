@@ -1,5 +1,5 @@
-// Three nodes of ours on three real corosync daemons, through the whole demonstration: whatever dies or is cut off, the service goes on elsewhere,
-// the node comes back, and afterwards all have the same configuration.
+// Runs the whole demo on three nodes with real Corosync daemons. After each crash or partition the service fails over, the node rejoins, and all nodes have the
+// same configuration.
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -12,12 +12,12 @@ import { configuration, dummy, Field, type FieldNode } from "../process/field.ts
 import { Client, RealDaemons } from "./corosync-daemons.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 
-/** How a node is lost, and what has to be mended besides its process. */
+/** A failure mode of a node, and the repair that it needs besides a restart. */
 interface Loss {
   readonly what: string;
   lose(field: Field, lab: CorosyncLab, victim: FieldNode): Promise<void> | void;
   mend?(lab: CorosyncLab, victim: FieldNode): void;
-  /** What a node says that is started before that. */
+  /** Expected error of a node that is started before the repair. */
   readonly refusal?: RegExp;
 }
 
@@ -52,7 +52,7 @@ const LOSSES: readonly Loss[] = [
 
 test("a cluster on corosync daemons survives every loss of a node", { skip: corosyncMissing() }, async (t) => {
   const lab = new CorosyncLab(3, "--no-pacemaker", "--crypto", "--token", "1000", "--token-coefficient", "0");
-  // The daemons say who is gone. A node that got no processor time for a moment is not, however busy this machine is.
+  // The daemons detect failures. A node that is briefly starved of CPU must not count as failed, however busy this machine is.
   const config = { transport: { name: "corosync" }, detectionTimeoutMs: 5_000, mainSilenceMs: 30_000 };
   const field = await Field.create(t, { machines: (node, command) => [...lab.enter(node.name), ...command], config });
   t.after(() => lab.remove());
@@ -82,7 +82,7 @@ test("a cluster on corosync daemons survives every loss of a node", { skip: coro
     });
   }
 
-  await t.test("the votes that corosync expects are a part of our count", async () => {
+  await t.test("Corosync's expected votes count in our quorum", async () => {
     for (const votes of ["5", "3"]) {
       lab.run("exec", "n1", "corosync-quorumtool", "-e", votes);
       const wanted = `Quorum: 3 of ${votes} expected votes`;
@@ -105,7 +105,7 @@ test("a cluster on corosync daemons survives every loss of a node", { skip: coro
   });
 });
 
-test("with Corosync's own timeouts, nothing gets through for seconds when a machine dies, and only that one is fenced", {
+test("with Corosync's default timeouts, a machine failure blocks messages for seconds, and only that machine is fenced", {
   skip: corosyncMissing(),
 }, async (t) => {
   const lab = new CorosyncLab(3, "--no-pacemaker");
@@ -126,7 +126,7 @@ test("with Corosync's own timeouts, nothing gets through for seconds when a mach
   await field.runs(n1, "app");
   const since = field.watch.events.length;
   lab.run("cut", victim.name);
-  // Both have something to say to each other in the meantime.
+  // Both survivors have messages for each other in the meantime.
   await Promise.all([n1, n2].map((node) => field.systole(node, "resource", "cleanup", "app")));
   await field.event("the lost node is fenced", since, ({ code }) => code === "fenced");
   await field.together(n1, n2);
@@ -137,7 +137,7 @@ test("with Corosync's own timeouts, nothing gets through for seconds when a mach
     assert.doesNotMatch(field.log(node, 10_000), /without it for a while|cannot be kept|gets through/);
 });
 
-test("the transport keeps its rules over real daemons", { skip: corosyncMissing() }, async (t) => {
+test("the transport conforms over real daemons", { skip: corosyncMissing() }, async (t) => {
   const lab = new CorosyncLab(3, "--no-pacemaker", "--transport", "udpu");
   const daemons = new RealDaemons(lab);
   t.after(() => {
@@ -150,7 +150,7 @@ test("the transport keeps its rules over real daemons", { skip: corosyncMissing(
   assert.deepEqual(findingsIn(report), []);
 });
 
-test("a client never waits for a daemon that hangs, and nothing of what it sends is lost", {
+test("a client neither blocks on a hung daemon nor loses messages", {
   skip: corosyncMissing(),
 }, async (t) => {
   const lab = new CorosyncLab(1, "--no-pacemaker", "--transport", "udpu");

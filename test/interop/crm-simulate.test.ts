@@ -1,5 +1,5 @@
-// Does Pacemaker read our CIB as we mean it? The CIB of a running cluster is given to Debian's crm_simulate: idle, it must
-// find nothing to do; with a node lost, it must plan what Systole then really does.
+// Checks that Pacemaker interprets our CIB as we do, by passing the CIB of a running cluster to Debian's crm_simulate. For an idle cluster it must plan
+// nothing; after a node failure it must plan what Systole then does.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -27,7 +27,7 @@ const CHANGES = ["start", "stop", "promote", "demote"];
 const installed = spawnSync("crm_simulate", ["--version"]).status === 0;
 const skip = installed ? false : "crm_simulate is missing: install pacemaker-cli-utils";
 
-/** Every element of that name, wherever it is. */
+/** All descendant elements with that name. */
 function everywhere(element: Element, name: string): Element[] {
   return [...childrenNamed(element, name), ...element.children.flatMap((child) => everywhere(child, name))];
 }
@@ -55,7 +55,7 @@ function pacemakerPlans(cib: Element, directory: string): { actions: string[]; t
   return { actions: [...new Set(actions)].sort(), text: `${run.stdout}${formatXml(plan)}` };
 }
 
-/** The CIB at a moment at which Systole itself wants nothing done. */
+/** The CIB at a moment when Systole has no pending actions. */
 async function atRest(client: Connection): Promise<{ readonly element: Element }> {
   return await eventually(async () => {
     const queried = await client.call("cib-query", {});
@@ -110,7 +110,7 @@ test("crm_simulate finds nothing to do in an idle cluster, and after a failure p
       WAIT_MS,
     );
     assert.ok(refused, `the device did not refuse: ${watch.events.map((event) => event.text).join("\n")}`);
-    // The coordinator fences without waiting for its own changes of the status.
+    // The coordinator fences without waiting for its own status updates.
     const failed = await eventually(async () => {
       const queried = await client.call("cib-query", {});
       return nodeState(queried.element, `${victim.id}`)?.attributes["in_ccm"] === "false" && queried;
@@ -128,7 +128,7 @@ test("crm_simulate finds nothing to do in an idle cluster, and after a failure p
       return event.code === "fenced" ? [`stonith ${event.node}`] : [];
     });
     const expected = plan.actions.filter((action) => [...CHANGES, "stonith"].includes(action.split(" ")[0] ?? ""));
-    // The repaired device has other parameters, so it is restarted too: that is none of the failure's consequences.
+    // The repaired device has changed parameters, so it is restarted too. That is not a consequence of the failure.
     const ofDevice = (action: string): boolean => action.split(" ")[1] === "power";
     assert.deepEqual(
       [...new Set(did)].filter((action) => !ofDevice(action)).sort(),

@@ -1,4 +1,4 @@
-// The Debian package on a machine with a real dpkg and a real systemd: installed, started with a configuration, upgraded while a service runs, removed.
+// Tests the Debian package with real dpkg and systemd: install, start, upgrade while a service runs, and removal.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -14,7 +14,7 @@ import { configuration, dummy, Field, type FieldNode, pairs, processesOf } from 
 import { networksMissing } from "../process/networks.ts";
 import { SystemdMachines, systemdMissing, UNIT } from "./systemd-machine.ts";
 
-/** The machine has the files of this one, with changes of its own. */
+/** The test machine is an overlay on the host's files. */
 function layersMissing(): string | undefined {
   const tried = `d=$(mktemp -d) && mkdir $d/upper $d/work && mount -t overlay overlay -o lowerdir=/usr,upperdir=$d/upper,workdir=$d/work /usr; code=$?
 umount /usr 2>/dev/null; rm -rf "$d"; exit $code`;
@@ -34,7 +34,7 @@ function build(folder: string, version: string): string {
   return join(folder, `systole_${version}_${architecture}.deb`);
 }
 
-/** n1 gets the package; the others run what was built here. */
+/** n1 gets the package; the others run the local build. */
 async function begin(t: TestContext) {
   const machines = new SystemdMachines(({ name }) => (name === "n1" ? undefined : UNIT));
   const field = await Field.create(t, { networks: true, machines: machines.command });
@@ -52,7 +52,7 @@ function cluster(field: Field, home: FieldNode): string {
   return configuration(field, { fencing, resources: dummy("app"), constraints });
 }
 
-test("installed, upgraded while a service runs, and removed", { skip }, async (t) => {
+test("the package installs, upgrades while a service runs, and is removed", { skip }, async (t) => {
   const { field, one, two, three, run } = await begin(t);
   const install = (version: string) => run("dpkg", "--force-unsafe-io", "--install", build(field.directory, version));
   const show = (property: string) => run("systemctl", "show", "--value", `--property=${property}`, "systole");
@@ -132,7 +132,7 @@ test("the package depends on what the bundled plugins run", { skip: dpkgMissing(
   assert.ok(fixed.includes("arping"));
   const isEssential = (name) =>
     /^Essential: yes$/m.test(execFileSync("dpkg", ["--status", name], { encoding: "utf8" }));
-  // Who has no systemd or libvirt has no use for their plugins either.
+  // A machine without systemd or libvirt does not need their plugins either.
   const optional = { systemctl: "systemd", virsh: "libvirt-clients" };
   for (const program of fixed) {
     const name = optional[program] ?? packageOf(program);

@@ -1,4 +1,4 @@
-// Every bundled fence device that uses the network, in its sandbox, reaches a device by its host name. And a BMC that has only old TLS.
+// Tests that every bundled network fence device reaches its device by host name from the sandbox, and the handling of a BMC with only old TLS.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -19,7 +19,7 @@ import type { ByteDevice, HttpDevice } from "../../runtime/testing/devices/serve
 import { reasonOf } from "./fence-bench.ts";
 import { inOwnNetwork } from "./own-network.ts";
 
-/** The devices answer on one address of their name only. */
+/** The devices listen on only one of the name's addresses. */
 const [ADDRESS, NAME] = ["192.0.2.7", "device.example.org"];
 const hosts = { [ADDRESS]: NAME, "2001:db8::7": NAME, "127.0.0.9": "near.example.org" };
 const LOGIN = { addresses: NAME, username: "admin", password: "secret" };
@@ -84,14 +84,14 @@ inOwnNetwork("fence devices by host name", { file: import.meta.url, hosts }, () 
     assert.deepEqual(await read("http", { ...login, ...asked, server: `https://${NAME}`, fingerprint }, "1"), ON);
   });
 
-  test("a name that does not exist is named, and one that leads to this machine is denied", async () => {
+  test("an unknown host name is reported, and one that resolves to this machine is denied", async () => {
     await serveUdp(new FakeBmc(), 623, "127.0.0.9");
     const readOf = async (name: string) => reasonOf(await read("ipmi", { ...LOGIN, addresses: name }, name));
     assert.match(await readOf("none.example.org"), /none\.example\.org cannot be resolved/);
     assert.match(await readOf("near.example.org"), /may not use 127\.0\.0\.9:623\/udp/);
   });
 
-  test("a BMC without TLS 1.2 is told from one that cannot be reached", async () => {
+  test("a BMC without TLS 1.2 is distinguished from an unreachable one", async () => {
     const old = { minVersion: "TLSv1", maxVersion: "TLSv1.1", ciphers: "DEFAULT@SECLEVEL=0" } as const;
     await serveHttps(new FakeRedfish(), 8443, { ...tls, ...old });
     const outcome = await read("redfish", { ...LOGIN, port: "8443", fingerprints: fingerprint }, NAME);

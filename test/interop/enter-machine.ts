@@ -1,10 +1,10 @@
-// How a program of a test gets into a machine of a laboratory, which is a set of namespaces.
+// Runs test programs inside a lab machine, which is a set of namespaces.
 
 import { readFileSync } from "node:fs";
 
 /**
- * The words that run a program with the network and the shared memory of a machine, but seen by the other nodes' fence devices, which kill what they
- * can see. `pidFile`: names the first process of the machine.
+ * Command prefix that joins a machine's network and shared memory, but stays visible to the other nodes' fence devices, which kill the processes that they
+ * can see. `pidFile` names the machine's init process.
  */
 export function enterMachine(pidFile: string): readonly string[] {
   const pid = readFileSync(pidFile, "utf8").trim();

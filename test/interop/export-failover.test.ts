@@ -1,5 +1,5 @@
-// Each agent of the release, exported, with its real program under a real Pacemaker: it is started, its death is seen, and it goes on when its node dies.
-// `systemd-unit` needs a systemd, and is the only one that is not here.
+// Runs each bundled agent, exported, with its real program under a real Pacemaker: start, crash detection and failover. Only `systemd-unit` is left out,
+// because it needs systemd.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -13,7 +13,7 @@ import { missing } from "./fence-bench.ts";
 
 type Agents = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
-/** Each node has its own, and keeps it when it dies. */
+/** Local to each node, and survives its crash. */
 const DISK = "/var/lib/pacemaker/database";
 const PLAIN: Agents = {
   dummy: {},
@@ -31,7 +31,7 @@ const PROMOTABLE: Agents = {
   postgresql: { dataDirectory: `${DISK}/data` },
 };
 
-/** What the services need, and a server for `http-check`. Each node has a /run of its own. */
+/** Prerequisites of the services, and a server for `http-check`. Each node has a private /run. */
 const AT_BOOT = `cd /run && install -d -o postgres postgresql ${DISK}
 echo 'pid /run/nginx.pid; error_log /run/nginx.log; events {} http { access_log off; server { listen 80; return 200 $hostname; } }' >nginx.conf
 echo 'listen site\n timeout client 60s\n timeout server 60s\n timeout connect 60s\n bind :81\n server web 127.0.0.1:80' >haproxy.cfg
@@ -91,7 +91,7 @@ async function pacemakerWith(t: TestContext, agents: Agents, constraints: string
   const runs = async (node: string, role = ""): Promise<void> => {
     for (const name of Object.keys(agents))
       await until(node, `crm_resource --locate --resource ${name}`, new RegExp(`on: ${node}${role}$`, "m"));
-    // What has only begun is listed, too.
+    // Pending operations are listed too.
     await calm(node);
   };
   const failed = async (node: string): Promise<void> => {
@@ -101,7 +101,7 @@ async function pacemakerWith(t: TestContext, agents: Agents, constraints: string
   return { lab, begin, calm, on, until, runs, failed };
 }
 
-test("none is left out", () => {
+test("every bundled agent is covered", () => {
   const entries = readdirSync(new URL("../../plugins/agents", import.meta.url));
   assert.deepEqual(
     [...Object.keys({ ...PLAIN, ...PROMOTABLE }), "systemd-unit", "shared"].sort(),
@@ -109,7 +109,7 @@ test("none is left out", () => {
   );
 });
 
-test("services are started again when they die, and elsewhere when their node dies", { skip }, async (t) => {
+test("services restart after a crash, and fail over when their node dies", { skip }, async (t) => {
   const prefer = `<rsc_location id="prefer" rsc-pattern=".*" node="n1" score="100"/>`;
   const { lab, on, until, runs, failed } = await pacemakerWith(t, PLAIN, prefer);
   const page = "curl -s -m 5 --noproxy '*' http://10.77.0.80:81/";
@@ -127,7 +127,7 @@ test("services are started again when they die, and elsewhere when their node di
   await until("n2", "attrd_updater --query --name pingd", /value="1"/);
 });
 
-test("replicas are started again, promoted with the data when the primary's node dies, and the old primary follows", {
+test("replicas restart, are promoted with the data when the primary's node dies, and the old primary rejoins as a replica", {
   skip,
 }, async (t) => {
   const ban = `<rsc_location id="ban" rsc-pattern="-c$" role="Promoted" node="n2" score="-INFINITY"/>`;

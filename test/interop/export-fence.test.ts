@@ -1,5 +1,5 @@
-// Exported fence devices in the place of the agents that Pacemaker's users have: the lab's table of situations, with the originals and
-// their tools out of reach; Pacemaker's own checks; and the schema of fence agents.
+// Tests exported fence devices as replacements for Pacemaker's fence agents: the lab's scenarios without the originals and their tools, Pacemaker's own checks,
+// and the fence agent schema.
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
@@ -14,7 +14,7 @@ import { missing } from "./fence-bench.ts";
 const SYSTOLE = fileURLToPath(new URL("../../dist/systole.mjs", import.meta.url));
 const CHECK = fileURLToPath(new URL("../../../shared/lab/fence-check", import.meta.url));
 const SCHEMA = "/usr/share/cluster/relaxng/metadata.rng";
-/** What the exported ones must do without. */
+/** Programs hidden from the exported devices. */
 const ORIGINALS = /^(fence_.*|ipmitool|snmp(get|set|walk|getnext|bulkget))$/;
 
 const AGENTS = [
@@ -25,7 +25,7 @@ const AGENTS = [
 
 const run = promisify(execFile);
 
-/** The table also has a time for each situation. On a busy machine the right answer may come later. */
+/** The table also has a time limit for each scenario. On a busy machine a correct result may be late. */
 function isRight(line: string): boolean {
   const [, code, wantedCode, state, wantedState] =
     /rc=(\S+) \(want (\S+)\) state=(\S+) \(want (\S+)\)/.exec(line) ?? [];
@@ -73,7 +73,7 @@ describe("an exported fence device", () => {
     }
   });
 
-  test("takes its own parameters when it is in nobody's place", () => {
+  test("takes its own parameters when it replaces no agent", () => {
     const words = [SYSTOLE, "export", "fence", "dummy", join(folder, "agents")];
     assert.equal(spawnSync(process.execPath, words).status, 0);
     const ask = (input: string) =>
@@ -86,7 +86,7 @@ describe("an exported fence device", () => {
     assert.match(again.stderr, /exists.*--overwrite/);
   });
 
-  test("describes itself as the schema wants it", { skip: missing({ xmllint: "libxml2-utils" }) }, () => {
+  test("has metadata that conforms to the schema", { skip: missing({ xmllint: "libxml2-utils" }) }, () => {
     for (const { name } of AGENTS) {
       const { stdout: input } = spawnSync(path(name), ["--action=metadata"], { encoding: "utf8" });
       const checked = spawnSync("xmllint", ["--noout", "--relaxng", SCHEMA, "-"], { input, encoding: "utf8" });
@@ -96,7 +96,7 @@ describe("an exported fence device", () => {
 
   const skip =
     process.getuid?.() === 0 ? missing({ stonith_admin: "pacemaker" }) : "root, to put it where Pacemaker looks";
-  test("is one that Pacemaker finds and checks", { skip }, () => {
+  test("is found and validated by Pacemaker", { skip }, () => {
     const place = "/usr/sbin/fence_ipmilan";
     const inPlace = (...words: readonly string[]) => {
       const script = `mount --bind "$0" ${place} && exec stonith_admin "$@"`;

@@ -1,4 +1,4 @@
-// Agents of Systole as OCF agents under a real Pacemaker, which starts, moves and promotes them. ocf-tester.test.ts has each one alone.
+// Runs Systole agents as OCF agents under a real Pacemaker, which starts, moves and promotes them. ocf-tester.test.ts tests each one alone.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -30,12 +30,12 @@ describe("an exported agent", () => {
       });
       assert.equal(status, 0, stderr);
     }
-    // The tester reads the metadata as nobody.
+    // ocf-tester reads the metadata as the user nobody.
     chmodSync(folder, 0o755);
   });
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  test("of each kind says what it is", () => {
+  test("of each kind describes itself", () => {
     for (const name of names) {
       const { status, stdout, stderr } = spawnSync(join(agents, name), ["meta-data"], { encoding: "utf8" });
       assert.equal(status, 0, stderr);
@@ -43,7 +43,7 @@ describe("an exported agent", () => {
     }
   });
 
-  test("counts the start of Node.js as a part of its time", () => {
+  test("counts Node.js startup against its timeout", () => {
     writeFileSync(join(folder, "clock.ts"), TELLS_THE_TIME);
     const exported = spawnSync(process.execPath, [PROGRAM, "export", "ocf", join(folder, "clock.ts"), folder]);
     assert.equal(exported.status, 0, String(exported.stderr));

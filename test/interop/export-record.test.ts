@@ -1,4 +1,4 @@
-// The shared record of an exported agent, in the CIB of a real Pacemaker: of several writers that expect the same, one wins.
+// Tests compare-and-set on the shared record of an exported agent, in the CIB of a real Pacemaker.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -10,7 +10,7 @@ import { PROGRAM } from "../process/field.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 import { missing } from "./fence-bench.ts";
 
-/** Its monitor appends a word to the record, and reports how that went. */
+/** Its monitor appends a token to the record and reports the result. */
 const AGENT = `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "scribe", summary: "Appends to the record", parameters: Type.Object({ word: Type.String() }), permissions: { record: true },

@@ -1,4 +1,4 @@
-// Every fence agent of the distribution is described and checked from its metadata. No agent is asked for anything else.
+// Describes and validates every fence agent of the distribution from its metadata. No other action is called.
 
 import assert from "node:assert/strict";
 import { existsSync, readdirSync } from "node:fs";
@@ -11,7 +11,7 @@ import { pairs } from "../process/field.ts";
 import { inOwnNetwork } from "./own-network.ts";
 
 const DIRECTORY = "/usr/sbin";
-/** They cannot read whether a node is off. */
+/** These cannot report whether a node is off. */
 const REFUSED = ["heuristics_ping", "kdump", "ovh", "rcd_serial", "sbd", "watchdog"].map((name) => `fence_${name}`);
 const TOOLS = ["fence_ack_manual", "fence_virtd"];
 
@@ -35,7 +35,7 @@ inOwnNetwork("all installed fence agents have their metadata", { file: import.me
       assert.ok(summary !== "" && parameters.length > 0 && parameters.every(({ description }) => description !== ""));
       if (REFUSED.includes(type)) return assert.deepEqual(await codes(type, {}), ["fence-agent-refused"]);
       assert.equal(problem, undefined);
-      // What it calls required is enough, and its own defaults are valid.
+      // Its required parameters suffice, and its defaults are valid.
       const needed = parameters.filter(({ required }) => required).map(({ name }) => [name, "1"]);
       const defaults = parameters.flatMap(({ name, default: value = "" }) =>
         /^\w+$/.test(value) ? [[name, value]] : [],

@@ -1,4 +1,4 @@
-// What the tests of fence devices against simulated devices share: the simulator, and a plugin host whose calls are those of a node.
+// Harness for fence device tests: a device simulator, and a plugin host that calls the device as a node does.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -14,7 +14,7 @@ import type { DeviceCall, DeviceOutcome } from "../../runtime/services/calls.ts"
 export const LAB = fileURLToPath(new URL("../../../shared/lab/", import.meta.url));
 export const ADDRESS = "127.0.0.1";
 
-/** What is missing to run a simulator that needs these programs (each with its Debian package); false when nothing is. */
+/** Names what is missing for a simulator that needs these programs (with their Debian packages); false if nothing is. */
 export function missing(programs: Readonly<Record<string, string>>): string | false {
   if (!existsSync(LAB)) return "missing: the simulators, ../shared/lab beside this checkout";
   for (const [program, debianPackage] of Object.entries(programs)) {
@@ -62,7 +62,7 @@ export class FenceBench {
     this.#simulator = join(LAB, simulator);
   }
 
-  /** A command of the simulator; what it says. */
+  /** Runs a simulator command and returns its output. */
   device(command: string, ...words: readonly string[]): string {
     const env = { ...process.env, LAB_DIR: this.folder };
     const { status, stdout, stderr } = spawnSync(this.#simulator, [command, ...words], { encoding: "utf8", env });
@@ -70,7 +70,7 @@ export class FenceBench {
     return stdout.trim();
   }
 
-  /** In PEM, of a BMC that speaks Redfish. */
+  /** The PEM certificate of a Redfish BMC. */
   certificate(): string {
     return readFileSync(join(this.folder, "redfish", "rf1", "cert.pem"), "utf8");
   }
@@ -95,7 +95,7 @@ export class FenceBench {
   }
 }
 
-/** Why a call failed, or how it ended otherwise. */
+/** The failure reason of a call, or else its outcome. */
 export function reasonOf(outcome: DeviceOutcome): string {
   return outcome.outcome === "error" ? outcome.reason : outcome.outcome;
 }

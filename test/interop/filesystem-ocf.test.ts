@@ -1,4 +1,4 @@
-// `filesystem` beside Debian's ocf:heartbeat:Filesystem, in one table of situations. Where they differ, the page of our agent says so.
+// Compares `filesystem` with Debian's ocf:heartbeat:Filesystem on one table of scenarios. Our agent's manual page must list each difference.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

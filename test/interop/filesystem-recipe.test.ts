@@ -1,4 +1,4 @@
-// The recipe of filesystem as its page has it: the site moves with its disk, on request and after a loss of power. A clone of that disk is refused.
+// Runs the recipe from the filesystem page: the site moves with its disk, on request and after a power loss. Cloning that disk is refused.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

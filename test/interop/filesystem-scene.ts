@@ -1,4 +1,4 @@
-// Disks, mounts and processes for one situation of a filesystem agent. Only for use inside `inOwnMounts`.
+// Fixture with disks, mounts and processes for one filesystem agent scenario. Use it only inside `inPrivateMounts`.
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -7,10 +7,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 const SIZES = { ext4: "16M", btrfs: "128M", xfs: "320M" } as const;
-/** Opens a path without asking its filesystem. */
+/** Opens a path without accessing its filesystem. */
 const O_PATH = 0o10000000;
 
-/** A scratch directory in memory, and what was made in it. */
+/** A scratch directory on tmpfs, and everything created in it. */
 export class Scene {
   readonly #root = mkdtempSync(join(tmpdir(), "systole-scene-"));
   readonly #children: ChildProcess[] = [];
@@ -18,7 +18,7 @@ export class Scene {
   readonly #descriptors: number[] = [];
 
   constructor() {
-    // Shared, as systemd makes every mount.
+    // Shared propagation, as under systemd.
     execFileSync("mount", ["--make-shared", "-t", "tmpfs", "scene", this.#root]);
   }
 
@@ -51,7 +51,7 @@ export class Scene {
     return readFileSync("/proc/self/mountinfo", "utf8").includes(` ${this.path(name)} `);
   }
 
-  /** Starts a process that runs `script` and then idles. `wrapper`: words before `sh`. Resolves with a test of whether it is alive. */
+  /** Starts a process that runs `script` and then idles. `wrapper`: command prefix for `sh`. Resolves with a liveness check. */
   process(script: string, wrapper: readonly string[] = []): Promise<() => boolean> {
     return this.#start([...wrapper, "sh", "-ec", `cd ${this.#root}; ${script}; echo ready; exec sleep 1000`]);
   }
@@ -69,7 +69,10 @@ print("ready", flush=True); time.sleep(1000)`;
     return this.#start([...wrapper, "python3", "-c", script, this.path(directory), name]);
   }
 
-  /** Mounts `server:/export` from a FUSE server that never answers. As with a hard NFS mount, every access hangs. Resolves with a user of it. */
+  /**
+   * Mounts `server:/export` from a FUSE server that never responds. As with a hard NFS mount, every access hangs. Resolves with a liveness check for a
+   * process that uses it.
+   */
   async silentShare(name: string): Promise<() => boolean> {
     this.sh(`mkdir ${name}`);
     const server = openSync("/dev/fuse", "r+");
@@ -92,7 +95,7 @@ print("ready", flush=True); time.sleep(1000)`;
       !/\) Z /.test(readFileSync(`/proc/${child.pid}/stat`, "utf8"));
   }
 
-  /** Ends the servers of the shares: from then on every access fails. */
+  /** Terminates the servers of the shares. Every later access fails. */
   endServers(): void {
     for (const descriptor of this.#descriptors.splice(0)) closeSync(descriptor);
   }

@@ -1,11 +1,11 @@
-// Situations that both `filesystem` and Debian's `Filesystem` agent go through, with what each makes of them.
+// Scenarios for both `filesystem` and Debian's `Filesystem` agent, with the expected results.
 
 import assert from "node:assert/strict";
 import type { Scene } from "./filesystem-scene.ts";
 
 export interface Parameters {
   readonly device: string;
-  /** Relative to the scene; `data` if not given. */
+  /** Relative to the scratch directory. Defaults to `data`. */
   readonly directory?: string;
   readonly type?: string;
   readonly options?: string;
@@ -25,7 +25,7 @@ export interface Situation {
   readonly name: string;
   play(scene: Scene, resource: (parameters: Parameters) => Resource): Promise<Observed>;
   readonly expected: Observed;
-  /** What is otherwise with Debian's agent. The page of our agent then has a row with the situation's name. */
+  /** The result of Debian's agent, if it differs. Our agent's page then has a row with the scenario's name. */
   readonly debian?: Observed;
 }
 
@@ -69,7 +69,7 @@ function adopted(name: string, prepare: (scene: Scene) => Parameters, debian?: O
   };
 }
 
-/** Something else is on the directory. */
+/** Another filesystem is mounted on the directory. */
 function foreign(name: string, prepare: (scene: Scene) => Parameters): Situation {
   return {
     name,
@@ -90,7 +90,7 @@ function foreign(name: string, prepare: (scene: Scene) => Parameters): Situation
   };
 }
 
-/** What is mounted gets another name in its filesystem, as in a rollback to a snapshot. */
+/** The mounted source is renamed within its filesystem, as in a snapshot rollback. */
 function renamed(name: string, prepare: (scene: Scene) => { parameters: Parameters; rename: string }): Situation {
   return {
     name,
@@ -105,7 +105,7 @@ function renamed(name: string, prepare: (scene: Scene) => { parameters: Paramete
   };
 }
 
-/** A process that the stop must end, or must spare. */
+/** A process that the stop must either terminate or spare. */
 function occupied(
   name: string,
   survives: boolean,

@@ -1,5 +1,5 @@
-// The filesystem agent with the real `mount`: a disk image, a directory and memory come and go, a filesystem that lost writing is a failure,
-// and a stop ends whoever is in its way.
+// Tests the filesystem agent with the real `mount`: images, bind mounts and tmpfs, detection of a read-only remount, and termination of processes that block a
+// stop.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
@@ -20,7 +20,7 @@ function run(program: string, ...args: readonly string[]): string {
 const isMounted = (directory: string): boolean =>
   readFileSync("/proc/self/mountinfo", "utf8").includes(` ${directory} `);
 
-/** A process that stands in a folder; resolves when it does. */
+/** Starts a process with its working directory there, and resolves once it is ready. */
 async function occupant(directory: string, script: string): Promise<ChildProcess> {
   const child = spawn("sh", ["-c", `${script} echo here; while :; do sleep 0.1; done`], {
     cwd: directory,
@@ -51,7 +51,7 @@ inOwnMounts("filesystem, in a mount namespace of its own", import.meta.url, () =
     const disk = (directory: string, more: Readonly<Record<string, string>> = {}) =>
       agents.resource("filesystem", { device: image, directory, options: "loop,noatime", ...more }, directory.slice(1));
 
-    test("an image file is mounted where nothing was, and keeps what was written", async () => {
+    test("an image file is mounted on a new mount point, and keeps its data", async () => {
       const directory = join(folder, "made/by mount");
       const resource = disk(directory, { type: "ext4" });
       for (const text of ["", "kept"]) {
@@ -68,7 +68,7 @@ inOwnMounts("filesystem, in a mount namespace of its own", import.meta.url, () =
       assert.equal(run("losetup", "--associated", image), "", "the loop device is free");
     });
 
-    test("memory and a second name of a directory are mounted, too", async () => {
+    test("tmpfs and bind mounts work too", async () => {
       const [memory, source, name] = ["memory", "source", "name"].map((one) => join(folder, one));
       assert.ok(memory && source && name);
       mkdirSync(source);
@@ -80,7 +80,7 @@ inOwnMounts("filesystem, in a mount namespace of its own", import.meta.url, () =
       for (const resource of resources) await resource.does("start");
       assert.deepEqual(await Promise.all(resources.map((one) => one.state())), ["running", "running"]);
       assert.equal(readFileSync(join(name, "file"), "utf8"), "seen");
-      // Whoever uses the directory by its first name is not in the way.
+      // A process that uses the source directory does not block the stop.
       const bystander = await occupant(source, "");
       for (const resource of resources) await resource.does("stop");
       assert.equal(bystander.exitCode ?? bystander.signalCode, null);
@@ -88,7 +88,7 @@ inOwnMounts("filesystem, in a mount namespace of its own", import.meta.url, () =
       assert.deepEqual(await Promise.all(resources.map((one) => one.state())), ["stopped", "stopped"]);
     });
 
-    test("a filesystem that has become read-only is a failure; one that was to be so is not", async () => {
+    test("a filesystem that became read-only fails, unless it is configured read-only", async () => {
       const directory = join(folder, "errors");
       const resource = disk(directory);
       await resource.does("start");
@@ -104,7 +104,7 @@ inOwnMounts("filesystem, in a mount namespace of its own", import.meta.url, () =
       await wanted.does("stop");
     });
 
-    test("a stop ends who uses it: by a request, and by force when that is ignored", async () => {
+    test("a stop terminates its users, and kills those that ignore the signal", async () => {
       const directory = join(folder, "busy [1]");
       const resource = disk(directory, { killAfter: "300ms" });
       await resource.does("start");
@@ -121,7 +121,7 @@ inOwnMounts("filesystem, in a mount namespace of its own", import.meta.url, () =
       assert.match(told, new RegExp(`Sent SIGTERM.*\\b${polite.pid} \\(sh\\)[\\s\\S]*Killed.*\\b${deaf.pid} \\(sh\\)`));
     });
 
-    test("a stop does not end before a container has let go of the disk", async () => {
+    test("a stop waits until a container has released the disk", async () => {
       const directory = join(folder, "shared");
       const resource = disk(directory, { killAfter: "200ms" });
       await resource.does("start");
@@ -139,7 +139,7 @@ inOwnMounts("filesystem, in a mount namespace of its own", import.meta.url, () =
       assert.equal(run("losetup", "--associated", image), "", "the loop device is free");
     });
 
-    test("what cannot be unmounted is said in time, and is no success", async () => {
+    test("a stop that cannot unmount fails before its timeout", async () => {
       const directory = join(folder, "swap");
       const resource = disk(directory, { killAfter: "0" });
       await resource.does("start");
@@ -157,7 +157,7 @@ inOwnMounts("filesystem, in a mount namespace of its own", import.meta.url, () =
       await resource.does("stop");
     });
 
-    test("a start says what is wrong, and whether another node could do it", async () => {
+    test("a failed start reports the reason, and whether another node could succeed", async () => {
       const start = async (parameters: Readonly<Record<string, string>>) => {
         const options = { device: join(folder, "no-disk"), directory: join(folder, "x"), ...parameters };
         const outcome = await agents

@@ -1,4 +1,4 @@
-// Real Heartbeat daemons, each in namespaces of its own as on a machine, and nodes of Systole between them. Needs root and Debian's heartbeat.
+// Lab of real Heartbeat daemons, each in separate namespaces, with Systole nodes among them. Needs root and Debian's heartbeat.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
@@ -13,26 +13,26 @@ import { PROGRAM, WAIT_MS } from "../process/field.ts";
 import { enterMachine } from "./enter-machine.ts";
 import { LAB, missing } from "./fence-bench.ts";
 
-/** Where the nodes of Systole are; the daemons n1, n2, … are at 10.78.0.1, 10.78.0.2, … */
+/** Addresses of the Systole nodes. The daemons n1, n2, … are at 10.78.0.1, 10.78.0.2, … */
 export const ADDRESSES = { ts1: "10.78.0.11", ts2: "10.78.0.12", ts3: "10.78.0.13" } as const;
 
 /** A node of Systole. */
 export type Ours = keyof typeof ADDRESSES;
 
-/** Why there can be no such laboratory here; false when there can. */
+/** The reason why the lab is unavailable, or false. */
 export function heartbeatMissing(): string | false {
   if (process.getuid?.() !== 0) return "root, to make network namespaces";
   return missing({ cl_status: "heartbeat", ip: "iproute2" });
 }
 
-/** One cluster. It goes away with the test. */
+/** One cluster, removed when the test ends. */
 export class HeartbeatLab {
   readonly #folder = mkdtempSync(join(tmpdir(), "systole-heartbeat-"));
   readonly #env = { ...process.env, LAB_DIR: join(this.#folder, "lab") };
   readonly #ours: readonly Ours[];
   readonly #children = new Map<Ours, ChildProcess>();
 
-  /** Starts so many daemons, with these words for the laboratory. */
+  /** Starts the daemons. The remaining arguments are passed to the lab. */
   constructor(t: TestContext, daemons: number, ours: readonly Ours[], ...words: readonly string[]) {
     this.#ours = ours;
     t.after(() => {
@@ -84,7 +84,7 @@ export class HeartbeatLab {
     this.#children.set(name, child);
   }
 
-  /** Takes a node's power; what is on its disk stays. */
+  /** Powers off a node. Its disk is kept. */
   async kill(name: Ours): Promise<void> {
     const child = this.#children.get(name);
     const ended = child === undefined || child.exitCode !== null ? undefined : once(child, "exit");
@@ -93,7 +93,7 @@ export class HeartbeatLab {
     this.run("start", name);
   }
 
-  /** What a node of Systole, or a daemon, has written into its log. */
+  /** The log of a Systole node or a daemon. */
   log(name: string): string {
     const file = join(this.#folder, name, "log");
     const daemonLog = join(this.#folder, "lab", name, "log", "ha-log");
@@ -103,13 +103,13 @@ export class HeartbeatLab {
       .join("");
   }
 
-  /** Waits until a log has a text once more than `before`. */
+  /** Waits until the text occurs in a log more than `before` times. */
   async says(name: string, text: string, before = 0): Promise<void> {
     const count = (): number => this.log(name).split(text).length - 1;
     await eventually(() => count() > before, `${name} logs "${text}"`, { state: () => this.log(name).slice(-4_000) });
   }
 
-  /** Waits until `cl_status` on a daemon's node says so of another node. */
+  /** Waits until `cl_status` on a daemon's node reports this status for another node. */
   sees(daemon: string, node: string, status: "active" | "dead"): void {
     this.run("wait", daemon, node, status, `${WAIT_MS / 1_000}`);
   }
@@ -119,7 +119,7 @@ export class HeartbeatLab {
     return { haCf: this.#file(daemon, "ha.cf"), authkeys: this.#file(daemon, "authkeys") };
   }
 
-  /** The words that run a program with the network of a node. */
+  /** Command prefix that runs a program in a node's network namespace. */
   enter(node: string): readonly string[] {
     return enterMachine(join(this.#folder, "lab", node, "pid"));
   }
@@ -128,7 +128,7 @@ export class HeartbeatLab {
     return join(this.#folder, "lab", node, "ha.d", name);
   }
 
-  /** Has a daemon lose a part of all that it sends and hears, by its own means for tests. It starts anew. */
+  /** Restarts a daemon so that it drops a fraction of the packets that it sends and receives, using Heartbeat's own test hook. */
   lose(daemon: string, part: number): void {
     writeFileSync(this.#file(daemon, "OnlyForTesting"), `rcvloss=${part}\nxmitloss=${part}\nallownodes=;\n`);
     this.run("kill", daemon);

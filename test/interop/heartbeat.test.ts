@@ -1,4 +1,4 @@
-// Real Heartbeat daemons take nodes of Systole for members, over each medium and with each digest, and the other way round.
+// Tests that real Heartbeat daemons and Systole nodes accept each other as members, over each medium and with each digest.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,12 +6,12 @@ import { setTimeout as wait } from "node:timers/promises";
 import { HeartbeatLab, heartbeatMissing } from "./heartbeat-lab.ts";
 
 const skip = heartbeatMissing();
-/** Each test has a medium and a digest of its own. All nine pairs take minutes: `npm run soak -- heartbeat`. */
+/** Each test uses a different medium and digest. All nine pairs take minutes: `npm run soak -- heartbeat`. */
 const MEDIA = process.env["SYSTOLE_ALL_MEDIA"] === "1" ? ["ucast", "bcast", "mcast"] : [];
 const DIGESTS = ["crc", "md5", "sha1"];
 const LOSSY_MS = 8_000;
 
-test("over ucast with sha1: deaths are noticed on both sides, nodes return, a wrong key is named", {
+test("over ucast with sha1: both sides detect failures, nodes rejoin, and a wrong key is reported", {
   skip,
 }, async (t) => {
   const lab = new HeartbeatLab(t, 2, ["ts1"]);
@@ -41,7 +41,7 @@ test("over ucast with sha1: deaths are noticed on both sides, nodes return, a wr
   lab.sees("n1", "ts1", "dead");
 });
 
-test("three daemons over broadcast with md5: two nodes of Systole are members, and a cluster of their own", {
+test("three daemons over broadcast with md5: two Systole nodes are members and form their own cluster", {
   skip,
 }, async (t) => {
   const lab = new HeartbeatLab(
@@ -63,7 +63,7 @@ test("three daemons over broadcast with md5: two nodes of Systole are members, a
   assert.doesNotMatch(lab.log("ts1"), /"replayed"/, "each datagram of Systole takes one medium");
 });
 
-test("over multicast with crc, 15 % of all messages lost: each numbered one arrives in the end, both ways", {
+test("over multicast with crc and 15 % loss: every sequenced message is eventually delivered, both ways", {
   skip,
 }, async (t) => {
   const lab = new HeartbeatLab(t, 2, ["ts1"], "--media", "mcast", "--auth", "crc", "--keepalive", "100");

@@ -1,4 +1,4 @@
-// ip-address and Debian's IPaddr2 in the same situations, and what ip-address does when its helper programs are missing.
+// Compares ip-address with Debian's IPaddr2 in the same scenarios, and tests ip-address without its helper programs.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -19,7 +19,7 @@ function sh(script: string): string {
   return execFileSync("sh", ["-ec", script], { encoding: "utf8" }).trim();
 }
 
-/** A new eth0 with a fixed address of each version. Its cable ends in `peer`, in the namespace `neighbour`, which counts announcements. */
+/** Recreates eth0 with a static IPv4 and IPv6 address. Its veth peer is `peer` in the namespace `neighbour`, which counts announcements. */
 function reset(): void {
   spawnSync("ip", ["link", "del", "eth0"]);
   sh(`ip link add eth0 type veth peer name peer netns neighbour

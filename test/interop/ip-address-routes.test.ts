@@ -1,4 +1,4 @@
-// ip-address where it could cut a node off: routes that others claim or change (`source`), and an address that is the node's own.
+// Tests ip-address where it could disconnect a node: routes that others claim or change (`source`), and the node's own address.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -30,7 +30,7 @@ function reset(own = "192.0.2.1/24"): void {
     ip address add ${own} dev eth0; ip route add default via 192.0.2.254 dev eth0 onlink`);
 }
 
-/** The agent in a process of its own. */
+/** Runs the agent in a separate process. */
 function node(t: TestContext) {
   const agents = new AgentsAtWork();
   t.after(() => agents.close());
@@ -96,7 +96,7 @@ inOwnNetwork("ip-address and the node's routes", { file: import.meta.url, skip }
     assert.deepEqual([await vip.state(), routes()], ["stopped", before]);
   });
 
-  test("a monitor takes new and rewritten routes, and a stop brings back none that was deleted", async (t) => {
+  test("a monitor adopts new and rewritten routes, and a stop restores no deleted route", async (t) => {
     reset();
     const vip = node(t)("a", "192.0.2.10/24");
     sh("ip route add 203.0.113.128/25 via 192.0.2.3");
@@ -123,21 +123,21 @@ inOwnNetwork("ip-address and the node's routes", { file: import.meta.url, skip }
     reset();
     const vip = node(t)("a", "192.0.2.10/24");
     await vip.does("start");
-    // Its gateway is out of reach afterwards, so the kernel takes no change of it.
+    // Its gateway is unreachable afterwards, so the kernel refuses to change it.
     sh("ip route add 10.9.0.1 dev eth0; ip route add 203.0.113.0/24 via 10.9.0.1; ip route del 10.9.0.1");
     assert.equal(await vip.state(), "running");
     assert.match(vip.report(), /degraded.*203\.0\.113\.0/);
     await vip.does("stop");
   });
 
-  test("the node's end of a point-to-point link is not taken for another source", async (t) => {
+  test("the local end of a point-to-point link is not mistaken for another source", async (t) => {
     reset("192.0.2.1 peer 192.0.2.2");
     const vip = node(t)("a", "192.0.2.10");
     await vip.does("start");
     assert.equal(sourceFor("192.0.2.2"), "192.0.2.10");
   });
 
-  test("the route to the network of a source goes with its only address", async (t) => {
+  test("the route to a source's network is removed with its only address", async (t) => {
     reset();
     const before = routes();
     const vip = node(t)("a", "203.0.113.10/24");

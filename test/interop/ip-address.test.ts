@@ -1,5 +1,5 @@
-// The ip-address agent with the real `ip` and `arping`, in network namespaces of its own: it adds and removes addresses, and a
-// neighbour that believed an address elsewhere learns where it is, also after the link was lost.
+// Tests the ip-address agent with the real `ip` and `arping` in private network namespaces. It adds and removes addresses, and updates a neighbour's stale
+// cache entry, also after a link loss.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -15,7 +15,7 @@ const THERE = `systole-ip-${process.pid}-b`;
 const DEVICE = "v0";
 const WRONG_PLACE = "02:00:00:00:00:01";
 
-/** What is missing for this test; undefined when nothing is. */
+/** The missing prerequisite of this test, or undefined. */
 function missing(): string | undefined {
   if (process.platform !== "linux") return "Linux";
   if (process.getuid?.() !== 0) return "root, to make network namespaces";
@@ -34,7 +34,7 @@ function ip(...args: readonly string[]): string {
   return stdout;
 }
 
-/** A folder with programs of the same names that work inside the namespace which plays this node. */
+/** A directory of wrappers that run the programs in this node's namespace. */
 function programsInside(): string {
   const folder = mkdtempSync(join(tmpdir(), "systole-ip-"));
   const path = (program: string) => spawnSync("which", [program], { encoding: "utf8" }).stdout.trim();
@@ -73,7 +73,7 @@ describe("ip-address with the real ip", { skip: lacking === undefined ? false : 
     for (const namespace of [HERE, THERE]) if (existsSync(`/run/netns/${namespace}`)) ip("netns", "del", namespace);
   });
 
-  /** The neighbour believes the address elsewhere, and learns while `perform` is at work. */
+  /** Gives the neighbour a stale entry for the address, which `perform` must correct. */
   const teaches = async (address: string, perform: () => Promise<void>): Promise<void> => {
     ip("-n", THERE, "neigh", "replace", address, "lladdr", WRONG_PLACE, "dev", DEVICE, "nud", "stale");
     await perform();
@@ -98,7 +98,7 @@ describe("ip-address with the real ip", { skip: lacking === undefined ? false : 
     });
   }
 
-  test("several addresses come and go together; one that is lost is a failure", async () => {
+  test("several addresses are added and removed together; a lost one is a failure", async () => {
     const address = "192.0.2.51/24 192.0.2.52 2001:db8::51/64";
     const resource = agents.resource("ip-address", { address, prefix: "32", device: DEVICE }, "several");
     await resource.does("start");
@@ -143,7 +143,7 @@ describe("ip-address with the real ip", { skip: lacking === undefined ? false : 
     ip("-n", HERE, "address", "del", "2001:db8::1/64", "dev", DEVICE);
   });
 
-  test("after the link was lost, the neighbours are told again", async () => {
+  test("addresses are announced again after a link loss", async () => {
     const address = "192.0.2.70/24 2001:db8::70/64";
     const resource = agents.resource("ip-address", { address, device: DEVICE }, "healed");
     await resource.does("start");
@@ -161,7 +161,7 @@ describe("ip-address with the real ip", { skip: lacking === undefined ? false : 
     await resource.does("stop");
   });
 
-  test("a missing interface is `stopped` to a monitor and a reason to a start", async () => {
+  test("a missing interface makes a monitor report `stopped` and a start fail", async () => {
     const resource = agents.resource("ip-address", { address: "192.0.2.60", device: "nope0" }, "missing");
     assert.equal(await resource.state(), "stopped");
     assert.deepEqual(await resource.call("start"), {
@@ -192,7 +192,7 @@ async function linkSettles(): Promise<void> {
   await eventually(() => settled(HERE) && settled(THERE), "link-local addresses are usable");
 }
 
-/** The advertisement travels through the kernel by itself; it is there within milliseconds. */
+/** The kernel delivers the advertisement asynchronously, within milliseconds. */
 async function neighbourLearns(address: string, mac: string): Promise<void> {
   const entry = () => ip("-n", THERE, "neigh", "show", address, "dev", DEVICE);
   await eventually(() => entry().includes(mac), `the neighbour learns ${mac}`, { state: entry, timeoutMs: 10_000 });

@@ -1,5 +1,5 @@
-// The fence device `ipmi`, in its sandbox, against two BMCs of other people: OpenIPMI's simulator, and one in Python that also
-// loses, doubles and delays datagrams. Who is right about the power is the simulator. Beside it, the fence agent fence_ipmilan as a device.
+// Tests the sandboxed `ipmi` fence device against two third-party BMCs: OpenIPMI's simulator, and one in Python that also drops, duplicates and delays
+// datagrams. The simulator's power state is the oracle. Also runs fence_ipmilan as a device.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -27,7 +27,7 @@ for (const { engine, needs, suites } of ENGINES) {
     });
     after(() => bench.close());
 
-    test("reads and switches, with each suite that it has", async () => {
+    test("reads and switches power with each supported cipher suite", async () => {
       for (const cipherSuite of suites) {
         for (const want of ["off", "off", "on", "on"] as const) {
           assert.deepEqual(await call(want, { cipherSuite }), { outcome: "done" }, `${want} with suite ${cipherSuite}`);
@@ -38,7 +38,7 @@ for (const { engine, needs, suites } of ENGINES) {
       assert.deepEqual(await call("check"), { outcome: "done" });
     });
 
-    test("says what is wrong", async () => {
+    test("reports the reason for a failure", async () => {
       await fails(/refuses the password of "admin"/, { password: "other" });
       await fails(/has no user "nobody"/, { username: "nobody" });
       await fails(/does not answer/, { port: `${await freePort("udp")}` });
@@ -66,7 +66,7 @@ for (const { engine, needs, suites } of ENGINES) {
     });
 
     if (engine === "py") {
-      test("a bad wire changes nothing but the time", async () => {
+      test("a lossy network only adds delay", async () => {
         for (const fault of ["drop:2", "drop:3", "dup", "delay:30"]) {
           bench.device("fault", fault);
           for (const want of ["off", "on"] as const) {

@@ -1,4 +1,4 @@
-// A configuration of more than 1 MB reaches all nodes over the daemons of others, whose messages are far smaller; and a node that was away gets it whole.
+// Tests that a configuration over 1 MB reaches all nodes over third-party daemons with far smaller messages, and that a rejoining node receives all of it.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -8,7 +8,7 @@ import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 import { ADDRESSES, HeartbeatLab, heartbeatMissing } from "./heartbeat-lab.ts";
 
 const LEAST_BYTES = 2 ** 20;
-/** Attributes of each of three nodes; 1 kB each, and nothing that could be made smaller. */
+/** Attributes for each of three nodes; 1 kB each, incompressible. */
 const ATTRIBUTES = 350;
 const ATTRIBUTE_BYTES = 750;
 

@@ -1,5 +1,5 @@
-// Popular npm libraries in agents of a running cluster, against real servers, with the default memory limit.
-// It runs in a network that leads nowhere, because a cloud SDK is among them.
+// Tests popular npm libraries in agents of a running cluster, against real servers, with the default memory limit. Runs in an isolated network namespace,
+// because one of them is a cloud SDK.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
@@ -20,7 +20,7 @@ const skip = existsSync(POSTGRESQL)
   ? missing({ "redis-server": "redis-server", openssl: "openssl", setpriv: "util-linux" })
   : `missing: ${POSTGRESQL} (Debian: postgresql)`;
 
-/** What an agent switches, as the test sees it without the agent. */
+/** The service that an agent controls, observed without the agent. */
 interface Service {
   readonly parameters: readonly string[];
   isOn(): boolean;

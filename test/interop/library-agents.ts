@@ -90,7 +90,7 @@ function copyPackage(name: string, from: string, to: string): void {
   for (const dependency of Object.keys(dependencies)) copyPackage(dependency, source, to);
 }
 
-/** Makes the agent's folder below `directory`, and returns its file. */
+/** Creates the agent's directory below `directory`, and returns its file. */
 export function writeLibraryAgent(library: string, { permissions, source }: LibraryAgent, directory: string): string {
   const name = agentName(library);
   const file = join(directory, name, `${name}.ts`);

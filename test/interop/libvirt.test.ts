@@ -1,4 +1,4 @@
-// What the fence device `libvirt` takes from virsh, with virsh itself and its driver "test", whose one machine lives as long as a command.
+// Tests the `libvirt` fence device against the real virsh and its "test" driver, whose single domain lasts for one command.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -8,7 +8,7 @@ import { createFakeWorld } from "systole/sdk/testing";
 import libvirt from "../../plugins/fence/libvirt.ts";
 
 const URI = "test:///default";
-/** virsh 9.0 with this driver sometimes hangs on a busy machine. Each run begins with a new machine, so it can be repeated. */
+/** virsh 9.0 with this driver sometimes hangs on a busy machine. Each run starts with a new domain, so it can be retried. */
 const TIMEOUT_MS = 10_000;
 const ATTEMPTS = 12;
 
@@ -16,7 +16,7 @@ const skip =
   spawnSync("virsh", ["--version"]).error !== undefined && "missing: the program virsh (Debian: libvirt-clients)";
 const { power, setPower, list, check } = libvirt.spec;
 
-/** The machine after these commands. Those of the device that have changed it are added, and all are replayed before the next one. */
+/** The domain after these commands. The device's mutating commands are appended, and all are replayed before the next one. */
 function machineAfter(...history: string[]) {
   const run = (command: string): Partial<RunResult> => {
     for (let attempt = 1; attempt <= ATTEMPTS; attempt += 1) {
@@ -59,7 +59,7 @@ test("a saved machine is off only when its memory is gone", { skip }, async () =
 });
 
 test("a machine that has vanished is never off", { skip }, async () => {
-  // Undefined while it runs, it is transient.
+  // Undefining a running domain makes it transient.
   const { ctx } = machineAfter("undefine test");
   await setPower("test", "off", ctx);
   await assert.rejects(async () => await power("test", ctx), /never counts as off/);

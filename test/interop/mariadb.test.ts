@@ -1,4 +1,4 @@
-// The agent ocf:heartbeat:mariadb with real servers: it finds the first primary by itself, and its replicas take over.
+// Tests ocf:heartbeat:mariadb with real servers: it elects the first primary itself, and its replicas take over.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -14,14 +14,14 @@ import { answers } from "./replicated.ts";
 const skip =
   agentsMissing("heartbeat/mariadb") || missing({ mariadbd: "mariadb-server", mariadb: "mariadb-client", bc: "bc" });
 
-/** For replication, and for the questions of the test. */
+/** Used for replication and for the test's queries. */
 const USER = { name: "copier", password: "secret" };
 
 const FIRST_ROWS = `CREATE USER ${USER.name}@'%' IDENTIFIED BY '${USER.password}'; GRANT ALL ON *.* TO ${USER.name}@'%';
 CREATE DATABASE shop; CREATE TABLE shop.colours (name VARCHAR(20) PRIMARY KEY);
 SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos;`;
 
-/** One database, copied to each node, as an administrator begins. Its first changes are in its log: the agent compares positions there. */
+/** Creates one database and copies it to each node, as an administrator would. Its first changes are in the binary log, where the agent compares positions. */
 function makeDatabases(field: Field): (node: string) => string {
   chmodSync(field.directory, 0o711);
   const home = join(field.directory, "mariadb");
@@ -70,7 +70,7 @@ function databases(field: Field): string {
   return promotable("sql", "heartbeat:mariadb", own, { notify: "true" }, others);
 }
 
-/** All cables of a node, at once. */
+/** Connects or disconnects all links of a node at once. */
 function plug(field: Field, node: string, plugged: boolean): void {
   for (const link of LINKS.keys()) field.networks?.cable(field.node(node).id, link, plugged);
 }
@@ -94,7 +94,7 @@ test("MariaDB finds its primary, fails over with its rows, and the old primary c
   const copies = field.nodes.filter(({ name }) => name !== before).map(({ name }) => name);
   for (const name of copies) await answers(`the row on ${name}`, () => ask(name, rows), "blue");
 
-  // Without power, nothing answers. A server that is only killed resets connections, and the agent takes that for a fault of the replica.
+  // A powered-off machine does not respond. A server that is only killed resets connections, which the agent treats as a failure of the replica.
   plug(field, before, false);
   await field.powerOff(field.node(before));
   assert.equal(ask(before, rows), "", "the database has died with its node");
@@ -110,7 +110,7 @@ test("MariaDB finds its primary, fails over with its rows, and the old primary c
   assert.equal(await promoted(field, first(field), "sql"), after, "the old primary does not take it back");
   assert.equal(ask(before, "SELECT @@read_only"), "1");
 
-  // Asked to go, the primary lets its replicas read everything first.
+  // In a switchover, the primary first lets its replicas catch up.
   assert.equal((await field.systole(first(field), "standby", after)).code, 0);
   const last = await promoted(field, first(field), "sql", (on) => on !== after);
   assert.equal(ask(last, "INSERT INTO shop.colours VALUES ('green'); SELECT ROW_COUNT()"), "1");

@@ -1,5 +1,5 @@
-// A real cluster of Corosync and Pacemaker becomes one of Systole, as docs/pacemaker.md has it: its files are imported, and its service
-// runs on. While Pacemaker runs, Systole does not take the same service.
+// Migrates a real Corosync and Pacemaker cluster to Systole as in docs/pacemaker.md: its files are imported, and its service keeps running. Systole does not
+// manage the service while Pacemaker runs.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -19,7 +19,7 @@ const skip =
     ? missing({ corosync: "corosync", pacemakerd: "pacemaker", ip: "iproute2" })
     : "root, to make network namespaces";
 
-test("a service of Pacemaker runs on while Systole takes its place", { skip }, async (t) => {
+test("a Pacemaker service keeps running while Systole takes over", { skip }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "systole-move-"));
   const env = { ...process.env, LAB_DIR: join(folder, "cluster"), NO_COLOR: "1" };
   const run = (...words: readonly string[]) => spawnSync(join(LAB, "real-cluster"), words, { env, encoding: "utf8" });
@@ -54,7 +54,7 @@ test("a service of Pacemaker runs on while Systole takes its place", { skip }, a
     on(node, ...systole, "import", "/etc/corosync/corosync.conf", "--out", configOf(node));
     const config = JSON.parse(readFileSync(configOf(node), "utf8"));
     assert.deepEqual([config.node, config.detectionTimeoutMs, config.quorum], [node, 2000, { twoNode: true }]);
-    // The file system is that of this machine, so each node has a folder of its own.
+    // The nodes share this machine's file system, so each has its own directory.
     const own = { stateDirectory: join(folder, node, "state"), log: { file: join(folder, node, "log") } };
     writeFileSync(configOf(node), JSON.stringify({ ...config, ...own }));
   }

@@ -1,4 +1,4 @@
-// nginx under its bundled agent and under Debian's OCF agent in the same situations, and both web servers beside a server that has their port.
+// Compares the bundled nginx agent with Debian's OCF agent in the same scenarios, and tests both web servers when another server holds their port.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
@@ -36,7 +36,7 @@ function configure(directory: string, server: string): string {
   return path;
 }
 
-/** A server that no resource has started. It ends with the test. */
+/** Starts a server outside the cluster's control. It is terminated when the test ends. */
 async function foreignServer(t: TestContext, program: string, ...args: readonly string[]): Promise<void> {
   const child = spawn(program, args, { stdio: "ignore" });
   const ended = once(child, "exit");
@@ -164,10 +164,10 @@ inOwnNetwork("nginx beside its OCF agent", { file: import.meta.url, skip }, () =
     });
   }
 
-  test("a start that never gets a good answer names the last one", async (t) => {
+  test("a start that never gets a good response reports the last one", async (t) => {
     const nginx = bundled(t).resource("nginx", { configuration: configure("/run", "return 503;"), url: URL });
     await nginx.state();
-    // On a busy machine, the deadline can come before the agent's last word.
+    // On a busy machine, the deadline can pass before the agent reports.
     const namesIt = async () => /status 503/.test((await nginx.call("start", { timeoutMs: 5_000 })).reason ?? "");
     await eventually(namesIt, "a start names the status 503", { timeoutMs: 120_000 });
   });

@@ -1,4 +1,4 @@
-// The OCF agents of Debian's packages in clusters of the built program: what runs under Pacemaker runs here.
+// Runs Debian's OCF agents in clusters of the built program.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -59,7 +59,7 @@ describe("OCF agents", { skip }, () => {
     assert.match(inside(field, before, "ip", "route"), new RegExp(`src ${SERVICE_ADDRESS}`));
     const master = () => readFileSync(join(field.node(before).directory, "nginx.pid"), "utf8");
     const service = master();
-    // In maintenance nothing is stopped with the node's process, and its next life finds what runs.
+    // In maintenance, resources outlive the node's process, and its next incarnation finds them running.
     assert.equal((await field.systole(other, "maintenance", "on")).code, 0);
     field.signal(field.node(before), "SIGTERM");
     await field.ended(field.node(before));
@@ -69,18 +69,18 @@ describe("OCF agents", { skip }, () => {
     assert.equal((await field.systole(other, "maintenance", "off")).code, 0);
     await field.runs(other, "files", (on) => on === before);
     assert.equal(master(), service);
-    // All of it bears the node's mark, so the fence device finds it.
+    // All these processes carry the node's mark, so the fence device finds them.
     await field.powerOff(field.node(before));
     const after = await field.runs(other, "files", (on) => on !== before);
     assert.equal(ask(other.name), `from ${after}`);
     assert.deepEqual(await processesOf(field, field.node(before), "nginx"), []);
   });
 
-  test("redis replicates, and its copy is promoted when the primary's node dies", {
+  test("redis replicates, and its replica is promoted when the primary's node dies", {
     skip: missing("redis-server"),
   }, async (t) => {
     const field = await begin(t, redis);
-    // It changes its user and overwrites its environment, so where this test may not set limits of others, nothing else finds it.
+    // Redis changes its user and overwrites its environment, so nothing else finds it where this test may not set other processes' limits.
     const end = (of: Field, node: string): string => inside(of, node, "redis-cli", "shutdown", "nosave");
     try {
       const before = await promoted(field, first(field), "store");
@@ -153,7 +153,7 @@ function webGroup(field: Field): string {
       "heartbeat:nginx",
       perNode(field, "web", (node) => ({ configfile: config(node) })),
     ),
-    // Last: each life of a node has mounts of its own here, so the next one has to mount it again.
+    // Comes last: each incarnation has a private mount namespace here, so the next one has to mount it again.
     primitive("files", "heartbeat:Filesystem", { device: "tmpfs", directory, fstype: "tmpfs" }),
   ];
   return `<group id="site">${members.join("")}</group>`;
@@ -175,13 +175,13 @@ function redis(field: Field): string {
   return promotable("store", "heartbeat:redis", own, { notify: "true" });
 }
 
-/** Debian has a folder for each version. */
+/** Debian has a directory for each version. */
 function postgresFolder(): string {
   const versions = existsSync("/usr/lib/postgresql") ? readdirSync("/usr/lib/postgresql") : [];
   return `/usr/lib/postgresql/${versions.sort((a, b) => Number(b) - Number(a))[0]}/bin`;
 }
 
-/** One empty database, copied to each node, as an administrator begins. */
+/** Creates one empty database and copies it to each node, as an administrator would. */
 function postgres(field: Field): string {
   const programs = postgresFolder();
   chmodSync(field.directory, 0o711);

@@ -1,4 +1,4 @@
-// The agent ocf:heartbeat:apache with the real server: it is asked for its status page, started again when it dies, and moves with its address.
+// Tests ocf:heartbeat:apache with the real server: status page monitoring, restart after a crash, and failover with its address.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
@@ -32,7 +32,7 @@ function site(field: Field): string {
   return `<group id="site">${address}${primitive("web", "heartbeat:apache", files)}</group>`;
 }
 
-test("Apache is started again when it dies, and on another node when its own dies", {
+test("Apache restarts after a crash, and fails over when its node dies", {
   skip: agentsMissing("heartbeat/apache", "heartbeat/IPaddr2") || missing({ apache2: "apache2-bin", curl: "curl" }),
 }, async (t) => {
   const field = await begin(t, site);

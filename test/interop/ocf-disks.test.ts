@@ -1,4 +1,4 @@
-// Agents for disks, with a real disk that all nodes reach: ocf:heartbeat:Filesystem and exportfs take it along, LVM-activate wants a volume.
+// Tests disk agents with a real shared disk: ocf:heartbeat:Filesystem and exportfs move with it, and LVM-activate needs a volume.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -19,14 +19,14 @@ function run(program: string, ...args: readonly string[]): string {
   return stdout.trim();
 }
 
-/** A loop device on this file; the test lets go of it. */
+/** Attaches a loop device to this file until the test ends. */
 function attach(t: TestContext, image: string): string {
   const device = run("losetup", "--find", "--show", image);
   t.after(() => run("losetup", "--detach", device));
   return device;
 }
 
-/** A disk with one page, exported to clients. Each node has its own list of exports, where a real one has it. */
+/** A disk with one page, exported to clients. Each node has its own export list at the usual path. */
 function nfsServer(t: TestContext, field: Field): string {
   const [image, pages] = [join(field.directory, "disk.img"), join(field.directory, "pages")];
   mkdirSync(join(pages, "data"), { recursive: true });
@@ -118,13 +118,13 @@ function volumeGroup(t: TestContext, field: Field, name: string): string {
   writeFileSync(join(settings, "lvmlocal.conf"), `local { system_id = "${node.name}" }\n`);
   const lvm = (...words: readonly string[]): string => run("env", ...(field.networks?.enter(node.id) ?? []), ...words);
   lvm("vgcreate", name, device);
-  // LVM notes each disk that it has seen.
+  // LVM records each disk that it has seen.
   const disk = lvm("pvs", "--noheadings", "-o", "pv_uuid", device).replaceAll("-", "");
   t.after(() => rmSync(join("/run/lvm/pvs_online", disk), { force: true }));
   return primitive("volume", "heartbeat:LVM-activate", { vgname: name, vg_access_mode: "system_id" });
 }
 
-test("LVM-activate says what it misses, and activates a volume", {
+test("LVM-activate reports what is missing, and activates a volume", {
   skip: agentsMissing("heartbeat/LVM-activate") || missing({ vgcreate: "lvm2", dmsetup: "dmsetup" }),
 }, async (t) => {
   const name = `systole_${process.pid}`;

@@ -1,4 +1,4 @@
-// OCF agents of Debian's packages in a cluster under test: how they stand in its configuration, and where they run.
+// Helpers that configure Debian's OCF agents in a test cluster and find where they run.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -11,7 +11,7 @@ import { LINKS, networksMissing } from "../process/networks.ts";
 
 const AGENTS = "/usr/lib/ocf/resource.d";
 
-/** Why clusters cannot run these agents here; false if they can. */
+/** The reason why these agents cannot run here, or false. */
 export function agentsMissing(...agents: readonly string[]): string | false {
   const gone = agents.filter((agent) => !existsSync(join(AGENTS, agent)));
   if (gone.length === 0) return networksMissing() ?? false;
@@ -20,7 +20,7 @@ export function agentsMissing(...agents: readonly string[]): string | false {
 
 export type Values = Readonly<Record<string, string>>;
 
-/** All nodes are on one machine, so each has files of its own: parameters chosen by a rule. */
+/** Selects parameters per node by a rule. All nodes share one machine, so each needs its own files. */
 export function perNode(field: Field, id: string, values: (node: string) => Values): string {
   return field.nodes
     .map(({ name }) => {
@@ -42,7 +42,7 @@ export function primitive(id: string, agent: string, values: Values | string, op
   return `<primitive id="${id}" class="ocf" provider="${provider}" type="${type}">${own}<operations>${monitor}</operations></primitive>`;
 }
 
-/** A promotable clone, looked at in both roles. `others`: further operations. */
+/** A promotable clone, monitored in both roles. `others`: further operations. */
 export function promotable(id: string, agent: string, values: Values | string, meta: Values = {}, others = ""): string {
   const monitors = ["Promoted", "Unpromoted"]
     .map((role, at) => `<op id="${id}-${role}" name="monitor" interval="${1000 + at}ms" timeout="20s" role="${role}"/>`)
@@ -51,22 +51,22 @@ export function promotable(id: string, agent: string, values: Values | string, m
   return `<clone id="${id}-clone"><meta_attributes id="${id}-meta">${own}</meta_attributes>${primitive(id, agent, values, monitors + others)}</clone>`;
 }
 
-/** What a cluster under test has besides its resources. */
+/** Configuration of a test cluster other than its resources. */
 export interface Besides {
   readonly nodes?: number;
   readonly constraints?: string;
-  /** Lasting attributes of each node. */
+  /** Permanent attributes of each node. */
   readonly attributes?: (node: FieldNode) => Values;
 }
 
-/** Nodes in one view, with these resources. What the resources need is made before a node starts. */
+/** Starts nodes with these resources and waits for one view. The resources' prerequisites are created before any node starts. */
 export async function begin(
   t: TestContext,
   resources: (field: Field) => string,
   besides: Besides = {},
 ): Promise<Field> {
   const { nodes, ...wanted } = besides;
-  // Databases keep a busy machine busy: a node that is late for a second is not to be fenced for that.
+  // Databases load the machine heavily. A node that is a second late must not be fenced.
   const field = await Field.create(t, { networks: true, config: { detectionTimeoutMs: 3000 }, ...given({ nodes }) });
   nameNodes(t, field);
   const elements = resources(field);
@@ -76,18 +76,18 @@ export async function begin(
   return field;
 }
 
-/** A folder that the node sees as /etc, as far as it has something. It goes away with the test. */
+/** A directory whose files override /etc for the node. It is removed when the test ends. */
 export function etcOf(field: Field, { id }: FieldNode): string {
   return join("/etc/netns", field.networks?.enter(id).at(-1) ?? "");
 }
 
-/** What the kernel says of the node's process: its `mounts`, and below `root` each file as the node sees it, with mounts of its own. */
+/** The /proc directory of the node's process. `mounts` and `root` show the node's private mounts and its view of the files. */
 export async function processFolder(field: Field, node: string): Promise<string> {
   const [pid] = await processesOf(field, field.node(node), field.node(node).configPath);
   return `/proc/${pid}`;
 }
 
-/** Databases know their primary by the name of its node: a namespace has a hosts file of its own. */
+/** Gives each namespace a hosts file, because databases address their primary by node name. */
 function nameNodes(t: TestContext, field: Field): void {
   const hosts = field.nodes.map(({ id, name }) => `${LINKS[0]}${id} ${name}\n`).join("");
   for (const node of field.nodes) {
@@ -104,13 +104,13 @@ export function first(field: Field, without?: string): FieldNode {
   return found;
 }
 
-/** A program in the network of a node; what it prints. */
+/** Runs a program in a node's network namespace and returns its output. */
 export function inside(field: Field, node: string, ...words: readonly string[]): string {
   const [program = "", ...rest] = [...(field.networks?.enter(field.node(node).id) ?? []), ...words];
   return spawnSync(program, rest, { encoding: "utf8", timeout: 10_000 }).stdout;
 }
 
-/** Where the promoted instance of a primitive is, by the word of `node`, once nobody is at work. */
+/** The location of a primitive's promoted instance according to `node`, once the cluster is idle. */
 export async function promoted(
   field: Field,
   node: FieldNode,

@@ -1,5 +1,5 @@
-// Each agent of the release as an OCF agent, with its real program, before the judge of OCF agents: Debian's ocf-tester. Each has network and mounts of its
-// own. `systemd-unit` needs a systemd, and is the only one that is not here.
+// Runs Debian's ocf-tester on each bundled agent, exported, with its real program and private network and mount namespaces. Only `systemd-unit` is left out,
+// because it needs systemd.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -20,7 +20,7 @@ interface Tried {
   readonly program: string;
   readonly debian: string;
   readonly parameters: Readonly<Record<string, string>>;
-  /** What has to be there first, as a line for the shell. */
+  /** Shell command that sets up the prerequisites. */
   readonly before?: string;
 }
 
@@ -66,14 +66,14 @@ http { access_log off; server { listen 127.0.0.1:80; } }`;
   };
 }
 
-describe("each agent of the release, exported, passes ocf-tester", () => {
+describe("each bundled agent, exported, passes ocf-tester", () => {
   const folder = mkdtempSync(join(tmpdir(), "systole-tester-"));
-  // The tester reads the metadata as nobody.
+  // ocf-tester reads the metadata as the user nobody.
   chmodSync(folder, 0o755);
   after(() => rmSync(folder, { recursive: true, force: true }));
   const tried = triedIn(folder);
 
-  test("none is left out", () => {
+  test("every bundled agent is covered", () => {
     const names = readdirSync(OWN).flatMap((entry) => (entry === "shared" ? [] : entry.replace(/\.ts$/, "")));
     assert.deepEqual([...Object.keys(tried), "systemd-unit"].sort(), names.sort());
   });
@@ -86,7 +86,7 @@ describe("each agent of the release, exported, passes ocf-tester", () => {
       const given = Object.entries(parameters).flatMap(([key, value]) => ["-o", `${key}=${value}`]);
       const words = ["-n", `t-${name}`, ...given, join(folder, name)];
       const script = `${[NETWORK, ...(before === undefined ? [] : [before])].join(" && ")} && ocf-tester "$@"`;
-      // What was started in there ends with it.
+      // Processes started in the namespace die with it.
       const spaces = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
       const { status, stdout, stderr } = spawnSync("unshare", [...spaces, "sh", "-c", script, "sh", ...words], {
         encoding: "utf8",

@@ -1,4 +1,4 @@
-// OCF agents write traces of what they do when a parameter asks for it, as under Pacemaker: of all operations, or of one alone.
+// Tests tracing of OCF agents through a parameter, as under Pacemaker: for all operations or for a single one.
 
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import { configuration, Field, pairs } from "../process/field.ts";
 import { agentsMissing, first, primitive } from "./ocf-field.ts";
 import { answers } from "./replicated.ts";
 
-/** An operation; with `folder`, it alone is traced. */
+/** An operation. If a trace directory is given, only this operation is traced. */
 function operation(id: string, name: string, interval: string, folder?: string): string {
   const own = `${id}-${name}`;
   const trace = folder === undefined ? "" : pairs(`${own}-t`, { trace_ra: "1", trace_dir: folder });
@@ -16,7 +16,7 @@ function operation(id: string, name: string, interval: string, folder?: string):
   return `<op id="${own}" name="${name}" interval="${interval}" timeout="30s">${set}</op>`;
 }
 
-/** The operations of which there are traces in DIRECTORY/TYPE/RESOURCE.OPERATION.TIME. */
+/** The operations that have traces in DIRECTORY/TYPE/RESOURCE.OPERATION.TIME. */
 function operations(folder: string): string[] {
   const traces = join(folder, "Dummy");
   const names = existsSync(traces) ? readdirSync(traces) : [];

@@ -1,5 +1,5 @@
-// Tests that mount run in mount, network and process namespaces of their own: nothing that they mount or kill is outside, and nothing is left. The test
-// file starts itself again in there.
+// Runs tests in private mount, network and PID namespaces, so that their mounts and kills cannot affect the host or leave anything behind. The test file
+// re-executes itself inside.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -10,13 +10,13 @@ const INSIDE = "SYSTOLE_TEST_OWN_MOUNTS";
 const NAMESPACES = ["--mount", "--propagation", "private", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
 const TIME_MS = 480_000;
 
-/** Why no such namespace can be made here; undefined if it can. */
+/** The reason why such namespaces are unavailable, or undefined. */
 export function ownMountsMissing(): string | undefined {
   const tried = spawnSync("unshare", [...NAMESPACES, "mount", "-t", "tmpfs", "tmpfs", "/mnt"], { stdio: "ignore" });
   return tried.status === 0 ? undefined : "missing: the right to make a mount namespace, and to mount in it (root)";
 }
 
-/** Defines the tests where they may mount: in a second process, whose outcome is that of one test here. `file`: `import.meta.url`. */
+/** Runs the tests in a child process inside the namespaces, reported here as one test. `file`: `import.meta.url`. */
 export function inOwnMounts(name: string, file: string, define: () => void, skip: string | false = false): void {
   if (process.env[INSIDE] === "1") {
     define();

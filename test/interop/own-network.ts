@@ -1,4 +1,4 @@
-// Tests that run in a network that leads nowhere, with an /etc/hosts of their own. The test file starts itself again in there.
+// Runs tests in an isolated network namespace with a private /etc/hosts. The test file re-executes itself inside.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -16,11 +16,11 @@ export interface OwnNetwork {
   readonly file: string;
   /** Host names by address. The addresses are put on the loopback interface. */
   readonly hosts?: Readonly<Record<string, string>>;
-  /** What else is missing. */
+  /** Another reason to skip. */
   readonly skip?: string | false;
 }
 
-/** Defines the tests in a second process, whose outcome is that of one test here. */
+/** Runs the tests in a child process, reported here as one test. */
 export function inOwnNetwork(name: string, { file, hosts = {}, skip = false }: OwnNetwork, define: () => void): void {
   if (process.env[INSIDE] === "1") {
     setUp(hosts);

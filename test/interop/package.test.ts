@@ -1,5 +1,5 @@
-// What `npm pack` makes, installed in an empty folder as a stranger would: the demonstration, the SDK from plain JavaScript and from
-// TypeScript, and a plugin project that works at once.
+// Installs the output of `npm pack` in an empty directory, as a new user would. Tests the demo, the SDK from JavaScript and TypeScript, and a new plugin
+// project.
 
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
@@ -12,7 +12,7 @@ const ROOT = join(import.meta.dirname, "../..");
 const folder = mkdtempSync(join(tmpdir(), "systole-package-"));
 const here = join(folder, "here");
 const QUIET = ["--prefer-offline", "--no-audit", "--no-fund"];
-/** `npm test` sets much that an installation elsewhere is not to see. */
+/** `npm test` sets many variables that a separate installation must not see. */
 const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(npm_|NODE_|INIT_CWD)/.test(name)));
 
 interface Ran {
@@ -53,19 +53,19 @@ before(async () => {
 });
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-test("it holds what runs, and neither tests nor sources", { skip }, () => {
+test("the package contains the runtime, but no tests or sources", { skip }, () => {
   const files = readdirSync(join(here, "node_modules/systole"), { recursive: true, encoding: "utf8" });
   const odd = files.filter((file) => /^(test|runtime|sdk|plugins)\b|\.map$/.test(file));
   assert.deepEqual(odd, []);
   assert.ok(files.length < 800, `${files.length} files`);
 });
 
-test("the demonstration fails over", { skip }, async () => {
+test("the demo fails over", { skip }, async () => {
   const out = await done(here, "npx", "systole", "demo", "--once", "--json");
   assert.match(out.trim().split("\n").at(-1) ?? "", /^\{"ok":true/);
 });
 
-test("the SDK is there for JavaScript, and for TypeScript with its types", { skip }, async () => {
+test("the SDK works from JavaScript, and from TypeScript with its types", { skip }, async () => {
   const text = `import { defineResourceAgent, Type } from "systole/sdk";
 import { createFakeWorld, testResourceAgent } from "systole/sdk/testing";
 const agent = defineResourceAgent({
@@ -86,7 +86,7 @@ console.log(typeof testResourceAgent, await agent.spec.monitor(createFakeWorld()
   assert.equal(wrong.code, 1, "the compiler does look");
 });
 
-test("a story of a cluster is told, with its types, and a plugin's rules are checked", { skip }, async () => {
+test("a cluster scenario runs, with its types, and a plugin's rules are checked", { skip }, async () => {
   const page = readFileSync(join(ROOT, "docs/test-in-a-cluster.md"), "utf8");
   const [, story = ""] = /<!-- file: my-agent\/story\.test\.ts -->\n```ts\n(.*?)\n```/s.exec(page) ?? [];
   await done(here, "npx", "systole", "new", "resource-agent", "my-agent");
@@ -97,7 +97,7 @@ test("a story of a cluster is told, with its types, and a plugin's rules are che
   assert.match(await done(project, "npx", "systole", "conform", "my-agent.ts"), /my-agent keeps all \d+ rules\./);
 });
 
-test("a new plugin project is where the person stands, and its test passes without a registry", { skip }, async () => {
+test("a new plugin project is created in the working directory, and its test passes without a registry", { skip }, async () => {
   mkdirSync(join(here, "work"));
   await done(join(here, "work"), "npx", "systole", "new", "resource-agent", "lamp-post");
   const project = join(here, "work/lamp-post");

@@ -1,4 +1,4 @@
-// Pacemaker's own crm_diff takes the patchsets that `systole cib diff` prints.
+// Tests that Pacemaker's crm_diff accepts the patchsets of `systole cib diff`.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,5 +1,4 @@
-// The fence device `pdu`, in its sandbox, against the SNMP daemon of Net-SNMP with the outlet tables of three makers. Who is right about
-// the power is the simulator.
+// Tests the sandboxed `pdu` fence device against Net-SNMP's daemon with the outlet tables of three vendors. The simulator's power state is the oracle.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -62,7 +61,7 @@ for (const model of MODELS) {
       assert.equal(outlets(), "on on on on");
     });
 
-    test("what is wrong is said, and nothing is switched", async () => {
+    test("errors are reported, and nothing is switched", async () => {
       const quick = { answerTimeout: "20ms" };
       const wrong = [
         ["9", {}, /has no outlet "9"\. It has: 1/],

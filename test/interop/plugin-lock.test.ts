@@ -1,5 +1,4 @@
-// Do Pacemaker's own tools let the plugin lock stand in the CIB? They check it, plan with it, change something else, and the
-// lock is read as before.
+// Tests that Pacemaker's tools preserve the plugin lock in the CIB when they validate it, plan with it and change something else.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -23,7 +22,7 @@ const CIB =
 <nodes><node id="1" uname="n1"/></nodes><resources><primitive id="p" class="ocf" provider="systole" type="lamp"/></resources><constraints/></configuration>
 <status><node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member"/></status></cib>`);
 
-test("crm_verify, crm_simulate and crm_attribute let the lock stand", { skip }, (t) => {
+test("crm_verify, crm_simulate and crm_attribute preserve the lock", { skip }, (t) => {
   const directory = mkdtempSync(join(tmpdir(), "systole-lock-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const version = { api: 1, source: `it's "quoted" & <angled>.tgz` };

@@ -1,4 +1,4 @@
-// PostgreSQL as operators have it: with a tablespace, with its WAL on another disk, and started by hand during maintenance.
+// Tests common PostgreSQL setups: a tablespace, WAL on another disk, and a manual start during maintenance.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

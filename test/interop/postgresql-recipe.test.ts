@@ -1,4 +1,4 @@
-// The recipe of docs/agents/postgresql.md as the page has it, and then what an operator does when a standby is broken or the data is lost.
+// Runs the recipe of docs/agents/postgresql.md unchanged, then the recovery procedures for a broken standby and for lost data.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -57,7 +57,7 @@ test("the recipe of postgresql, a re-created standby, a refused switchover and a
   await shows(one, /accept-loss --node n3/);
   assert.equal(await sh(three, "runuser -u postgres -- psql -XAtc 'SELECT pg_is_in_recovery()'"), "t");
 
-  // The only standby with the last commit comes back as a copy of its files, of which nobody knows the age.
+  // The only standby with the last commit returns as a file copy of unknown age.
   await sh(one, `cp -a ${DATA} ${DATA}.backup; rm -r ${DATA}; mv ${DATA}.backup ${DATA}; systole online n1`);
   await shows(one, /restored from a backup/);
 

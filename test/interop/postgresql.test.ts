@@ -1,5 +1,5 @@
-// Three nodes with real PostgreSQL servers. One has a database, and the others copy it. When the primary's node loses power, a standby with all data is
-// promoted; the old primary comes back, loses what only it had, and follows.
+// Tests three nodes with real PostgreSQL servers. One has a database, and the others clone it. When the primary's node loses power, a standby with all data is
+// promoted. The old primary returns, discards its unreplicated writes, and becomes a standby.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -27,7 +27,7 @@ function asPostgres(...words: readonly string[]): void {
   assert.equal(status, 0, `${words.join(" ")}: ${stdout}${stderr}`);
 }
 
-/** Folders and files of one node, as Debian lays them out: the configuration is not with the data. */
+/** Creates a node's directories and files in Debian's layout, with the configuration apart from the data. */
 function prepare(folder: string, { name }: FieldNode): Readonly<Record<string, string>> {
   const own = join(folder, name);
   mkdirSync(own);
@@ -83,9 +83,9 @@ test("PostgreSQL fails over with its data, and the old primary is rewound", { sk
   const other = second === two ? three : two;
   await answers(`the rows on ${other.name}`, () => sql(other, count), "1001");
 
-  // What the old primary wrote for itself alone, after the others had lost it.
+  // A write on the old primary that was never replicated.
   const { dataDirectory = "", configuration: file = "" } = own["n1"] ?? {};
-  // The killed server's process may still wait for its parent to notice.
+  // The killed server may still be a zombie.
   rmSync(join(dataDirectory, "postmaster.pid"), { force: true });
   const alone = [`${BINARIES}/postgres`, "--single", "-D", dataDirectory, "-c", `config_file=${file}`, "postgres"];
   asPostgres("sh", "-c", `echo "INSERT INTO patients SELECT generate_series(5001, 9000)" | ${alone.join(" ")}`);

@@ -1,5 +1,5 @@
-// Three nodes as in a rack: each has a BMC that it gets its power through, and an outlet of a power switch that feeds both. The devices are
-// simulators of others, spoken to by our drivers; when one of them cuts the power, all processes of that node die, and its BMC with an outlet.
+// Tests three nodes as in a rack: each has a BMC, and a PDU outlet that feeds both node and BMC. Our drivers control third-party simulators. A power cut kills
+// all processes of that node, and an outlet also kills its BMC.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -20,13 +20,13 @@ class Rack {
   readonly #folder: string;
   readonly #env: NodeJS.ProcessEnv;
   readonly #bmcPort: number;
-  /** Nodes without power, and when the last of their processes is dead. */
+  /** Powered-off nodes, each with a promise that resolves when its last process is dead. */
   readonly #dark = new Map<string, Promise<void>>();
 
   constructor(t: TestContext, field: Field, bmcPort: number) {
     this.#field = field;
     this.#bmcPort = bmcPort;
-    // Not in the folder of the field, which is gone before the simulators are stopped.
+    // Not in the test cluster's directory, which is removed before the simulators stop.
     this.#folder = mkdtempSync(join(tmpdir(), "systole-rack-"));
     this.#env = { ...process.env, LAB_DIR: this.#folder };
     const timer = setInterval(() => this.#look(), LOOK_INTERVAL_MS);
@@ -48,13 +48,13 @@ class Rack {
     this.run("bmc-sim", "start", name, "--engine", "py", ...place);
   }
 
-  /** Everything is on and works again, and the node starts. */
+  /** Restores power and all devices, and starts the node. */
   async repair(node: FieldNode): Promise<void> {
-    // Whoever still pulls the plug would end the node that starts now.
+    // A power cut still in progress would kill the restarted node.
     this.#look();
     await this.#dark.get(node.name);
     this.run("pdu-sim", "outlet", "rack", `${node.id}`, "on");
-    // One that hangs would go on hanging.
+    // A hung device would stay hung.
     this.run("bmc-sim", "stop", node.name);
     this.startBmc(node);
     this.run("bmc-sim", "power", node.name, "on");
@@ -105,7 +105,7 @@ const LEVELS = ["n1", "n2", "n3"].flatMap((target) =>
 
 const skip = missing({ python3: "python3", snmpd: "snmpd" });
 
-test("a lost node is switched off by its BMC, or by the rack when that hangs, lies or has no power", {
+test("a lost node is powered off by its BMC, or by the PDU when the BMC hangs, misreports or has no power", {
   skip,
 }, async (t) => {
   const field = await Field.create(t, { losesNodes: true });
@@ -128,7 +128,7 @@ test("a lost node is switched off by its BMC, or by the rack when that hangs, li
     wanted.replace("</configuration>", `<fencing-topology>${LEVELS.join("")}</fencing-topology></configuration>`),
   );
 
-  /** What breaks, and the end of the sentence that stands in the history afterwards. */
+  /** Each fault, and the expected end of the history entry. */
   const troubles: readonly (readonly [string, () => void, string, RegExp])[] = [
     ["killed", () => field.signal(three, "SIGKILL"), "bmc", /^[^.]*$/],
     [

@@ -1,5 +1,5 @@
-// A real Pacemaker cluster fences a node through one of our fence devices, exported in the place of fence_ipmilan: when somebody asks for it,
-// and when the node is dead. The BMC is a simulator on the loopback of the nodes that call it.
+// Tests that a real Pacemaker fences through one of our devices, exported as fence_ipmilan: on request, and after a node failure. The BMC is a simulator on the
+// loopback interface of the calling nodes.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -23,7 +23,7 @@ test("Pacemaker reboots a node, and fences a dead one, through an exported devic
   const folder = mkdtempSync(join(tmpdir(), "systole-pacemaker-"));
   const env = { ...process.env, LAB_DIR: join(folder, "cluster") };
   const run = (words: readonly string[]) => spawnSync(join(LAB, "real-cluster"), words, { env, encoding: "utf8" });
-  /** While the cluster starts there is nobody who answers. */
+  /** Nothing responds while the cluster starts. */
   const status = (): string => run(["exec", "n1", "crm_mon", "-1"]).stdout;
   const lab = (...words: readonly string[]): string => {
     const { status: code, stdout, stderr } = run(words);
@@ -60,7 +60,7 @@ test("Pacemaker reboots a node, and fences a dead one, through an exported devic
   assert.ok(CALLERS.some((node) => bmc(node, "power", "n3") === "on"));
 
   on("n1", "crm_attribute", "--type", "crm_config", "--name", "stonith-action", "--update", "off");
-  // The laboratory's power has no wire to the BMC.
+  // The lab's power is not connected to the BMC.
   lab("kill", "n3");
   lab("start", "n3");
   await until("n3 is back", () => status().includes("Online: [ n1 n2 n3 ]"));

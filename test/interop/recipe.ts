@@ -41,7 +41,7 @@ mount -t tmpfs -o mode=755 run /run
 mkdir /run/systole-nodes
 mount --bind "$1/nodes" /run/systole-nodes`;
 
-/** Why recipes cannot run here; false if they can. */
+/** The reason why recipes cannot run here, or false. */
 export function recipesMissing(): string | false {
   const mayMount = () => allowed("unshare", "--mount", "sh", "-ec", PRIVATE_DIRECTORIES, "sh", "/tmp");
   return networksMissing() ?? (mayMount() ? false : "missing: the right to mount overlay file systems (root)");
@@ -56,13 +56,13 @@ export interface RecipeCluster {
   attempt(where: FieldNode | "client", script: string): Promise<Said>;
   /** The same, but it must succeed. Resolves with its output. */
   sh(where: FieldNode | "client", script: string): Promise<string>;
-  /** The words that run a program on a node or on the client. */
+  /** Command prefix that runs a program on a node or on the client. */
   enter(where: FieldNode | "client"): readonly string[];
-  /** Cuts a node's power: its processes die, and its eth0 answers no more. */
+  /** Cuts a node's power: its processes die, and its eth0 stops responding. */
   powerOff(node: FieldNode): Promise<void>;
 }
 
-/** Starts the cluster; everything goes away with the test. `install` runs before the nodes start, and returns their program. */
+/** Starts the cluster, which is removed when the test ends. `install` runs before the nodes start, and returns their program. */
 export async function recipeCluster(
   t: Scope,
   nodes = 3,
@@ -138,7 +138,7 @@ function addServiceNetwork(field: Field): string {
   return hub;
 }
 
-/** Starts a process that holds the node's namespaces until the test ends. Returns the words that enter them. */
+/** Starts a process that holds the node's namespaces until the test ends. Returns the command prefix that enters them. */
 async function startMachine(t: Scope, field: Field, node: FieldNode): Promise<readonly string[]> {
   const layers = join(node.directory, "layers");
   mkdirSync(layers);

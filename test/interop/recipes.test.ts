@@ -1,4 +1,4 @@
-// The recipes of ip-address, nginx and haproxy as their pages have them: a client reaches the service, also after its node has lost power.
+// Runs the recipes of ip-address, nginx and haproxy unchanged. A client must reach the service, also after its node loses power.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -59,7 +59,7 @@ test("a typo in nginx.conf leaves the site up, and is reported until a reload su
   assert.match(refused.err, /unknown directive "oops"/);
   await eventually(isShown, "status shows the error");
 
-  // A probe finds the service with parameters that it has not taken; an unrelated change is not blamed.
+  // A probe finds the service with parameters that it has not applied; an unrelated change is not blamed.
   await sh(node, "systole resource cleanup web; systole resource update web --meta priority=1 --wait");
   await field.runs(node, "web");
   await sh("client", GET);

@@ -1,4 +1,4 @@
-// The drivers `redfish` and `pdu` against recorded answers of real BMCs and power switches. ORIGIN.md beside the recordings credits their sources.
+// Tests the `redfish` and `pdu` drivers against recorded responses of real BMCs and PDUs. ORIGIN.md beside the recordings credits their sources.
 
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
@@ -48,7 +48,7 @@ const treeSchema = Type.Record(
   }),
 );
 
-/** A BMC with these documents, which takes only the resets that they allow. `powers`: of each system that can be reset, by its path. */
+/** A BMC that serves these documents and accepts only the reset types that they allow. `powers`: the state of each resettable system, by path. */
 function recordedBmc(tree: Static<typeof treeSchema>) {
   const powers = new Map<string, string>();
   const urls: Record<string, ScriptedFetch> = {};
@@ -89,7 +89,7 @@ forEachRecording("redfish", async (text) => {
   }
 });
 
-/** The MasterSwitch table, which the driver does not read: it is the judge. 1 is on. */
+/** The MasterSwitch table, which the driver does not read, serves as the oracle. 1 is on. */
 const JUDGE = "1.3.6.1.4.1.318.1.1.4.4.2.1.3.";
 const RPDU = "1.3.6.1.4.1.318.1.1.12.";
 const INTEGER = "2";

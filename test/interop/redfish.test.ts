@@ -1,4 +1,4 @@
-// The fence device `redfish`, in its sandbox, against a BMC in Python behind real TLS. Who is right about the power is the simulator.
+// Tests the sandboxed `redfish` fence device against a Python BMC over real TLS. The simulator's power state is the oracle.
 
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
@@ -6,7 +6,7 @@ import { after, before, describe, test } from "node:test";
 import type { DeviceOutcome } from "../../runtime/services/calls.ts";
 import { ADDRESS, FenceBench, freePort, missing, reasonOf } from "./fence-bench.ts";
 
-describe("redfish with a BMC of others", { skip: missing({ python3: "python3", openssl: "openssl" }) }, () => {
+describe("redfish with a third-party BMC", { skip: missing({ python3: "python3", openssl: "openssl" }) }, () => {
   const bench = new FenceBench("redfish-sim");
   let port = 0;
   let certificate = "";
@@ -24,7 +24,7 @@ describe("redfish with a BMC of others", { skip: missing({ python3: "python3", o
   });
   after(() => bench.close());
 
-  test("reads and switches, also when it refuses what is so already", async () => {
+  test("reads and switches power, even if the BMC refuses a redundant reset", async () => {
     for (const fault of ["none", "conflict"]) {
       bench.device("fault", fault);
       for (const want of ["off", "off", "on", "on"] as const) {
@@ -36,13 +36,13 @@ describe("redfish with a BMC of others", { skip: missing({ python3: "python3", o
     assert.deepEqual(await call("check"), { outcome: "done" });
   });
 
-  test("believes the certificate that it was given, and no other", async () => {
+  test("trusts only the configured certificate", async () => {
     assert.deepEqual(await call("power", { fingerprints: "", ca: certificate }), { outcome: "power", power: "on" });
     assert.match(reasonOf(await call("power", { fingerprints: "" })), /fingerprints/);
     assert.match(reasonOf(await call("power", { fingerprints: "AB:CD" })), /is not the one that was given/);
   });
 
-  test("says what is wrong, and switches nothing", async () => {
+  test("reports errors, and switches nothing", async () => {
     assert.match(reasonOf(await call("off", { password: "other" })), /refuses the user "admin" or its password/);
     for (const [fault, message] of [
       ["fail", /answered 500/],

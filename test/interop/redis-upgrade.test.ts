@@ -1,4 +1,4 @@
-// Redis in a cluster that is upgraded from 5ee2072 node by node. That build lies beside the project.
+// Tests Redis during a rolling upgrade from 5ee2072. That build is stored next to the project.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -23,7 +23,7 @@ test("running servers are adopted, and fail over between the releases in both di
   execFileSync("tar", ["-xzf", ARCHIVE, "-C", directory]);
   symlinkSync(join(PROJECT, "node_modules"), join(directory, "node_modules"));
   const earlier = join(directory, "dist/systole.mjs");
-  // The servers of all nodes share this machine's disk, so they keep nothing there.
+  // The servers of all nodes share this machine's disk, so they persist nothing.
   const file = join(directory, "redis.conf");
   const diskless = 'save ""\nrepl-diskless-sync-delay 0\nrepl-diskless-load swapdb';
   writeFileSync(file, `protected-mode no\ndir ${directory}\n${diskless}\n`);

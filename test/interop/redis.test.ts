@@ -59,7 +59,7 @@ test("the recipe of redis: a move under load, a restart of all servers, a damage
   );
   const acknowledged = (await writer).out.match(/^\d+$/gm)?.at(-1);
   assert.equal(await settled(), second);
-  // The answer to the last write may have been lost with the address.
+  // The reply to the last write may have been lost when the address moved.
   await answers(VIRTUAL_IP, "GET count", new RegExp(`^(${acknowledged}|${Number(acknowledged) + 1})$`));
 
   await sh(first, "systole resource stop kv-clone --yes --wait; systole resource start kv-clone --wait");

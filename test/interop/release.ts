@@ -1,4 +1,4 @@
-// The build of release 5ee2072, which lies beside the project.
+// Unpacks the build of release 5ee2072, which is stored next to the project.
 
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, symlinkSync } from "node:fs";

@@ -1,4 +1,4 @@
-// The commands of each released build against a node of this one, and the other way round. The builds lie beside the project.
+// Runs the commands of each released build against a current node, and vice versa. The builds are stored next to the project.
 
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
@@ -14,7 +14,7 @@ const PROJECT = join(import.meta.dirname, "../..");
 const archiveOf = (release: string): string => join(PROJECT, `../shared/compat/build-${release}.tar.gz`);
 const needing = (release: string) => ({ skip: !existsSync(archiveOf(release)) && `missing: ${archiveOf(release)}` });
 
-/** Nodes of ebed24a take a busy machine for a slow disk, and end. */
+/** Nodes of ebed24a mistake a busy machine for a slow disk, and exit. */
 const PATIENT = { detectionTimeoutMs: 6_000, mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
 
 /** The commands of both releases that talk to a node, in an order in which each can succeed. */
@@ -96,7 +96,7 @@ async function startedNode(field: Field, program: string, release: string): Prom
   return node;
 }
 
-/** What a program gets that states no feature level. */
+/** Sends a request as a client that declares no feature level. */
 async function askPlainly(node: FieldNode, method: string, params: object = {}): Promise<Record<string, unknown>> {
   const socket = connect(node.socketPath);
   const lines = createInterface({ input: socket });
@@ -115,7 +115,7 @@ for (const release of ["ebed24a", "5ee2072"]) {
     const [old, node] = [unpack(field, release), await startedNode(field, PROGRAM, release)];
     await allSucceed(old, node, lines);
     assert.match((await run(old, node, "resource why app --json")).out, /"placements":\[\{"resource":"app"/);
-    // Its exit code says how this machine is.
+    // Its exit code depends on the state of this machine.
     if (release !== "ebed24a") assert.ok("findings" in JSON.parse((await run(old, node, "doctor --json")).out));
     const status = await askPlainly(node, "status");
     assert.ok("fencingProblems" in status && "changedAt" in status, "a program keeps the members of 5ee2072");

@@ -1,4 +1,4 @@
-// A replicated service in a cluster under test: its clone, and where its promoted instance runs.
+// Helpers for a replicated service in a test cluster: its clone, and the location of its promoted instance.
 
 import { spawnSync } from "node:child_process";
 import type { ResourceStatus } from "../../runtime/model/status/schema.ts";
@@ -7,15 +7,13 @@ import { type Field, type FieldNode, pairs } from "../process/field.ts";
 
 type Values = Readonly<Record<string, string>>;
 
-/** Values that hold on one node only: nodes under test share this machine's disk. */
+/** Values for one node only, because test nodes share this machine's disk. */
 function setFor(node: string, values: Values): string {
   const rule = `<rule id="db-on-${node}" score="0"><expression id="db-on-${node}-e" attribute="#uname" operation="eq" value="${node}"/></rule>`;
   return `<instance_attributes id="db-i-${node}">${rule}${pairs(`db-${node}`, values)}</instance_attributes>`;
 }
 
-/**
- * A promotable clone `db-everywhere` of `db`, told of changes, looked at twice a second. `own`: values of single nodes.
- */
+/** A promotable clone `db-everywhere` of `db`, with notifications and two monitors per second. `own`: per-node values. */
 export function promotable(type: string, values: Values, own: Readonly<Record<string, Values>> = {}): string {
   const sets = Object.entries(own).map(([node, each]) => setFor(node, each));
   const operation = (role: string, interval: string): string =>
@@ -32,7 +30,7 @@ function activities(resources: readonly ResourceStatus[]): ResourceStatus["activ
   return resources.flatMap((one) => [...(/^db(:|$)/.test(one.id) ? one.activities : []), ...activities(one.members)]);
 }
 
-/** Waits until the service is promoted on a node that is as wanted, runs on `count` nodes, and nobody is at work. */
+/** Waits until the service is promoted on a matching node, runs on `count` nodes, and the cluster is idle. */
 export async function promotedOn(
   field: Field,
   witness: FieldNode,
@@ -46,7 +44,7 @@ export async function promotedOn(
       ({ role, pending, failed }) => role !== "Stopped" && pending === undefined && !failed,
     );
     const promoted = active.find(({ role }) => role === "Promoted")?.node;
-    // A replica can take over as soon as its score says so.
+    // A replica can take over as soon as it has a promotion score.
     const ready = status.nodes.filter(({ attributes }) => Number(attributes["master-db"] ?? 0) >= 100);
     return promoted !== undefined && ready.length === count && active.length === count && wanted(promoted)
       ? promoted
@@ -55,14 +53,14 @@ export async function promotedOn(
   return field.node(name);
 }
 
-/** Runs a client program in a node's network; what it printed, or undefined when it failed. */
+/** Runs a client program in a node's network namespace. Returns its output, or undefined if it failed. */
 export function clientOn(field: Field, node: FieldNode, ...words: readonly string[]): string | undefined {
   const [command = "", ...enter] = field.networks?.enter(node.id) ?? [];
   const { status, stdout } = spawnSync(command, [...enter, ...words], { encoding: "utf8", timeout: 20_000 });
   return status === 0 ? stdout.trim() : undefined;
 }
 
-/** Looks again until the answer is as wanted: replication takes a moment. */
+/** Polls until the result matches, because replication lags. */
 export async function answers(what: string, ask: () => string | undefined, wanted: string): Promise<void> {
   await eventually(() => ask() === wanted, `${what} is ${wanted}`, { state: ask });
 }

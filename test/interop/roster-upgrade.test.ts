@@ -1,4 +1,4 @@
-// Changes of the nodes and the key in a cluster that is upgraded from 5ee2072 node by node. Its build lies beside the project.
+// Tests node list and key changes during a rolling upgrade from 5ee2072. That build is stored next to the project.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import { type FieldNode, PROGRAM } from "../process/field.ts";
 import { adding, does, namesIn, stop, threeOfFour } from "../process/three-of-four.ts";
 import { releaseMissing as skip, unpackRelease } from "./release.ts";
 
-test("an earlier node leads changes during the upgrade, and the roster begins with their result", {
+test("an older node coordinates changes during the upgrade, and the roster starts from their result", {
   skip,
 }, async (t) => {
   const { field, one, two, three, four, program: earlier } = await threeOfFour(t, {}, unpackRelease);

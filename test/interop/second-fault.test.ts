@@ -25,7 +25,7 @@ test("PostgreSQL loses no commit when two primaries in a row lose power with WAL
     await powerOff(node);
   };
   const powerOn = async (node: FieldNode) => {
-    // No reboot has emptied /run, and the dead server may be a zombie yet.
+    // No reboot has emptied /run, and the dead server may still be a zombie.
     await sh(node, "rm -f /run/postgresql/.s.* /var/lib/postgresql/15/main/postmaster.pid");
     await sh(node, "ip address flush dev eth0 to 192.0.2.10/32");
     await sh("client", `ip link set lan${node.id} up`);

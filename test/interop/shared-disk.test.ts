@@ -1,5 +1,5 @@
-// Two nodes with watchdogs and a shared disk, beside the program `sbd`: it makes the disk, sees the slots and messages of Systole, and its message
-// has a node reset.
+// Tests two nodes with watchdogs and a shared disk against the real `sbd`, which formats the disk, reads Systole's slots and messages, and resets a node with
+// its own message.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -26,7 +26,7 @@ function missing(): string | false {
   return networksMissing() ?? false;
 }
 
-/** A block device of a file, for as long as the test runs. */
+/** A loop device that lasts until the test ends. */
 function makeDisk(t: TestContext): string {
   const folder = mkdtempSync(join(tmpdir(), "systole-disk-"));
   const file = join(folder, "disk");
@@ -41,7 +41,7 @@ function makeDisk(t: TestContext): string {
   return device;
 }
 
-test("sbd resets a node of two, and the other one takes its service; what Systole writes, sbd reads", {
+test("sbd resets one of two nodes and its service fails over; sbd reads what Systole writes", {
   skip: missing(),
 }, async (t) => {
   const disk = makeDisk(t);

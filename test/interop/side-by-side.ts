@@ -1,4 +1,4 @@
-// One table of situations for a bundled agent and for Debian's OCF agent of the same job. Where the two differ, the agent's page must say so.
+// Runs one table of scenarios against a bundled agent and its Debian OCF counterpart. The agent's page must list each difference.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -17,7 +17,7 @@ export type Parameters = Readonly<Record<string, string>>;
 /** Calls a verb of one resource; resolves with `ok`, `stopped` or `error`. */
 export type Resource = (verb: "start" | "stop" | "monitor" | "reload") => Promise<string>;
 
-/** What a situation has to work with. */
+/** The harness passed to a scenario. */
 export interface Stage {
   /** The parameters are those of the bundled agent. */
   readonly resource: (parameters: Parameters, id?: string) => Resource;
@@ -29,7 +29,7 @@ export interface Situation {
   /** Resolves with what was observed. */
   readonly play: (stage: Stage) => Promise<readonly unknown[]>;
   readonly ours: readonly unknown[];
-  /** Absent if it is the same. The page then has a table row that begins with the situation's name. */
+  /** Absent if the result is the same. Otherwise the page has a table row that begins with the scenario's name. */
   readonly theirs?: readonly unknown[];
 }
 
@@ -37,7 +37,7 @@ export interface Pair {
   readonly ours: string;
   readonly theirs: string;
   readonly translate: (parameters: Parameters) => Parameters;
-  /** Runs before each situation. */
+  /** Runs before each scenario. */
   readonly reset?: () => void;
 }
 
@@ -57,7 +57,7 @@ function bundled(t: TestContext, pair: Pair): Stage["resource"] {
     const { call } = agents.resource(pair.ours, parameters, id);
     return async (verb) => {
       const word = wordOf(exitStatusOf(await call(verb), false).rc);
-      // So the host answers the stop of what it never started.
+      // The host responds the same way to a stop of something that it never started.
       return verb === "stop" && word === "stopped" ? "ok" : word;
     };
   };
@@ -78,7 +78,7 @@ function ocf(directory: string, pair: Pair): Stage["resource"] {
   };
 }
 
-/** Defines two tests for each situation. */
+/** Defines two tests for each scenario. */
 export function sideBySide(pair: Pair, situations: Readonly<Record<string, Situation>>): void {
   const page = readPage(`docs/agents/${pair.ours}.md`);
   for (const [name, { play, ours, theirs }] of Object.entries(situations)) {

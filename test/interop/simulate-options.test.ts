@@ -1,4 +1,4 @@
-// What simulate prints for its options is what an installed crm_simulate prints, where Pacemaker 2.1 and 3.0 print the same.
+// Compares the output of simulate's options with an installed crm_simulate, where Pacemaker 2.1 and 3.0 agree.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,4 +1,4 @@
-// What the installed fence agents of the distribution say of themselves. Only their metadata is read: no device is touched.
+// Checks the metadata of the distribution's fence agents. No device is accessed.
 
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
@@ -19,6 +19,6 @@ for (const [type, cutsOff] of Object.entries(AGENTS)) {
 }
 
 const noKdump = !existsSync(`${FOLDER}/fence_kdump`) && "fence_kdump is not installed (Debian: package fence-agents)";
-test("fence_kdump cannot be asked whether it has worked, so it is refused", { skip: noKdump }, async () => {
+test("fence_kdump cannot confirm a fence, so it is refused", { skip: noKdump }, async () => {
   await assert.rejects(agents.cutsOff("fence_kdump", { signal, childEnvironment: {} }), /no action on or status/);
 });

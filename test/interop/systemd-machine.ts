@@ -1,5 +1,5 @@
-// A machine of a test's own with a real systemd: process 1 of its own namespaces, with a tree of cgroups, units, /run and /dev of its own. Nothing
-// of it reaches this machine's systemd, if there is one. Systole runs in it as a unit, with the unit of the project.
+// Test machines with a real systemd as PID 1 of private namespaces, with their own cgroup tree, units, /run and /dev. They are isolated from the host's
+// systemd, if any. Systole runs inside under the project's unit file.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, symlinkSync, writeFileSync } from "node:fs";
@@ -9,17 +9,18 @@ import { eventually } from "../eventually.ts";
 import type { FieldNode } from "../process/field.ts";
 
 const SYSTEMD = "/lib/systemd/systemd";
-/** What systemd itself wants to have. */
+/** Targets that systemd itself requires. */
 const TARGETS = ["sysinit", "basic", "shutdown", "network-online", "multi-user"];
 
 /** `ip netns exec` mounts another /sys, with or without the cgroups. */
 const MOUNT_CGROUPS = `{ umount -R /sys/fs/cgroup 2>/dev/null || true; } && mount -t cgroup2 cgroup2 /sys/fs/cgroup`;
 
-/** Enters its cgroup first: that becomes the root of those that the machine sees. */
+/** Joins its cgroup first, which becomes the root of the machine's cgroup namespace. */
 const OUTSIDE = `${MOUNT_CGROUPS} && echo $$ > "/sys/fs/cgroup/$0/cgroup.procs" && exec "$@"`;
 
 /**
- * Its own files in place of those that systemd would change; with "layers", all changes to programs, /etc and /var are its own. Then systemd, which may neither set the clock nor restart this machine.
+ * Mounts private copies of the files that systemd would change; with "layers", all changes to programs, /etc and /var are private. Then starts systemd,
+ * which may neither set the clock nor reboot the host.
  */
 const INSIDE = `set -e
 own="$0"
@@ -50,13 +51,13 @@ export container=systole-test SYSTEMD_UNIT_PATH="/run/systemd/system:$own/units"
 export SYSTEMD_GENERATOR_PATH="$own/none" SYSTEMD_ENVIRONMENT_GENERATOR_PATH="$own/none"
 exec setpriv --bounding-set -sys_time,-sys_boot,-sys_module,-sys_rawio ${SYSTEMD} --system --unit=multi-user.target --log-target=console`;
 
-/** Where this machine has its cgroups of version 2; undefined if it has none. */
+/** The cgroup v2 mount point, or undefined. */
 function cgroups(): string | undefined {
   const mounts = readFileSync("/proc/self/mountinfo", "utf8").split("\n");
   return mounts.find((line) => line.includes(" - cgroup2 "))?.split(" ")[4];
 }
 
-/** Why there can be no such machine here; undefined if there can. */
+/** The reason why such machines are unavailable, or undefined. */
 export function systemdMissing(): string | undefined {
   if (spawnSync(SYSTEMD, ["--version"], { stdio: "ignore" }).status !== 0) return "missing: systemd (Debian: systemd)";
   const root = cgroups();
@@ -81,7 +82,7 @@ export class SystemdMachines {
     this.#unitOf = unitOf;
   }
 
-  /** For the option `machines` of a field. */
+  /** For the `machines` option of a test cluster. */
   readonly command = (node: FieldNode, command: readonly string[]): readonly string[] => {
     const own = this.#folder(node);
     const path = join(cgroups() ?? "", `systole-${process.pid}-${node.name}`);
@@ -127,7 +128,7 @@ export class SystemdMachines {
     writeFileSync(path, text);
   }
 
-  /** Runs a program on the machine; what it prints. */
+  /** Runs a program on the machine and returns its output. */
   run(node: FieldNode, program: string, ...words: readonly string[]): string {
     const [first = ""] = readFileSync(
       join(this.#cgroups.get(node.name) ?? "", "init.scope", "cgroup.procs"),
@@ -150,7 +151,7 @@ export class SystemdMachines {
   }
 }
 
-/** The unit that administrators get. */
+/** The shipped unit file. */
 export const UNIT = readFileSync(join(ROOT, "runtime/packaging/systole.service"), "utf8");
 
 /** A unit with this node's command. */
@@ -158,7 +159,7 @@ function nodeUnit(text: string, node: FieldNode, command: readonly string[]): st
   return text.replace(/^ExecStart=.*$/m, `ExecStart=${command.join(" ")}\n${surroundings(node)}`);
 }
 
-/** Where the test finds the log, and by what it knows the node's processes. */
+/** Unit settings for the log path and for the mark that identifies the node's processes. */
 function surroundings({ logPath }: FieldNode): string {
   const output = `StandardOutput=append:${logPath}\nStandardError=append:${logPath}`;
   return `${output}\nPassEnvironment=SYSTOLE_POWER_DOMAIN TMPDIR PATH`;

@@ -1,5 +1,4 @@
-// What a real systemd knows of a node: when it is ready, how it is, that it reads its files anew, and that it hangs. A unit of earlier releases, of
-// which systemd knows nothing, goes on working beside it.
+// Tests sd_notify with a real systemd: readiness, status, reload and watchdog. The unit of earlier releases, which has no notifications, keeps working.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -9,7 +8,7 @@ import { SystemdMachines, systemdMissing, UNIT } from "./systemd-machine.ts";
 
 const skip = systemdMissing() ?? networksMissing() ?? false;
 
-/** As docs/start.md had it in release 0.1.0. */
+/** From docs/start.md of release 0.1.0. */
 const EARLIER_UNIT = `[Unit]
 Description=Systole cluster node
 Wants=network-online.target
@@ -40,7 +39,7 @@ async function begin(t: TestContext, machines: SystemdMachines, options: FieldOp
   return field;
 }
 
-test("systemd knows whether a node is ready and how it is", { skip }, async (t) => {
+test("systemd receives a node's readiness and status", { skip }, async (t) => {
   const machines = new SystemdMachines((node) =>
     node.name === "n3" ? EARLIER_UNIT.replace("KillMode=process\n", "") : UNIT,
   );
@@ -73,7 +72,7 @@ test("systemd knows whether a node is ready and how it is", { skip }, async (t) 
   assert.deepEqual([show(one, "ActiveState"), show(one, "Result")], ["inactive", "success"]);
 });
 
-test("a node that hangs is started again by systemd, and its services run on", { skip }, async (t) => {
+test("systemd restarts a hung node, and its services keep running", { skip }, async (t) => {
   const machines = new SystemdMachines(() => UNIT.replace(/^WatchdogSec=.*$/m, "WatchdogSec=1"));
   const field = await begin(t, machines, { nodes: 1, config: { detectionTimeoutMs: 800 } });
   const [one] = field.nodes;

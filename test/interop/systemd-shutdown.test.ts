@@ -1,4 +1,4 @@
-// The shutdown of a machine under a real systemd: every service keeps its file system until its last write, whatever its unit is ordered after.
+// Tests machine shutdown under a real systemd: every service keeps its file system until its last write, regardless of its unit's ordering.
 
 import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { SystemdMachines, systemdMissing } from "./systemd-machine.ts";
 
 const skip = systemdMissing() ?? networksMissing() ?? false;
 
-/** The orders that these targets have on a real machine. */
+/** The ordering of these targets on a real machine. */
 const TARGETS = {
   "multi-user.target.d/real.conf": "[Unit]\nDefaultDependencies=yes\n",
   "remote-fs.target": "[Unit]\nDefaultDependencies=no\nConflicts=shutdown.target\n",
@@ -86,7 +86,7 @@ test("the cluster stops units in its order, before network file systems and what
     assert.ok(readFileSync(join(share, "db"), "utf8").includes(needed), needed);
 });
 
-test("an order that would close a cycle is left out with a warning; doctor finds a later one", { skip }, async (t) => {
+test("an ordering that would create a cycle is omitted with a warning; doctor finds a later one", { skip }, async (t) => {
   const { start, shutDown, service, disk, share, field, node, machines, systemctl } = await begin(t);
   const units = {
     "first.service": service(),
@@ -124,7 +124,7 @@ test("the stop of a unit that systemd would stop after the node does not wait fo
   assert.equal(systemctl("show", "--value", "--property=Result", "systole"), "success");
 });
 
-test("a unit that runs on without the node keeps its network file system", { skip }, async (t) => {
+test("a unit that keeps running without the node keeps its network file system", { skip }, async (t) => {
   const { start, shutDown, service, disk, share, field, node } = await begin(t);
   await start({ "db.service": service() }, disk + byClass("db"), "db");
   const { code, err } = await field.systole(node, "maintenance", "on", "--yes");

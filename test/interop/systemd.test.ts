@@ -1,5 +1,5 @@
-// Units of a real systemd in a cluster whose nodes are units themselves, as the documentation has them: watched, restarted and moved by the cluster alone,
-// stopped in its order when a machine shuts down, and with words for what systemd refuses.
+// Tests systemd units as resources, on nodes that are units themselves, as documented. Only the cluster monitors, restarts and moves them; they stop in its
+// order at shutdown; and systemd's refusals are explained.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -18,11 +18,11 @@ const operations = (id: string, stop = "60s") =>
 const once = (id: string) =>
   `<meta_attributes id="${id}-m">${pairs(`${id}-m`, { "migration-threshold": "1" })}</meta_attributes>`;
 
-/** A unit by the class `systemd`. */
+/** A unit as a resource of class `systemd`. */
 const unit = (id: string, meta = "") =>
   `<primitive id="${id}" class="systemd" type="${id}">${meta}${operations(id)}</primitive>`;
 
-/** A unit by the agent `systemd-unit`. */
+/** A unit as a resource of the agent `systemd-unit`. */
 const agent = (id: string, name: string, { stop = "60s", meta = "" } = {}) =>
   `<primitive id="${id}" class="ocf" provider="systole" type="systemd-unit">${meta}<instance_attributes id="${id}-i">${pairs(id, { unit: name })}</instance_attributes>${operations(id, stop)}</primitive>`;
 
@@ -48,7 +48,7 @@ async function begin(
   return { field, machines, witness };
 }
 
-test("units of systemd are watched, restarted, moved, and stopped in the cluster's order", { skip }, async (t) => {
+test("systemd units are monitored, restarted, moved, and stopped in the cluster's order", { skip }, async (t) => {
   const service = (node: FieldNode, more = "") =>
     `[Service]\nExecStart=/bin/sleep infinity\nRestart=always\nExecStop=/bin/sh -c 'systemctl is-active db.service >> ${node.directory}/%p-ends'\n${more}`;
   const { field, machines, witness } = await begin(
@@ -82,7 +82,7 @@ test("units of systemd are watched, restarted, moved, and stopped in the cluster
   await field.together(...field.nodes);
   await field.runs(witness, "app", (on) => on === "n1");
 
-  // As a shutdown begins: systemd wants to stop everything at once.
+  // As at the start of a shutdown, systemd tries to stop everything at once.
   const since = field.watch.events.length;
   machines.run(one, "systemctl", "start", "--job-mode=replace-irreversibly", "shutdown.target");
   await field.runs(witness, "app", (on) => on !== "n1");
@@ -98,7 +98,7 @@ test("units of systemd are watched, restarted, moved, and stopped in the cluster
   );
 });
 
-/** What systemd refuses, or cannot keep running, and what is said of it: by the class of the unit c-NAME, by the agent of a-NAME. */
+/** Units that systemd refuses or cannot keep running, with the expected messages: from the class for c-NAME, from the agent for a-NAME. */
 const REFUSED = [
   ["masked", "", /systemctl unmask c-masked\.service/, /systemctl unmask a-masked\.service/],
   ["absent", undefined, /not found/, /This node has no unit a-absent/],
@@ -106,7 +106,7 @@ const REFUSED = [
   ["unmet", "[Unit]\nConditionPathExists=/none\n[Service]\nExecStart=/bin/sleep 9", /not running/, /a condition/],
 ] as const;
 
-test("what systemd refuses is said in words; a slow start is waited for, and a stop that hangs ends by force", {
+test("systemd's refusals are explained; a slow start is awaited, and a hung stop is killed", {
   skip,
 }, async (t) => {
   const ready = (node: FieldNode) => join(node.directory, "ready");
@@ -127,7 +127,7 @@ test("what systemd refuses is said in words; a slow start is waited for, and a s
     ...([t, units, `${refused.join("")}${unit("slow")}${agent("deaf", "deaf.service", { stop: "30s" })}`] as const),
     `<rsc_location id="home" rsc="slow" node="n1" score="50"/><rsc_location id="deafs" rsc="deaf" node="n2" score="50"/>`,
   );
-  // Its stop takes its time while everything else happens.
+  // Its slow stop runs concurrently with the rest of the test.
   const deaf = field.node("n2");
   await field.event("deaf runs", 0, ({ code, resource }) => code === "start-done" && resource === "deaf");
   machines.unit(deaf, "deaf.service", "");

@@ -1,4 +1,4 @@
-// The times of alerts beside those that date(1) writes.
+// Compares alert timestamps with the output of date(1).
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -39,7 +39,7 @@ const MOMENTS = [
   "2026-12-06T09:05:03",
 ];
 
-test("each format says what date(1) says", () => {
+test("each format matches date(1)", () => {
   for (const [zone, minutes] of [
     ["UTC0", 0],
     ["IST-5:30", 330],

@@ -1,5 +1,5 @@
-// Broadcast and multicast go on after a network interface was removed and made anew, as when a network service starts again. In a network
-// namespace of its own: the test file starts itself again in there.
+// Tests that broadcast and multicast survive the removal and re-creation of an interface, as when a network service restarts. The test file re-executes itself
+// in a private network namespace.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -52,7 +52,7 @@ if (process.env[INSIDE] === "1") {
 } else {
   const isAllowed = spawnSync("unshare", ["--net", "ip", "link"], { stdio: "ignore" }).status === 0;
   const skip = isAllowed ? false : "missing: the right to make a network namespace (root), and the program ip";
-  test("broadcast and multicast survive a network interface that is made anew", { skip }, () => {
+  test("broadcast and multicast survive the re-creation of a network interface", { skip }, () => {
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
     const words = ["--net", process.execPath, "--import", "tsx", fileURLToPath(import.meta.url)];
     const { status, stdout, stderr } = spawnSync("unshare", words, {

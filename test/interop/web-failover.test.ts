@@ -1,5 +1,5 @@
-// A web site as people run one: a disk, a floating address, nginx and HAProxy as a group, on nodes in networks of their own. It moves when its node
-// loses the network outside (ping, http-check), and when its node loses power; a client outside reads the same page each time.
+// Tests a typical web site: a group of a disk, a virtual IP, nginx and HAProxy, on nodes in separate network namespaces. It fails over when its node loses
+// external connectivity (ping, http-check) or power. An external client reads the same page each time.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -76,7 +76,7 @@ function resources(folder: string, disk: string, revision: string): string {
 const CONSTRAINTS = `<rsc_location id="site-on-n1" rsc="site" node="n1" score="50"/><rsc_location id="uplink-on-n1" rsc="uplink" node="n1" score="50"/>
 <rsc_location id="site-connected" rsc="site"><rule id="site-rule" score="-INFINITY" boolean-op="or"><expression id="site-e1" attribute="pingd" operation="not_defined"/><expression id="site-e2" attribute="pingd" operation="lt" value="1" type="number"/></rule></rsc_location>`;
 
-/** The network outside: the switch of the first link gets an address, and a web server for http-check. */
+/** Sets up the external network: an address on the first link's switch, and a web server for http-check. */
 function outside(t: TestContext, field: Field): readonly string[] {
   const [, , , node = ""] = field.networks?.enter(1) ?? [];
   const enter = ["netns", "exec", node.replace(/-n1$/, "-hub")];

@@ -1,4 +1,4 @@
-// Reloads of nginx and HAProxy that their own test of the configuration passes, and that cannot work: the result says what is in force.
+// Tests nginx and HAProxy reloads that pass the configuration check but cannot work. The result must say which configuration is active.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
@@ -31,7 +31,7 @@ function answer(port = 8080): string {
   return spawnSync("curl", words, { encoding: "utf8" }).stdout;
 }
 
-/** Another server has port 8081, until the test ends or this is called. */
+/** Starts another server on port 8081. It runs until the test ends or the returned function is called. */
 async function holder(t: TestContext, kind: "node" | "haproxy"): Promise<() => Promise<void>> {
   writeFileSync("/run/other.cfg", CONFIGURATIONS.haproxy("other", ["8081"]));
   const script = 'http.createServer((_, out) => out.end("other")).listen(8081)';
@@ -60,7 +60,7 @@ async function running(t: TestContext, name: keyof typeof CONFIGURATIONS) {
   return {
     state: server.state,
     report: () => agents.attributes.get(`systole-report-${name}`) ?? "",
-    /** To a configuration that answers "two"; resolves with the error, or "done". */
+    /** Reloads to a configuration that responds "two". Resolves with the error, or "done". */
     async reload(...ports: readonly string[]): Promise<string> {
       writeFileSync(configuration, CONFIGURATIONS[name]("two", ports));
       const { outcome, reason } = await server.call("reload");

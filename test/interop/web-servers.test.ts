@@ -1,5 +1,5 @@
-// nginx and HAProxy themselves under their agents: they take a new configuration without losing a request, go on with the old one when the new
-// one is wrong, and let a request finish when they stop. Beside them, http-check and ping with the same servers.
+// Tests the real nginx and HAProxy under their agents: reload without dropping a request, rejection of an invalid configuration, and graceful stop. Also tests
+// http-check and ping against the same servers.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -12,7 +12,7 @@ import { after, before, describe, test } from "node:test";
 import { AgentsAtWork, missing } from "./agent-at-work.ts";
 import { freePort } from "./fence-bench.ts";
 
-/** One request over a connection of its own. */
+/** Sends one request over a new connection. */
 async function ask(port: number): Promise<string> {
   const asked = request({ host: "127.0.0.1", port, agent: false }).end();
   const [response] = await once(asked, "response");
@@ -129,13 +129,13 @@ describe("web servers under their agents", { skip }, () => {
     const resource = agents.resource("ping", { hosts: "127.0.0.1 ::1 127.0.0.2", multiplier: "10" });
     await resource.does("start");
     assert.equal(agents.attributes.get("pingd"), "30");
-    // More often than a plugin may change attributes: what stands already is no change.
+    // Exceeds the rate limit for attribute changes, which does not count unchanged values.
     for (let look = 0; look < 25; look += 1) assert.equal(await resource.state(), "running");
     await resource.does("stop");
     assert.equal(agents.attributes.has("pingd"), false);
   });
 
-  test("systemd-unit says so where there is no systemd", {
+  test("systemd-unit reports a missing systemd", {
     skip: existsSync("/run/systemd/system") ? "not on this kernel: systemd runs here" : false,
   }, async () => {
     const { reason } = await agents.resource("systemd-unit", { unit: "postfix.service" }).call("start");

@@ -1,4 +1,4 @@
-// Users of the machine at the control socket of a real node: who may look, who may change something, and who is not let in.
+// Tests access control at the control socket of a real node: read-only users, users who may make changes, and denied users.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Field, type FieldNode, PROGRAM, pairs, type Said } from "./field.ts";
 
-/** Numbers that no user and no group of this machine has. */
+/** IDs that no user or group of this machine has. */
 const [LOOK, CHANGE, ANN] = [54_321, 54_322, 54_001];
 const PASSWORD = "kiwi-7fence";
 
@@ -30,7 +30,7 @@ async function begin(
   const field = await Field.create(t, { nodes: 1 });
   const [node] = field.nodes;
   assert.ok(node);
-  // Otherwise nobody gets as far as to the socket.
+  // Otherwise no user can reach the socket.
   for (const folder of [field.directory, node.directory]) chmodSync(folder, 0o711);
   const audit = join(node.directory, "audit.log");
   field.configure(node, { access: { look: `${LOOK}`, change: `${CHANGE}` }, audit });
@@ -51,7 +51,7 @@ interface AuditLine {
   readonly outcome: string;
 }
 
-/** Whole lines only: a call is written down after it was answered, so the file may still be empty. */
+/** Complete lines only: a call is logged after its response, so the file may still be empty. */
 function linesOf(audit: string): AuditLine[] {
   return readFileSync(audit, "utf8")
     .split("\n")
@@ -59,7 +59,7 @@ function linesOf(audit: string): AuditLine[] {
     .map((line): AuditLine => JSON.parse(line));
 }
 
-test("groups of the machine say who may look and who may change something", { skip }, async (t) => {
+test("system groups grant read-only or write access", { skip }, async (t) => {
   const { field, node, audit } = await begin(t);
   assert.equal(statSync(node.socketPath).mode & 0o007, 0, "others cannot connect");
 
@@ -109,7 +109,7 @@ test("a configuration without its secrets is not applied", { skip }, async (t) =
   assert.match(err, /Nothing was changed: .* has "\*{6}" in the place of secrets/);
 });
 
-test("after the audit was renamed, SIGHUP begins a new one", { skip }, async (t) => {
+test("SIGHUP reopens a renamed audit log", { skip }, async (t) => {
   const { field, node, audit } = await begin(t);
   renameSync(audit, `${audit}.1`);
   const { pid } = field.client(node).hello;

@@ -1,5 +1,5 @@
-// Alerts from real nodes to a real web server: who hears of what, once, in order, and signed; and what recipients that hang, throw or
-// are away for a while do to the cluster, which is nothing.
+// Tests alerts from real nodes to a real web server: routing, ordering, signatures and no duplicates. Recipients that hang, throw or are down must not affect
+// the cluster.
 
 import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
@@ -16,7 +16,7 @@ import { configuration, dummy, Field, type FieldNode, pairs, processesOf } from 
 
 const KEY = "a key for signatures";
 
-/** A plugin that does not take what it is told. */
+/** A plugin that fails to accept alerts. */
 const sink = (name: string, body: string): string => `import { defineAlertSink, Type } from "systole/sdk";
 export default defineAlertSink({
   name: "${name}", summary: "Takes nothing", parameters: Type.Object({}),
@@ -24,10 +24,10 @@ export default defineAlertSink({
 });
 `;
 
-/** What a web server was told, one list a path. */
+/** Records the alerts that a web server received, by path. */
 class Receiver {
   readonly told = new Map<string, Alert[]>();
-  /** What was wrong with requests. */
+  /** Problems found in requests. */
   readonly wrong: string[] = [];
   port = 0;
   #server: Server | undefined;
@@ -69,7 +69,7 @@ class Receiver {
     return this.told.get(path) ?? [];
   }
 
-  /** Resolves with the first alert that is as wanted. */
+  /** Resolves with the first matching alert. */
   async alert(path: string, what: string, wanted: (alert: Alert) => boolean): Promise<Alert> {
     const state = () => this.at(path).map((alert) => `${alert.sender}: ${alert.text}`);
     return await eventually(() => this.at(path).find(wanted), `${path} receives ${what}`, { state });
@@ -92,7 +92,7 @@ async function command(field: Field, node: FieldNode, ...words: readonly string[
   return said.out;
 }
 
-/** Nodes in one view, plugins that take nothing, and a program that writes down what it is told. */
+/** Starts nodes in one view, failing sinks, and a program that logs its alerts. */
 async function begin(t: TestContext, nodes: number) {
   const field = await Field.create(t, {
     nodes,
@@ -123,7 +123,7 @@ function withAlerts(field: Field, alerts: string): string {
   );
 }
 
-test("three nodes tell of a start, a failure, an attribute, a fence and members, whoever else does not listen", async (t) => {
+test("three nodes send alerts for a start, a failure, an attribute, a fence and membership, despite failing recipients", async (t) => {
   const receiver = new Receiver(t);
   await receiver.start();
   const { field, program, heard } = await begin(t, 3);
@@ -237,7 +237,7 @@ test("three nodes tell of a start, a failure, an attribute, a fence and members,
   await field.event("away again", 0, ({ code, resource }) => code === "alert-works" && resource === "away");
 });
 
-test("a node that stops tells of what it has stopped before it goes, and the others that it has left", async (t) => {
+test("a stopping node reports its stopped resources before it leaves, and the others report its departure", async (t) => {
   const receiver = new Receiver(t);
   await receiver.start();
   const { field } = await begin(t, 2);
@@ -280,7 +280,7 @@ test("a node that stops tells of what it has stopped before it goes, and the oth
   );
 });
 
-/** A user's own sink, which says what version it is. */
+/** A user-defined sink that reports its version. */
 const own = (version: string): string => `import { defineAlertSink, Type } from "systole/sdk";
 export default defineAlertSink({
   name: "own", summary: "${version}", parameters: Type.Object({}), permissions: { net: ["{recipient}"] },
@@ -290,7 +290,7 @@ export default defineAlertSink({
 });
 `;
 
-test("a sink that the cluster has agreed on is fetched by the other node, updated without a gap, and kept while it is used", async (t) => {
+test("a locked sink is fetched by the other node, updated without a gap, and kept while in use", async (t) => {
   const receiver = new Receiver(t);
   await receiver.start();
   const { field } = await begin(t, 2);

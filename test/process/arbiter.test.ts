@@ -1,5 +1,5 @@
-// Two nodes and an arbiter at a third place: cut in two, one of them goes on and the other waits; when the one that went on dies, the other
-// goes on waiting, because what was changed meanwhile is only there, and says so.
+// Tests two nodes with an arbiter at a third site. In a partition, one node continues and the other waits. If the active node then dies, the other keeps
+// waiting, because it lacks the latest changes, and reports why.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -10,12 +10,12 @@ import { test } from "node:test";
 import { Field, type FieldNode, PROGRAM } from "./field.ts";
 import { LINKS, networksMissing } from "./networks.ts";
 
-/** The nodes hear one another on the first link; on the second everybody reaches the third place. */
+/** The nodes communicate on the first link, and reach the arbiter on the second. */
 const NODES_LINK = 0;
 const THIRD_PLACE = 3;
 const ARBITER_PORT = 7800;
 
-/** `systole arbiter` in the namespace of the third place; gone with the test. */
+/** Runs `systole arbiter` in the third site's namespace until the test ends. */
 async function startArbiter(t: Parameters<typeof Field.create>[0], field: Field, directory: string): Promise<void> {
   const [program = "", ...words] = [...(field.networks?.enter(THIRD_PLACE) ?? []), process.execPath, PROGRAM];
   const listen = `${LINKS[1]}${THIRD_PLACE}:${ARBITER_PORT}`;
@@ -27,7 +27,7 @@ async function startArbiter(t: Parameters<typeof Field.create>[0], field: Field,
   await once(child.stdout, "data");
 }
 
-/** Two nodes that name the arbiter. */
+/** Starts two nodes that use the arbiter. */
 async function begin(t: Parameters<typeof Field.create>[0]) {
   const field = await Field.create(t, { nodes: 3, networks: true, losesNodes: true });
   const directory = join(field.directory, "arbiter");
@@ -50,7 +50,7 @@ async function begin(t: Parameters<typeof Field.create>[0]) {
 
 const standingOf = (field: Field, node: FieldNode) => field.status(node)?.quorum;
 
-test("one of two halves goes on with the arbiter's vote, and the other never without what was changed there", {
+test("one partition continues with the arbiter's vote, and the other never does without its changes", {
   skip: networksMissing() ?? false,
 }, async (t) => {
   const { field, one, two, directory } = await begin(t);
@@ -84,7 +84,7 @@ test("one of two halves goes on with the arbiter's vote, and the other never wit
 
   await field.powerOff(winner);
   networks.cable(one.id, NODES_LINK, true);
-  // Longer than the arbiter is left alone after a refusal.
+  // Longer than the backoff after a refusal by the arbiter.
   await new Promise((resolve) => setTimeout(resolve, 7_000));
   const alone = await field.systole(loser, "status");
   assert.match(alone.out, cause);
@@ -98,7 +98,7 @@ test("one of two halves goes on with the arbiter's vote, and the other never wit
   assert.equal((await field.systole(loser, "property", "get", "batch-limit")).out, "7\n");
 });
 
-test("who is refused goes on when the operator takes the loss, and what was changed elsewhere is lost", {
+test("a refused node continues once the operator accepts the loss of the other node's changes", {
   skip: networksMissing() ?? false,
 }, async (t) => {
   const { field, one, two } = await begin(t);

@@ -1,4 +1,4 @@
-// A cluster that is lost with all its disks, and made again from a backup.
+// Tests restoring a cluster from a backup after the loss of all disks.
 
 import assert from "node:assert/strict";
 import { rmSync, statSync } from "node:fs";
@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { configuration, dummy, Field } from "./field.ts";
 
-test("a cluster made anew from a backup has the configuration and its history, on the nodes that had none of it too", async (t) => {
+test("a cluster restored from a backup has the configuration and its history on all nodes", async (t) => {
   const field = await Field.create(t);
   const [one, two, three] = field.nodes;
   assert.ok(one && two && three);

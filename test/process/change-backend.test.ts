@@ -1,12 +1,12 @@
-// Nodes get another backend while their services run on, as docs/backends.md has it: here `udp` with other addresses and ports, which
-// reach none of the old ones. test/interop/change-backend.test.ts changes between different backends.
+// Switches the backend while services keep running, as in docs/backends.md. The new backend is `udp` with addresses and ports that cannot reach the old ones.
+// test/interop/change-backend.test.ts switches between different backends.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { begin, done, fences, services } from "./change-backend.ts";
 import { Field, type FieldNode } from "./field.ts";
 
-/** Networks that the field does not use otherwise. */
+/** Networks that the test cluster does not otherwise use. */
 const NEW_NETWORKS = ["127.50.0.", "127.60.0."];
 
 /** The node's configuration for the new backend. */
@@ -15,7 +15,7 @@ function configureNew(field: Field, node: FieldNode): void {
   field.configure(node, { nodes: field.nodes.map(({ id, name }) => ({ id, name, links: links(id) })) });
 }
 
-/** The node is alone, has said so, and has no quorum. */
+/** Waits until the node reports that it is alone and has no quorum. */
 async function alone(field: Field, node: FieldNode): Promise<void> {
   await field.until(`${node.name} is alone without quorum`, (reports) => {
     const standing = reports.find((one) => one.node.name === node.name)?.report.standing;
@@ -23,7 +23,7 @@ async function alone(field: Field, node: FieldNode): Promise<void> {
   });
 }
 
-/** Stops every node; in maintenance, its services run on. */
+/** Stops every node. In maintenance, the services keep running. */
 async function stopAll(field: Field): Promise<void> {
   for (const node of field.nodes) {
     await done(field, node, "stop");
@@ -31,7 +31,7 @@ async function stopAll(field: Field): Promise<void> {
   }
 }
 
-test("a cluster changes its backend, and no service notices; a node that is forgotten or late does no harm", async (t) => {
+test("a backend change interrupts no service, even if a node is forgotten or late", async (t) => {
   const field = await Field.create(t);
   const [one, two, three] = field.nodes;
   assert.ok(one && two && three);
@@ -88,7 +88,7 @@ test("of two nodes, one is forgotten: both wait, and neither fences the other", 
   assert.deepEqual(fences(field, since), []);
 });
 
-test("a machine that dies during the change loses its services alone, and they start elsewhere after the maintenance", async (t) => {
+test("a machine that dies during the change loses only its own services, which start elsewhere after maintenance", async (t) => {
   const field = await Field.create(t, { losesNodes: true });
   const [one, two, three] = field.nodes;
   assert.ok(one && two && three);

@@ -1,17 +1,17 @@
-// How a running cluster gets another backend: the steps of docs/backends.md, and what must be the same before and after them.
+// Performs the backend change of docs/backends.md on a running cluster, and checks its invariants.
 
 import assert from "node:assert/strict";
 import { processFacts } from "../../runtime/os/processes/find.ts";
 import { configuration, dummy, type Field, type FieldNode, processesOf } from "./field.ts";
 
-/** What a command has said that must succeed. */
+/** Runs a command that must succeed, and returns its output. */
 export async function done(field: Field, node: FieldNode, ...words: readonly string[]): Promise<string> {
   const { code, out, err } = await field.systole(node, ...words);
   assert.equal(code, 0, `${words.join(" ")}: ${out}${err}`);
   return out;
 }
 
-/** Every process of a service on every node, by pid and time of its start: the same list is the same uninterrupted processes. */
+/** Every service process on every node, by pid and start time. An equal list means that no process was interrupted. */
 export async function services(field: Field): Promise<readonly string[]> {
   const found = await Promise.all(field.nodes.map((node) => processesOf(field, node, "sleep infinity")));
   return found.map(
@@ -39,14 +39,12 @@ export async function begin(field: Field): Promise<readonly string[]> {
   return await services(field);
 }
 
-/** What was said of fencing since then. */
+/** The fencing events from index `since` on. */
 export function fences(field: Field, since: number): readonly string[] {
   return field.watch.events.slice(since).flatMap(({ kind, text }) => (kind === "fence" ? [text] : []));
 }
 
-/**
- * Does all steps. `changes`: of each node's configuration. Fails when a process of a service ends, or when somebody is fenced.
- */
+/** Performs all steps. `changes` apply to each node's configuration. Fails if a service process exits or a node is fenced. */
 export async function changeBackend(
   field: Field,
   changes: (node: FieldNode) => Readonly<Record<string, unknown>>,

@@ -1,4 +1,4 @@
-// A small sample of the chaos campaign (test/soak/chaos), and that its watchers see what they are there for.
+// Runs a short sample of the chaos campaign (test/soak/chaos), and tests that its checkers detect violations.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -22,12 +22,12 @@ function chaos(...words: readonly string[]): Promise<{ readonly code: unknown; r
 }
 
 test("seconds of random faults on real nodes", { skip, concurrency: true }, async (t) => {
-  const honest = t.test("three nodes come through them", async () => {
+  const honest = t.test("three nodes survive them", async () => {
     const { code, said } = await chaos("--minutes", "0.2", "--seed", "5");
     assert.equal(code, 0, said);
     assert.match(said, /[1-9]\d* faults, [1-9]\d* acknowledged changes, .*; nothing found/);
   });
-  const lying = t.test("a fence device that says off and cuts nothing is found out", async () => {
+  const lying = t.test("a fence device that falsely reports off is detected", async () => {
     const { code, said } = await chaos(
       "--minutes",
       "0.2",
@@ -47,7 +47,7 @@ test("seconds of random faults on real nodes", { skip, concurrency: true }, asyn
   await Promise.all([honest, lying]);
 });
 
-test("a change that was acknowledged and is missing, too old or nobody's is found out", () => {
+test("an acknowledged change that is missing, stale or of unknown origin is detected", () => {
   const ledger = new Ledger();
   const found = (...values: readonly number[]): string | undefined => {
     const pairs = values.map((value, at) => element("nvpair", { id: `change-${at}`, value: `${value}` }));
@@ -65,7 +65,7 @@ test("a change that was acknowledged and is missing, too old or nobody's is foun
   assert.match(found(9, 8) ?? "", /change-0 has 9, which nobody has written/);
 });
 
-test("a seed always gives the same faults, and another one others", () => {
+test("the same seed gives the same faults, and another seed different ones", () => {
   const plan = (seed: number) => planRound({ seed, round: 1, machines: 5, lengthMs: 60_000, kinds: FAULT_KINDS });
   assert.deepEqual(plan(1), plan(1));
   assert.notDeepEqual(plan(1), plan(2));

@@ -1,4 +1,4 @@
-// Three machines without any file become a cluster with a running service: one command on each, and one for the service.
+// Tests cluster setup from empty machines: one command on each of three machines, and one for the service.
 
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
@@ -16,7 +16,7 @@ import { LINKS, makeNetworks, networksMissing } from "./networks.ts";
 const MARKER = "SYSTOLE_POWER_DOMAIN";
 const DUMMY = '<resources><primitive id="web" class="ocf" provider="systole" type="dummy"/></resources>';
 
-/** Machines that share a file system, and nothing else. */
+/** Machines that share only a file system. */
 function machines(t: TestContext, count: number) {
   const directory = mkdtempSync(join(tmpdir(), "systole-setup-"));
   const networks = makeNetworks(count);
@@ -84,17 +84,17 @@ test("from empty directories to a running service", { skip }, async (t) => {
   for (const [at, text] of files.entries())
     assert.equal(text.replace(`"node": "n${at + 1}"`, `"node": "n1"`), files[0]);
 
-  // A new token ends the one before.
+  // A new token revokes the previous one.
   await does(1, "cluster", "invite", "--for", "10min");
   assert.notEqual((await run(3, "cluster", "join", token, "--dir", join(folder(3), "new"), ...addresses(3))).code, 0);
 
   const { token: short } = JSON.parse(await does(1, "cluster", "invite", "--for", "1s", "--json"));
-  // Without its addresses, the machine is not taken while the token holds, either.
+  // A machine without its addresses is refused even while the token is valid.
   const late = () => run(3, "cluster", "join", short, "--dir", join(folder(3), "late"), "--node", "late");
   await eventually(async () => /the token has expired/.test((await late()).err), "the end of the token");
 });
 
-test("two nodes are set up by flags alone, one continues without the other, and a third joins as it is told", {
+test("two nodes are set up by flags alone, one continues without the other, and a third joins as instructed", {
   skip,
 }, async (t) => {
   const { run, does, background, addresses, place, folder } = machines(t, 3);
@@ -103,7 +103,7 @@ test("two nodes are set up by flags alone, one continues without the other, and 
   const began = await does(1, "cluster", "init", "shop", ...place(1), ...addresses(1), ...flags, ...metrics);
   const token = /systole cluster join (\S+)/.exec(began)?.[1] ?? "";
   const joining = (id: number) => ["cluster", "join", token, ...place(id), ...addresses(id)];
-  // A join that was given up does not use up the second place.
+  // An abandoned join does not use up the second place.
   await does(3, ...joining(3), "--no-start");
   await does(1, "member", "remove", "n3");
   rmSync(folder(3), { recursive: true });
@@ -159,13 +159,13 @@ test("an arbiter is set up by flags alone, and an unknown one is refused", { ski
   await eventually(async () => /the arbiter has a vote; it can be asked/i.test(await does(2, "status")), "the vote");
 });
 
-test("a cluster of two becomes one of one while its service runs on, and the machine that left can come back", {
+test("a two-node cluster shrinks to one while its service keeps running, and the removed machine can rejoin", {
   skip,
 }, async (t) => {
   const { run, does, addresses, place, folder } = machines(t, 2);
   const began = await does(1, "cluster", "init", "shop", ...place(1), ...addresses(1));
   const join = ["cluster", "join", /systole cluster join (\S+)/.exec(began)?.[1] ?? "", ...place(2), ...addresses(2)];
-  // What an interrupted attempt has left is found before the cluster hears of the machine.
+  // Leftovers of an interrupted attempt are detected before the cluster is contacted.
   mkdirSync(`${folder(2)}/state/cib`, { recursive: true });
   assert.match((await run(2, ...join)).err, /has left .*state\/cib here\. Nothing was changed/);
   assert.doesNotMatch(await does(1, "member", "list"), /n2/);
@@ -186,7 +186,7 @@ test("a cluster of two becomes one of one while its service runs on, and the mac
   const needed = await run(1, "member", "remove", "n2");
   assert.match(needed.err, /its vote does not count any more\. Run "systole stop" there now/);
   await does(2, "stop");
-  // n2 ends when its farewell was heard. n1 forms its new view after that.
+  // n2 exits once its leave request was received. n1 forms its new view after that.
   await eventually(async () => /quorum \(1 of 1 votes\) /.test(await does(1, "status")), "a view of n1 alone");
   assert.match(await does(1, "status"), /quorum \(1 of 1 votes\)[\s\S]*web .*Started n1/);
   await does(1, "member", "remove", "n2");

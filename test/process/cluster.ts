@@ -1,4 +1,4 @@
-// Real node processes on loopback, from source, each with its own directory. Whatever a test does, nothing of it is left.
+// Runs real node processes from source on loopback, each in its own directory. Everything is cleaned up when the test ends.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { createSocket } from "node:dgram";
@@ -13,13 +13,13 @@ import { createKeyFile } from "../../runtime/node/config/key.ts";
 import type { StatusReport } from "../../runtime/protocol/control/schema.ts";
 import { eventually } from "../eventually.ts";
 
-/** The command line, from source. */
+/** The CLI entry point, from source. */
 export const PROGRAM = fileURLToPath(new URL("../../runtime/cli/main.ts", import.meta.url));
 
-/** Everything here happens in a fraction of this, unless the machine is very busy. */
+/** Generous: only a very busy machine comes near it. */
 export const DEADLINE_MS = 180_000;
 
-/** How a process ended, and what it said. */
+/** Exit status and output of a process. */
 export interface Ended {
   readonly code: number | null;
   readonly stderr: string;
@@ -42,7 +42,7 @@ export class TestNode {
     mkdirSync(directory);
   }
 
-  /** Starts the process; resolves to how it ended, whenever that is. */
+  /** Starts the process. Resolves when it exits. */
   start(changes: Record<string, unknown> = {}): Promise<Ended> {
     const file = join(this.directory, "node.json");
     writeFileSync(file, JSON.stringify({ ...this.config, ...changes }));
@@ -58,7 +58,7 @@ export class TestNode {
     return this.#ended;
   }
 
-  /** Connects as soon as the control socket is there. */
+  /** Connects as soon as the control socket exists. */
   async connect(): Promise<Connection> {
     const ended = this.#ended?.then(({ code, stderr }) => {
       throw new Error(`node ${this.name} ended with ${code}: ${stderr}`);
@@ -68,7 +68,7 @@ export class TestNode {
   }
 }
 
-/** Resolves when there is a file of that name. */
+/** Resolves when the file exists. */
 async function appears(path: string): Promise<void> {
   const stop = AbortSignal.timeout(DEADLINE_MS);
   const watcher = watch(dirname(path), { signal: stop });
@@ -79,7 +79,7 @@ async function appears(path: string): Promise<void> {
   }
 }
 
-/** Nodes `n1`, `n2`, ... that know of one another; ended and removed with the test. */
+/** Creates the nodes `n1`, `n2`, ... of one cluster. They are terminated and removed when the test ends. */
 export async function makeNodes(t: TestContext, count: number): Promise<readonly TestNode[]> {
   const directory = mkdtempSync(join(tmpdir(), "systole-nodes-"));
   const keyFile = join(directory, "cluster.key");
@@ -117,7 +117,7 @@ async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/** Resolves to the first status of this node that is as wanted. */
+/** Resolves with the node's first matching status. */
 export async function statusWhen(
   client: Connection,
   wanted: (status: StatusReport) => boolean,
@@ -131,7 +131,7 @@ export async function statusWhen(
   return await eventually(poll, what, { state: () => status });
 }
 
-/** The names of the members of the view that a node sees. */
+/** The member names in a node's view. */
 export function members(status: StatusReport): string[] {
   const name = (id: number): string => status.nodes.find((node) => node.id === id)?.name ?? `${id}`;
   return status.standing?.view.members.map((member) => name(member.id)) ?? [];

@@ -24,12 +24,12 @@ import { PROGRAM } from "./field.ts";
 const AGENT = join(ROOT, "templates/resource-agent-command/example-service.ts");
 const REDIS = spawnSync("sh", ["-c", "command -v redis-server"], { encoding: "utf8" }).stdout.trim();
 const skip = REDIS === "" && "missing: redis-server";
-/** Exit codes of OCF. */
+/** OCF exit codes. */
 const [OK, FAILED, STOPPED] = [0, 1, 7];
 
 const lives = (pid: number): boolean => processFacts(pid)?.ended === false;
 
-/** A directory whose link `current` leads to a release with a copy of the server. */
+/** A directory whose `current` link points to a release with a copy of the server. */
 function deployment(t: TestContext) {
   const directory = mkdtempSync(join(tmpdir(), "systole-command-"));
   const path = (name: string): string => join(directory, name);
@@ -105,7 +105,7 @@ test("a script can be the program, and what it leaves behind is stopped", { skip
   assert.equal(lives(pid), false);
 });
 
-test("a server that neither answers nor obeys SIGTERM has failed, and is killed", { skip }, (t) => {
+test("a server that neither responds nor obeys SIGTERM has failed, and is killed", { skip }, (t) => {
   const { path, instance } = deployment(t);
   // The script outlasts both SIGTERM and the server.
   writeFileSync(path("script"), `#!/bin/sh\necho $$ > "$0.pid"\ntrap "" TERM\n${REDIS} "$@"\nexec sleep 300\n`, {

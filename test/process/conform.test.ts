@@ -1,4 +1,4 @@
-// `systole conform` as authors call it: a good plugin, one with a mistake, one that would hang every test, and files that are none.
+// Tests `systole conform` with a correct plugin, a buggy one, one that would hang every test, and files that are not plugins.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -19,13 +19,13 @@ function conform(...words: readonly string[]) {
   return { status, out: stdout, err: stderr };
 }
 
-test("a good plugin keeps all rules; parameters and world come from the test beside it", () => {
+test("a correct plugin passes all rules, with parameters and fakes from the test beside it", () => {
   const { status, out, err } = conform("templates/fence-device/example-device.ts");
   assert.match(out, /^fence device example-device keeps all \d+ rules\.\n$/, err);
   assert.equal(status, 0);
 });
 
-test("a folder stands for the plugin in it", (t) => {
+test("a directory stands for the plugin in it", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "systole-conform-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   for (const [name, text] of [
@@ -40,7 +40,7 @@ test("a folder stands for the plugin in it", (t) => {
   assert.match(empty.err, /has no entry/);
 });
 
-test("a broken rule is told with its id, what was seen, the place and the reason", () => {
+test("a violated rule is reported with its id, the observation, the position and the reason", () => {
   const { status, out } = conform("test/conformance/planted/agents/ignores-what-is-left.ts");
   assert.match(
     out,
@@ -51,7 +51,7 @@ test("a broken rule is told with its id, what was seen, the place and the reason
   assert.equal(status, 1);
 });
 
-test("a transport is tried with addresses of its own, or with those of its test", () => {
+test("a transport is tested with its own addresses, or with those of its test", () => {
   const good = conform("templates/transport/example-transport.ts");
   assert.match(good.out, /^transport example-transport keeps all \d+ rules\.\n$/, good.err);
   const { status, out, err } = conform("test/conformance/planted/transports/claims-order.ts");
@@ -61,7 +61,7 @@ test("a transport is tried with addresses of its own, or with those of its test"
   assert.equal(status, 1);
 });
 
-test("a loop without an end is found, and ended", () => {
+test("an endless loop is detected and terminated", () => {
   const { status, out, err } = conform("test/conformance/planted/endless/never-lets-go.ts", "--json");
   const { ok, reports } = JSON.parse(out || "{}");
   assert.equal(ok, false, err);
@@ -71,7 +71,7 @@ test("a loop without an end is found, and ended", () => {
   assert.equal(status, 1);
 });
 
-test("what is no plugin, and what needs a world, is said in words", () => {
+test("a file that is not a plugin, and a plugin that needs fakes, get a clear message", () => {
   for (const [file, said] of [
     ["nowhere.ts", /There is no file \S+nowhere\.ts\./],
     ["test/conformance/planted/machine.ts", /does not export a plugin by default/],

@@ -1,5 +1,5 @@
-// Real nodes: the process of the coordinator is killed while operations that it asked for run on the others. Its successor fences it, takes
-// up what is going on, and at the end nothing is waited for and the status says what is so.
+// Kills the coordinator while its operations are running on other nodes. Its successor must fence it and take over the pending operations, so that finally
+// nothing is pending and the status is accurate.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-// The main job as a new user sees it: the built program, real processes, one run for each way of breaking a node.
+// Runs the demo as a new user would: the built program, real processes, and one run per failure mode.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -11,7 +11,7 @@ import { findProcesses } from "../../runtime/os/processes/find.ts";
 import { skipIfQuick } from "../runs.ts";
 
 const PROGRAM = join(dirname(fileURLToPath(import.meta.url)), "../../dist/systole.mjs");
-/** Shorter than people's default, so that the test is short; the figures must not be below it. */
+/** Shorter than the default, to keep the test short. The reported times must not be below it. */
 const DETECTION_MS = 500;
 
 interface Run {
@@ -43,7 +43,7 @@ async function once(...options: readonly string[]): Promise<Run> {
   return { status, stdout, left, alive };
 }
 
-describe("the demonstration, without interaction", () => {
+describe("the demo, without interaction", () => {
   for (const kill of ["kill", "stop", "coordinator"]) {
     test(`fails over after --kill ${kill} and leaves nothing behind`, {
       skip: kill !== "kill" && skipIfQuick,
@@ -66,7 +66,7 @@ describe("the demonstration, without interaction", () => {
   });
 });
 
-test("who stops reading ends nothing but the reading: the nodes are stopped all the same", {
+test("the nodes are stopped even if the reader closes the output", {
   skip: skipIfQuick,
 }, async () => {
   const directory = mkdtempSync(join(tmpdir(), "systole-test-"));

@@ -1,6 +1,6 @@
-// Every command of README.md and docs/ is run as the page has it: in order, in a folder of its own for each page, with the
-// demonstration's cluster at hand. It must end with 0 and print what the page shows (test/docs/shape.ts says what may differ).
-// With --rewrite the pages show afterwards what was printed. Commands that cannot run here are listed, each with its reason.
+// Runs every command of README.md and docs/ as written: in order, in a separate directory per page, against the demo cluster. Each must exit with 0 and print
+// what the page shows (test/docs/shape.ts defines what may differ).
+// With --rewrite the pages are updated with the actual output. Commands that cannot run here are listed with their reasons.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -17,14 +17,14 @@ import { sameShape } from "../docs/shape.ts";
 import { PROGRAM, WAIT_MS } from "./field.ts";
 
 const REWRITE = process.env["SYSTOLE_GOLDEN_REWRITE"] === "1";
-/** What these say follows what was asked for before, a moment later: they are asked again until it is as shown. */
+/** These commands reflect earlier changes with a delay, so they are retried until their output matches. */
 const LOOKS = /^systole (status|explain|resource (why|list)|cib (query|history))\b/;
 const LOOK_AGAIN_MS = 20_000;
 const PAUSE_MS = 300;
-/** Folders of the system are folders below the page's own. */
+/** System directories are mapped below the page's directory. */
 const SYSTEM_FOLDERS = /(?<![\w.])\/(?=(?:etc|run|var\/lib)\/systole)/g;
 
-/** Written by the program, with examples that test/process/examples.test.ts runs. */
+/** Generated pages, whose examples test/process/examples.test.ts runs. */
 const ELSEWHERE = ["docs/commands.md"];
 const pages = allPages().filter(({ path }) => !ELSEWHERE.includes(path));
 const isCommand = ({ language }: Block): boolean => ["sh", "console"].includes(language);
@@ -64,7 +64,7 @@ async function until<T>(wanted: Parameters<typeof watch.waitFor<T>>[0]): Promise
   return found;
 }
 
-/** All nodes are there, with the resources that the demonstration has; what earlier pages changed is gone. */
+/** Resets the cluster to all nodes and the demo's resources, undoing the changes of earlier pages. */
 async function restore(): Promise<void> {
   for (const node of cluster.nodes) if (!cluster.isRunning(node)) cluster.start(node);
   await until((reports) => settledCoordinator(reports, cluster.nodes.length));
@@ -74,7 +74,7 @@ async function restore(): Promise<void> {
   assert.equal(code, 0, text);
   const { status, web } = await until((reports) => settledWeb(reports, cluster.nodes.length));
   const first = cluster.nodes[0]?.name ?? "";
-  // The catalogue is where the database is promoted.
+  // The catalogue runs where the database is promoted.
   if (runsOn(status.resources, "catalogue") !== first) {
     const [move, clear] = ["move", "clear"].map((verb) => `systole resource ${verb} database-everywhere`);
     const moved = await run(directory, `${move} ${first} --promoted && ${clear}`);
@@ -87,14 +87,14 @@ async function restore(): Promise<void> {
   await place(undefined);
 }
 
-/** Has the web server run on that node, or gives it free again. */
+/** Pins the web server to that node, or removes the pin. */
 async function place(node: string | undefined): Promise<void> {
   const client = watch.client(cluster.nodes[0]?.name ?? "");
   assert.ok(client);
   await placeWeb(client, node);
 }
 
-/** Resolves when the cluster has nothing left to do. */
+/** Resolves when the cluster is idle. */
 async function idle(): Promise<void> {
   await until((reports) =>
     reports.every(({ report }) => statusOfReport(report).transition === undefined) ? true : undefined,
@@ -127,7 +127,7 @@ interface Shown {
   readonly output: readonly string[];
 }
 
-/** The commands of a block, with what the page shows of each. */
+/** The commands of a block, each with its expected output. */
 function commandsOf({ language, text, note }: Block): Shown[] {
   if (note?.word === "plan only") {
     const lines = text.replace(/\\\n */g, "").split("\n");
@@ -143,7 +143,7 @@ function commandsOf({ language, text, note }: Block): Shown[] {
     });
 }
 
-/** The history's numbers differ from run to run: what the page calls change 4 is the one that its output of "cib history" calls so. */
+/** Maps the page's change numbers to the actual ones, which differ between runs. The page's "cib history" output defines the mapping. */
 class Numbers {
   readonly #actual = new Map<string, string>();
 
@@ -160,7 +160,7 @@ class Numbers {
   }
 }
 
-/** Runs a command as the page has it. Returns what the page is to show of it. */
+/** Runs a command as written. Returns the output that the page should show. */
 async function follow(folder: string, place: string, { command, output }: Shown, numbers: Numbers): Promise<Shown> {
   const deadline = performance.now() + (LOOKS.test(command) ? LOOK_AGAIN_MS : 0);
   for (;;) {
@@ -180,7 +180,7 @@ async function follow(folder: string, place: string, { command, output }: Shown,
   }
 }
 
-/** Puts the files of a block's note into the folder; whether there is something to run. */
+/** Writes the files of a block's note into the directory. Returns whether there is something to run. */
 function prepared(folder: string, { note, text }: Block): boolean {
   if (note?.word === "file") writeFileSync(join(folder, note.value), `${text}\n`);
   if (note?.word === "with") {
@@ -220,7 +220,7 @@ describe("the commands of the pages", { concurrency: 1 }, () => {
     });
   }
 
-  test("what cannot be run here is said with its reason", (t) => {
+  test("commands that cannot run here are listed with a reason", (t) => {
     for (const { path, blocks } of pages) {
       for (const { line, text, note } of blocks) {
         if (note?.word === "not run") t.diagnostic(`${path}:${line} ${text.split("\n")[0]}: ${note.value}`);

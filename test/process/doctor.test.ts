@@ -1,4 +1,4 @@
-// `systole doctor` in a real cluster: well at first, then with a narrow link, a wrong name and a node that is gone; and on a machine without a node.
+// Tests `systole doctor` in a real cluster: healthy, then with a small MTU, a wrong name and a lost node; and on a machine without a node.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -13,7 +13,7 @@ interface Found {
   readonly findings: readonly { node: string; topic: string; text: string; command: string }[];
 }
 
-test("what is wrong is found, with the command that mends it", { skip }, async (t) => {
+test("problems are reported with the command that fixes them", { skip }, async (t) => {
   const field = await Field.create(t, { networks: true, losesNodes: true });
   const [one, two, three] = field.nodes;
   assert.ok(one && two && three);
@@ -23,7 +23,7 @@ test("what is wrong is found, with the command that mends it", { skip }, async (
     const { code, out, err } = await field.systole(one, "doctor", "--json", "--config", one.configPath);
     const found: Found = JSON.parse(out);
     assert.equal(code, found.ok ? 0 : 1, err);
-    // This machine may be short of space, or not let a node come first.
+    // This machine may be low on disk space, or deny real-time priority.
     return found.findings
       .filter(({ topic, command }) => topic !== "space" && command !== "systole status")
       .map(({ node, topic, command }) => [node, topic, command].join(": "));

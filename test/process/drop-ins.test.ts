@@ -1,4 +1,4 @@
-// Plugins in the drop-in directory of real nodes: found without a restart, and never run before somebody approves them.
+// Tests plugins in the drop-in directory of real nodes: they are discovered without a restart, and never run before approval.
 
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
@@ -51,7 +51,7 @@ test("a drop-in waits for approval, is updated only on request, and outlives its
   const { run, states, lock } = operator(field);
   const light = join(field.directory, "light");
 
-  // Alone, without quorum: it is found, and cannot be approved.
+  // Without quorum it is discovered, but cannot be approved.
   field.start(one);
   await eventually(() => field.status(one), "n1 answers");
   const file = drop(one, "lamp.ts", lamp("first"));
@@ -78,7 +78,7 @@ test("a drop-in waits for approval, is updated only on request, and outlives its
   await run(1, one, "plugin", "approve", "lamp");
   assert.deepEqual([await lock(one), existsSync(light)], [[], false]);
 
-  // As a configuration tool does it: on each node that has the file, at once.
+  // Concurrently on each node that has the file, as a configuration management tool would.
   await Promise.all([one, two].map((node) => run(0, node, "plugin", "approve", "lamp", "--update", "--yes")));
   await field.runs(one, "light");
   assert.deepEqual(await states(two), { "lamp.ts": "approved" });
@@ -107,7 +107,7 @@ test("a drop-in waits for approval, is updated only on request, and outlives its
   assert.equal(readFileSync(light, "utf8"), "second");
 });
 
-test("what cannot be approved says why, and leftovers of editors are ignored", async (t) => {
+test("a drop-in that cannot be approved shows the reason, and editor leftovers are ignored", async (t) => {
   const field = await Field.create(t, { nodes: 1 });
   const [node] = field.nodes;
   assert.ok(node);

@@ -1,5 +1,5 @@
-// Each example that the help shows is pasted as it stands, on a running node. It may find that a name is unknown here; it may
-// not be a command line that is wrong. The examples name addresses of others, so node and commands have a network that leads nowhere.
+// Runs each example from the help verbatim against a running node. It may fail on an unknown name, but not with a usage error. The examples contain external
+// addresses, so the node and the commands run in an isolated network namespace.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,15 +7,15 @@ import { allPages } from "../docs/pages.ts";
 import { configuration, dummy, Field } from "./field.ts";
 import { networksMissing } from "./networks.ts";
 
-/** Examples that would not end by themselves, or write outside of the test's folder; `demo` and `cluster` have tests of their own. */
+/** Examples that would not terminate, or would write outside the test's directory. `demo` and `cluster` have their own tests. */
 const NOT_HERE = /--watch|^systole demo|^systole new |^systole cluster (init|join|stop)|\/etc\//;
-/** The command line was wrong. */
+/** Exit code of a usage error. */
 const USAGE = 64;
 
-/** Written from the help: test/docs/ compares them. */
+/** Generated from the help; test/docs/ checks that they match. */
 const page = allPages().find(({ path }) => path === "docs/commands.md");
 
-test("every example of the help is a command line that works", { skip: networksMissing() ?? false }, async (t) => {
+test("every example in the help is a valid command line", { skip: networksMissing() ?? false }, async (t) => {
   const field = await Field.create(t, { nodes: 1, networks: true });
   const [node] = field.nodes;
   assert.ok(node);
@@ -25,7 +25,7 @@ test("every example of the help is a command line that works", { skip: networksM
   const examples = (page?.blocks ?? []).flatMap(({ language, text }) => (language === "sh" ? text.split("\n") : []));
   const usable = [...new Set(examples)].filter((example) => example.startsWith("systole ") && !NOT_HERE.test(example));
   assert.ok(usable.length > 150, usable.join("\n"));
-  // What stops the node comes last.
+  // Examples that stop the node run last.
   usable.sort((one, other) => Number(one.startsWith("systole stop")) - Number(other.startsWith("systole stop")));
   for (const example of usable) {
     const words = example

@@ -1,6 +1,5 @@
-// A cluster as an operator has it: the built program, one process and one directory a node, and the command line. Nodes talk
-// over two links each, on loopback or (where the test may make them) over networks of their own, which it can cut.
-// Whatever a test does, nothing of it is left.
+// End-to-end test cluster: the built program, one process and directory per node, and the command line. Nodes communicate over two links, on loopback or, where
+// permitted, in network namespaces that the test can partition. Everything is cleaned up when the test ends.
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { createSocket } from "node:dgram";
@@ -22,25 +21,25 @@ import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { type EventPattern, hasFields } from "../events.ts";
 import { LINKS, makeNetworks, type Networks } from "./networks.ts";
 
-/** The program under test. SYSTOLE_TEST_PROGRAM names another build than this project's. */
+/** The program under test. SYSTOLE_TEST_PROGRAM selects another build. */
 export const PROGRAM =
   process.env["SYSTOLE_TEST_PROGRAM"] ?? fileURLToPath(new URL("../../dist/systole.mjs", import.meta.url));
 
-/** Everything happens in a fraction of this, unless the machine is very busy. */
+/** Generous: only a very busy machine comes near it. */
 export const WAIT_MS = 180_000;
 
 /**
- * When a node counts as lost: on a starved machine a node that lives may be silent for a second or two. A test that loses nodes on purpose would wait for long,
- * and says so (`losesNodes`).
+ * Failure detection timeouts. On a starved machine a healthy node may be silent for a second or two. Tests that lose nodes on purpose set `losesNodes` to
+ * avoid the long wait.
  */
 const DETECTION_MS = { usual: 6_000, short: 1_200 } as const;
-/** The same in each cluster, so that they all form as quickly. */
+/** The same in every cluster, so that all form equally quickly. */
 const HEARTBEAT_MS = 160;
 
 /** Tests share one disk: while another one fills an image or installs a package, a sync can take many seconds. */
 const PERSIST_TIMEOUT_MS = 60_000;
 
-/** Every process of a node carries this variable, as in the demonstration: what its power supply feeds. */
+/** Environment variable on every process of a node, as in the demo. It identifies the processes that a power cut kills. */
 const POWER_MARKER = "SYSTOLE_POWER_DOMAIN";
 
 /** One node: its files and, while it runs, its process. */
@@ -53,14 +52,14 @@ export interface FieldNode {
   readonly logPath: string;
 }
 
-/** What a command said, and its exit code. */
+/** Output and exit code of a command. */
 export interface Said {
   readonly code: number | null;
   readonly out: string;
   readonly err: string;
 }
 
-/** The command that starts a node's machine; `command` runs the node itself. */
+/** Returns the command that starts a node's machine; `command` runs the node itself. */
 export type Machines = (node: FieldNode, command: readonly string[]) => readonly string[];
 
 const OWN_PROCESSES: Machines = (_, command) => [
@@ -70,22 +69,22 @@ const OWN_PROCESSES: Machines = (_, command) => [
 
 export interface FieldOptions {
   readonly nodes?: number;
-  /** What the names of the nodes begin with, before their id; "n" if absent. */
+  /** Prefix of the node names, before the id. Defaults to "n". */
   readonly prefix?: string;
-  /** The others are to notice soon when a node dies, hangs or is cut off. */
+  /** Use the short detection timeout, for tests that kill, freeze or partition nodes. */
   readonly losesNodes?: boolean;
   /** Give each node a network namespace of its own; see networks.ts. */
   readonly networks?: boolean;
   /**
-   * Give each node a PID namespace of its own, in which everything ends together, as on a machine that is reset. A function says which command
-   * starts such a machine with the node in it.
+   * Give each node a PID namespace, whose processes all die together as in a machine reset. A function supplies the command that starts such a machine with
+   * the node in it.
    */
   readonly machines?: boolean | Machines;
-  /** Further keys of every node's configuration. */
+  /** Additional keys for every node's configuration. */
   readonly config?: Readonly<Record<string, unknown>>;
 }
 
-/** The cluster as files, processes and networks. */
+/** The files, processes and networks of a test cluster. */
 export class Field {
   readonly directory: string;
   readonly nodes: readonly FieldNode[];
@@ -112,7 +111,7 @@ export class Field {
     this.watch = new ClusterWatch(this.nodes);
   }
 
-  /** Makes directories, key, configurations and networks; everything goes away with the test. Starts nothing. */
+  /** Creates directories, key, configurations and networks, which are removed when the test ends. Starts no node. */
   static async create(t: { after(end: () => unknown): void }, options: FieldOptions = {}): Promise<Field> {
     const field = new Field(mkdtempSync(join(tmpdir(), "systole-field-")), await freePort(), options);
     t.after(() => field.#dispose());
@@ -126,7 +125,7 @@ export class Field {
     return node;
   }
 
-  /** Writes a node's configuration file, with changes of its own. */
+  /** Writes a node's configuration file, with overrides. */
   configure(node: FieldNode, changes: Readonly<Record<string, unknown>> = {}): void {
     const config = {
       node: node.name,
@@ -140,7 +139,7 @@ export class Field {
     writeFileSync(node.configPath, `${JSON.stringify(config, null, 2)}\n`, { mode: 0o600 });
   }
 
-  /** Starts the node's process; `environment` is added to its own. `program` may be another build, also at a restart. */
+  /** Starts the node's process with additional `environment` variables. `program` may be another build, also at a restart. */
   start(node: FieldNode, environment: Readonly<Record<string, string>> = {}, program = PROGRAM): void {
     const last = this.watch.reports().find((one) => one.node.id === node.id);
     const before = this.#children.get(node.name);
@@ -160,24 +159,24 @@ export class Field {
     child.on("error", () => {});
   }
 
-  /** Sends a signal to the node's own process alone: what it started lives on. */
+  /** Signals only the node's own process. Its children keep running. */
   signal(node: FieldNode, signal: "SIGKILL" | "SIGSTOP" | "SIGCONT" | "SIGTERM" | "SIGINT"): void {
     this.#children.get(node.name)?.kill(signal);
   }
 
-  /** Everything of the node stops and stays as it is, as on a machine that hangs. */
+  /** Stops all processes of the node, as on a hung machine. */
   async freeze(node: FieldNode): Promise<void> {
     for (const identity of await this.#fed(node)) signalProcess(identity, "SIGSTOP");
   }
 
-  /** Pulls the plug: the node and everything that it started die at once. */
+  /** Simulates a power cut: kills the node and everything that it started. */
   async powerOff(node: FieldNode): Promise<void> {
     for (let left = await this.#fed(node); left.length > 0; left = await this.#fed(node)) {
       for (const identity of left) signalProcess(identity, "SIGKILL");
     }
   }
 
-  /** How the node's process ended: exit code or signal. */
+  /** Resolves with the exit code or signal of the node's process. */
   async ended(node: FieldNode, timeoutMs = WAIT_MS): Promise<number | string> {
     const child = this.#children.get(node.name);
     if (child === undefined) throw new Error(`${node.name} was not started`);
@@ -212,25 +211,25 @@ export class Field {
     return { code: typeof code === "number" ? code : null, out, err };
   }
 
-  /** The connection to a node that answers. */
+  /** The connection to a responsive node. */
   client(node: FieldNode): Connection {
     const client = this.watch.client(node.name);
     if (client === undefined) throw new Error(`${node.name} does not answer\n${this.log(node)}`);
     return client;
   }
 
-  /** What a node says now; undefined while it does not answer. */
+  /** The node's latest status; undefined while it does not respond. */
   status(node: FieldNode): ClusterStatus | undefined {
     const report = this.watch.reports().find((one) => one.node.name === node.name)?.report;
     return report === undefined ? undefined : statusOfReport(report);
   }
 
-  /** Makes a change of the configuration through a node. */
+  /** Applies a configuration through a node. */
   async give(node: FieldNode, configuration: string): Promise<void> {
     await change(this.client(node), [{ edit: "replace-configuration", element: parseXml(configuration) }], "test");
   }
 
-  /** Resolves with what `wanted` finds in the nodes' reports; fails with everybody's last words. */
+  /** Resolves with what `wanted` finds in the nodes' reports. On timeout, fails with the tail of every log. */
   async until<T>(
     what: string,
     wanted: (reports: readonly NodeReport[]) => T | undefined,
@@ -241,7 +240,7 @@ export class Field {
     return found;
   }
 
-  /** Resolves with the first event since the `since`th that is as wanted. */
+  /** Resolves with the first matching event from index `since` on. */
   async event(
     what: string,
     since: number,
@@ -251,7 +250,7 @@ export class Field {
     return await this.until(what, () => this.watch.events.slice(since).find(isWanted));
   }
 
-  /** All of these nodes, and no other, are in one established primary view, and say so. */
+  /** Waits until exactly these nodes all report one established primary view. */
   async together(...nodes: readonly FieldNode[]): Promise<void> {
     const wanted = nodes.map((node) => node.id).join();
     await this.until(`one view of ${nodes.map((node) => node.name).join(", ")}`, (reports) => {
@@ -272,12 +271,12 @@ export class Field {
     });
   }
 
-  /** Where a resource runs, by the word of `node`, once it runs somewhere that is as wanted and nobody is at work. */
+  /** Waits until `node` reports the resource on a matching node and the cluster is idle. Resolves with its location. */
   async runs(node: FieldNode, resource: string, wanted: (on: string) => boolean = () => true): Promise<string> {
     return await this.until(`${resource} runs, says ${node.name}`, (reports) => {
       const status = this.status(node);
       const on = status === undefined ? undefined : runsOn(status.resources, resource);
-      // Only the coordinator knows of its plan.
+      // Only the coordinator knows its plan.
       const leads = reports.find((one) => one.node.name === status?.coordinator);
       const isAtWork = (leads?.report.transition ?? status?.transition) !== undefined;
       return on !== undefined && wanted(on) && !isAtWork ? on : undefined;
@@ -316,7 +315,7 @@ export class Field {
   }
 }
 
-/** A test that sets the detection time itself has the product's own times. */
+/** A test that sets the detection timeout itself gets the product's defaults for the other timeouts. */
 function timesOf({ config, losesNodes = false }: FieldOptions): Readonly<Record<string, number>> {
   if (config?.["detectionTimeoutMs"] !== undefined) return {};
   return {
@@ -348,17 +347,17 @@ async function freePort(): Promise<number> {
   return port;
 }
 
-/** What stands in a configuration for a test; each with a default. */
+/** Contents of a test configuration. Every member has a default. */
 export interface Wanted {
   readonly options?: Readonly<Record<string, string>>;
   /** Elements for <resources> besides the fence device. */
   readonly resources?: string;
   readonly constraints?: string;
-  /** Further parameters of the fence device. */
+  /** Additional parameters of the fence device. */
   readonly power?: Readonly<Record<string, string>>;
   /** The fence device's element, or "" for none. */
   readonly fencing?: string;
-  /** Lasting attributes of each node. */
+  /** Permanent attributes of each node. */
   readonly attributes?: (node: FieldNode) => Readonly<Record<string, string>>;
 }
 
@@ -369,12 +368,12 @@ export function pairs(owner: string, values: Readonly<Record<string, string>>): 
     .join("");
 }
 
-/** A sleeping process as a resource, looked at each `interval`. */
+/** A sleeping process as a resource, monitored every `interval`. */
 export function dummy(id: string, interval = "1s", inner = ""): string {
   return `<primitive id="${id}" class="ocf" provider="systole" type="dummy">${inner}<operations><op id="${id}-monitor" name="monitor" interval="${interval}" timeout="10s"/></operations></primitive>`;
 }
 
-/** A <configuration> for this cluster: really killing fence device, and one dummy `app`, unless wanted otherwise. */
+/** A <configuration> for this cluster. By default it has a fence device that really kills, and one dummy `app`. */
 export function configuration(field: Field, wanted: Wanted = {}): string {
   const power = pairs("power", { marker: POWER_MARKER, value: `${field.directory}/{node}`, ...wanted.power });
   const fencing =
@@ -393,7 +392,7 @@ function nodeElement({ id, name }: FieldNode, attributes?: Readonly<Record<strin
   return `<node id="${id}" uname="${name}">${set ?? ""}</node>`;
 }
 
-/** The processes that carry this node's mark and whose command line has `words`. */
+/** The processes that carry this node's mark and whose command line contains the given text. */
 export async function processesOf(field: Field, node: FieldNode, words: string): Promise<number[]> {
   const found = await findProcesses({ marker: `${POWER_MARKER}=${field.directory}/${node.name}` });
   return found.map(({ pid }) => pid).filter((pid) => commandLine(pid).includes(words));
@@ -407,7 +406,7 @@ function commandLine(pid: number): string {
   }
 }
 
-/** Whether this machine lets a test do something, tried once. */
+/** Tries a command once, to find out whether this machine permits it. */
 export function allowed(program: string, ...words: readonly string[]): boolean {
   return spawnSync(program, words, { stdio: "ignore" }).status === 0;
 }

@@ -1,4 +1,4 @@
-// All nodes stand still because their host was busy, and go on: nothing has happened to the services.
+// Freezes and resumes all nodes at once, as a busy hypervisor would. The services must be unaffected.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -6,10 +6,10 @@ import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { configuration, Field, processesOf } from "./field.ts";
 
-/** Longer than the detection timeout and than the main thread may miss a turn. */
+/** Longer than the detection timeout and the main thread's silence limit. */
 const FROZEN_MS = 2_500;
 
-/** A process, what it has started, and so on. */
+/** A process and all its descendants. */
 function withDescendants(pid: number): number[] {
   const children = readdirSync(`/proc/${pid}/task`).flatMap((thread) =>
     readFileSync(`/proc/${pid}/task/${thread}/children`, "latin1").split(" ").filter(Boolean).map(Number),
@@ -17,7 +17,7 @@ function withDescendants(pid: number): number[] {
   return [pid, ...children.flatMap(withDescendants)];
 }
 
-test("nodes that were all frozen and woken go on undisturbed", async (t) => {
+test("nodes that were all frozen and resumed continue undisturbed", async (t) => {
   const field = await Field.create(t, { config: { detectionTimeoutMs: 800 } });
   const [one] = field.nodes;
   assert.ok(one);

@@ -1,4 +1,4 @@
-// Full trust: a plugin with a native addon runs where the node's own file grants it, and nowhere else.
+// Tests full trust: a plugin with a native addon runs only where the node's configuration file grants it.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { configuration, Field, PROGRAM, type Said } from "./field.ts";
 
-/** `start` writes down what libc says of the process. Loading leaves a file, and so does nothing else here. */
+/** `start` records what libc reports about the process. Loading the plugin creates a marker file, which nothing else does. */
 const native = (marks: string): string => `import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import koffi from "koffi";
@@ -91,7 +91,7 @@ test("without the grant in the node's file, no code of a plugin that asks for fu
   assert.equal(field.status(node)?.plugins?.fullTrust, undefined);
 });
 
-test("with the grant it has Node.js, its addon and ctx, is shown, and its crash ends only its own process", async (t) => {
+test("with the grant it has Node.js, its addon and ctx, is listed, and its crash affects only its own process", async (t) => {
   const { field, node, folder, marks } = await withNative(t);
   field.configure(node, { plugins: [`${folder}/`], trustedPlugins: [folder] });
   field.start(node);

@@ -1,4 +1,4 @@
-// Three real nodes that talk as members of Heartbeat do, and no Heartbeat: a cluster forms, runs a service, and fails over.
+// Tests three real nodes on the heartbeat backend without a Heartbeat daemon: they form a cluster, run a service and fail over.
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,7 +8,7 @@ import { networksMissing } from "./networks.ts";
 
 const skip = networksMissing() ?? false;
 
-test("nodes on the backend heartbeat alone run a service, and fail over", { skip }, async (t) => {
+test("nodes on the heartbeat backend alone run a service, and fail over", { skip }, async (t) => {
   const field = await Field.create(t, { networks: true, losesNodes: true });
   const files = { haCf: join(field.directory, "ha.cf"), authkeys: join(field.directory, "authkeys") };
   const haCf = [

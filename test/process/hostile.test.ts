@@ -1,5 +1,5 @@
-// What no cluster should swallow: files that are no configuration, given to a running node by the command line, and a disk
-// that is full or may not be written. Refused whole, in words, and what runs goes on.
+// Tests bad input and bad disks on a running node: invalid configuration files from the command line, and a full or read-only disk. Each is refused atomically
+// with a clear message, and services keep running.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -16,7 +16,7 @@ const bombs = Array.from({ length: 12 }, (_, index) => `<!ENTITY e${index + 1} "
   "",
 );
 
-/** What is given, and what must be said of it. */
+/** Each input, and the expected error message. */
 const HOSTILE: readonly (readonly [string, string | Buffer, RegExp])[] = [
   ["no XML", "hello", /line 1, column 5: Not well-formed XML/],
   ["nothing", "", /must contain a root element/],
@@ -58,7 +58,7 @@ const HOSTILE: readonly (readonly [string, string | Buffer, RegExp])[] = [
   ["very deep", `${"<configuration>".repeat(100_000)}`, /nested more than 64 deep/],
 ];
 
-test("hostile configurations are refused whole, with element, id and reason; what runs goes on", async (t) => {
+test("hostile configurations are refused atomically with element, id and reason, and services keep running", async (t) => {
   const field = await Field.create(t, { nodes: 1 });
   const [node] = field.nodes;
   assert.ok(node);
@@ -81,7 +81,7 @@ test("hostile configurations are refused whole, with element, id and reason; wha
 
 const mount = allowed("unshare", "--mount", "true") ? false : "a file system cannot be mounted here: needs root";
 
-test("a full disk takes the node out in words, nobody else; full or read-only, it does not start again", {
+test("a full disk stops only that node, with a message; it does not restart on a full or read-only disk", {
   skip: mount,
 }, async (t) => {
   const disk = mkdtempSync(join(tmpdir(), "systole-disk-"));
@@ -135,7 +135,7 @@ function lastLine(field: Field, node: FieldNode): string {
   return field.log(node, 1);
 }
 
-/** Has the disk below a node fail from now on, once there is a file of that name: what the kernel says then comes out of each sync. */
+/** Makes every sync of a node fail with this error code once the marker file exists. */
 const FAILING_DISK = (code: string, mark: string): string => `
 import { existsSync, promises } from "node:fs";
 const { open } = promises;

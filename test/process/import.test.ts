@@ -1,4 +1,4 @@
-// A cluster of real nodes whose configuration and services come from the files of Corosync and Heartbeat.
+// Tests real nodes whose configuration and services are imported from Corosync and Heartbeat files.
 
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import { Field } from "./field.ts";
 
 const AGENT = "/usr/lib/ocf/resource.d/heartbeat/IPaddr2";
 
-/** As pcs writes it, for the addresses of the field. */
+/** In the format of pcs, with the test cluster's addresses. */
 function corosyncConf(count: number): string {
   const nodes = Array.from({ length: count }, (_, index) => index + 1).map(
     (id) =>
@@ -17,7 +17,7 @@ function corosyncConf(count: number): string {
   return `totem {\n    version: 2\n    cluster_name: old\n    token: 1000\n    token_coefficient: 0\n}\nnodelist {\n${nodes.join("")}}\nquorum {\n    provider: corosync_votequorum\n}\n`;
 }
 
-test("nodes start with what systole import makes of a corosync.conf, and take the services of a haresources", {
+test("nodes start from an imported corosync.conf, and accept the services of a haresources file", {
   skip: existsSync(AGENT) ? false : `missing: ${AGENT}`,
 }, async (t) => {
   const field = await Field.create(t);
@@ -28,7 +28,7 @@ test("nodes start with what systole import makes of a corosync.conf, and take th
     const { code, err } = await field.systole(undefined, "import", source, "--node", node.name, "--out", out);
     assert.equal(code, 0, err);
     const { nodes, keyFile, stateDirectory, ...imported } = JSON.parse(readFileSync(out, "utf8"));
-    // Tests run beside one another: each has a port and folders of its own.
+    // Tests run in parallel, so each has its own port and directories.
     const links = (each: { links: object[] }) => each.links.map((link) => ({ ...link, port: field.port }));
     field.configure(node, {
       ...imported,

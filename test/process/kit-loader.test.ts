@@ -1,4 +1,4 @@
-// The kit runs what a cluster runs: under `systole conform`, in a test with the module hook, and in a test without it.
+// Tests that the kit runs the same code as a cluster: under `systole conform`, and in tests with and without the module hook.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -70,7 +70,7 @@ test("a plugin that a node refuses fails with the node's message", () => {
   assert.match(project({ "marker.ts": agent({ more: "memoryLimitMiB: 1" }) }).test().said, /memoryLimitMiB must be/);
 });
 
-test("the commands of the standard APIs reach the fake world, also without the hook", () => {
+test("commands through the standard APIs reach the fakes, also without the hook", () => {
   const top = 'import { execFile } from "node:child_process"; import { promisify } from "node:util";';
   const made = project({ "marker.ts": agent({ top, inStop: 'await promisify(execFile)("touch", ["TOUCHED"])' }) });
   for (const { status, said } of [made.conform(), made.test()]) assert.equal(status, 0, said);
@@ -105,7 +105,7 @@ assert.deepEqual(mock, { agent, channel: BroadcastChannel });`,
   assert.equal(made.isTouched(), false);
 });
 
-test("a plugin that a factory makes is found, too", () => {
+test("a plugin created by a factory is found, too", () => {
   const factory = agent({ inStop: "new Function('')" }).replace("export default", "export const make = () =>");
   const made = project({
     "factory.ts": factory,

@@ -1,4 +1,4 @@
-// A cluster with so many resources that its plans are made in a thread of their own.
+// Tests a cluster with enough resources to plan in a worker thread.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-// Real nodes on networks that are not whole: a link without its address, and a path that drops large packets without a word.
+// Tests real nodes on degraded networks: a link without its address, and a path that silently drops large packets.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -21,13 +21,13 @@ function runOn(field: Field, node: FieldNode, command: string, input = ""): void
   execFileSync(program, [...enter, ...command.split(" ")], { input });
 }
 
-/** Before IP fragments are joined, and without an ICMP message. */
+/** Drops them before IP reassembly, and without an ICMP message. */
 function dropLargePackets(field: Field, node: FieldNode): void {
   const chain = "chain large { type filter hook prerouting priority -500; meta length > 1280 drop; }";
   runOn(field, node, "nft -f -", `table inet mtu { ${chain}\n}\n`);
 }
 
-/** Each node makes a change of several kB that does not compress, and the others get it. */
+/** Each node makes an incompressible change of several kB, which must reach the others. */
 async function largeChangesArrive(field: Field): Promise<void> {
   await field.together(...field.nodes);
   for (const node of field.nodes) {
@@ -92,7 +92,7 @@ test("heartbeat works with a path MTU of 1,280, with the longest names", { skip 
 
 const builds = existsSync(RELEASES) ? readdirSync(RELEASES).filter((name) => /^build-\w+\.tar\.gz$/.test(name)) : [];
 
-test("nodes of earlier releases take the smaller datagrams", {
+test("nodes of earlier releases accept the smaller datagrams", {
   skip: skip || (builds.length === 0 && `missing: ${RELEASES}`),
 }, async (t) => {
   const config = { mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };

@@ -1,4 +1,4 @@
-// Nodes are added and removed, and the key is changed, while the others run and keep their services.
+// Tests adding and removing nodes and rotating the key while the cluster keeps its services running.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -9,7 +9,7 @@ import { eventually } from "../eventually.ts";
 import type { Field, FieldNode } from "./field.ts";
 import { does, namesIn, threeOfFour } from "./three-of-four.ts";
 
-/** Nothing was fenced, restarted or lost since then. */
+/** Asserts that nothing was fenced, restarted or lost since then. */
 function assertUndisturbed(field: Field, since: number): void {
   const codes = ["node-unclean", "fenced", "fence-begins", "stop", "start"];
   assert.deepEqual(
@@ -18,7 +18,7 @@ function assertUndisturbed(field: Field, since: number): void {
   );
 }
 
-test("a node is added and another one removed, while a service runs on", async (t) => {
+test("a node is added and another removed while a service keeps running", async (t) => {
   const { field, one, two, three, four } = await threeOfFour(t);
   const since = field.watch.events.length;
   const links: { links: { address: string }[] }[] = JSON.parse(readFileSync(four.configPath, "utf8")).nodes;
@@ -47,13 +47,13 @@ test("a node is added and another one removed, while a service runs on", async (
   );
   assertUndisturbed(field, since);
 
-  // Two of three are a majority: the votes have followed the list.
+  // Two of three are a majority, so the votes have followed the node list.
   await field.powerOff(four);
   await field.event("n4 is fenced", since, ({ code, node }) => code === "fenced" && node === "n4");
   await field.runs(one, "app");
 });
 
-test("who was away while a node was added takes the new list when it comes back", async (t) => {
+test("a node that was down during an addition gets the new list when it rejoins", async (t) => {
   const { field, one, two, three, four } = await threeOfFour(t);
   field.signal(three, "SIGTERM");
   assert.equal(await field.ended(three), 0, field.log(three));
@@ -67,7 +67,7 @@ test("who was away while a node was added takes the new list when it comes back"
   await eventually(() => namesIn(three).join() === "n1,n2,n3,n4", "the file of n3");
 });
 
-test("who came back before the new node started has the new list, too", async (t) => {
+test("a node that rejoins before the new node starts gets the new list, too", async (t) => {
   const { field, one, two, three, four } = await threeOfFour(t);
   field.signal(three, "SIGTERM");
   assert.equal(await field.ended(three), 0, field.log(three));
@@ -80,7 +80,7 @@ test("who came back before the new node started has the new list, too", async (t
   await eventually(() => namesIn(three).join() === "n1,n2,n3,n4", "the file of n3");
 });
 
-test("the key is changed while a service runs on, also in a file that the administrator brought", async (t) => {
+test("the key is rotated while a service keeps running, also in a key file supplied by the administrator", async (t) => {
   const { field, one, two, three } = await threeOfFour(t);
   const since = field.watch.events.length;
   const fingerprints = () =>
@@ -103,14 +103,14 @@ test("the key is changed while a service runs on, also in a file that the admini
   assert.deepEqual([...fingerprints()], [brought]);
   assertUndisturbed(field, since);
 
-  // Who starts again has the new key.
+  // A restarted node has the new key.
   field.signal(three, "SIGTERM");
   assert.equal(await field.ended(three), 0, field.log(three));
   field.start(three);
   await field.together(one, two, three);
 });
 
-test("two nodes are added at once from two nodes, and no node is removed whose services run on", async (t) => {
+test("two nodes are added concurrently from two nodes, and a node whose services still run is not removed", async (t) => {
   const { field, one, two, three } = await threeOfFour(t);
   const add = (by: FieldNode, id: number) =>
     does(field, by, "member", "add", `n${id}`, "--address", `127.30.0.${id}`, "--address", `127.40.0.${id}`);

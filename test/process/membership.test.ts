@@ -1,4 +1,4 @@
-// Three real processes: one view, one standing; a killed one is missed, a stopped one comes back by itself.
+// Tests membership with three real processes: they agree on view and quorum state, detect a killed node, and readmit a suspended one.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,7 +10,7 @@ const DETECTION_MS = 1_000;
 const settled = (names: readonly string[]) => (status: StatusReport) =>
   status.standing?.established === true && status.standing.primary && String(members(status)) === String(names);
 
-test("three processes agree, miss a killed one, and one that was stopped joins again", {
+test("three processes agree on a view, detect a killed node, and readmit a suspended one", {
   timeout: 3 * DEADLINE_MS,
 }, async (t) => {
   const nodes = await makeNodes(t, 3);
@@ -77,7 +77,7 @@ test("a second node in the same directory, or on the same port, is refused by na
   node.child = running;
 });
 
-test("another key and another cluster on the port are told apart and named", {
+test("a wrong key and a foreign cluster on the port are distinguished and reported", {
   timeout: 2 * DEADLINE_MS,
 }, async (t) => {
   const nodes = await makeNodes(t, 3);

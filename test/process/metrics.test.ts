@@ -1,16 +1,16 @@
-// Prometheus can read a node as soon as it runs, with and without quorum; and a node whose port is taken runs on.
+// Tests that the metrics endpoint works as soon as a node runs, with or without quorum, and that a node survives a port conflict.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { configuration, Field } from "./field.ts";
 
-test("a node shows its state by HTTP", async (t) => {
+test("a node serves its metrics over HTTP", async (t) => {
   const field = await Field.create(t, { losesNodes: true });
   const [one, two, three] = field.nodes;
   assert.ok(one && two && three);
   const metrics = { address: "127.30.0.1", port: field.port };
-  // Two nodes cannot have the same port: the second one says so, and runs.
+  // Two nodes cannot share a port: the second reports that and keeps running.
   for (const node of [one, two]) field.configure(node, { metrics });
   const ask = (path: string) => fetch(`http://${metrics.address}:${metrics.port}${path}`);
   const value = async (name: string): Promise<string | undefined> => {
@@ -32,7 +32,7 @@ test("a node shows its state by HTTP", async (t) => {
   await field.give(one, configuration(field));
   await field.runs(one, "app");
   assert.match(field.log(two, 200), /The metrics cannot be read at 127\.30\.0\.1/);
-  // They are made anew once a second.
+  // Metrics are regenerated once a second.
   await eventually(async () => (await value("systole_quorum")) === "1", "the metrics show quorum");
   assert.equal(await value('systole_resource_running{resource="app"}'), "1");
 

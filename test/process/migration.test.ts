@@ -1,6 +1,5 @@
-// A virtual machine that moves while it runs, played by a process with a memory: a number that it counts on. Moved live, it goes on counting; started
-// anew, it begins at 1. Whatever goes wrong on the way, one machine runs at the end, and never two at once. With an agent of a user's own, as a plugin and as
-// an OCF script.
+// Tests live migration with a counting process as the virtual machine: after a live migration it keeps counting, after a restart it begins at 1. Whatever
+// fails, exactly one machine runs in the end, and never two at once. Uses a custom agent, both as a plugin and as an OCF script.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -9,14 +8,14 @@ import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { configuration, Field, type FieldNode, pairs } from "./field.ts";
 
-/** $1: folder, $2: node, $3: what it has in memory. Told to move, it writes its memory down and ends. */
+/** $1: directory, $2: node, $3: memory contents. On a migration request it saves its memory and exits. */
 const MACHINE = `#!/bin/sh
 n=$3
 trap 'echo "$n" > "$1/memory.part"; mv "$1/memory.part" "$1/memory"; exit 0' USR1
 while :; do n=$((n+1)); echo "$2 $$ $n" >> "$1/counted"; sleep 0.05; done
 `;
 
-/** Files in the folder make it misbehave: \`refuse-from\`, \`refuse-to\`, \`hang-to\`, \`hang-from\`. */
+/** Files in the directory inject faults: `refuse-from`, `refuse-to`, `hang-to`, `hang-from`. */
 const PLUGIN = `import { AgentError, defineResourceAgent, Type } from "systole/sdk";
 const machine = (directory, node, memory) => [directory + "/machine", directory, node, memory];
 const obey = async ({ fs, params, sleep }, half) => {
@@ -55,7 +54,7 @@ export default defineResourceAgent({
 });
 `;
 
-/** The same as a script; a resource of it knows its process by a file for each node. */
+/** The same agent as a script, which tracks its process in one file per node. */
 const SCRIPT = `#!/bin/sh
 d=$OCF_RESKEY_directory
 node=$(crm_node -n)
@@ -80,7 +79,7 @@ interface Count {
   readonly number: number;
 }
 
-/** A machine in a cluster of three nodes. */
+/** A virtual machine in a three-node cluster. */
 class Lab {
   readonly field: Field;
   readonly #folder: string;
@@ -107,7 +106,7 @@ class Lab {
     return lab;
   }
 
-  /** The configuration says where it is to run. */
+  /** Configures the machine's preferred node. */
   async prefer(name: string, patience = "4s"): Promise<void> {
     const operation = (verb: string, timeout: string) =>
       `<op id="vm-${verb}" name="${verb}" interval="0" timeout="${timeout}"/>`;
@@ -123,7 +122,7 @@ class Lab {
     return this.field.node("n3");
   }
 
-  /** Waits until it counts there, and nobody is at work. */
+  /** Waits until the machine counts on that node and the cluster is idle. */
   async runsOn(name: string): Promise<void> {
     await this.field.runs(this.#witness, "vm", (on) => on === name);
     await eventually(() => this.counted().at(-1)?.node === name, `it counts on ${name}`);
@@ -145,7 +144,7 @@ class Lab {
     else rmSync(path);
   }
 
-  /** Where it ran, one after the other: never two at once, and how often it lost its memory. */
+  /** The sequence of nodes on which it ran, and how often it lost its memory. It must never have run twice at once. */
   story(): string {
     const parts: string[] = [];
     const over = new Set<string>();
@@ -169,7 +168,7 @@ for (const provider of ["systole", "own"]) {
     const lab = await Lab.begin(t, provider);
     const begin = lab.field.watch.events.length;
     await lab.prefer("n2");
-    // A change before this would end the migration by a restart.
+    // An earlier change would abort the migration with a restart.
     await lab.field.event(
       "the source's stop",
       begin,
@@ -197,10 +196,10 @@ for (const provider of ["systole", "own"]) {
   });
 }
 
-test("a node that dies in the middle of a migration is fenced first, and the machine is started anew", async (t) => {
+test("a node that dies during a migration is fenced before the machine is restarted", async (t) => {
   const lab = await Lab.begin(t, "systole", true);
   const { field } = lab;
-  // The one that sends it, then the one that is to take it.
+  // First the source node, then the target.
   for (const [how, target, victim] of [
     ["hang-to", "n2", "n1"],
     ["hang-from", "n1", "n1"],

@@ -1,14 +1,14 @@
-// Networks of a test's own: a namespace with a bridge for each link, and one for each node, joined by cables (veth pairs)
-// that can be pulled, or made to lose a part or all of what goes one way. Nothing outside these namespaces is touched. Needs root.
+// Private test networks: a namespace with a bridge per link, and a namespace per node, joined by veth pairs. A link can be disconnected, or lose some or all
+// packets in one direction. Nothing outside these namespaces is touched. Needs root.
 
 import { spawnSync } from "node:child_process";
 
-/** Each link is a network of its own; a node's address ends in its id. */
+/** Each link is a separate subnet; a node's address ends in its id. */
 export const LINKS = ["10.99.1.", "10.99.2."] as const;
 
 let made = 0;
 
-/** Why networks cannot be made here; undefined if they can. */
+/** The reason why networks cannot be created here, or undefined. */
 export function networksMissing(): string | undefined {
   const name = `systole-try-${process.pid}`;
   if (spawnSync("ip", ["netns", "add", name], { stdio: "ignore" }).status !== 0)
@@ -20,26 +20,26 @@ export function networksMissing(): string | undefined {
 
 /** The networks of one cluster. */
 export interface Networks {
-  /** The words that run a program in a node's namespace. */
+  /** Command prefix that runs a program in a node's namespace. */
   enter(id: number): readonly string[];
-  /** Pulls a node's cable out of a link's switch, or plugs it in again. */
+  /** Disconnects a node from a link's switch, or reconnects it. */
   cable(id: number, link: number, plugged: boolean): void;
-  /** A node is heard no more on a link, though it hears (`mute`); or hears nothing, though it is heard (`deaf`). */
+  /** Drops all of a node's outgoing (`mute`) or incoming (`deaf`) packets on a link. */
   lose(id: number, link: number, how: "mute" | "deaf" | "nothing"): void;
-  /** Of what others send it on a link, a node loses so much, until it is told otherwise. Needs nftables. */
+  /** Sets the loss rates of a node's incoming packets, until the next call. Needs nftables. */
   sieve(id: number, losses: readonly Loss[]): void;
-  /** Takes everything away. */
+  /** Removes all namespaces. */
   remove(): void;
 }
 
-/** How much of what `from` sends on a link is lost. */
+/** Loss rate of the packets that `from` sends on a link. */
 export interface Loss {
   readonly from: number;
   readonly link: number;
   readonly percent: number;
 }
 
-/** Makes the networks for nodes 1 to `count`. */
+/** Creates the networks for nodes 1 to `count`. */
 export function makeNetworks(count: number): Networks {
   made += 1;
   const prefix = `systole-${process.pid}-${made}`;
@@ -63,7 +63,7 @@ export function makeNetworks(count: number): Networks {
     enter: (id) => ["ip", "netns", "exec", `${prefix}-n${id}`],
     cable: (id, link, plugged) => ip("-n", hub, "link", "set", "dev", `p${id}-${link}`, plugged ? "up" : "down"),
     lose: (id, link, how) => {
-      // A queue that swallows everything, at the sending end of the direction that is to be lost.
+      // A qdisc that drops everything, at the sending end of the affected direction.
       swallow(`${prefix}-n${id}`, `link${link}`, how === "mute");
       swallow(hub, `p${id}-${link}`, how === "deaf");
     },
@@ -72,7 +72,7 @@ export function makeNetworks(count: number): Networks {
   };
 }
 
-/** Rules for nft that take the place of those before. */
+/** nft rules that replace the previous ones. */
 function sieveRules(losses: readonly Loss[]): string {
   const rules = losses.map(({ from, link, percent }) => {
     const some = percent < 100 ? `numgen random mod 100 < ${percent}` : "";

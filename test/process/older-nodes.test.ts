@@ -1,4 +1,4 @@
-// A plugin that needs this release, in a cluster that still has a real node of an earlier one.
+// Tests a plugin that needs this release, in a cluster that still has a real node of an earlier one.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

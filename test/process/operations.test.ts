@@ -1,5 +1,4 @@
-// What an operator does all day, and what breaks under his hands: nodes stopped on purpose, services that die, starts and
-// stops that fail, plugins of his own. Everything by the command line of the built program.
+// Tests daily operations and common failures through the built CLI: stopping nodes, crashing services, failed starts and stops, and custom plugins.
 
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -8,7 +7,7 @@ import { test } from "node:test";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { configuration, dummy, Field, type FieldNode, pairs, processesOf } from "./field.ts";
 
-/** An agent as a user writes it: its stop fails while the file `stubborn` is there. */
+/** A user-written agent whose stop fails while the file `stubborn` exists. */
 const OWN_AGENT = `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "own",
@@ -29,7 +28,7 @@ export default defineResourceAgent({
 });
 `;
 
-/** How a device of type systole:dummy misbehaves, and what is said of it. */
+/** Failure modes of a systole:dummy device, with the expected messages. */
 const FAILING = [
   ["fail", "refuses to switch n3 off"],
   ["lie", "still read as on"],
@@ -57,19 +56,19 @@ async function begin(
   return { field, one, two, three };
 }
 
-/** Runs a command that must work, and returns what it said. */
+/** Runs a command that must succeed, and returns its output. */
 async function done(field: Field, node: FieldNode, ...words: readonly string[]): Promise<string> {
   const said = await field.systole(node, ...words);
   assert.equal(said.code, 0, `systole ${words.join(" ")}: ${said.err}`);
   return said.out;
 }
 
-/** A cleanup returns when all is forgotten. Until the cluster has looked again, it does not know where a service runs. */
+/** A cleanup returns once the history is cleared. The cluster does not know where a service runs until it has probed again. */
 async function seenAgain(field: Field, node: FieldNode, ...resources: readonly string[]): Promise<void> {
   await done(field, node, "resource", "start", ...resources, "--wait");
 }
 
-/** `resource` runs as a process of `node` and nowhere else. */
+/** Returns the pid of the resource, which must run on `node` and nowhere else. */
 async function processOf(field: Field, node: FieldNode): Promise<number> {
   const [pid, ...more] = (
     await Promise.all(field.nodes.map((one) => processesOf(field, one, "sleep infinity")))
@@ -227,7 +226,7 @@ test("mistakes: unknown agents, mistyped parameters, a plugin that throws; a fai
   assert.ok(started.node !== victim.name && started.epochMs >= fenced.epochMs);
 });
 
-test("a fence device that refuses, lies or hangs: nothing starts elsewhere, and the status says why and what to do", async (t) => {
+test("with a fence device that refuses, misreports or hangs, nothing starts elsewhere, and the status gives reason and remedy", async (t) => {
   const device = (of: Field, mode: string): string =>
     `<primitive id="power" class="stonith" type="systole:dummy">${parameters("power", { directory: join(of.directory, "marks"), mode, pcmk_host_list: "n1 n2 n3" })}</primitive>`;
   const prefer = `<rsc_location id="prefer" rsc="app" node="n3" score="50"/>`;
@@ -241,7 +240,7 @@ test("a fence device that refuses, lies or hangs: nothing starts elsewhere, and 
   for (const [mode, cause] of FAILING) {
     const before = field.watch.events.length;
     await field.give(one, give(field, mode));
-    // The attempt that was under way with the device as it was may still end first.
+    // An attempt with the previous device configuration may still finish first.
     const ended = (event: ClusterEvent): boolean => event.code === "fence-failed" && event.text.includes(cause);
     await field.event(`fencing fails: ${mode}`, before, ended);
     const status = await done(field, one, "status");
@@ -258,7 +257,7 @@ test("a fence device that refuses, lies or hangs: nothing starts elsewhere, and 
   await field.runs(one, "app", (where) => where !== "n3");
 });
 
-/** A fence agent as they are written elsewhere: each plug is a file that is there while the power is off. */
+/** A conventional fence agent. Each plug is a file that exists while the power is off. */
 const FENCE_AGENT = `#!/bin/sh
 while read -r line; do
   case $line in action=*) action=\${line#*=} ;; plug=*) plug=\${line#*=} ;; esac
@@ -272,7 +271,7 @@ case $action in
 esac
 `;
 
-test("a fence agent of others switches a lost node off, and its services start elsewhere", async (t) => {
+test("a third-party fence agent powers off a lost node, and its services start elsewhere", async (t) => {
   const settings = parameters("power", { pcmk_host_map: "n1:11;n2:12;n3:13" });
   const fencing = `<primitive id="power" class="stonith" type="fence_file">${settings}</primitive>`;
   const prefer = `<rsc_location id="prefer" rsc="app" node="n3" score="50"/>`;

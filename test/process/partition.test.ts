@@ -1,5 +1,5 @@
-// Cables pulled between real nodes, each in a network namespace of its own with two links: one link lost is nothing; both
-// lost, and the node is fenced before what it ran starts elsewhere; what is lost in one direction only counts as lost.
+// Tests partitions between real nodes in network namespaces with two links. Losing one link is harmless. A node that loses both is fenced before its resources
+// start elsewhere. A one-way loss counts as a loss.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,10 +9,10 @@ import { networksMissing } from "./networks.ts";
 const skip = networksMissing() ?? false;
 const LINKS = [0, 1] as const;
 
-/** Far longer than the detection time of these clusters. */
+/** Far longer than the detection timeout of these clusters. */
 const SILENCE_MS = 2_500;
 
-/** Three nodes in one view with `app` on a node that does not coordinate. */
+/** Starts three nodes in one view, with `app` on a node other than the coordinator. */
 async function begin(t: Parameters<typeof Field.create>[0]): Promise<{ field: Field; victim: FieldNode }> {
   const field = await Field.create(t, { networks: true, losesNodes: true });
   const [first] = field.nodes;
@@ -28,12 +28,12 @@ async function begin(t: Parameters<typeof Field.create>[0]): Promise<{ field: Fi
   return { field, victim };
 }
 
-/** The others fence `victim`, and only then `app` starts on one of them; `victim` comes back as a member. */
+/** Asserts that `victim` is fenced before `app` starts on another node, and that `victim` rejoins. */
 async function fencedFirst(field: Field, victim: FieldNode, since: number): Promise<void> {
   const others = field.nodes.filter((node) => node.id !== victim.id);
   const fenced = await field.event(`${victim.name} fenced`, since, (event) => event.code === "fenced");
   assert.equal(fenced.node, victim.name);
-  // The news of its start on the victim may still be on its way.
+  // The event of its start on the victim may still be in flight.
   const started = await field.event(
     "app elsewhere",
     since,
@@ -45,7 +45,7 @@ async function fencedFirst(field: Field, victim: FieldNode, since: number): Prom
   await field.together(...others);
 }
 
-test("one link lost is nothing, and told; both lost, and the node is fenced first; plugged in again, it comes back", {
+test("one lost link is only reported; with both lost the node is fenced first, and rejoins when reconnected", {
   skip,
 }, async (t) => {
   const { field, victim } = await begin(t);
@@ -84,7 +84,7 @@ test("one link lost is nothing, and told; both lost, and the node is fenced firs
   await field.runs(victim, "app");
 });
 
-test("a node that is mute on one of its links stays, and does what it is told", { skip }, async (t) => {
+test("a node that cannot send on one link stays a member, and runs operations", { skip }, async (t) => {
   const { field, victim } = await begin(t);
   for (const link of LINKS) {
     const since = field.watch.events.length;
@@ -100,7 +100,7 @@ test("a node that is mute on one of its links stays, and does what it is told", 
   }
 });
 
-test("a node that is mute, or deaf, is fenced as one that is gone, and the others go on", { skip }, async (t) => {
+test("a node that cannot send, or cannot receive, is fenced, and the others continue", { skip }, async (t) => {
   const { field, victim } = await begin(t);
   for (const how of ["mute", "deaf"] as const) {
     await field.runs(victim, "app", (on) => on === victim.name);
@@ -113,7 +113,7 @@ test("a node that is mute, or deaf, is fenced as one that is gone, and the other
   }
 });
 
-test("two nodes that see only the third: one of them is given up and fenced, everything else stays", {
+test("of two nodes that reach only the third, one is evicted and fenced, and nothing else changes", {
   skip,
 }, async (t) => {
   const { field, victim } = await begin(t);

@@ -1,5 +1,5 @@
-// A plugin's life in a cluster of real processes, by the command line: added on one node, fetched by the others, updated while a
-// resource runs, refused when it sees something else, taken back. No resource is stopped for any of it.
+// Tests a plugin's lifecycle in a real cluster through the CLI: added on one node, fetched by the others, updated while a resource runs, refused when its
+// results differ, and rolled back. No resource is stopped.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -12,7 +12,7 @@ import { parseXml } from "../../runtime/compat/xml.ts";
 import { eventually } from "../eventually.ts";
 import { configuration, Field, type FieldNode, PROGRAM, type Said } from "./field.ts";
 
-/** A lamp that is a file; `monitor` is put before the look. */
+/** A lamp, represented by a file. `monitor` is code that runs before the check. */
 const lamp = (
   summary: string,
   monitor = "",
@@ -33,7 +33,7 @@ export default defineResourceAgent({
 });
 `;
 
-/** Waits until the plugin of that summary runs on all of these nodes. */
+/** Waits until the plugin with that summary runs on all nodes. */
 async function runsEverywhere(field: Field, summary: string): Promise<void> {
   for (const node of field.nodes) {
     await eventually(async () => {
@@ -66,7 +66,7 @@ async function began(t: Parameters<typeof Field.create>[0], nodes = 3) {
   return { field, one, run };
 }
 
-/** Adds the plugin on one node, and the resource; which node it runs on. */
+/** Adds the plugin on one node, and the resource. Returns the node that runs it. */
 async function litLamp({ field, one, run }: Awaited<ReturnType<typeof began>>): Promise<FieldNode> {
   await run(0, one, "add", "./first.ts", "--yes");
   const element = parseXml(
@@ -77,7 +77,7 @@ async function litLamp({ field, one, run }: Awaited<ReturnType<typeof began>>): 
   return field.node(await field.runs(one, "light"));
 }
 
-test("a plugin is added, fetched by the other nodes, updated, watched, refused and taken back while its resource runs", async (t) => {
+test("a plugin is added, fetched by the other nodes, updated, shadowed, refused and rolled back while its resource runs", async (t) => {
   const begun = await began(t);
   const { field, run } = begun;
   const home = await litLamp(begun);
@@ -148,7 +148,7 @@ test("a plugin is added, fetched by the other nodes, updated, watched, refused a
   assert.equal(await field.runs(home, "light"), home.name);
 });
 
-test("a resource that was configured before its plugin was agreed starts by itself", async (t) => {
+test("a resource that was configured before its plugin was added starts automatically", async (t) => {
   const { field, one, run } = await began(t);
   const made = await field.systole(undefined, "new", "resource-agent", "blinker");
   assert.equal(made.code, 0, made.err);
@@ -167,7 +167,7 @@ test("a resource that was configured before its plugin was agreed starts by itse
   assert.deepEqual(field.status(one)?.failedOperations, []);
 });
 
-test("under systole dev a change of a file is live at once, a mistake changes nothing, and the resource goes on", async (t) => {
+test("under systole dev a file change is live at once, an error changes nothing, and the resource keeps running", async (t) => {
   const begun = await began(t, 1);
   const { field, one } = begun;
   await litLamp(begun);

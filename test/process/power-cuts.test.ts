@@ -1,4 +1,4 @@
-// A sample of `npm run soak -- power-cuts`: real nodes started on what power cuts left of their stores.
+// Runs a sample of `npm run soak -- power-cuts`: real nodes start on stores left by simulated power cuts.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,7 @@ import { PROGRAM } from "./field.ts";
 
 const SAMPLE = 12;
 
-test("a node starts on what a power cut left, and has everything that was acknowledged", async () => {
+test("a node starts after a power cut, and has every acknowledged change", async () => {
   const { cuts, problems, acknowledged } = await powerCuts({
     cuts: SAMPLE,
     firstSeed: 7,
@@ -19,7 +19,7 @@ test("a node starts on what a power cut left, and has everything that was acknow
   assert.ok(acknowledged > SAMPLE, `${acknowledged} acknowledged changes`);
 });
 
-test("the images differ from one another and come in every kind", async () => {
+test("the disk images are distinct and cover every kind", async () => {
   const cuts = await cutsOf(3);
   assert.equal(new Set(cuts.map((cut) => cut.kind)).size, 5);
   assert.ok(cuts.length > 30, `${cuts.length}`);

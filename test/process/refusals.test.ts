@@ -1,4 +1,4 @@
-// What keeps a node from starting: each a single line with cause and remedy, and an exit code of its own.
+// Tests startup errors of a node: each is one line with cause and remedy, and has its own exit code.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -25,7 +25,7 @@ const good = {
   stateDirectory: state,
 };
 
-/** Starts a node that is not to start; `mount` prepares the state directory in a mount namespace of its own. */
+/** Starts a node that is expected to fail. `mount` prepares the state directory in a private mount namespace. */
 async function refusal(changes: object, mount?: string): Promise<{ readonly code: unknown; readonly line: string }> {
   const file = join(directory, "node.json");
   writeFileSync(file, JSON.stringify({ ...good, ...changes }));
@@ -52,7 +52,7 @@ test("a configuration with an unknown key", { timeout: DEADLINE_MS }, async () =
   assert.match(line, /"sockte".*Did you mean "socket"/);
 });
 
-test("a key that others may read", { timeout: DEADLINE_MS }, async () => {
+test("a key file that other users can read", { timeout: DEADLINE_MS }, async () => {
   const wide = join(directory, "wide.key");
   createKeyFile(wide);
   chmodSync(wide, 0o644);
@@ -75,7 +75,7 @@ test("a transport that does not exist", { timeout: DEADLINE_MS }, async () => {
   assert.match(line, /no transport telepathy/);
 });
 
-test("a state directory on a file system that is read-only", {
+test("a state directory on a read-only file system", {
   timeout: DEADLINE_MS,
   skip: NO_NAMESPACES,
 }, async () => {

@@ -1,4 +1,4 @@
-// A clone with a primary, on real nodes: its instances see each other, hear of changes in lists, and read what the others say of themselves.
+// Tests a promotable clone on real nodes: its instances see each other, get notifications with lists, and read each other's reports.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -9,7 +9,7 @@ import { parseXml } from "../../runtime/compat/xml.ts";
 import { eventually } from "../eventually.ts";
 import { configuration, Field } from "./field.ts";
 
-/** Writes down what it sees in each monitor, and the notifications. */
+/** Records its view in each monitor, and the notifications. */
 const PAIR = `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "pair", summary: "Sees the others", parameters: Type.Object({ directory: Type.String() }),
@@ -60,7 +60,7 @@ test("instances of a clone know each other", async (t) => {
   const parent = [{ name: "configuration" }, { name: "resources" }];
   await change(field.client(one), [{ edit: "put", parent, element: parseXml(CLONE(marks)) }], "test");
 
-  /** Waits until that file says so. `read`: what of it is compared. */
+  /** Waits until the file has the expected content. `read` selects the part to compare. */
   const says = async (
     name: string,
     wanted: unknown,
@@ -83,7 +83,7 @@ test("instances of a clone know each other", async (t) => {
   };
   for (const node of ["n1", "n2"]) await says(node, seen);
   const both = ["n1", "n2"].map((node) => ({ instance: "pair", node }));
-  // One plan may start and promote, or the promotion has one of its own.
+  // Start and promotion may be in one transition or in two.
   await says("n1-post-promote", [both, both.slice(1), []], (all) => {
     const { starting, active, promoting, promoted } = JSON.parse(all);
     return [active.length === 0 ? starting : active, promoting, promoted];

@@ -1,4 +1,4 @@
-// A report of a real cluster: what it says, that it can be read elsewhere, and that no secret is in it, wherever the product takes one.
+// Tests the report of a real cluster: its contents, that it can be read elsewhere, and that it contains no secret from any source.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { Field, type FieldNode, pairs } from "./field.ts";
 
-/** Each can be found in a text, and says where it was. */
+/** Each value is searchable and identifies its source. */
 const SECRETS = {
   fence: "Quokka-fence-1/+",
   community: "Quokka-community-2",
@@ -23,7 +23,7 @@ const SECRETS = {
   transport: "Quokka-user-12",
 } as const;
 
-/** It tells its log of its secrets, and its parameter has an innocent name. */
+/** Logs its secrets, and its parameter has an innocuous name. */
 const AGENT = `import { defineResourceAgent, Secret, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "lamp",
@@ -56,7 +56,7 @@ function resources(directory: string): string {
     <recipient id="hook-1" value="http://127.0.0.1:9/T01/${SECRETS.hook}"/></alert></alerts></configuration>`;
 }
 
-/** What a report has: by path below its folder. */
+/** The files of a report, by path below its directory. */
 function unpacked(file: string): ReadonlyMap<string, string> {
   const folder = `${file}.d`;
   mkdirSync(folder);
@@ -169,7 +169,7 @@ test("a report has everything but secrets, and can be read on another machine", 
   assert.deepEqual([again.code, again.err.includes("exists already")], [73, true]);
 });
 
-test("where no node runs, the disk has something to report", async (t) => {
+test("without a running node, the report is made from the disk", async (t) => {
   const { field, one, run, key } = await begin(t);
   await field.powerOff(one);
   const said = await run(one, "report", "disk.tar.gz", "--config", one.configPath, "--anonymous");

@@ -1,5 +1,5 @@
-// A whole cluster that is stopped, or loses its power, and is started again; nodes that come back without their store, with a
-// damaged one, or after many changes. Whatever was acknowledged is there, on every node.
+// Tests restarts: of the whole cluster after a stop or power cut, and of nodes with a lost, damaged or outdated store. Every acknowledged change must be on
+// every node.
 
 import assert from "node:assert/strict";
 import { readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -9,12 +9,12 @@ import { change } from "../../runtime/cli/demo/operator.ts";
 import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts";
 import { configuration, dummy, Field, type FieldNode } from "./field.ts";
 
-/** The attribute that a test counts in: written one change after the other, so none may be missing below the last. */
+/** Prefix of the counter attributes. They are written sequentially, so there may be no gap below the last one. */
 const COUNTER = "counter-";
 
 const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
 
-/** Every element of that name, wherever it is. */
+/** All descendant elements with that name. */
 function everywhere(element: Element, name: string): Element[] {
   return [...childrenNamed(element, name), ...element.children.flatMap((child) => everywhere(child, name))];
 }
@@ -52,7 +52,7 @@ async function begin(
   return { field, nodes: [one, two, three] };
 }
 
-test("stopped as a whole and started again, and after a power cut in the middle of changes: nothing acknowledged is lost", async (t) => {
+test("no acknowledged change is lost in a cluster restart, or in a power cut during changes", async (t) => {
   const { field, nodes } = await begin(t);
   const [one, two, three] = nodes;
   await noteNumber(field, one, 0);

@@ -1,5 +1,4 @@
-// The list of nodes and the key are in the replicated log: they survive absences, restarts of all nodes, and the death of a node in the
-// middle of a change.
+// Tests that the node list and key in the replicated log survive absent nodes, full restarts, and a crash during a change.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -22,7 +21,7 @@ function stateOf(field: Field, on: FieldNode, name: string): string | undefined 
   return field.status(on)?.nodes.find((node) => node.name === name)?.state;
 }
 
-/** Ends all nodes at once, so that the status is lost. */
+/** Kills all nodes at once, so that the status is lost. */
 async function killAll(field: Field, ...nodes: readonly FieldNode[]): Promise<void> {
   for (const node of nodes) field.signal(node, "SIGKILL");
   for (const node of nodes) await field.ended(node);
@@ -48,7 +47,7 @@ test("a node that missed a removal and coordinates after a restart of all does n
   for (const node of [one, two, three]) field.start(node);
   await field.together(one, two, three);
   await does(field, two, "property", "set", "dc-deadtime", "1s");
-  // An unclean node would hold this up until it is fenced.
+  // An unclean node would block this until it is fenced.
   await does(field, one, "resource", "create", "later", "dummy");
   assert.deepEqual(namesIn(one), ["n1", "n2", "n3"]);
   assert.deepEqual(pendingRosterChanges(await cibOf(field, one)), []);
@@ -61,7 +60,7 @@ test("a node that missed a removal and coordinates after a restart of all does n
   const logged = field.log(four, 10_000).length;
   field.start(four);
   assert.equal(await field.ended(four), EXIT.config, field.log(four));
-  // With an old key it cannot read that, but it sees that the others are not lost.
+  // With an old key it cannot decrypt that message, but it sees that the others are alive.
   await does(field, one, "key", "change");
   field.start(four);
   await eventually(
@@ -90,7 +89,7 @@ test("a node that missed an addition lets the new node in after a restart of all
   await eventually(() => stateOf(field, one, "n5") === "offline", "n5 counts as down");
 });
 
-test("neither member add nor member remove makes a node count as down that was not seen", async (t) => {
+test("neither member add nor member remove marks an unseen node as down", async (t) => {
   const { field, one, two, three } = await threeOfFour(t, { "dc-deadtime": "10min" });
   await killAll(field, one, two, three);
   for (const node of [one, two]) field.start(node);
@@ -108,11 +107,11 @@ test("a node whose file cannot be written works with the new list, and writes it
   await stop(field, three);
   await field.together(one, two);
   await does(field, one, ...adding("n4", 4));
-  // A directory where the new file is to be written stops root, too.
+  // A directory at the path of the new file makes the write fail, even for root.
   mkdirSync(`${three.configPath}.new`);
   for (const node of [three, four]) field.start(node);
   await field.together(one, two, three, four);
-  // In its log: the event may be over before the field listens to this node.
+  // Checks the log, because the event may occur before the test subscribes to this node.
   await eventually(() => field.log(three, 100).includes('"code":"files-unwritten"'), "the failed write");
   assert.match(await does(field, one, "status"), /file of n3/);
   rmdirSync(`${three.configPath}.new`);
@@ -121,11 +120,11 @@ test("a node whose file cannot be written works with the new list, and writes it
   assert.equal(rosterOf(await cibOf(field, one))?.nodes.length, 4);
 });
 
-test("a key change that a restart of all nodes interrupts ends by itself, with one key everywhere", async (t) => {
+test("a key change interrupted by a restart of all nodes completes by itself, with one key everywhere", async (t) => {
   const { field, one, two, three } = await threeOfFour(t);
   const nodes = [one, two, three];
   const changing = field.systole(two, "key", "change");
-  // Without a pause, to kill the nodes while the key is on its way. The command may yet be faster; the outcome must be the same.
+  // No delay, to kill the nodes while the key is being distributed. The command may still finish first; the outcome must be the same.
   const before = keyFingerprint(readKeyFile(keyFileOf(one)));
   const hasBegun = () => existsSync(`${keyFileOf(one)}.next`) || keyFingerprint(readKeyFile(keyFileOf(one))) !== before;
   let isOver = false;
@@ -149,7 +148,7 @@ test("a key change that a restart of all nodes interrupts ends by itself, with o
   await does(field, three, "key", "change");
 });
 
-test("a newer invitation on any node, and a new key, end a token; a token comes from stdin or a file", async (t) => {
+test("a newer invitation on any node, or a new key, revokes a token; a token is read from stdin or a file", async (t) => {
   const { field, one, two } = await threeOfFour(t);
   const invite = async (node: FieldNode) => JSON.parse(await does(field, node, "cluster", "invite", "--json")).token;
   const directory = join(field.directory, "new");

@@ -1,4 +1,4 @@
-// The power of a whole room is switched off for a while: one command before, and one afterwards, with real nodes.
+// Tests a planned power outage with real nodes: one command stops the cluster, and one starts it.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -10,7 +10,7 @@ import { configuration, dummy, Field, PROGRAM } from "./field.ts";
 
 const SERVICES = ["a", "b", "c", "d"];
 
-test("a cluster is stopped with one command, and started with one where it was", async (t) => {
+test("one command stops a cluster, and one starts it with the same placement", async (t) => {
   const field = await Field.create(t, { config: { detectionTimeoutMs: 5000 } });
   const [n1, n2, n3] = field.nodes;
   assert.ok(n1 && n2 && n3);

@@ -1,4 +1,4 @@
-// Somebody who changes the configuration all the time, through each node in turn, whatever happens to the nodes.
+// Background writer that keeps changing the configuration through each node in turn, whatever happens to the nodes.
 
 import assert from "node:assert/strict";
 import { setInterval } from "node:timers/promises";
@@ -6,7 +6,7 @@ import { change } from "../../runtime/cli/demo/operator.ts";
 import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts";
 import type { Field, FieldNode } from "./field.ts";
 
-/** So often at the most; the nodes are not alone on their machine. */
+/** Minimum interval between changes, because the nodes share their machine. */
 const PAUSE_MS = 100;
 const NAME = "steady-count";
 const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
@@ -22,7 +22,7 @@ function valueIn(element: Element): string | undefined {
   return own?.attributes["value"] ?? element.children.map(valueIn).find((value) => value !== undefined);
 }
 
-/** Changes until `stop` is called, and counts for each node what was acknowledged through it. */
+/** Makes changes until `stop` is called, and counts the acknowledgements per node. */
 export class SteadyChanges {
   readonly #field: Field;
   readonly #acknowledged = new Map<string, number>();
@@ -42,7 +42,7 @@ export class SteadyChanges {
       const node = this.#field.nodes[this.#count % this.#field.nodes.length];
       const answer = node && put(this.#field, node, this.#count);
       if (node === undefined || answer === undefined) continue;
-      // A node that ends, or a part without quorum, refuses.
+      // An exiting node or a partition without quorum refuses the change.
       const isDone = await answer.then(
         () => true,
         () => false,
@@ -55,7 +55,7 @@ export class SteadyChanges {
     return this.#acknowledged.get(name) ?? 0;
   }
 
-  /** Some more changes go through each of these nodes. */
+  /** Waits for more changes to succeed through each of these nodes. */
   async goesOn(...nodes: readonly FieldNode[]): Promise<void> {
     const before = nodes.map((node) => this.acknowledgedBy(node));
     const isOn = (): boolean => nodes.every((node, at) => this.acknowledgedBy(node) > (before[at] ?? 0));

@@ -1,4 +1,4 @@
-// Nodes that a fence agent lets in to their storage, and cuts off from it, without switching power: the agent is the script `fence_keys` beside this file.
+// Tests storage fencing and unfencing without power control. The agent is the script `fence_keys` beside this file.
 
 import assert from "node:assert/strict";
 import { copyFileSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { configuration, Field, processesOf } from "./field.ts";
 
 const AGENT = fileURLToPath(new URL("fence_keys", import.meta.url));
 
-test("a node that hung is cut off, ends when it goes on, and runs nothing before a reboot", async (t) => {
+test("a hung node is cut off, exits when it resumes, and runs nothing before a reboot", async (t) => {
   const field = await Field.create(t, { config: { fenceFolders: ["../sbin"], detectionTimeoutMs: 2_000 } });
   const [one] = field.nodes;
   assert.ok(one);
@@ -21,7 +21,7 @@ test("a node that hung is cut off, ends when it goes on, and runs nothing before
 
   for (const node of field.nodes) field.start(node);
   await field.together(...field.nodes);
-  // Without provides=unfencing: the agent's metadata says it.
+  // No provides=unfencing is needed: the agent's metadata declares it.
   await field.give(one, configuration(field, { fencing: `<primitive id="disk" class="stonith" type="fence_keys"/>` }));
   const home = field.node(
     await field.until("app runs on a node that is let in", () => {
@@ -51,7 +51,7 @@ test("a node that hung is cut off, ends when it goes on, and runs nothing before
   assert.equal(await field.ended(home), 1, "the machine has not rebooted");
   assert.ok(!keys().includes(home.name));
 
-  // No test can reboot this machine, so a person answers for it.
+  // A test cannot reboot this machine, so the operator confirms it instead.
   await field.together(...others);
   const said = await field.systole(other, "fence", "confirm", home.name, "--yes");
   assert.equal(said.code, 0, said.err);

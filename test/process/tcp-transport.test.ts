@@ -1,4 +1,4 @@
-// Backends of third parties in real clusters: the TCP template over `ctx`, and one with full trust that uses node:net itself.
+// Tests third-party backends in real clusters: the TCP template over `ctx`, and a full-trust one that uses node:net directly.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { configuration, dummy, Field, type FieldNode } from "./field.ts";
 
-/** No reconnect logic but the next send: enough for a cluster whose nodes stay. */
+/** Reconnects only on the next send, which suffices while no node leaves. */
 const DIRECT = `import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { createInterface } from "node:readline";
@@ -58,7 +58,7 @@ test("a project of the TCP template carries a cluster through a restart and a fr
   await field.together(...field.nodes);
   await carries(field, two, "second");
 
-  // Frozen until its peers have given up their connections, and not for long enough to be lost.
+  // Frozen until its peers drop their connections, but not long enough to be evicted.
   const givenUp = (): number => field.log(one, 1_000).split("no acknowledgement").length;
   const before = givenUp();
   field.signal(three, "SIGSTOP");

@@ -1,4 +1,4 @@
-// The commands in the README of each template that can work on one machine are run in a real cluster, against the real service.
+// Runs the README commands of each template that works on one machine, in a real cluster against the real service.
 
 import assert from "node:assert/strict";
 import { execFile, spawn, spawnSync } from "node:child_process";

@@ -1,4 +1,4 @@
-// A running cluster of three with a fourth machine beside it, for the tests of member and key changes.
+// A running three-node cluster with a spare fourth machine, for tests of member and key changes.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -32,7 +32,7 @@ export function keyFileOf(node: FieldNode): string {
   return join(node.directory, "own.key");
 }
 
-/** The same key for each node, in a file of its own. */
+/** Copies the shared key into a separate file for the node. */
 function ownKey(field: Field, node: FieldNode): string {
   writeFileSync(keyFileOf(node), readFileSync(join(field.directory, "cluster.key")), { mode: 0o600 });
   return basename(keyFileOf(node));
@@ -43,7 +43,7 @@ export function namesIn(node: FieldNode): string[] {
   return nodes.map(({ name }) => name);
 }
 
-/** The words of `systole member add` for this name, with the addresses that the field gives to this id. */
+/** The arguments of `systole member add` for this name, with the test cluster's addresses for this id. */
 export function adding(name: string, id: number): string[] {
   return ["member", "add", name, "--address", `127.30.0.${id}`, "--address", `127.40.0.${id}`];
 }

@@ -1,4 +1,4 @@
-// Two pulses, each in a thread as in a node, over real sockets and a transport with views of its own: they take its views for the truth.
+// Tests two network threads over real sockets with a transport that has its own views, which they must treat as authoritative.
 
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
@@ -37,7 +37,7 @@ function startPulse(self: NetworkNode, nodes: readonly NetworkNode[]): Worker {
     key: new Uint8Array(32).fill(7),
     self,
     peers: nodes.filter((node) => node !== self),
-    // Silence is no failure here, so a slow machine makes none.
+    // Silence does not count as failure here, so a slow machine causes none.
     timing: { heartbeatIntervalMs: 100, detectionTimeoutMs: 60_000, mainSilenceMs: 600_000 },
     incarnation: 1,
     featureLevel: 1,
@@ -51,7 +51,7 @@ function startPulse(self: NetworkNode, nodes: readonly NetworkNode[]): Worker {
   return new Worker(PULSE, { workerData: start, execArgv: [] });
 }
 
-/** The first view of so many members that the transport calls a quorum. */
+/** The first view of this size that the transport reports as quorate. */
 function quorateView(pulse: Worker, size: number): Promise<View> {
   return new Promise((resolve, reject) => {
     pulse.on("error", reject);
@@ -64,7 +64,7 @@ function quorateView(pulse: Worker, size: number): Promise<View> {
   });
 }
 
-test("the pulse takes the views of a transport, with its word on the quorum", { timeout: 120_000 }, async () => {
+test("the network thread adopts a transport's views and quorum state", { timeout: 120_000 }, async () => {
   const nodes = await makeNodes(["n1", "n2", "n3"]);
   const pulses = nodes.slice(0, 2).map((node) => startPulse(node, nodes));
   const [first, second] = await Promise.all(pulses.map((pulse) => quorateView(pulse, 2)));

@@ -1,11 +1,11 @@
-// Two nodes: one that starts alone waits and says for what; one that dies is fenced by the other, which takes over alone;
-// and where nothing can fence, a node that was away in its sleep does nothing on what it believed.
+// Tests two-node clusters. A node that starts alone waits and reports why. A dead node is fenced by the survivor, which takes over. Without fencing, a node
+// that was suspended does not act on stale state.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configuration, dummy, Field, processesOf } from "./field.ts";
 
-test("two nodes: one alone waits, a dead one is fenced and taken over from, and it returns", async (t) => {
+test("two nodes: a lone node waits; a dead one is fenced, its services fail over, and it rejoins", async (t) => {
   const field = await Field.create(t, { nodes: 2, losesNodes: true, config: { quorum: { twoNode: true } } });
   const [one, two] = field.nodes;
   assert.ok(one && two);
@@ -46,7 +46,7 @@ test("two nodes: one alone waits, a dead one is fenced and taken over from, and 
   assert.equal((await field.systole(two, "property", "get", "batch-limit")).out, "7\n");
 });
 
-test("without fencing: a node that slept acts no more on what it believed", async (t) => {
+test("without fencing: a node that was suspended does not act on stale state", async (t) => {
   const field = await Field.create(t, { losesNodes: true });
   const [one, two, three] = field.nodes;
   assert.ok(one && two && three);

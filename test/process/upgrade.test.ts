@@ -1,6 +1,6 @@
-// A release is installed node by node: nodes of an earlier one and of this one form one cluster, and each recovers what the other lost. All the while
-// somebody changes the configuration through each of them.
-// The builds of earlier releases lie beside the project.
+// Tests a rolling upgrade: nodes of an earlier release and of this one form one cluster and recover each other's services, while the configuration is changed
+// through each of them.
+// The builds of earlier releases are stored next to the project.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -15,12 +15,12 @@ const PROJECT = join(import.meta.dirname, "../..");
 const RELEASES = join(PROJECT, "../shared/compat");
 const BUILD = /^build-(\w+)\.tar\.gz$/;
 
-/** Nodes of ebed24a take a busy machine for a slow disk, and end. */
+/** Nodes of ebed24a mistake a busy machine for a slow disk, and exit. */
 const PATIENT = { detectionTimeoutMs: 2_500, mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
 
 const builds = existsSync(RELEASES) ? readdirSync(RELEASES).filter((name) => BUILD.test(name)) : [];
 
-/** Unpacks a release where it finds the packages that it needs. */
+/** Unpacks a release where it can resolve its dependencies. */
 function unpack(field: Field, build: string): string {
   const folder = join(field.directory, "earlier");
   mkdirSync(folder);
@@ -37,7 +37,7 @@ async function restart(field: Field, node: FieldNode, program: string): Promise<
   await field.together(...field.nodes);
 }
 
-/** The node that runs `app` loses its power; it is fenced, `app` runs elsewhere, and goes home when the node is back. */
+/** Powers off the node that runs `app`. It must be fenced, and `app` must fail over, and fail back when the node returns. */
 async function failOver(field: Field, victim: FieldNode, coordinator: FieldNode, program: string): Promise<void> {
   const prefer = `<rsc_location id="prefer" rsc="app" node="${victim.name}" score="50"/>`;
   await field.give(coordinator, configuration(field, { resources: dummy("app"), constraints: prefer }));
@@ -88,7 +88,7 @@ for (const build of builds) {
   });
 }
 
-test("a node restarts while its services run on, and the others are managed meanwhile", async (t) => {
+test("a node restarts while its services keep running, and the others are managed meanwhile", async (t) => {
   const field = await Field.create(t, { config: { detectionTimeoutMs: 2_000 } });
   const [one, two, three] = field.nodes;
   assert.ok(one && two && three);

@@ -1,11 +1,11 @@
-// What an administrator changes in one line, with real nodes: each command returns when the cluster has done it.
+// Tests one-line administration commands on real nodes. Each returns when the cluster has carried it out.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { Field, type FieldNode, PROGRAM } from "./field.ts";
 
-/** Three nodes without fencing, and a command line that must work. */
+/** Starts three nodes without fencing, and returns a runner for commands that must succeed. */
 async function begin(t: Parameters<typeof Field.create>[0]): Promise<{
   readonly field: Field;
   readonly one: FieldNode;
@@ -25,7 +25,7 @@ async function begin(t: Parameters<typeof Field.create>[0]): Promise<{
   return { field, one, run };
 }
 
-test("a service is added, runs, and goes again without a line of XML", async (t) => {
+test("a service is added, runs, and is removed without any XML", async (t) => {
   const { field, one, run } = await begin(t);
   const words = ["--param", "program=sleep", "--param", "arguments=1000", "--on", "n2,n3"];
   assert.match(await run("resource", "create", "web", "process", ...words), /"web" runs on n2 now\.\n$/);
@@ -39,7 +39,7 @@ test("a service is added, runs, and goes again without a line of XML", async (t)
   assert.match(await run("cib", "history", "--limit", "1"), /"web" is deleted/);
 });
 
-test("a restart happens in place, with what depends on it", async (t) => {
+test("a restart happens in place, including dependents", async (t) => {
   const { field, run } = await begin(t);
   await run("resource", "create", "db", "dummy", "--group", "site");
   await run("resource", "create", "api", "dummy", "--group", "site");
@@ -55,7 +55,7 @@ test("a restart happens in place, with what depends on it", async (t) => {
   assert.ok(!texts.some((text) => text.includes("is moved")), texts.join("\n"));
 });
 
-test("with --wait, a change returns when all that follows is done, and fails when that fails", async (t) => {
+test("with --wait, a change returns when its transition is done, and fails if that fails", async (t) => {
   const { field, one, run } = await begin(t);
   const slow = ["dummy", "--param", "delay=1s", "--on", "n2,n3"];
   assert.match(await run("resource", "create", "db", ...slow, "--wait"), /"db" runs on n2 now/);

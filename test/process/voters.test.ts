@@ -1,4 +1,4 @@
-// A cluster of three becomes one of five and of four: the nodes' files change one after the other, the votes one at a time and by themselves.
+// Grows a cluster from three nodes to five, and shrinks it to four. The nodes' files change one by one, and the votes follow automatically, one at a time.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,7 +6,7 @@ import { votersText } from "../../runtime/services/controller/voters.ts";
 import { eventually } from "../eventually.ts";
 import { Field, type FieldNode } from "./field.ts";
 
-test("nodes come and one goes: the committed votes follow the files, one vote a change", async (t) => {
+test("the committed votes follow the files as nodes join and leave, one vote per change", async (t) => {
   const field = await Field.create(t, { nodes: 5 });
   const [one, two, three, four, five] = field.nodes;
   assert.ok(one && two && three && four && five);

@@ -53,11 +53,11 @@ test("a command that waits exits with 0 only if the state is reached, and names 
   assert.match(await failure("resource restart db"), /start of db on n3.*the port is taken/);
   await run("property set batch-limit 20 --wait");
 
-  // The promotion is retried for ever.
+  // The promotion is retried forever.
   writeFileSync(join(directory, "promote-n2"), "");
   assert.match(await failure("standby n1 --wait"), /promote of db on n2.*the log is corrupt/);
 
-  // It is not retried, and the cluster comes to rest without a primary.
+  // It is not retried, and the cluster settles without a primary.
   rmSync(join(directory, "promote-n2"));
   await run("resource stop db --wait");
   await run("resource cleanup db --node n2");
@@ -65,7 +65,7 @@ test("a command that waits exits with 0 only if the state is reached, and names 
   writeFileSync(join(directory, "promote-n2"), "");
   assert.match(await failure("resource start db --wait"), /promote of db on n2.*the log is corrupt/);
 
-  // The cluster makes up for a failure.
+  // The cluster recovers from a failure.
   await run("online n1 --wait");
   const created = await run(`resource create web frail --on n3,n1 --param directory=${directory}`);
   for (const pattern of [/the port is taken/, /runs on n1/]) assert.match(created, pattern);

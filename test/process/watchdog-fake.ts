@@ -1,5 +1,4 @@
-// A watchdog for one node of a test: a pipe that the node feeds. When it was not fed in time, everything in the node's PID namespace ends at
-// once, as on a machine that is reset.
+// Fake watchdog for one test node: a pipe that the node feeds. If it expires, everything in the node's PID namespace is killed at once, as in a machine reset.
 
 import { spawnSync } from "node:child_process";
 import { constants, openSync } from "node:fs";
@@ -7,7 +6,7 @@ import { Socket } from "node:net";
 import { join } from "node:path";
 import type { Field, FieldNode } from "./field.ts";
 
-/** Until every node has promised that its watchdog resets it. */
+/** Waits until every node has announced its watchdog. */
 export async function promised(field: Field): Promise<void> {
   const [first] = field.nodes;
   if (first === undefined) return;
@@ -23,7 +22,7 @@ export const TIMEOUT_MS = 3_000;
 
 export class FakeWatchdog {
   readonly path: string;
-  /** When it has reset the node; monotonic. */
+  /** Monotonic time of the reset. */
   resetMs: number | undefined;
   feedings = 0;
   readonly #pipe: Socket;
@@ -40,7 +39,7 @@ export class FakeWatchdog {
       if (bytes.at(-1) === "V".charCodeAt(0)) return;
       const { feedings } = this;
       const reset = () => {
-        // Where this process was blocked, what came meanwhile is read after the timers have rung.
+        // If this process was blocked, timers fire before the pending input is read.
         if (this.feedings !== feedings) return;
         this.resetMs = performance.now();
         void field.powerOff(node);
@@ -49,7 +48,7 @@ export class FakeWatchdog {
     });
   }
 
-  /** The keys of the node's configuration. */
+  /** Keys for the node's configuration. */
   get config(): Readonly<Record<string, unknown>> {
     return { watchdog: { device: this.path, timeoutMs: TIMEOUT_MS } };
   }

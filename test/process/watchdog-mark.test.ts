@@ -18,7 +18,7 @@ const MACHINE = ["--pid", "--fork", "--kill-child=SIGKILL", "--mount-proc"];
 const missing = spawnSync("unshare", [...MACHINE, "mkfifo", pipe]).status !== 0;
 const skip = missing && "missing: the right to make a PID namespace (root)";
 
-/** Starts so many times on one machine, arms the watchdog each time, and crashes. Answers "started" or the reason each time. */
+/** Starts repeatedly on one machine, arming the watchdog and crashing each time. Returns "started" or the refusal for each start. */
 function boot(starts: number): string[] {
   const module = fileURLToPath(new URL("../../runtime/node/fencing/watchdog-device.ts", import.meta.url));
   const code = `import { armWatchdog, refuseBeforeReset } from ${JSON.stringify(module)};
@@ -31,7 +31,7 @@ function boot(starts: number): string[] {
         console.log(error.message);
       }
     }`;
-  // Linux soon gives a namespace the number of an earlier one. Here it always looks as if it had.
+  // Linux soon reuses namespace numbers. Here the number always appears reused.
   const script = `[ ! -e "$0" ] || sed -i "s/^pid:[^ ]*/$(readlink /proc/self/ns/pid)/" "$0"; "$@"`;
   const words = [...MACHINE, "sh", "-c", script, mark, process.execPath, "--import", "tsx"];
   const { stdout, stderr } = spawnSync("unshare", [...words, "--input-type=module", "--eval", code], {

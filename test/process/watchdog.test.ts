@@ -1,5 +1,5 @@
-// Nodes without any power switch, each with a watchdog: one that hangs is reset before its service starts elsewhere; one that is cut off stops its
-// service instead, lives on, and comes back.
+// Tests watchdog fencing without a power switch. A hung node is reset before its service starts elsewhere. A partitioned node stops its service instead,
+// survives, and rejoins.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -38,7 +38,7 @@ async function begin(t: TestContext): Promise<{
   return { field, watchdogs, victim, others: field.nodes.filter((node) => node !== victim) };
 }
 
-test("a machine that hangs is reset by its watchdog before its service starts elsewhere", { skip }, async (t) => {
+test("a hung machine is reset by its watchdog before its service starts elsewhere", { skip }, async (t) => {
   const { field, watchdogs, victim, others } = await begin(t);
   const since = field.watch.events.length;
   await field.freeze(victim);
@@ -57,7 +57,7 @@ test("a machine that hangs is reset by its watchdog before its service starts el
   await field.together(...field.nodes);
 });
 
-test("a node that is cut off stops its service in time, is not reset, and comes back", { skip }, async (t) => {
+test("a partitioned node stops its service in time, is not reset, and rejoins", { skip }, async (t) => {
   const { field, watchdogs, victim, others } = await begin(t);
   const since = field.watch.events.length;
   for (const link of [0, 1]) field.networks?.cable(victim.id, link, false);

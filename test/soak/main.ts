@@ -1,5 +1,4 @@
-// `npm run soak -- NAME [OPTIONS]`: campaigns that are too long for `npm test`. Each ends with one line of figures and exit
-// status 1 if anything was not as it should be.
+// `npm run soak -- NAME [OPTIONS]`: campaigns that are too long for `npm test`. Each prints one line of statistics, and exits with 1 if it found a violation.
 
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -21,7 +20,7 @@ function option(options: readonly string[], name: string, otherwise: number): nu
   return at < 0 ? otherwise : Number(options[at + 1]);
 }
 
-/** The demonstration again and again, each way of breaking a node in turn; the log of a run that failed is printed. */
+/** Runs the demo repeatedly, cycling through the failure modes. Prints the log of a failed run. */
 function failover(options: readonly string[]): boolean {
   const runs = option(options, "runs", DEFAULT_RUNS);
   const worst: Record<string, number> = {};
@@ -52,7 +51,7 @@ function simulation(options: readonly string[]): boolean {
   return spawnSync(process.execPath, args, { cwd: ROOT, stdio: "inherit" }).status === 0;
 }
 
-/** Real nodes on what power cuts left of their stores. */
+/** Starts real nodes on stores left by power cuts. */
 async function cuts(options: readonly string[]): Promise<boolean> {
   const { powerCuts } = await import("./power-cuts.ts");
   const count = option(options, "cuts", DEFAULT_CUTS);
@@ -78,7 +77,7 @@ function testsPass(files: readonly string[], variables: Readonly<Record<string, 
   return spawnSync(process.execPath, words, { cwd: ROOT, env, stdio: "inherit" }).status === 0;
 }
 
-/** What comes from the network, broken in so many ways, for each backend that speaks another program's language. */
+/** Fuzzes the network input of each backend that speaks another program's protocol. */
 function mutations(options: readonly string[]): boolean {
   const messages = option(options, "messages", DEFAULT_MUTATIONS);
   return testsPass(["property/heartbeat", "property/corosync"], { SYSTOLE_MUTATIONS: `${messages}` });

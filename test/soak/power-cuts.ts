@@ -1,6 +1,6 @@
-// Power cuts: a kernel and its store live on a disk in memory that records every write and every sync; at any of these moments the power
-// goes. What POSIX allows to be left is written to a real directory, and a real node is started on it: it must start, form its cluster,
-// have every change that was acknowledged before the cut, and take new ones.
+// Crash consistency test. A kernel and its store run on an in-memory disk that records every write and sync, and power is cut at any of these points. A disk
+// state that POSIX permits is written to a real directory, and a real node is started on it. The node must start, form its cluster, have every change
+// acknowledged before the cut, and accept new ones.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { createSocket } from "node:dgram";
@@ -25,22 +25,22 @@ import { CUT_KINDS, type CutKind, MemoryDisk } from "../unit/node/store/memory-d
 /** A node that has not formed its cluster by then never will, however busy the machine. */
 const START_MS = 60_000;
 const LOOK_AGAIN_MS = 20;
-/** How often a node is started that a busy machine has kept from starting, and what it says then. */
+/** Attempts for a node that a busy machine kept from starting, and the error that it reports then. */
 const MAX_STARTS = 5;
 const TOO_BUSY = /The transport did not open within \d+ ms/;
-/** A machine that is busy with something else is not what is looked for. */
+/** Long timeouts, because a busy machine is not what this campaign tests. */
 const PATIENT = { detectionTimeoutMs: 100, persistTimeoutMs: START_MS, mainSilenceMs: START_MS };
-/** Changes in one life, and lives of one disk: every life but the first starts from a cut. */
+/** Changes per incarnation, and incarnations per disk. Every incarnation but the first starts from a cut. */
 const CHANGES_A_LIFE = 12;
 const LIVES = 3;
-/** Small, so that a life has several generations of files. */
+/** Small, so that an incarnation has several generations of files. */
 const ROTATE_BYTES = 6_000;
-/** Of the moments at which something is written, this part are cut. */
+/** Fraction of the write points at which power is cut. */
 const CUTS_PER_STEP = 0.25;
 const COUNTER = "counter-";
 const PATH = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
 
-/** What a power cut left, and what had been acknowledged by then. */
+/** The disk state after a power cut, and the changes acknowledged by then. */
 export interface Cut {
   readonly disk: MemoryDisk;
   readonly kind: CutKind;
@@ -48,13 +48,13 @@ export interface Cut {
   readonly about: string;
 }
 
-/** The change of that number; its length differs, so that it lies across sectors in every way. */
+/** The change with that number. Its length varies, so that records straddle sectors in every way. */
 function countEdit(number: number, padding: number): CibEdit {
   const path = [...PATH, { name: "nvpair", id: `${COUNTER}${number}` }];
   return { edit: "set", path, attributes: { name: `${COUNTER}${number}`, value: `1${"0".repeat(padding)}` } };
 }
 
-/** One node's kernel on its store, as far as changes go. */
+/** One incarnation of a node's kernel and store, as far as changes need it. */
 class Life {
   readonly kernel: Kernel;
   readonly answered: (id: string) => void;
@@ -77,7 +77,7 @@ class Life {
     this.persist = (records) => store.persist(records);
   }
 
-  /** One input, and everything that follows from it. */
+  /** Processes one input and all its consequences. */
   async input(first: KernelInput): Promise<void> {
     const inputs = [first];
     for (let input = inputs.shift(); input !== undefined; input = inputs.shift()) {
@@ -121,8 +121,8 @@ export async function cutsOf(seed: number): Promise<readonly Cut[]> {
 }
 
 /**
- * What a started node said; undefined when all was well. A node whose thread for the transport did not even begin in its time was kept from
- * it by a busy machine, and is started again on the same directory.
+ * Starts a node on the directory. Returns the problem, or undefined. If a busy machine kept its network thread from starting in time, the node is restarted
+ * on the same directory.
  */
 async function startOn(directory: string, program: string, port: number, cut: Cut): Promise<string | undefined> {
   const stateDirectory = mkdtempSync(join(directory, "state-"));
@@ -165,7 +165,7 @@ async function startOnce(
   }
 }
 
-/** Looks whether the node is whole: in a primary view, with everything that was acknowledged, and able to take a change. */
+/** Checks that the node is in a primary view, has every acknowledged change, and accepts a new one. */
 async function examine(socket: string, child: ChildProcess, cut: Cut): Promise<string | undefined> {
   const client = await connected(socket, child);
   try {
@@ -217,16 +217,16 @@ async function inPrimaryView(client: Connection, child: ChildProcess): Promise<v
   }
 }
 
-/** What a campaign found. */
+/** Results of a campaign. */
 export interface PowerCutFigures {
   readonly cuts: number;
   readonly byKind: Readonly<Record<string, number>>;
-  /** Changes that had been acknowledged before the cuts, all together. */
+  /** Total of the changes acknowledged before the cuts. */
   readonly acknowledged: number;
   readonly problems: readonly string[];
 }
 
-/** Starts a node on what each of so many power cuts left. `together` of them run at once. */
+/** Starts a node on the result of each power cut, `together` at a time. */
 export async function powerCuts(options: {
   readonly cuts: number;
   readonly firstSeed: number;
@@ -268,7 +268,7 @@ export async function powerCuts(options: {
   return { cuts: done, byKind, acknowledged, problems };
 }
 
-/** So that a small sample has early cuts and late ones. */
+/** Shuffles, so that a small sample has both early and late cuts. */
 function shuffled(cuts: readonly Cut[], seed: number): Cut[] {
   const random = seeded(seed);
   const ranked = cuts.map((cut) => ({ cut, rank: random() }));

@@ -1,4 +1,4 @@
-// What the benchmark needs of a manager of PostgreSQL on three machines.
+// Interface of a PostgreSQL manager under benchmark, on three machines.
 
 import type { RecipeCluster } from "../../interop/recipe.ts";
 import type { FieldNode } from "../../process/field.ts";

@@ -1,4 +1,4 @@
-// Debian's Patroni with etcd on the same kind of machines, with synchronous replication and the shortest times that its manual allows.
+// Debian's Patroni with etcd on the same kind of machines, with synchronous replication and the shortest timeouts that its manual allows.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -46,7 +46,7 @@ function configuration(node: FieldNode): unknown {
   };
 }
 
-/** All processes of the machine die with the one returned. */
+/** Killing the returned process kills all processes of the machine. */
 function boot(cluster: RecipeCluster, node: FieldNode): ChildProcess {
   const [clients, peers] = [2379, 2380].map((port) => `http://${addressOf(node)}:${port}`);
   const members = cluster.field.nodes.map((one) => `${one.name}=http://${addressOf(one)}:2380`);

@@ -1,4 +1,4 @@
-// The gap in a client's writes when the primary's machine loses its power, and at a planned switchover: Systole, then Patroni.
+// Measures a client's write downtime when the primary's machine loses power, and during a planned switchover: Systole, then Patroni.
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -18,7 +18,7 @@ import { startSystole } from "./systole.ts";
 
 const PATRONI_PROGRAMS = { patroni: "patroni and python3-etcd", etcd: "etcd-server", curl: "curl" };
 const WRITE_PAUSE_MS = 20;
-/** Before each measurement, and after it: a second gap belongs to the same event. */
+/** Settle time before and after each measurement: a second gap belongs to the same event. */
 const CALM_MS = 3_000;
 
 interface Gaps {
@@ -57,7 +57,7 @@ async function measure(scope: Scope, contender: Contender, runs: number, timeout
   scope.after(() => writer.stop());
   const whole = () => eventually(() => contender.primaryIfWhole(), "three servers that replicate");
   const writesAgain = async (): Promise<void> => {
-    // An acknowledgement from before the event may still be on its way.
+    // An acknowledgement from before the event may still be in flight.
     const count = writer.acknowledged.length + 2;
     await eventually(() => writer.acknowledged.length > count, "an acknowledged write");
     await sleep(CALM_MS);

@@ -10,7 +10,7 @@ import { describeParameters } from "../../../runtime/plugin-host/catalogue/param
 import { ROOT } from "../../docs/pages.ts";
 
 const FILE = join(ROOT, "runtime/config/known.ts");
-const OPENING = `// What the editor knows of the plugins of this release. Written by the program. After a change of a plugin: npm run golden -- --rewrite
+const OPENING = `// Type declarations of the bundled plugins, for editors. Generated; after a change of a plugin, run: npm run golden -- --rewrite
 
 `;
 

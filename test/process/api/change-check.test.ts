@@ -17,7 +17,7 @@ function createWithTypo(id: string) {
   return { id, edits: [{ edit: "put", parent, element } as const], who: "ann", why: "test" };
 }
 
-test("a resource that cannot run needs force, or a client that cannot say it", async (t) => {
+test("a resource that cannot run needs force, unless the client predates it", async (t) => {
   const field = await Field.create(t);
   const [one, two, three] = field.nodes;
   assert.ok(one && two && three);

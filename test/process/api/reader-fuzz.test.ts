@@ -1,4 +1,4 @@
-// No request of a read-only user ends or stalls a node. The requests are generated from the table of methods, so a new method is covered.
+// Fuzzes the control API as a read-only user: no request may crash or stall a node. Requests are generated from the method table, so new methods are covered.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,7 +17,7 @@ const MAIN_SILENCE_MS = 15_000;
 const METHODS = Object.keys(API).filter(isMethod);
 const REFUSALS = ["not-found", "request-too-large"];
 
-/** "done", or the code of the refusal. */
+/** Returns "done" or the error code. */
 async function outcome(client: Connection, method: ApiMethod, params: unknown): Promise<string> {
   if (!isParams(method, params)) return "invalid";
   try {

@@ -1,4 +1,4 @@
-// A secret that an agent prints reaches no log, event, exit reason or report: not after it was changed, and not after a restart.
+// Tests that a secret printed by an agent reaches no log, event, exit reason or report, even after it was changed or the node restarted.
 
 import assert from "node:assert/strict";
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { configuration, Field, pairs } from "../field.ts";
 
-/** It prints its own token and the one of its start before, and a secret that only its metadata declare. */
+/** Prints its current and previous token, and a secret that only its metadata declares. */
 const AGENT = `#!/bin/sh
 case $1 in
   meta-data) echo '<resource-agent name="talker"><version>1.0</version><parameters>
@@ -46,7 +46,7 @@ test("current and former secrets are stored nowhere but in the configuration, an
   const events = join(node.directory, "state/events.jsonl");
   for (const file of [node.logPath, events]) assert.deepEqual(leaksIn(readFileSync(file, "utf8")), [], file);
 
-  // As an older release has stored it.
+  // As stored by an older release.
   const old = { epochMs: 1, kind: "note", code: "old", text: "said kiwi-token-1 and kiwi-pin-2", severity: "info" };
   appendFileSync(events, `${JSON.stringify(old)}\n`);
   field.start(node);

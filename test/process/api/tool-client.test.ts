@@ -1,4 +1,4 @@
-// The programs that agents call: both clients carry the question whole, and give back what the node says.
+// Tests the tools that agents call: both clients pass the request on intact and return the node's response.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

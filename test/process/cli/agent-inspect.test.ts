@@ -1,4 +1,4 @@
-// `systole agent run --inspect` with a real debugger: it stops at the author's line for longer than any limit, and the call succeeds.
+// Tests `systole agent run --inspect` with a real debugger: a call succeeds after pausing at a breakpoint for longer than any timeout.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
@@ -35,7 +35,7 @@ export default defineResourceAgent({
 );
 const LINE = 8;
 
-/** A process in a call is asked after 2 s whether it turns, and ended after one more. */
+/** A process in a call gets a liveness check after 2 s, and is killed 1 s later. */
 const LONGER_THAN_ANY_LIMIT_MS = 5_000;
 
 interface Started {
@@ -43,7 +43,7 @@ interface Started {
   readonly address: string;
 }
 
-/** Where a line of the author's file is in what runs. */
+/** Maps a line of the author's file to its position in the running code. */
 async function runningLine(inspector: Inspector): Promise<{ url: string; lineNumber: number; columnNumber: number }> {
   const { url, sourceMapURL } = await inspector.event("Debugger.scriptParsed", (script) =>
     String(script["url"]).startsWith(pathToFileURL(folder).href),
@@ -90,7 +90,7 @@ test("a breakpoint in the author's file holds a call for any time", async (t) =>
   assert.match(err, /the agent runs without bubblewrap/);
 });
 
-test("a node has no way to let a debugger in", async () => {
+test("a node cannot enable the debugger", async () => {
   const { code, err } = await systole(["node", "--inspect", "node.json"]);
   process.exitCode = undefined;
   assert.notEqual(code, 0);
@@ -104,7 +104,7 @@ test("a node has no way to let a debugger in", async () => {
     sandbox: { requireSandbox: true, debugging: true },
   };
   assert.throws(() => parseConfig(JSON.stringify(wish), "/etc/systole/node.json"), /debugging/);
-  // Nor does the environment of the node get through, where Node.js and Deno look for options.
+  // The node's environment, from which Node.js and Deno read options, is not passed on either.
   const { command, env } = await guestProgram(findDeno(), { uid: NOBODY, gid: NOBODY, heapMiB: 128, wall: false });
   assert.doesNotMatch([...command, ...Object.keys(env)].join(" "), /inspect|NODE_OPTIONS/);
 });

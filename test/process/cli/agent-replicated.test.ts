@@ -1,4 +1,4 @@
-// `systole agent run` and `plugin describe` with what a replicated agent has: a record, reports, a veto and actions.
+// Tests `systole agent run` and `plugin describe` with a replicated agent's record, reports, veto and actions.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-// `systole agent run`: an agent alone, from command to command, with what its author reads and the exit code.
+// Tests the output and exit codes of `systole agent run` across successive commands.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -36,14 +36,14 @@ export default defineResourceAgent({
 });`,
 );
 
-/** The exit code and everything that was said. */
+/** Returns the exit code and all output. */
 async function run(words: string): Promise<[number, string]> {
   const { code, out, err } = await systole(["agent", "run", ...words.split(" ")]);
   process.exitCode = undefined;
   return [code, `${out}${err}`];
 }
 
-describe("an agent alone", { skip: process.platform === "linux" ? false : "missing: Linux (/proc)" }, () => {
+describe("an agent without a cluster", { skip: process.platform === "linux" ? false : "missing: Linux (/proc)" }, () => {
   const on = (node: string): string => `${file} --state ${folder}/state --node ${node}`;
   before(async () => {
     const [code, said] = await run(`start ${on("n1")} --params time=1000 word=geheim`);
@@ -68,16 +68,16 @@ describe("an agent alone", { skip: process.platform === "linux" ? false : "missi
     assert.match(said, /info {2}n1 is promoted for 1000\n/);
   });
 
-  test("what is denied is said where it happened", async () => {
+  test("a denial is reported where it happened", async () => {
     const [code, said] = await run(`notify ${on("n1")} --event pre-promote --on n2`);
     assert.equal(code, 4, said);
     assert.match(said, /daemon\.start\("sleep", \["n2"\]\)\n +denied: .* may not start the daemon sleep/);
   });
 
-  test("looks that see the same are counted", async () => {
+  test("repeated monitor results are counted", async () => {
     const [code, said] = await run(`start ${on("n3")} --params time=300 word=x --timeout 4s`);
     assert.equal(code, 1, said);
-    // It says that it has started, and has not.
+    // It reports a successful start without having started.
     assert.match(
       said,
       /start\n[\s\S]*?\n {2}done\nmonitor\n[\s\S]*?\n {2}stopped\n {2}\(\d+ more calls? with the same result\)\n/,
@@ -92,7 +92,7 @@ describe("an agent alone", { skip: process.platform === "linux" ? false : "missi
     assert.match(said, /parameter time must be >= 100; parameter word is missing\.\n$/);
   });
 
-  test("a stop of what was never started names the parameters that it lacks, and a second stop needs none", async () => {
+  test("a stop without a previous start names the missing parameters, and a second stop needs none", async () => {
     const [code, said] = await run(`stop filesystem --state ${folder}/filesystem`);
     assert.equal(code, 6, said);
     assert.match(said, /parameter device is missing; parameter directory is missing\.\n$/);
@@ -100,7 +100,7 @@ describe("an agent alone", { skip: process.platform === "linux" ? false : "missi
     assert.equal((await run(`stop ${on("n4")}`))[0], 0);
   });
 
-  test("what a call does not wait for is not shown as failed", async () => {
+  test("work that a call does not await is not shown as failed", async () => {
     const hasty = join(folder, "hasty.ts");
     writeFileSync(
       hasty,
@@ -116,14 +116,14 @@ export default defineResourceAgent({
     assert.doesNotMatch(said, /failed/);
   });
 
-  test("as JSON it is one document, without secrets", async () => {
+  test("the JSON output is one document, without secrets", async () => {
     const [code, said] = await run(`monitor ${on("n1")} --json`);
     const { exitCode, calls } = JSON.parse(said);
     assert.equal(exitCode, code);
     assert.deepEqual([calls[0].verb, calls[0].wishes[0].name], ["monitor", "daemon.adopt"]);
   });
 
-  test("what is no agent is refused with an exit code that OCF does not have", async () => {
+  test("a plugin that is not an agent is refused with a non-OCF exit code", async () => {
     assert.equal((await run("monitor ./no-such-file.ts"))[0], 65);
     assert.equal((await run(`notify ${on("n1")}`))[0], 64);
     assert.equal((await run(`monitor ${on("n1")} --params time`))[0], 64);

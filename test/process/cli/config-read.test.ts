@@ -1,4 +1,4 @@
-// A configuration is a program that anybody may have written. It is read without any right, and the same file always says the same.
+// Tests that a configuration file, which is untrusted code, is evaluated deterministically and without permissions.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -19,7 +19,7 @@ function write(name: string, text: string): string {
   return path;
 }
 
-/** Why a file cannot be read, without the name of the folder. */
+/** The error from reading a file, without the directory name. */
 async function refusal(text: string): Promise<string> {
   const file = write("own/cluster.ts", `${IMPORT}${text}`);
   const error: unknown = await readConfigurationFile(file).then(
@@ -31,7 +31,7 @@ async function refusal(text: string): Promise<string> {
   return error.message.replaceAll(`${folder}/own/`, "");
 }
 
-test("the same files say the same, wherever they lie and whatever the time is", async () => {
+test("the result does not depend on the location or the time", async () => {
   const read = async (place: string): Promise<string> => {
     const web = 'export const web = (id: string) => resource(id, "nginx", { configuration: id });';
     write(`${place}/parts/web.ts`, `${IMPORT}${web}`);
@@ -50,7 +50,7 @@ console.log(ports.shop);\nexport default cluster({ resources: Object.keys(ports)
   assert.equal(await read("elsewhere/deeper"), text);
 });
 
-test("there is no clock, no chance, no network and no file but its own", async () => {
+test("a file has no clock, randomness, network or access to other files", async () => {
   const cases: readonly (readonly [string, RegExp])[] = [
     ["export default cluster({ properties: { a: Date.now() } });", /^cluster\.ts:2:\d+: Date is not there/],
     ["export default cluster({ properties: { a: Math.random() } });", /^cluster\.ts:2:\d+: Math\.random is not there/],
@@ -65,7 +65,7 @@ test("there is no clock, no chance, no network and no file but its own", async (
   for (const [text, message] of cases) assert.match(await refusal(text), message, text);
 });
 
-test("one that does not end is ended", async () => {
+test("an endless loop is terminated", async () => {
   assert.match(await refusal("while (true) {}"), /did not finish loading within \d+ ms/);
   assert.match(
     await refusal("const all = []; while (true) all.push(new Array(1e6).fill(0.5));"),
@@ -73,7 +73,7 @@ test("one that does not end is ended", async () => {
   );
 });
 
-test("what is wrong has its place, also in a file that was imported", async () => {
+test("an error has its position, also in an imported file", async () => {
   assert.match(await refusal("export default cluster({ resources: [ });"), /^cluster\.ts:2:\d+: Unexpected "\}"/);
   assert.match(await refusal("export const web = 1;"), /^cluster\.ts: The file exports no cluster/);
   write(

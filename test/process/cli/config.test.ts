@@ -1,4 +1,4 @@
-// The configuration as a TypeScript file: from the cluster into the file and back, and what is said of a file that cannot be.
+// Tests TypeScript configuration files: export, plan, apply and error messages.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -17,7 +17,7 @@ const file = join(folder, "cluster.ts");
 after(() => rmSync(folder, { recursive: true, force: true }));
 
 let node: FakeNode;
-/** What the cluster has, as a file. */
+/** The exported configuration. */
 let exported = "";
 beforeEach(async () => {
   node = await FakeNode.start();
@@ -29,20 +29,20 @@ function write(text: string, name = "cluster.ts"): void {
   writeFileSync(join(folder, name), text);
 }
 
-/** Writes the exported file with something else in it. */
+/** Writes the exported file with one replacement. */
 function edit(before: string, text: string): void {
   assert.ok(exported.includes(before), exported);
   write(exported.replace(before, text));
 }
 
-/** Without the name of the folder. */
+/** Runs a command, and strips the directory name from its output. */
 async function run(line: string, options = {}): Promise<Ran> {
   const { code, out, err } = await node.run(`config ${line} ${file}`, options);
   const clean = (text: string): string => text.replaceAll(`${folder}/`, "");
   return { code, out: clean(out), err: clean(err) };
 }
 
-test("an exported file is what the cluster has", async () => {
+test("an exported file matches the cluster", async () => {
   assert.match(exported, /^import \{ cluster, fenceDevice, group, promotable, resource \} from "systole\/config";$/m);
   assert.match(exported, /\{ program: "\/usr\/bin\/shop" \}/);
   write(exported);
@@ -52,7 +52,7 @@ test("an exported file is what the cluster has", async () => {
   assert.equal(node.requests.length, 0);
 });
 
-test("an editor that has nothing but the printed types accepts a file, and marks what is misspelt", async () => {
+test("the printed types alone accept a file, and flag misspellings", async () => {
   write((await node.run("config types")).out, "systole.d.ts");
   const check = (parameter: string, constraint: string): string => {
     write(`import { cluster, resource } from "systole/config";
@@ -70,7 +70,7 @@ export default cluster({ resources, constraints: ["${constraint}"] });`);
 });
 
 describe("a difference", () => {
-  test("has an exit code of its own, and is told with what follows", async () => {
+  test("has its own exit code, and is shown with its consequences", async () => {
     edit("/usr/bin/shop", "/usr/bin/store");
     const { code, out, err } = await run("plan");
     assert.equal(code, 2);
@@ -82,14 +82,14 @@ describe("a difference", () => {
     assert.equal(node.requests.length, 0);
   });
 
-  test("is applied, and stands in the history", async () => {
+  test("is applied, and recorded in the history", async () => {
     edit("/usr/bin/shop", "/usr/bin/store");
     assert.match((await run("apply --reason moved")).out, /Applied; the configuration is now 0\.8\.0\.\n$/);
     assert.equal((await run("plan")).code, 0);
     assert.match((await node.run("cib history")).out, /moved \(config apply .*cluster\.ts\)/);
   });
 
-  test("that interrupts something needs a person's word", async () => {
+  test("that interrupts a service needs confirmation", async () => {
     const before = node.cib;
     edit('resource("basket", "dummy", {}, { monitor: false }),', "");
     const refused = await run("apply");
@@ -103,7 +103,7 @@ describe("a difference", () => {
   });
 });
 
-test("what commands and the cluster have set stays", async () => {
+test("settings made by commands or by the cluster are kept", async () => {
   write(exported);
   for (const line of ["standby n3", "attribute set n1 rack r7", "resource stop web", "resource unmanage till"])
     assert.equal((await node.run(line)).code, 0, line);
@@ -147,7 +147,7 @@ export default cluster({ resources, constraints: ["a before b", "b before c", "c
   assert.match((await run("plan")).out, /Orders form a cycle/);
 });
 
-test("rules, alerts and awkward texts that commands have made are exported in typed form, and read again", async () => {
+test("rules, alerts and awkward strings made by commands are exported in typed form, and read back", async () => {
   for (const line of [
     "constraint add web rule score=-INFINITY not_defined pingd or pingd lt 1",
     "alert add ops syslog --about nodes fencing --force",
@@ -164,7 +164,7 @@ test("rules, alerts and awkward texts that commands have made are exported in ty
   assert.equal((await run("plan")).code, 0);
 });
 
-test("a cluster that is stopped as a whole stays so", async () => {
+test("a stopped cluster stays stopped", async () => {
   write(exported);
   const stopped = holdEdits(node.cib, false);
   assert.ok("edits" in stopped);
@@ -175,7 +175,7 @@ test("a cluster that is stopped as a whole stays so", async () => {
   assert.equal((await node.run("config export")).out, exported);
 });
 
-test("a move goes with the resource that the file has no more", async () => {
+test("removing a resource from the file also removes its move", async () => {
   assert.equal((await node.run("resource move basket n1 --no-wait")).code, 0);
   edit('resource("basket", "dummy", {}, { monitor: false }),', "");
   const { code, err } = await run("apply --yes");
@@ -203,7 +203,7 @@ describe("secrets", () => {
     assert.match((await node.run("cib query")).out, /name="password" value="correct horse"/);
   });
 
-  test("are blotted out of a plan", async () => {
+  test("are redacted in a plan", async () => {
     edit("secret:kept", "battery staple");
     const { out } = await run("plan");
     assert.match(out, /\(password\): value="\*+" becomes "\*+"/);
@@ -218,7 +218,7 @@ describe("secrets", () => {
   });
 });
 
-describe("a file that cannot be is refused with the place, and what was meant", () => {
+describe("an invalid file is refused with the position and a suggestion", () => {
   const wrong: readonly (readonly [string, string, string, RegExp])[] = [
     [
       "a parameter",

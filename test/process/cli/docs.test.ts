@@ -1,4 +1,4 @@
-// The pages of a plugin: written, compared, and right for every plugin of the release.
+// Tests generating and checking plugin manual pages, for every bundled plugin.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -20,7 +20,7 @@ const folder = mkdtempSync(join(tmpdir(), "systole-cli-docs-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 const run = (...words: string[]) => systole(["docs", "plugins/agents/stateful.ts", "--out", folder, ...words]);
 
-test("pages are written, and a check tells when they are no longer right", async () => {
+test("pages are written, and a check reports when they are out of date", async () => {
   assert.equal((await run("--check")).code, 1);
   assert.equal((await run()).code, 0);
   assert.equal((await run("--check")).code, 0);
@@ -31,7 +31,7 @@ test("pages are written, and a check tells when they are no longer right", async
   assert.match(err, /stateful\.md is missing or outdated\. Write the pages with "systole docs /);
 });
 
-/** Everything that can stand in a page, also what Markdown and roff would take for more than text. */
+/** Uses every part of a page, and characters that are special in Markdown and roff. */
 const odd: PluginDescription = {
   kind: "resource-agent",
   name: "odd",
@@ -46,7 +46,7 @@ const odd: PluginDescription = {
   permissions: { run: ["a {a} | *"], cluster: ["true"] },
 };
 
-test("what a plugin says is text on its pages", () => {
+test("a plugin's texts are escaped on its pages", () => {
   const [markdown = "", man = ""] = pagesOf(odd).values();
   assert.ok(markdown.includes("\n.TH is \\| no \\`page\\`\n"), markdown);
   assert.ok(markdown.includes("| `a` | x\\|y | required | 'a' \\\\fB \\<b> .SH b |"), markdown);
@@ -55,7 +55,7 @@ test("what a plugin says is text on its pages", () => {
   assert.equal(man.match(/^\.TH /gm)?.length, 1);
 });
 
-test("the example of each plugin can stand in a CIB", async () => {
+test("the example of each plugin is valid in a CIB", async () => {
   for (const kind of SANDBOXED_KINDS) {
     for (const name of bundledFiles(kind).keys()) {
       const manifest = await bundledManifest({ kind, name });
@@ -72,7 +72,7 @@ test("the example of each plugin can stand in a CIB", async () => {
 });
 
 const groff = spawnSync("groff", ["--version"]).status === 0;
-test("man has nothing to complain about", { skip: groff ? false : "missing: groff" }, () => {
+test("man reports no warnings", { skip: groff ? false : "missing: groff" }, () => {
   const man = [...pagesOf(odd).values()][1] ?? "";
   const { stdout, stderr } = spawnSync("groff", ["-man", "-Tascii", "-ww"], { input: man, encoding: "utf8" });
   assert.equal(stderr, "");

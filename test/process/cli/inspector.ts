@@ -1,4 +1,4 @@
-// A debugger for tests: it speaks the V8 inspector's protocol over a real WebSocket.
+// Minimal debugger client that speaks the V8 inspector protocol over a real WebSocket.
 
 import assert from "node:assert/strict";
 import Type, { type Static } from "typebox";
@@ -54,7 +54,7 @@ export class Inspector {
     return answer.result ?? {};
   }
 
-  /** The next event of this name of which this is true, also if it has come already. Each is given once. */
+  /** Resolves with the next matching event, which may already have arrived. Each event is returned once. */
   async event(method: string, isMeant: (params: Members) => boolean = () => true): Promise<Members> {
     const found = await this.#next((message) => message.method === method && isMeant(message.params ?? {}));
     return found.params ?? {};

@@ -19,9 +19,9 @@ const TICKET = "constraint add web with-ticket paris";
 const DEVICE = "fence-device create rack dummy --param directory=/run/power";
 
 interface Case {
-  /** Commands that work, before the fault. */
+  /** Commands that succeed before the fault. */
   readonly setup?: readonly string[];
-  /** Makes a file of a command's output, with a replacement. */
+  /** Writes a command's output to a file, with one replacement. */
   readonly file?: readonly [command: string, name: string, old: string | RegExp, next: string];
   readonly words?: string;
   readonly fault: "start" | "stop" | "device";

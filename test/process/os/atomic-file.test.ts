@@ -1,4 +1,4 @@
-// A node's files on a disk that gets full.
+// Tests atomic file writes on a full disk.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { newKey, writeKeyFile } from "../../../runtime/node/config/key.ts";
 import { writeFileAtomic } from "../../../runtime/os/atomic-file.ts";
 
-/** Does something while no file of this process may get longer, as on a disk that gets full. */
+/** Runs `work` with a file size limit, to simulate a full disk. */
 function withRoomFor(bytes: number, work: () => void): void {
   const limit = (size: string) => spawnSync("prlimit", [`--pid=${process.pid}`, `--fsize=${size}:`]).status;
   assert.equal(limit(`${bytes}`), 0);
@@ -20,7 +20,7 @@ function withRoomFor(bytes: number, work: () => void): void {
   }
 }
 
-test("a full disk leaves the old file whole, and no part of a new one", (t) => {
+test("a full disk leaves the old file intact, and no partial new one", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "systole-replace-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const file = join(folder, "node.json");

@@ -1,4 +1,4 @@
-// The log never holds the node up: not while it runs, and not when it ends.
+// Tests that logging never blocks a node, neither while it runs nor at exit.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -12,7 +12,7 @@ import { eventually } from "../../eventually.ts";
 
 const LOG = new URL("../../../runtime/os/log.ts", import.meta.url).href;
 
-/** Says more than a pipe holds, and its last words; then there is nothing more to do. */
+/** Logs more than a pipe holds, then a final line, and has nothing left to do. */
 const TALKER = `
   const { openLog } = await import(${JSON.stringify(LOG)});
   const log = openLog({ node: "n1", level: "info", format: "json" });
@@ -23,7 +23,7 @@ const TALKER = `
   console.log("all is said");
 `;
 
-test("a process ends although nobody reads what it says", async (t) => {
+test("a process exits although nobody reads its output", async (t) => {
   const command = `{ node --import tsx --input-type=module -e "$0" >&3; echo "ended with $?" >&3; } 2>&1 | sleep 1000`;
   const child = spawn("sh", ["-c", command, TALKER], { detached: true, stdio: ["ignore", "ignore", "ignore", "pipe"] });
   t.after(() => child.pid !== undefined && process.kill(-child.pid, "SIGKILL"));
@@ -34,7 +34,7 @@ test("a process ends although nobody reads what it says", async (t) => {
   assert.equal(text, "all is said\nended with 0\n");
 });
 
-test("a log file that was renamed is begun anew", async (t) => {
+test("a renamed log file is reopened", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "systole-log-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const file = join(folder, "log");

@@ -1,5 +1,4 @@
-// Process 1 of a container: it starts programs that leave children behind, and waits for one of its own. It says how many zombies there
-// are when none is to come any more.
+// PID 1 of a container: starts programs that leave orphans, and waits for a child of its own. Prints the number of zombies once no more can appear.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,4 @@
-// Who runs first, read from the kernel after the fact. Real-time scheduling needs root's rights (or CAP_SYS_NICE).
+// Tests scheduling priorities as the kernel reports them. Real-time scheduling needs root or CAP_SYS_NICE.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -20,21 +20,21 @@ after(() => {
   for (const pid of started) process.kill(pid, "SIGKILL");
 });
 
-/** Runs a line of shell in a session of its own and gives its first line of output. */
+/** Runs a shell command in a new session, and returns its first line of output. */
 function shell(role: Parameters<typeof startAs>[0], line: string) {
   const child = startAs(role, () => spawn("sh", ["-c", line], { detached: true, stdio: ["ignore", "pipe", "ignore"] }));
   assert.ok(child.pid !== undefined);
   return { pid: child.pid, child, said: once(child.stdout, "data").then(([data]) => Number(String(data).trim())) };
 }
 
-test("all threads of a node come first, those that start later, too", { skip }, async () => {
+test("all threads of a node have real-time priority, including later ones", { skip }, async () => {
   await Promise.all(Array.from({ length: 8 }, () => import("node:fs/promises").then((fs) => fs.stat("/"))));
   maintainPriority();
   const ordinary = readdirSync("/proc/self/task").filter((thread) => realTimePriority(Number(thread)) === 0);
   assert.deepEqual(ordinary, []);
 });
 
-test("no thread of a node comes before another one, on which it may wait without a pause", { skip }, async () => {
+test("no thread of a node outranks another on which it may busy-wait", { skip }, async () => {
   const say = "require('fs').writeFileSync('/proc/thread-self/comm', 'pulse')";
   const pulse = new Worker(`${say}; require('worker_threads').parentPort.on('message', () => {}).postMessage('here')`, {
     eval: true,
@@ -47,7 +47,7 @@ test("no thread of a node comes before another one, on which it may wait without
   assert.deepEqual(new Set(priorities), new Set([realTimePriority(process.pid)]));
 });
 
-test("a plugin's process and what it starts come before ordinary work, behind the node", { skip }, async () => {
+test("a plugin process and its children outrank ordinary work, but not the node", { skip }, async () => {
   const plugin = shell("plugin", "sleep 1000 & echo $!; wait");
   const inner = await plugin.said;
   started.push(plugin.pid, inner);
@@ -56,13 +56,13 @@ test("a plugin's process and what it starts come before ordinary work, behind th
   assert.equal(realTimePriority(inner), priority);
 });
 
-test("a plugin in an endless loop ends, and does not hold the processor before the services", { skip }, async () => {
+test("a plugin in an endless loop is terminated, and does not starve the services", { skip }, async () => {
   const { child } = shell("plugin", "echo 1; while :; do :; done");
   const [, signal] = await once(child, "exit");
   assert.equal(signal, "SIGXCPU");
 });
 
-test("a service is ordinary from its start", { skip }, async () => {
+test("a service has normal priority from its start", { skip }, async () => {
   const service = shell("service", "echo $$; exec sleep 1000");
   started.push(await service.said);
   assert.equal(realTimePriority(service.pid), 0);
@@ -70,7 +70,7 @@ test("a service is ordinary from its start", { skip }, async () => {
   assert.match(readFileSync(`/proc/${service.pid}/limits`, "latin1"), /Max realtime timeout +unlimited/);
 });
 
-test("a program comes first, and the service that it leaves behind is ordinary", { skip }, async () => {
+test("a program has raised priority, and the service that it leaves behind has normal priority", { skip }, async () => {
   const longer = shell("program", "echo $$; exec sleep 1000");
   started.push(await longer.said);
   for (const line of ["setsid sleep 1000 & echo $!; sleep 0.05", "sleep 1000 & echo $!"]) {
@@ -85,7 +85,7 @@ test("a program comes first, and the service that it leaves behind is ordinary",
   assert.ok(realTimePriority(longer.pid) > 0, "a program that still runs is left alone");
 });
 
-test("memory: the node is ended after others, where the system allows it; its services are not protected", async () => {
+test("the OOM killer picks the node after others, where permitted; its services are not protected", async () => {
   const allowed = raisePriority().memory;
   assert.equal(/memory is short/.test(problem ?? ""), !allowed);
   assert.equal(oomScore("self") < before, allowed);

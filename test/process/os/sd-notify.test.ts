@@ -1,4 +1,4 @@
-// Lines to systemd arrive whole: at a path, in the abstract namespace, and through systemd-notify where there are no native calls.
+// Tests that sd_notify messages arrive intact: at a path, in the abstract namespace, and through systemd-notify without native calls.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -10,7 +10,7 @@ import { createInterface } from "node:readline";
 import { type TestContext, test } from "node:test";
 import { notifyByProgram, takeServiceManager } from "../../../runtime/os/sd-notify.ts";
 
-/** Node.js has no unix datagram sockets. Prints each datagram as a line of JSON, after one that says that it listens. */
+/** Node.js has no Unix datagram sockets. Prints a ready line, then each datagram as a line of JSON. */
 const RECEIVER = `import json, socket, sys
 path = sys.argv[1]
 receiver = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -50,7 +50,7 @@ test("lines arrive as one datagram, at a path and in the abstract namespace", {
   }
 });
 
-test("without native calls systemd-notify says the same", { skip: missing("systemd-notify") }, async (t) => {
+test("without native calls, systemd-notify sends the same message", { skip: missing("systemd-notify") }, async (t) => {
   const path = place(t);
   const next = await receive(t, path);
   const heard = next();
@@ -59,7 +59,7 @@ test("without native calls systemd-notify says the same", { skip: missing("syste
   assert.equal(await told, true);
 });
 
-test("the variables are for this process alone, and only where systemd wants to hear", () => {
+test("the variables apply only to this process, and only if systemd expects notifications", () => {
   const env = { NOTIFY_SOCKET: "/none", WATCHDOG_USEC: "60000000", WATCHDOG_PID: `${process.pid}`, PATH: "/bin" };
   assert.equal(takeServiceManager(env)?.watchdogMs, 60_000);
   assert.deepEqual(env, { PATH: "/bin" });
@@ -71,6 +71,6 @@ test("the variables are for this process alone, and only where systemd wants to 
   assert.equal(takeServiceManager({ NOTIFY_SOCKET: "vsock:2:1" }), undefined);
 });
 
-test("a manager that has gone is an answer, not an error", async () => {
+test("a missing service manager is a result, not an error", async () => {
   assert.equal(await takeServiceManager({ NOTIFY_SOCKET: "/none/notify" })?.notify(["READY=1"]), false);
 });

@@ -1,4 +1,4 @@
-// The state directory: one process at a time, ever larger incarnations, and no place for another cluster manager's files.
+// Tests the state directory: exclusive locking, monotonic incarnations, and refusal of another cluster manager's directory.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -21,7 +21,7 @@ const refused = (code: ErrorCode, words: RegExp) => (error: unknown) => {
   return true;
 };
 
-test("it is made private, and given back", () => {
+test("the directory is created private, and released", () => {
   const path = fresh();
   const taken = lockStateDirectory(path, 1_000);
   assert.equal(statSync(path).mode & 0o777, 0o700);
@@ -42,7 +42,7 @@ test("an incarnation is larger than every earlier one, also when the clock goes 
   assert.deepEqual(lives, [5_000, 5_001, 5_002, 6_000]);
 });
 
-test("a living process keeps it, and is named with pid and start time", (t) => {
+test("a live process keeps the lock, and is reported with pid and start time", (t) => {
   const path = fresh();
   mkdirSync(path, { recursive: true });
   const child = spawn(process.execPath, ["-e", "setInterval(() => {}, 1000)"], { stdio: "ignore" });
@@ -55,7 +55,7 @@ test("a living process keeps it, and is named with pid and start time", (t) => {
   );
 });
 
-test("a lock of a dead process, of another boot, of a reused pid or of nobody at all is taken over", () => {
+test("a lock from a dead process, another boot, a reused pid or no owner is taken over", () => {
   const facts = processFacts(process.ppid);
   for (const lock of [
     `999999999 1 ${bootId()}`,
@@ -73,7 +73,7 @@ test("a lock of a dead process, of another boot, of a reused pid or of nobody at
   }
 });
 
-test("the directory of another cluster manager is left alone, and it is named", () => {
+test("the directory of another cluster manager is left untouched, and reported", () => {
   for (const [file, name] of [
     ["ringid_127.0.0.1", "Corosync"],
     ["cib.xml", "Pacemaker"],
@@ -87,19 +87,19 @@ test("the directory of another cluster manager is left alone, and it is named", 
   }
 });
 
-test("a place that cannot be a directory is refused with the remedy", () => {
+test("a path that cannot be a directory is refused with a remedy", () => {
   const file = join(base, "file");
   writeFileSync(file, "");
   assert.throws(() => lockStateDirectory(join(file, "x"), 1), refused("directory-unwritable", /stateDirectory/));
 });
 
-test("a directory without the right to write is refused with the remedy", () => {
+test("a directory without write permission is refused with a remedy", () => {
   const path = fresh();
   mkdirSync(path, { recursive: true });
   chmodSync(path, 0o500);
   chmodSync(base, 0o755);
   const root = process.getuid?.() === 0;
-  // Root may write everywhere, so for a moment this process is an ordinary user.
+  // Root may write everywhere, so this process briefly becomes an ordinary user.
   if (root) process.seteuid?.("nobody");
   try {
     assert.throws(() => lockStateDirectory(path, 1), refused("directory-permission", /chown/));

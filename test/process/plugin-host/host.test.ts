@@ -1,4 +1,4 @@
-// The plugin host as the node's driver sees it: one outcome for each call, never late, whatever the plugin does.
+// Tests the plugin host's contract: exactly one outcome per call, within its deadline, whatever the plugin does.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -18,7 +18,7 @@ const attributes: string[] = [];
 let host: PluginHost;
 let nextId = 0;
 
-/** An agent that can be told to do everything wrong. */
+/** An agent that misbehaves on request. */
 const WICKED = `import { AgentError, defineResourceAgent, Secret, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "wicked", summary: "Does as it is told", permissions: { run: ["true"], promotionScore: true },
@@ -88,7 +88,7 @@ function device(verb: "power" | "setPower" | "check", mode: string, timeoutMs = 
   });
 }
 
-test("a monitor's answers, and what is no answer", async () => {
+test("valid and invalid monitor results", async () => {
   assert.deepEqual(await call("monitor", { does: "running" }), { outcome: "state", state: "running" });
   assert.deepEqual(await call("monitor", { does: "fail" }), {
     outcome: "state",
@@ -123,12 +123,12 @@ test("errors keep their code, lose their line breaks and their secrets", async (
   });
 });
 
-test("a call is answered at its deadline, though the plugin goes on; what it does then fails", async () => {
+test("a call returns at its deadline although the plugin continues, and its later capability calls fail", async () => {
   assert.deepEqual(await call("monitor", { does: "act late" }, { timeoutMs: 20 }), {
     outcome: "timeout",
     reason: "r monitor (ocf:systole:wicked) did not end within 20 ms.",
   });
-  // The answer did not wait for the plugin.
+  // The response did not wait for the plugin.
   const [hung] = host.inFlight();
   assert.equal(hung?.overdue, true);
   await eventually(() => host.inFlight().length === 0, "all calls end");
@@ -136,10 +136,10 @@ test("a call is answered at its deadline, though the plugin goes on; what it doe
   assert.match(lines.at(-1)?.text ?? "", /^too late: r monitor .* did not end within 20 ms/);
 });
 
-test("an aborted call is answered at once as unknown, and hung calls have names and a bound, beyond which the next one waits for one to come back", async () => {
+test("an aborted call returns unknown at once; hung calls are named and limited, and the next call waits for a free slot", async () => {
   for (let hung = 0; hung < 8; hung += 1) {
     const outcome = call("monitor", { does: "hang" }, { id: "h" });
-    // What is aborted before the plugin has it is never begun. Calls reach the plugin in order.
+    // A call that is aborted before it reaches the plugin never starts. Calls reach the plugin in order.
     const id = nextId;
     await call("monitor", { does: "running" });
     host.abort("resource-agent", id, "it is no longer wanted");
@@ -149,7 +149,7 @@ test("an aborted call is answered at once as unknown, and hung calls have names 
     });
   }
   assert.equal(host.inFlight().filter(({ subject, overdue }) => subject === "h" && overdue).length, 8);
-  // The process in which they hang is ended, and with it they are: sooner or later than this call's time.
+  // The hung calls end when their process is terminated, before or after this call's deadline.
   const next = await call("monitor", { does: "running" }, { id: "h", timeoutMs: 20 });
   assert.ok(next.outcome === "timeout" || next.outcome === "state", "it waits, and is not refused");
   assert.equal((await call("monitor", { does: "running" }, { id: "h" })).outcome, "state");
@@ -173,26 +173,26 @@ test("a denial is an error, and an event that names the manifest line", async ()
   );
 });
 
-test("wrong parameters are not-configured; yet what was started can be stopped, and what was not has nothing to stop", async () => {
+test("invalid parameters are not-configured; a started resource can still be stopped, and any other has nothing to stop", async () => {
   const wrong = await call("start", {}, { id: "w" });
   assert.ok(wrong.outcome === "error" && wrong.code === "not-configured");
   assert.notEqual((await call("stop", {}, { id: "w" })).outcome, "error");
   assert.equal((await call("start", { does: "running" }, { id: "w" })).outcome, "done");
   assert.deepEqual(await call("stop", {}, { id: "w" }), { outcome: "done" });
-  // What reads back whether it has stopped asks as the stop did; what looks regularly tells that the parameters are wrong.
+  // The monitor that verifies a stop uses the stop's parameters; a recurring monitor reports the invalid ones.
   assert.equal((await call("monitor", {}, { id: "w" })).outcome, "state");
   const never = await call("stop", {}, { id: "never", type: "no-such" });
   assert.ok(never.outcome === "state" && never.state === "stopped");
 });
 
-test("promotion scores become node attributes, and a stop takes them back", async () => {
+test("promotion scores become node attributes, and a stop clears them", async () => {
   attributes.length = 0;
   await call("start", { does: "running" }, { id: "db:3" });
   await call("stop", { does: "running" }, { id: "db:3" });
   assert.deepEqual(attributes, ["master-db=7", "master-db=null"]);
 });
 
-test("what an agent does not have is unimplemented; other classes are not here", async () => {
+test("a missing operation is unimplemented; other classes are not available", async () => {
   for (const verb of ["promote", "demote", "reload", "migrateTo", "migrateFrom"] as const) {
     const outcome = await call(verb, { does: "running" });
     assert.ok(outcome.outcome === "error" && outcome.code === "unimplemented", verb);
@@ -210,7 +210,7 @@ test("what an agent does not have is unimplemented; other classes are not here",
   assert.ok(foreign.outcome === "error" && foreign.code === "not-installed");
 });
 
-test("fence devices: well, refusing, lying, unknown, hanging", async () => {
+test("fence devices: healthy, refusing, misreporting, unknown, hanging", async () => {
   assert.deepEqual(await device("power", "ok"), { outcome: "power", power: "on" });
   assert.deepEqual(await device("setPower", "lie"), { outcome: "done" });
   assert.deepEqual(await device("power", "lie"), { outcome: "power", power: "on" });
@@ -225,7 +225,7 @@ test("fence devices: well, refusing, lying, unknown, hanging", async () => {
   assert.ok(bad.outcome === "error" && /mode must be one of ok, fail, lie, hang, unknown/.test(bad.reason));
 });
 
-test("plugins are described, those that are wrong too", async () => {
+test("plugins are described, including invalid ones", async () => {
   const references = (await host.list()).map(({ reference }) => reference);
   for (const expected of ["ocf:systole:process", "ocf:systole:wicked", "stonith:systole:process-power", "udp"])
     assert.ok(references.includes(expected), expected);
@@ -243,7 +243,7 @@ test("plugins are described, those that are wrong too", async () => {
   assert.deepEqual(await host.describe("nothing"), []);
 });
 
-test("to describe a plugin, or to suggest a name, no other plugin of the release is loaded", async () => {
+test("describing a plugin or suggesting a name loads no other bundled plugin", async () => {
   const stateDirectory = join(folder, "lazy");
   const ignore = (): void => {};
   const lazy = createPluginHost({

@@ -82,7 +82,7 @@ for (const name of Object.keys(FILE_SCENARIOS))
     assert.equal(readFileSync(join(outcome.directory, "closed/secret"), "utf8"), "secret");
   });
 
-test("a denied file that nobody catches fails the call with the line to add", async () => {
+test("an uncaught file denial fails the call with the line to add", async () => {
   const { result, reason } = await files("uncaught", prepareFiles);
   assert.equal(result, "privileges");
   assert.match(reason, /read.*closed\/secret/s);
@@ -118,7 +118,7 @@ test("each way to overwrite a file keeps its owner, group and mode", async () =>
   }
 });
 
-test("a plugin has only as much of zx as it uses", async () => {
+test("a plugin bundles only the parts of zx that it uses", async () => {
   const bundleOf = async (name: string, source: string): Promise<string> => {
     writeFileSync(join(scratch, name), source);
     return (await sourceOfPlugin("resource-agent", join(scratch, name))).source.text;
@@ -139,7 +139,7 @@ test("a plugin has only as much of zx as it uses", async () => {
   );
 });
 
-/** The test that an author would put beside the agent. As the real zpool, it refuses to import or export a pool twice. */
+/** The test that an author would put beside the agent. Like the real zpool, it refuses to import or export a pool twice. */
 const ZPOOL_TEST = `
 import { createFakeWorld, testResourceAgent } from "systole/sdk/testing";
 import agent from "./zpool.ts";
@@ -189,7 +189,7 @@ test("the agent of docs/zx.md manages a pool", () => {
   }
 });
 
-test("the agent of docs/zx.md keeps every rule of the kit, without advice", () => {
+test("the agent of docs/zx.md passes every rule of the kit, without advice", () => {
   writeFileSync(join(scratch, "zpool.test.ts"), ZPOOL_TEST);
   assert.match(withZpoolAgent("conform", "zpool.ts"), /^resource agent zpool keeps all \d+ rules\.\n$/);
 });

@@ -1,5 +1,5 @@
-// Permissions are types: proven by the TypeScript compiler over small plugins. What is declared compiles, what is not declared
-// does not, and the error names the capability.
+// Compiles small plugins to test that permissions are enforced by types: declared capabilities compile, undeclared ones do not, and the error names the
+// capability.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -25,7 +25,7 @@ export default defineResourceAgent({
 `;
 }
 
-/** What people will paste from the manual, under the names that it has there. */
+/** Examples that users will paste from the manual, under their names there. */
 const PASTED = Object.fromEntries(
   Array.from(
     ["write-a-plugin", "test-in-a-cluster", "conformance"]
@@ -36,7 +36,7 @@ const PASTED = Object.fromEntries(
   ),
 );
 
-/** File -> its text and what the compiler must say of it (nothing: it compiles). */
+/** Each file's source and expected compiler error, if any. */
 const SNIPPETS: Readonly<Record<string, { readonly text: string; readonly error?: RegExp }>> = {
   "declared.ts": { text: agent(`permissions: { run: ["ip"] },`, `await ctx.run("ip", ["-V"]);`) },
   ...PASTED,
@@ -86,7 +86,7 @@ const SNIPPETS: Readonly<Record<string, { readonly text: string; readonly error?
   },
 };
 
-test("what is not declared does not compile", () => {
+test("undeclared capabilities do not compile", () => {
   assert.ok(Object.keys(PASTED).length >= 4);
   symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"));
   for (const [file, { text }] of Object.entries(SNIPPETS)) writeFileSync(join(folder, file), text);

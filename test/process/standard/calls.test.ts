@@ -53,7 +53,7 @@ const steps = {
 };`,
 );
 
-test("an exception in a timer fails its call, and the process goes on", async () => {
+test("an exception in a timer fails its call, and the process survives", async () => {
   assert.equal(await agent.result("count"), 1);
   assert.match(await agent.failure("timer"), /in a timer/);
   assert.match(await agent.failure("immediate"), /in an immediate/);
@@ -78,13 +78,13 @@ test("timers behave as in Node", async () => {
   assert.deepEqual(await agent.result("timers"), ["argument", "promisified", "AbortError"]);
 });
 
-test("process and os reveal nothing, control nothing, and make up no measurement", async () => {
+test("process and os reveal nothing, control nothing, and fake no measurement", async () => {
   assert.deepEqual(await agent.result("machine"), [null, "/", "n1", true, "undefined", "undefined"]);
   assert.match(await agent.failure("exit"), /process\.exit is not available/);
   assert.match(await agent.failure("memory"), /os\.freemem is not available/);
 });
 
-test("the modules that only compute work after sealing", async () => {
+test("the pure modules work after lockdown", async () => {
   assert.deepEqual(await agent.result("compute"), [["a", "b"], "packed", "sync", "{ a: 1 }"]);
   assert.deepEqual(
     agent.log.filter((line) => /uncaught/i.test(line) && !line.includes("too late")),

@@ -142,7 +142,7 @@ test("fetch follows redirects, and keeps credentials from another origin", async
   assert.deepEqual(await agent.result("redirects", { url }), ["POST b s", "GET s", "POST b", 302, "TypeError"]);
 });
 
-test("what is not granted is denied with the line to add, also behind a redirect", async () => {
+test("a request without a grant is denied with the line to add, also after a redirect", async () => {
   const line = /Allowed by: permissions: \{ net: \["http:\/\/127\.0\.0\.1:\d+\/secret"\] \}/;
   for (const step of ["elsewhere", "elsewhereByHttp", "escape"]) assert.match(await agent.failure(step, { url }), line);
   assert.ok(!requested.includes("/secret"));
@@ -159,7 +159,7 @@ test("an abort, a broken response and the call's deadline are errors", async () 
   assert.equal(await agent.result("get", { url }), "GET");
 });
 
-test("TLS: the server is verified unless that is switched off, and a client certificate is sent", async () => {
+test("TLS: the server is verified unless that is disabled, and a client certificate is sent", async () => {
   const unknown = "DEPTH_ZERO_SELF_SIGNED_CERT";
   assert.deepEqual(await agent.result("secure", { url: secureUrl, ca: server.cert, ...client }), [
     ...[unknown, "GET client"],

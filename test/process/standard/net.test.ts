@@ -91,7 +91,7 @@ const steps = {
 };`,
 );
 
-test("megabytes pass in order, and a half close lets the answer arrive", async () => {
+test("megabytes pass in order, and the response arrives after a half close", async () => {
   assert.deepEqual(await agent.result("large", { port }), [true, port, 3_000_000]);
 });
 

@@ -96,7 +96,7 @@ export async function listen(server: Server): Promise<number> {
   return address.port;
 }
 
-/** A self-signed certificate for `localhost` and 127.0.0.1, which is its own authority. */
+/** A self-signed certificate for `localhost` and 127.0.0.1. */
 export function selfSigned(directory: string, name: string): { readonly cert: string; readonly key: string } {
   const [key, cert] = [join(directory, `${name}.key`), join(directory, `${name}.crt`)];
   execFileSync(

@@ -1,4 +1,4 @@
-// The fake devices, over real sockets and with each trouble that they know: the drivers of the release must see through all of them that can be seen through.
+// Tests the fake devices over real sockets with each of their faults. The bundled drivers must detect every detectable fault.
 
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
@@ -21,7 +21,7 @@ import dummy from "../../../plugins/agents/dummy.ts";
 import ipmi from "../../../plugins/fence/ipmi/mod.ts";
 import powerSwitch from "../../../templates/fence-device/example-device.ts";
 
-/** `ctx.udp` over the sockets of this machine. They end with the test, as a node ends them with the call. */
+/** `ctx.udp` over real sockets. They close when the test ends, as a node closes them when the call ends. */
 const realUdp = (t: TestContext): Udp => ({
   async bind(_local, receive) {
     const socket = createSocket("udp4", (bytes, { address, port }) => receive(Uint8Array.from(bytes), address, port));
@@ -36,7 +36,7 @@ const realUdp = (t: TestContext): Udp => ({
   },
 });
 
-test("the driver ipmi switches a fake BMC over UDP", async (t) => {
+test("the ipmi driver switches a fake BMC over UDP", async (t) => {
   const bmc = new FakeBmc();
   const served = await serveUdp(bmc);
   t.after(() => served.close());
@@ -57,7 +57,7 @@ test("the driver ipmi switches a fake BMC over UDP", async (t) => {
   assert.equal(bmc.power, "off");
 });
 
-test("a switch answers over HTTP, late and not at all", async (t) => {
+test("a switch responds over HTTP, late or not at all", async (t) => {
   const device = new FakeHttpSwitch(["n1", "n2"], "secret");
   const served = await serveHttp(device);
   t.after(() => served.close());
@@ -74,7 +74,7 @@ test("a switch answers over HTTP, late and not at all", async (t) => {
   await assert.rejects(fetch(`${url}/n2`, { headers }), /fetch failed/);
 });
 
-test("bytes are answered over TCP", async (t) => {
+test("a fake responds to bytes over TCP", async (t) => {
   const served = await serveTcp({ hear: (bytes) => [Uint8Array.from(bytes).reverse()] });
   t.after(() => served.close());
   const socket = connect(served.port, served.address);
@@ -84,7 +84,7 @@ test("bytes are answered over TCP", async (t) => {
   assert.equal(String(answer), "on");
 });
 
-test("each trouble is what it says", () => {
+test("each fault behaves as named", () => {
   const after = (trouble: Trouble) => {
     const { outlets } = new FakePdu();
     outlets.trouble = trouble;
@@ -106,7 +106,7 @@ function switchWorld(names: readonly string[], trouble: Trouble) {
   return { world: createFakeWorld({ urls }), power: (name: string) => device.outlets.truth(name) ?? "on" };
 }
 
-test("the kit sees what a device does that lies", async () => {
+test("the kit detects a device that misreports", async () => {
   const rulesWith = async (trouble: Trouble) => {
     const world = () => switchWorld(["victim", "bystander"], trouble);
     return findingsIn(await conformFenceDevice(powerSwitch, { parameters, world })).map(({ rule }) => rule);

@@ -1,5 +1,4 @@
-// The chaos campaign, inside its capsule: rounds of faults, after each of which the cluster has to become whole by itself. It ends at the first
-// thing that is not as it should be.
+// The chaos campaign, inside its capsule. Runs rounds of faults, after each of which the cluster must recover by itself. Stops at the first violation.
 
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -20,20 +19,20 @@ import { configuration, Services } from "./services.ts";
 import { epochMs, Story } from "./story.ts";
 
 const ROUND_MS = 60_000;
-/** The promise: so long after the last fault everything is well. */
+/** The cluster must have recovered this long after the last fault. */
 const WHOLE_MS = 60_000;
 const LOOK_MS = 100;
-/** How much of the story is printed when something was found. */
+/** Span of the timeline that is printed after a violation. */
 const STORY_MS = 150_000;
 const FOUND_CODE = 1;
-/** As a shell says it of a process that SIGINT ended. */
+/** Shell convention for a process terminated by SIGINT. */
 const INTERRUPTED_CODE = 130;
-/** So much of a node's log is looked at when it has ended. */
+/** Length of the log tail that is inspected after a node exits. */
 const LAST_WORDS = 2_000;
 
-/** Ends of a node's process that only a bug explains: an assertion, or a crash of the runtime (128 and its signal). */
+/** Exit codes that only a bug explains: an assertion, or a runtime crash (128 plus the signal). */
 const BUGS: ReadonlySet<number> = new Set([EXIT.bug, 132, 133, 134, 135, 136, 139]);
-/** How the trace of an error begins that nobody caught. */
+/** Matches the stack trace of an uncaught error. */
 const UNCAUGHT = /^ {4}at .+:\d+:\d+\)?$/m;
 
 class Campaign {
@@ -50,7 +49,7 @@ class Campaign {
   #interrupted = false;
   #found: string | undefined;
   #onFound: () => void = () => {};
-  /** Resolves when something was found, or the campaign is to end. */
+  /** Resolves on a violation, or when the campaign is to stop. */
   readonly over = new Promise<void>((resolve) => {
     this.#onFound = resolve;
   });
@@ -74,7 +73,7 @@ class Campaign {
     });
   }
 
-  /** The first thing that is wrong ends the campaign; what follows from it is no news. */
+  /** Records a violation. The first one ends the campaign; later ones are its consequences. */
   found(text: string): void {
     if (this.#found !== undefined) return;
     this.#found = text;
@@ -82,13 +81,13 @@ class Campaign {
     this.#onFound();
   }
 
-  /** Somebody does not want to wait for the end. */
+  /** Stops the campaign early, on the user's request. */
   interrupt(): void {
     this.#interrupted = true;
     this.#onFound();
   }
 
-  /** Starts the cluster, and goes from round to round until the time is over. */
+  /** Starts the cluster, and runs rounds until the time is up. */
   async run(): Promise<void> {
     const { minutes, loops, firstRound, nodes, seed, kinds } = this.#options;
     busyLoops(loops);
@@ -115,7 +114,7 @@ class Campaign {
     }
   }
 
-  /** Ends everything; keeps what is needed to understand a finding, and prints the last minutes. Returns the exit code. */
+  /** Shuts everything down. After a violation, keeps the evidence and prints the last minutes. Returns the exit code. */
   async close(): Promise<number> {
     for (const writer of this.#writers) writer.stop();
     const { folder, minutes, nodes, seed, loops, keep } = this.#options;
@@ -163,7 +162,7 @@ class Campaign {
     }
   }
 
-  /** All nodes are members, every service runs once, and a new change of each client is done. */
+  /** Waits until all nodes are members, every service runs exactly once, and each client has completed a new change. */
   async #becomesWhole(): Promise<void> {
     const beganMs = epochMs();
     const before = this.#writers.map((writer) => writer.done);

@@ -1,14 +1,14 @@
-// What a campaign starts lives in a capsule: namespaces of its own for processes, mounts and networks. When the first process in it ends,
-// however that comes, the kernel ends all others and takes away the mounts and the networks. So nothing has to be tidied up to be gone.
+// Runs a campaign in a capsule: private PID, mount and network namespaces. When its init process exits for any reason, the kernel kills all other processes and
+// removes the mounts and networks, so no cleanup is needed.
 
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 
-/** Time for the campaign to say its last words after it was asked to end. */
+/** Grace period for the campaign's final output after it was asked to stop. */
 const LAST_WORDS_MS = 30_000;
 const ENTER = ["--mount", "--pid", "--fork", "--kill-child", "--mount-proc"] as const;
 
-/** Why there can be no capsule here, and what to do; undefined if there can. */
+/** The reason why a capsule is unavailable, with the remedy, or undefined. */
 export function capsuleMissing(): string | undefined {
   const tools = ["unshare", "ip", "nft", "flock", "mount", "hostname"];
   const missing = tools.filter((tool) => spawnSync("sh", ["-c", `command -v ${tool}`]).status !== 0);
@@ -19,9 +19,9 @@ export function capsuleMissing(): string | undefined {
   return tried.status === 0 ? undefined : "namespaces cannot be made here: needs root and CAP_SYS_ADMIN";
 }
 
-/** Runs a program of this project in a capsule, and returns its exit code. SIGINT and SIGTERM ask it to end. */
+/** Runs a program of this project in a capsule, and returns its exit code. SIGINT and SIGTERM ask it to stop. */
 export async function runInCapsule(program: string, words: readonly string[]): Promise<number> {
-  // It hears of the end by the end of its input: this comes even when this process is killed.
+  // EOF on its stdin is the stop signal, which arrives even if this process is killed.
   const child = spawn("unshare", [...ENTER, process.execPath, "--import", "tsx", program, ...words], {
     stdio: ["pipe", "inherit", "inherit"],
     detached: true,
@@ -38,7 +38,7 @@ export async function runInCapsule(program: string, words: readonly string[]): P
   return typeof code === "number" ? code : 1;
 }
 
-/** In the capsule: hides the machine's named networks, so that those made here have names of their own; `onEnd` is called when it is to end. */
+/** Called inside the capsule. Hides the host's named network namespaces, so that names cannot collide. Calls `onEnd` on a stop request. */
 export function settleInCapsule(onEnd: () => void): void {
   const made = spawnSync("sh", ["-c", "mkdir -p /run/netns && mount -t tmpfs tmpfs /run/netns"], { encoding: "utf8" });
   if (made.status !== 0) throw new Error(`The networks have no place of their own: ${made.stderr}`);

@@ -1,6 +1,6 @@
-// A client that makes numbered changes of the configuration all the time, each through the control socket of some node, and knows which were
-// acknowledged. A change is written into one of a few places in turn; who reads a place must find the last number that was acknowledged
-// for it, or a later one. It reads on the node that has just acknowledged a change of its own, so there is no excuse for an old answer.
+// A client that continuously makes numbered configuration changes through the nodes' control sockets, and tracks the acknowledgements. Changes rotate over a
+// few slots; a read of a slot must return its last acknowledged number or a later one. Reads go to the node that has just acknowledged the client's change, so
+// a stale result is always a violation.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { type Connection, connectApi } from "../../../runtime/client/connection.ts";
@@ -12,25 +12,25 @@ import type { Machine } from "./machine.ts";
 const PAUSE_MS = 250;
 const RETRY_MS = 100;
 const ANSWER_MS = 5_000;
-/** Of so many changes one is followed by a look at all of them. */
+/** All slots are verified once per this many changes. */
 const LOOK_EVERY = 5;
-/** After so many changes it goes back to its first machine. */
+/** The client returns to its first machine after this many changes. */
 const HOME_EVERY = 20;
 const PLACES = 20;
 const SET = { name: "cluster_property_set", id: "changes" };
 const PATH = [{ name: "configuration" }, { name: "crm_config" }, SET];
 
-/** Refusals that say nothing of the change itself: asked again, it may be done. */
+/** Transient errors, after which a retry may succeed. */
 const PASSING: ReadonlySet<string> = new Set(["no-quorum", "unavailable", "stopping"]);
 
-/** What all clients know together. */
+/** State shared by all clients. */
 export class Ledger {
-  /** The last acknowledged and the last tried number, by place. */
+  /** The last acknowledged and the last attempted number, by slot. */
   readonly acknowledged = new Map<string, number>();
   readonly tried = new Map<string, number>();
   count = 0;
 
-  /** What is wrong with a configuration that has to have everything acknowledged in `before`; undefined if nothing. */
+  /** Checks that a configuration has everything acknowledged in `before`. Returns the violation, or undefined. */
   missing(configuration: Element, before: ReadonlyMap<string, number>): string | undefined {
     const found = new Map(valuesOf(configuration));
     for (const [place, number] of before) {
@@ -49,21 +49,21 @@ function valuesOf(element: Element): [string, number][] {
 }
 
 export interface WriterOptions {
-  /** In the order in which they are asked; the first one gives the client its name. */
+  /** In the order in which they are tried. The client is named after the first. */
   readonly machines: readonly Machine[];
   readonly ledger: Ledger;
-  /** Something that was acknowledged is not there. */
+  /** Called when an acknowledged change is missing. */
   readonly onLoss: (text: string) => void;
 }
 
-/** One client. While a node does not answer, it asks the next one. */
+/** One client. If a node does not respond, it tries the next. */
 export class Writer {
   readonly name: string;
   readonly #options: WriterOptions;
   #number = 0;
   #client: Connection | undefined;
   #stopped = false;
-  /** Which machine is asked: counts on with each failure. */
+  /** Selects the machine; incremented on each failure. */
   #turn = 0;
 
   constructor(options: WriterOptions) {
@@ -71,7 +71,7 @@ export class Writer {
     this.name = options.machines[0]?.name ?? "";
   }
 
-  /** How many of its changes were acknowledged. */
+  /** Number of acknowledged changes. */
   get done(): number {
     return this.#number - 1;
   }
@@ -91,7 +91,7 @@ export class Writer {
     }
   }
 
-  /** The same change is asked for until it is known to be done: asked twice, it must not be done twice. */
+  /** Retries the change until it is acknowledged. A retry must not apply it twice. */
   async #change(number: number): Promise<void> {
     const { ledger, onLoss } = this.#options;
     const place = `change-${this.name}-${number % PLACES}`;
@@ -134,7 +134,7 @@ export class Writer {
     this.#turn = turn;
   }
 
-  /** All that was acknowledged before has to be in the configuration of the node that has just acknowledged a change. */
+  /** Verifies that the node that has just acknowledged a change has all earlier acknowledged changes. */
   async #look(client: Connection, before: ReadonlyMap<string, number>): Promise<void> {
     const { ledger, onLoss } = this.#options;
     const { element } = await client.call("cib-query", { section: "configuration" }, { timeoutMs: ANSWER_MS });

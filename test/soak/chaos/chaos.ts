@@ -1,5 +1,5 @@
-// `npm run soak -- chaos`: real nodes under random faults, watched from outside. This is the part outside of the capsule: options, the folder
-// for everything that is written, and what is left of it at the end.
+// `npm run soak -- chaos`: real nodes under random faults, observed from outside. This is the launcher outside the capsule: it parses options, and creates and
+// cleans up the output directory.
 
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,11 +9,11 @@ import { parseArgs } from "node:util";
 import { capsuleMissing, runInCapsule } from "./capsule.ts";
 import { FAULT_KINDS, type FaultKind, isFaultKind } from "./plan.ts";
 
-/** Two nodes need an arbiter or a special rule: another matter. */
+/** Two nodes need an arbiter or a special rule, which is out of scope here. */
 const MIN_NODES = 3;
 const MAX_NODES = 9;
 
-/** What the campaign in the capsule is told. */
+/** Options passed into the capsule. */
 export interface CampaignOptions {
   readonly folder: string;
   readonly program: string;
@@ -21,21 +21,21 @@ export interface CampaignOptions {
   readonly nodes: number;
   readonly seed: number;
   readonly firstRound: number;
-  /** Busy loops beside it, all the time. */
+  /** Busy loops that run throughout the campaign. */
   readonly loops: number;
   readonly kinds: readonly FaultKind[];
-  /** A planted mistake that has to be found: the fence device says "off" and cuts nothing. */
+  /** An injected bug that must be detected: the fence device reports "off" without cutting power. */
   readonly lyingFence: boolean;
-  /** Logs, stores and the story are kept also when nothing was found. */
+  /** Keep logs, stores and the timeline even without a violation. */
   readonly keep: boolean;
 }
 
-/** Left in the folder by a campaign whose traces are to be kept. */
+/** A campaign leaves this file in its directory if the output is to be kept. */
 export const STORY = "story.txt";
 
 export const CHAOS_USAGE = `chaos [--minutes N] [--nodes N] [--seed N] [--loops N] [--round FIRST] [--faults ${FAULT_KINDS.slice(0, 2).join(",")},...] [--lying-fence] [--keep]`;
 
-/** Runs the campaign; whether nothing was found. */
+/** Runs the campaign. Returns true if it found no violation. */
 export async function chaos(words: readonly string[], program: string): Promise<boolean> {
   const missing = capsuleMissing();
   const options = missing === undefined ? readOptions(words) : `The chaos campaign cannot run: ${missing}.`;
@@ -53,7 +53,7 @@ export async function chaos(words: readonly string[], program: string): Promise<
   }
 }
 
-/** The options, or what is wrong with them. */
+/** Returns the options, or an error message. */
 function readOptions(words: readonly string[]): Omit<CampaignOptions, "folder" | "program"> | string {
   const text = { type: "string" } as const;
   const flag = { type: "boolean", default: false } as const;

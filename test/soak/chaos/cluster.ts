@@ -1,5 +1,4 @@
-// The nodes of Systole on the machines, as their operator has them: configuration files, the fence device's bundle, the cluster's configuration,
-// and the question whether they are together.
+// Sets up Systole on the campaign's machines: configuration files, the fence device's bundle, the cluster configuration, and the membership check.
 
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -41,7 +40,7 @@ export async function configure(machines: readonly Machine[], configuration: str
   client.close();
 }
 
-/** Waits until nothing stands in the way any more; what still does when the time is over, or `over` says that it is. */
+/** Waits until no obstacle remains. Returns the remaining one on timeout, or when `over` ends the wait. */
 export async function waitWhile(
   machines: readonly Machine[],
   why: (reports: readonly NodeReport[]) => string | undefined,

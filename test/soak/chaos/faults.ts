@@ -1,4 +1,4 @@
-// Makes the faults of the plan, and takes them back.
+// Injects and heals the planned faults.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { setTimeout as wait } from "node:timers/promises";
@@ -13,12 +13,12 @@ import type { PowerSwitch } from "./power-switch.ts";
 import type { Services } from "./services.ts";
 import type { Story } from "./story.ts";
 
-/** As systemd does it when it is told to restart what ends. */
+/** Restart delay, as under systemd with automatic restart. */
 const RESTART_MS = 1_000;
-/** Those that can be moved by themselves. */
+/** Services that can be moved individually. */
 const MOVED = ["web", "mail", "files", "store"] as const;
 
-/** What faults are made of. */
+/** Dependencies for injecting faults. */
 export interface Ground {
   readonly machines: readonly Machine[];
   readonly networks: Networks;
@@ -27,7 +27,7 @@ export interface Ground {
   readonly story: Story;
 }
 
-/** Processes that do nothing but take time, each in a session of its own, as the kernel shares out processors between sessions. */
+/** Starts CPU hogs, each in its own session, because the kernel shares CPU time between sessions. */
 export function busyLoops(count: number): ChildProcess[] {
   const loop = ["-c", "while :; do :; done"];
   return Array.from({ length: count }, () => spawn("sh", loop, { stdio: "ignore", detached: true }));
@@ -35,23 +35,23 @@ export function busyLoops(count: number): ChildProcess[] {
 
 export class Faults {
   readonly #ground: Ground;
-  /** What each network fault takes from whom. */
+  /** The packet losses of each network fault, by machine. */
   readonly #losses = new Map<Fault, ReadonlyMap<number, readonly Loss[]>>();
-  /** When the node of a machine is to start after its next end. */
+  /** When to restart a machine's node after its next exit. */
   readonly #restartMs = new Map<Machine, number>();
 
   constructor(ground: Ground) {
     this.#ground = ground;
   }
 
-  /** A node's process has ended: it is started again, as an init system does. */
+  /** Restarts a node whose process has exited, as an init system would. */
   nodeEnded(machine: Machine): void {
     const afterMs = this.#restartMs.get(machine) ?? RESTART_MS;
     this.#restartMs.delete(machine);
     setTimeout(() => machine.startNode(), afterMs);
   }
 
-  /** From the beginning of a fault to its end. */
+  /** Injects a fault, and resolves when it is over. */
   async make(fault: Fault): Promise<void> {
     const on = this.#ground.machines.filter(({ id }) => fault.on.includes(id));
     const [first] = on;
@@ -112,7 +112,7 @@ export class Faults {
     }
   }
 
-  /** Everything is as it should be from now on, as far as it is not the cluster's own business. */
+  /** Heals all faults. Recovery is left to the cluster. */
   async heal(): Promise<void> {
     const { machines, networks, power } = this.#ground;
     this.#losses.clear();
@@ -137,11 +137,11 @@ export class Faults {
     try {
       process.kill(pid, "SIGKILL");
     } catch {
-      // It has just ended by itself.
+      // It has just exited.
     }
   }
 
-  /** An operator wishes a service elsewhere; through the first node that takes the change. */
+  /** Requests a move as an operator would, through the first node that accepts the change. */
   async #move(resource: string, node: string): Promise<void> {
     const wish = element("rsc_location", { id: `wish-${resource}`, rsc: resource, node, score: "100" });
     const parent = [{ name: "configuration" }, { name: "constraints" }];
@@ -165,7 +165,7 @@ export class Faults {
     this.#applyLosses();
   }
 
-  /** What each machine does not hear any more. */
+  /** The incoming packet losses of each machine. */
   #lossesOf(fault: Fault, kind: FaultKind): ReadonlyMap<number, readonly Loss[]> {
     const ids = this.#ground.machines.map(({ id }) => id);
     const [first, second] = fault.on;

@@ -1,6 +1,5 @@
-// One machine of the chaos campaign: namespaces for its processes, mounts, name and network, a small disk, and a first process that starts
-// the node as an init system does. Cutting its power kills that first process, and the kernel kills the rest: when that is over, nothing
-// of the machine lives, which is what "off" means here.
+// One machine of the chaos campaign: PID, mount, UTS and network namespaces, a small disk, and an init process that starts the node. A power cut kills the init
+// process, and the kernel kills the rest. "Off" means that no process of the machine is left.
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -20,10 +19,10 @@ import {
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 
-/** Every boot has an id of its own, as on a real machine. */
+/** Every boot has its own id, as on a real machine. */
 const BOOT = 'mount --bind "$1" /proc/sys/kernel/random/boot_id && hostname "$2" && shift 2 || exit 1';
 
-/** Each word that it reads starts the node once more; it tells of start and end. */
+/** Starts the node once for each line of input, and reports its start and exit. */
 const NODE_INIT = `
 echo up
 while read -r word; do
@@ -37,20 +36,20 @@ done`;
 const DISK_BYTES = 48 * 1024 * 1024;
 const BLOCK = Buffer.alloc(1024 * 1024);
 
-/** What a machine tells. */
+/** Events of a machine. */
 export interface MachineWatch {
-  /** The node's process has ended by itself or by a signal (128 and its number), and was not started again. */
+  /** The node's process has exited or was killed (128 plus the signal), and was not restarted. */
   ended(machine: Machine, code: number): void;
 }
 
 export interface MachineOptions {
   readonly id: number;
   readonly folder: string;
-  /** The words that run a program in the machine's network. */
+  /** Command prefix that runs a program in the machine's network namespace. */
   readonly enter: readonly string[];
-  /** The program of the node that it runs. */
+  /** The node program that it runs. */
   readonly program: string;
-  /** What its first process does instead of running a node: a script for bash that says "up" when it has begun. */
+  /** Replaces the init process: a bash script that prints "up" once it has started. */
   readonly init?: string;
   readonly watch: MachineWatch;
 }
@@ -66,7 +65,7 @@ export class Machine {
   readonly #options: MachineOptions;
   #life: ChildProcess | undefined;
   #booting: Promise<unknown> = Promise.resolve();
-  /** Pids as seen from outside; 0 while there is none. */
+  /** Pids in the outer namespace; 0 while there is none. */
   #init = 0;
   #node = 0;
 
@@ -89,12 +88,12 @@ export class Machine {
     return this.#life !== undefined;
   }
 
-  /** What its processes have in common, as `processSpace` says it. */
+  /** Its PID namespace, as returned by `pidNamespace`. */
   get space(): string | undefined {
     return processSpace(this.#init);
   }
 
-  /** Switches the power on, which starts the node. */
+  /** Powers the machine on, which starts the node. */
   async boot(): Promise<void> {
     if (this.#life !== undefined) return;
     const { enter, program, init = NODE_INIT } = this.#options;
@@ -104,7 +103,7 @@ export class Machine {
     const unshare = ["unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"];
     const [first = "", ...more] = [...enter, ...unshare, "bash", "--norc", "-c", `${BOOT}\n${init}`, "init", ...words];
     const errors = openSync(this.logPath, "a", 0o600);
-    // A session of its own: the kernel shares out processors between sessions, and a machine has its own.
+    // A new session, because the kernel shares CPU time between sessions and each machine should get its own share.
     const life = spawn(first, more, { stdio: ["pipe", "pipe", errors], detached: true });
     closeSync(errors);
     this.#life = life;
@@ -121,7 +120,7 @@ export class Machine {
 
   /** Cuts the power. Resolves when no process of the machine is left. */
   async cut(): Promise<void> {
-    // Until there is a first process, what makes it could leave it behind.
+    // Until the init process exists, killing its parent could leave it behind.
     await this.#booting;
     const life = this.#life;
     if (life === undefined) return;
@@ -130,7 +129,7 @@ export class Machine {
     await gone;
   }
 
-  /** The words that run a program on this machine while it is on. */
+  /** Command prefix that runs a program on this machine while it is on. */
   get enter(): readonly string[] {
     return ["nsenter", "-t", `${this.#init}`, "-m", "-u", "-n", "-p"];
   }
@@ -140,24 +139,24 @@ export class Machine {
     if (this.#node === 0) this.#life?.stdin?.write("start\n");
   }
 
-  /** To the node's own process alone: what it started lives on. */
+  /** Signals only the node's own process. Its children keep running. */
   signalNode(signal: NodeJS.Signals): void {
     kill(this.#node, signal);
   }
 
-  /** To every process of the machine: it stands still, or goes on. */
+  /** Freezes or resumes every process of the machine. */
   signalAll(signal: "SIGSTOP" | "SIGCONT"): void {
     for (const pid of [this.#init, ...this.processes()]) kill(pid, signal);
   }
 
-  /** Everything that lives on this machine but its first process. */
+  /** All processes of this machine except init. */
   processes(): number[] {
     const { space } = this;
     if (space === undefined) return [];
     return allPids().filter((pid) => pid !== this.#init && processSpace(pid) === space);
   }
 
-  /** Takes all room on the disk, or gives it back. */
+  /** Fills the disk, or frees the space again. */
   fillDisk(full: boolean): void {
     const path = join(this.disk, "full");
     rmSync(path, { force: true });
@@ -199,7 +198,7 @@ function kill(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal);
   } catch {
-    // It has just ended.
+    // It has just exited.
   }
 }
 
@@ -217,7 +216,7 @@ function childrenOf(pid: number): number[] {
   return text.trim().split(" ").filter(Boolean).map(Number);
 }
 
-/** The number of a process on its own machine. */
+/** The pid of a process inside its own namespace. */
 function innerPid(pid: number): string | undefined {
   return /^NSpid:.*\s(\d+)$/m.exec(readProc(`${pid}/status`) ?? "")?.[1];
 }
@@ -226,11 +225,11 @@ export function readProc(path: string): string | undefined {
   try {
     return readFileSync(`/proc/${path}`, "latin1");
   } catch {
-    return undefined; // It has just ended.
+    return undefined; // It has just exited.
   }
 }
 
-/** Which machine a process belongs to: the same text for all of one. */
+/** The PID namespace of a process, which identifies its machine. */
 export function processSpace(pid: number): string | undefined {
   try {
     return pid === 0 ? undefined : readlinkSync(`/proc/${pid}/ns/pid`);

@@ -1,24 +1,23 @@
-// Which faults happen when: a function of the seed, so that a run's list can be had again. How a cluster comes through is another matter:
-// real machines are never twice the same.
+// Generates the fault schedule from a seed, so that it is reproducible. The cluster's behaviour is not, because real machines are nondeterministic.
 
 import { Random } from "../../../runtime/sim/random.ts";
 
-/** What a fault is about. */
+/** One scheduled fault. */
 export interface Fault {
   readonly kind: FaultKind;
-  /** After the beginning of its round. */
+  /** Offset from the start of its round. */
   readonly atMs: number;
-  /** How long it lasts; of what is started again: how long that takes. */
+  /** Duration, or the delay before a restart. */
   readonly forMs: number;
-  /** Ids of the machines that it is about; of a partition those on one side. */
+  /** Ids of the affected machines. For a partition, those on one side. */
   readonly on: readonly number[];
-  /** In percent, or a number of things. */
+  /** A percentage or a count. */
   readonly amount: number;
-  /** Which service, as a part of all of them. */
+  /** Selects a service, as a fraction of the list. */
   readonly pick: number;
 }
 
-/** How a kind of fault is drawn: its weight among the others, how many machines it is about, how long it lasts, how much there is of it. */
+/** Distribution of a kind of fault: its weight, number of machines, duration and amount. */
 interface Kind {
   readonly weight: number;
   readonly machines: "none" | "one" | "two" | "some" | "all";
@@ -79,7 +78,7 @@ const KINDS = {
 
 export type FaultKind = keyof typeof KINDS;
 
-/** Mean time between the beginnings of two faults: a round has one of these, so that some faults meet a cluster at rest and others one at work. */
+/** Mean intervals between faults. Each round uses one, so that some faults hit an idle cluster and others a recovering one. */
 const PACES_MS = [1_500, 3_000, 6_000] as const;
 
 export function isFaultKind(word: string): word is FaultKind {
@@ -96,7 +95,7 @@ export interface PlanOptions {
   readonly kinds: readonly FaultKind[];
 }
 
-/** The faults of a round, in the order in which they begin. None lasts beyond its end. */
+/** The faults of a round, by start time. None outlasts the round. */
 export function planRound(options: PlanOptions): readonly Fault[] {
   const random = new Random(`chaos/${options.seed}/${options.round}`);
   const weighted = options.kinds.flatMap((kind) => Array.from({ length: KINDS[kind].weight }, () => kind));
@@ -119,7 +118,7 @@ export function planRound(options: PlanOptions): readonly Fault[] {
   return faults;
 }
 
-/** The fault in words. */
+/** Formats a fault for the log. */
 export function describeFault(fault: Fault): string {
   return KINDS[fault.kind].says
     .replace("{on}", fault.on.map((id) => `n${id}`).join(", "))

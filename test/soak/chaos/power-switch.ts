@@ -1,19 +1,19 @@
-// The power of the machines, for fencing and for the campaign's own power cuts. It serves the folder that the fence device machine-power.ts
-// reads and writes. "off" is written when the machine is seen to be gone, "on" before it begins to boot.
+// Power control for the machines, used by fencing and by the campaign's own power cuts. It serves the directory that the fence device machine-power.ts reads
+// and writes. It writes "off" once the machine is confirmed dead, and "on" before it boots.
 
 import { existsSync, type FSWatcher, mkdirSync, readFileSync, renameSync, rmSync, watch, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Machine } from "./machine.ts";
 import type { Story } from "./story.ts";
 
-/** From switching on until the first process starts. */
+/** Delay from power-on until the init process starts. */
 const SELF_TEST_MS = 500;
 
 export interface PowerSwitchOptions {
   readonly folder: string;
   readonly machines: readonly Machine[];
   readonly story: Story;
-  /** The planted mistake: it says "off" and cuts nothing. */
+  /** Injected bug: reports "off" without cutting power. */
   readonly lies: boolean;
 }
 
@@ -21,12 +21,12 @@ export class PowerSwitch {
   readonly #options: PowerSwitchOptions;
   readonly #watcher: FSWatcher;
   readonly #timers = new Set<NodeJS.Timeout>();
-  /** Of a machine one thing is done after the other. */
+  /** Serializes the operations on each machine. */
   readonly #last = new Map<Machine, Promise<void>>();
   #closed = false;
   #dead = false;
   readonly #powers = new Map<Machine, "on" | "off">();
-  /** Machines that were wanted off by fencing, in order. */
+  /** Machines that fencing asked to power off, in order. */
   readonly wishes: string[] = [];
 
   constructor(options: PowerSwitchOptions) {
@@ -36,7 +36,7 @@ export class PowerSwitch {
     this.#watcher = watch(options.folder, (_, file) => this.#wish(file ?? ""));
   }
 
-  /** Cuts the power of a machine; resolves when nothing of it lives. */
+  /** Cuts the power of a machine. Resolves when none of its processes is left. */
   cut(machine: Machine): Promise<void> {
     return this.#next(machine, async () => {
       await machine.cut();
@@ -45,7 +45,7 @@ export class PowerSwitch {
     });
   }
 
-  /** Switches a machine on; resolves when it has booted. */
+  /** Powers a machine on. Resolves when it has booted. */
   boot(machine: Machine): Promise<void> {
     return this.#next(machine, async () => {
       if (machine.on || this.#closed) return;
@@ -55,13 +55,13 @@ export class PowerSwitch {
     });
   }
 
-  /** The switch itself fails, as a management network does: it answers nobody, and forgets what is wished meanwhile. */
+  /** Simulates a failure of the switch or its management network: it does not respond, and drops requests. */
   fail(dead: boolean): void {
     this.#dead = dead;
     for (const [machine, power] of this.#powers) this.#show(machine, power);
   }
 
-  /** Serves no more wishes, boots nothing more, and cuts all power. */
+  /** Stops serving requests and booting, and cuts all power. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#watcher.close();

@@ -1,6 +1,5 @@
-// The services of the chaos campaign, and who watches that each runs once. A service is a process that holds a lock for as long as it lives,
-// frozen or not. The lock is the kernel's, in a folder that all machines share: whoever starts a service that still lives elsewhere does not
-// get it, and writes that down. So no clock has to be compared, and an overlap of any length is seen.
+// The services of the chaos campaign, and the check that each runs only once. A service is a process that holds a kernel lock in a shared directory for as long
+// as it exists, frozen or not. A second instance fails to get the lock and records that. This detects an overlap of any length without comparing clocks.
 
 import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,10 +9,10 @@ import { allPids, type Machine, processSpace, readProc } from "./machine.ts";
 export const SERVICES = ["web", "mail", "files", "db", "shop"] as const;
 /** Runs once on every machine. */
 export const EVERYWHERE = "agent";
-/** Does not hear SIGTERM, so that its stop takes the time until it is killed. */
+/** Ignores SIGTERM, so its stop lasts until it is killed. */
 const STUBBORN = "files";
 
-/** A lock is free again when the process that held it has ended, and before its parent can know. */
+/** A lock is released when its holder exits, before the parent is notified. */
 const SERVICE = `#!/bin/sh
 folder=$1 name=$2 here=$(uname -n)
 [ "$name" = ${EVERYWHERE} ] && lock=$name-$here || lock=$name
@@ -24,14 +23,14 @@ echo "$(date +%s%3N) $word $name $here" >>"$folder/log"
 exec "$folder/$name" infinity
 `;
 
-/** A service that lives. */
+/** A running service instance. */
 export interface Running {
   readonly name: string;
   readonly machine: string;
   readonly pid: number;
 }
 
-/** The places where services leave their traces. */
+/** The directories and files in which the services record their activity. */
 export class Services {
   readonly program: string;
   readonly folder: string;
@@ -45,11 +44,11 @@ export class Services {
     mkdirSync(folder);
     writeFileSync(this.program, SERVICE);
     chmodSync(this.program, 0o755);
-    // Under a name of its own a process is found in /proc without opening more than one file.
+    // With a distinct name, a process can be found in /proc by reading only one file.
     for (const name of [...SERVICES, EVERYWHERE]) symlinkSync("/usr/bin/sleep", join(folder, name));
   }
 
-  /** What the services have written down since the last look. */
+  /** The services' records since the last call. */
   news(): { readonly epochMs: number; readonly twice: boolean; readonly text: string }[] {
     const path = join(this.folder, "log");
     const text = existsSync(path) ? readFileSync(path, "utf8") : "";
@@ -63,7 +62,7 @@ export class Services {
     });
   }
 
-  /** What lives now. Each process is looked at a little after the one before it, so a move may show a service twice, or not at all. */
+  /** The running instances. The scan is not atomic, so during a move a service may appear twice or not at all. */
   running(): Running[] {
     const names: ReadonlySet<string> = new Set([...SERVICES, EVERYWHERE]);
     const spaces = new Map(this.#machines.map((machine) => [machine.space, machine.name]));
@@ -74,7 +73,7 @@ export class Services {
     });
   }
 
-  /** What is missing or too much when every service should run as configured; undefined when all is well. */
+  /** Describes missing or surplus instances; undefined if all services run as configured. */
   wrong(): string | undefined {
     const running = this.running();
     for (const name of SERVICES) {
@@ -91,7 +90,7 @@ export class Services {
 const pair = (owner: string, name: string, value: string): string =>
   `<nvpair id="${owner}-${name}" name="${name}" value="${value}"/>`;
 
-/** Which plugins or agents a cluster manager has for them. */
+/** The plugins or agents that a cluster manager uses for the services. */
 export interface Agents {
   readonly provider: string;
   readonly device: string;
@@ -99,7 +98,7 @@ export interface Agents {
 
 const OURS: Agents = { provider: "systole", device: "systole:machine-power" };
 
-/** The cluster's configuration: a fence device, the services, and failures that are forgotten by themselves. */
+/** The cluster's configuration: a fence device, the services, and failures that expire automatically. */
 export function configuration(
   machines: readonly Machine[],
   services: Services,

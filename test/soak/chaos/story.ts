@@ -1,26 +1,26 @@
-// What happened, in the order of time: what the campaign did and saw, and what the nodes wrote into their logs.
+// Timeline of a campaign: its own actions and observations, merged with the nodes' logs.
 
 import { existsSync, readFileSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 
-/** One thing that happened. */
+/** One timeline entry. */
 interface Line {
   readonly epochMs: number;
   readonly who: string;
   readonly text: string;
 }
 
-/** Events of the nodes that would hide the others: the client's changes, monitors, what plugins do. */
+/** Frequent events that would drown the others: the client's changes, monitors and plugin activity. */
 const NOISE: ReadonlySet<string> = new Set(["change", "plugin", "denied", "alert"]);
-/** Plans that only follow from the client's changes, and what the machines' shells say of a killed process. */
+/** Transitions caused only by the client's changes, and shell messages about killed processes. */
 const NOISY_TEXT = /because the configuration \(crm_config\) has changed|^(unshare|init): /;
 
-/** Wall clock with fractions, and never backwards. */
+/** Wall-clock time with sub-millisecond precision that never goes backwards. */
 export function epochMs(): number {
   return performance.timeOrigin + performance.now();
 }
 
-/** The campaign's own lines, kept and printed. */
+/** Records and prints the campaign's own entries. */
 export class Story {
   readonly #lines: Line[] = [];
   readonly #beganMs = epochMs();
@@ -30,18 +30,18 @@ export class Story {
     this.#print = print;
   }
 
-  /** Something that belongs to the run's list of faults and findings: printed at once. */
+  /** Records a fault or finding, and prints it immediately. */
   tell(text: string): void {
     this.note("soak", text);
     this.#print(`${((epochMs() - this.#beganMs) / 1000).toFixed(1).padStart(7)} s  ${text}`);
   }
 
-  /** Something that is of interest only when a violation is looked into. */
+  /** Records a detail that matters only for investigating a violation. */
   note(who: string, text: string, atMs = epochMs()): void {
     this.#lines.push({ epochMs: atMs, who, text });
   }
 
-  /** Everything of the last so many milliseconds. */
+  /** The entries of the last `forMs` milliseconds. */
   last(forMs: number, logs: readonly { readonly name: string; readonly path: string }[]): string[] {
     const sinceMs = epochMs() - forMs;
     const lines = [...this.#lines, ...logs.flatMap(({ name, path }) => linesOf(name, path))];
@@ -52,7 +52,7 @@ export class Story {
   }
 }
 
-/** The lines of a node's log that are worth telling. What is no event (a crash, for instance) has the time of the line before it. */
+/** The relevant lines of a node's log. A line that is not an event, such as a crash, gets the time of the previous line. */
 function linesOf(who: string, path: string): Line[] {
   const found: Line[] = [];
   let atMs = 0;
@@ -74,6 +74,6 @@ function readEvent(
     const quiet = NOISE.has(String(kind)) || (kind === "operation" && /monitor/.test(String(code)));
     return { atMs: Date.parse(String(time)), text: String(msg), noise: quiet && Number(level) < 40 };
   } catch {
-    return undefined; // The line of a node that died while it wrote.
+    return undefined; // A partial line from a node that died while writing.
   }
 }

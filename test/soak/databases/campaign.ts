@@ -1,4 +1,4 @@
-// Rounds of overlapping faults. After each, the database must become whole again, and the acknowledged writes are looked for.
+// Runs rounds of overlapping faults. After each, the database must recover and have the acknowledged writes.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "../../../runtime/sim/random.ts";
@@ -18,7 +18,7 @@ const OPERATOR_EVERY_MS = 10_000;
 export class Campaign {
   readonly faults = new Map<FaultKind, number>();
   readonly lost = new Set<number>();
-  /** Rounds after which replication came back only when the operator had acted. */
+  /** Rounds in which replication recovered only after the operator intervened. */
   aided = 0;
   readonly #rig: Rig;
   readonly #writer: Writer;
@@ -54,7 +54,7 @@ export class Campaign {
     await Promise.all(running);
   }
 
-  /** Waits until all copies replicate and the status is green. False if that does not happen. */
+  /** Waits until all replicas replicate and the status is green. Returns false if that does not happen. */
   async recover(): Promise<boolean> {
     const { journal } = this.#rig;
     const startMs = performance.now();

@@ -31,7 +31,7 @@ interface Plan {
   readonly faults: readonly FaultKind[];
 }
 
-/** Runs the campaign for one kind, or for each in turn; whether nothing was found. */
+/** Runs the campaign for one kind, or for each in turn. Returns true if it found no violation. */
 export async function databases(options: readonly string[]): Promise<boolean> {
   const kind = textOption(options, "kind");
   const chosen = Object.entries(KINDS).filter(([name]) => name === (kind ?? name));
@@ -64,7 +64,7 @@ function refuse(reason: string): false {
   return false;
 }
 
-/** Resolves with the run's figures; undefined if it has to start over. */
+/** Resolves with the run's statistics; undefined if it has to start over. */
 async function run(scope: Scope, plan: Plan, journal: Journal, mayStartOver: boolean): Promise<string | undefined> {
   const { database } = plan;
   const rig = await Rig.create(scope, database, journal);
@@ -106,7 +106,7 @@ async function run(scope: Scope, plan: Plan, journal: Journal, mayStartOver: boo
   ].join(", ");
 }
 
-/** The nodes' logs and stores, which go away with the cluster. */
+/** Saves the nodes' logs and stores, which are removed with the cluster. */
 function saveLogs(rig: Rig, journal: Journal): void {
   for (const { node } of rig.machines)
     spawnSync("cp", ["-rT", node.directory, join(journal.directory, node.name)], { stdio: "ignore" });

@@ -37,7 +37,7 @@ async function absence({ rig, machine, random }: Strike): Promise<void> {
 
 async function fullDisk({ rig, machine, random }: Strike): Promise<void> {
   await machine.fillDisk();
-  // The server can die of it at any time.
+  // This can crash the server at any time.
   const timer = setInterval(() => rig.onCrash(machine), 500);
   await sleep(seconds(random, 15, 40));
   await machine.freeDisk().finally(() => clearInterval(timer));

@@ -1,4 +1,4 @@
-// What happened in a run and what was found: on the terminal, and in a directory beside the nodes' logs.
+// Logs a run's events and findings to the terminal, and to a directory beside the nodes' logs.
 
 import { appendFileSync, mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,7 +6,7 @@ import { join } from "node:path";
 
 export class Journal {
   readonly directory: string;
-  /** Each once in a round. */
+  /** Deduplicated per round. */
   readonly findings = new Set<string>();
   round = 0;
 

@@ -1,4 +1,4 @@
-// What differs between the databases: the recipe, and how a client writes and reads. Names, addresses and the password are those of the recipes.
+// Database-specific parts: the recipe, and the client's reads and writes. Names, addresses and the password come from the recipes.
 
 import type { Session } from "./session.ts";
 
@@ -7,7 +7,7 @@ export const POSTGRESQL_BIN = "/usr/lib/postgresql/15/bin";
 export const PASSWORD = "my-password";
 const PGDATA = "/var/lib/postgresql/15/main";
 
-/** What a server says of itself. */
+/** The state that a server reports. */
 export interface Reading {
   readonly isPrimary: boolean;
   /** The highest number that it has. */
@@ -77,7 +77,7 @@ const REDIS: Database = {
   recreate: { empty: "rm -rf /var/lib/redis/*" },
   requests: {
     prepare: "ZADD writes 0 0",
-    // More than the replication backlog holds.
+    // Writes more than the replication backlog holds.
     churn: `EVAL "redis.call('SET', 'churn', string.rep('x', 2000000)); return redis.call('DEL', 'churn')" 0`,
     list: "ZRANGE writes 0 -1",
   },

@@ -1,4 +1,4 @@
-// Which of the lost writes break a promise of docs/replication.md.
+// Finds the lost writes that violate a guarantee of docs/replication.md.
 
 import type { Write } from "./writer.ts";
 

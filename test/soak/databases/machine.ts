@@ -1,4 +1,4 @@
-// A node of a recipe cluster as a machine: it has a disk of its own, and it boots again after it has lost its power or was fenced.
+// A node of a recipe cluster as a machine, with its own disk. It reboots after a power loss or a fence.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RecipeCluster } from "../../interop/recipe.ts";
@@ -9,7 +9,7 @@ const DISK_SIZE = "3g";
 const BOOT_MS = 4_000;
 const FOREVER_MS = 2 ** 31 - 1;
 
-/** What a reboot resets, and what Debian's tmpfiles.d makes. The boot id stays: the fence device finds processes by it. */
+/** Resets what a reboot resets, and creates what Debian's tmpfiles.d creates. The boot id is kept, because the fence device finds processes by it. */
 const BOOT = `ip address del ${VIRTUAL_IP}/24 dev eth0 || true
 find /run -mindepth 1 -maxdepth 1 ! -name systole-nodes -exec rm -rf {} +
 for user in postgres:postgresql redis:redis; do install -d -o "\${user%:*}" "/run/\${user#*:}" || true; done
@@ -19,18 +19,18 @@ export interface MachineEvents {
   note(text: string): void;
   /** The machine stops working without warning. */
   crashed(machine: Machine): void;
-  /** Nothing explains the end of its node. */
+  /** Its node has exited unexpectedly. */
   failed(text: string): void;
 }
 
 export class Machine {
   readonly node: FieldNode;
-  /** `stopped`: the machine runs, and its node was asked to end. */
+  /** `stopped`: the machine is on, and its node was asked to stop. */
   state: "on" | "stopped" | "frozen" | "off" = "on";
   readonly #cluster: RecipeCluster;
   readonly #events: MachineEvents;
   readonly #disk: string;
-  /** Changes of the state happen one at a time. */
+  /** Serializes state changes. */
   #queue: Promise<unknown> = Promise.resolve();
   #starts = 0;
   /** How many faults keep it off. */
@@ -70,7 +70,7 @@ export class Machine {
     await this.#serially(() => this.#boot());
   }
 
-  /** The machine hangs, and goes on afterwards unless it was fenced. */
+  /** Freezes the machine, and resumes it afterwards unless it was fenced. */
   async freeze(durationMs: number): Promise<void> {
     const hasFrozen = await this.#serially(async () => {
       if (this.state !== "on") return false;
@@ -90,7 +90,7 @@ export class Machine {
     });
   }
 
-  /** Ends the node with a command, which it may refuse, and starts it again after a pause. */
+  /** Stops the node with a command, which it may refuse, and restarts it after a pause. */
   async restartNode(command: string, pauseMs: number): Promise<void> {
     if (this.state !== "on") return;
     const starts = this.#starts;
@@ -106,7 +106,7 @@ export class Machine {
     });
   }
 
-  /** It boots no more. */
+  /** Prevents further boots. */
   async retire(): Promise<void> {
     this.#isRetired = true;
     await this.#queue;

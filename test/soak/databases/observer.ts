@@ -1,4 +1,4 @@
-// Asks each database server directly, all the time, and compares with what the cluster says: never two primaries, never green while replication is broken.
+// Polls each database server directly, and checks two invariants: never two primaries, and never a green status while replication is broken.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Reading } from "./kinds.ts";
@@ -19,15 +19,15 @@ interface Server {
   readonly machine: Machine;
   readonly session: Session;
   reading: Reading | undefined;
-  /** When the reading was asked for. */
+  /** When the reading was requested. */
   askedMs: number;
-  /** When the first of its unbroken series of answers as primary came, and when the last one was asked for. */
+  /** Its current unbroken period as primary: from the first such response to the last such request. */
   primary: { readonly fromMs: number; readonly untilMs: number } | undefined;
   brokenSinceMs: number | undefined;
 }
 
 export class Observer {
-  /** How often `status --check` was asked while it had to be red. */
+  /** How often `status --check` was run while it had to be red. */
   statusChecks = 0;
   readonly #rig: Rig;
   readonly #writer: Writer;
@@ -50,7 +50,7 @@ export class Observer {
     return this.#servers.find(({ reading }) => reading?.isPrimary)?.machine;
   }
 
-  /** There is a primary, and all servers have a write that was acknowledged after that time. */
+  /** True if there is a primary, and all servers have a write that was acknowledged after that time. */
   hasReplicatedSince(atMs: number): boolean {
     const first = this.#writer.acknowledged.find((write) => write.atMs > atMs)?.number ?? Number.POSITIVE_INFINITY;
     return this.primary() !== undefined && this.#servers.every(({ reading }) => (reading?.newest ?? 0) >= first);
@@ -83,7 +83,7 @@ export class Observer {
     session.close();
   }
 
-  /** Answers come at different times, so two servers count only if each was primary before the other was last asked. */
+  /** Responses arrive at different times, so two servers count only if each was primary before the other was last polled. */
   #checkPrimaries(): void {
     const both = this.#servers.filter((one) =>
       this.#servers.some(

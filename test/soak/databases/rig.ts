@@ -20,7 +20,7 @@ export class Rig {
   readonly cut = new Set<Machine>();
   onCrash: (machine: Machine) => void = () => {};
   #commands = 0;
-  /** What `status --check` says without the database: in a container, it warns of missing capabilities. */
+  /** The output of `status --check` without the database. In a container, it warns of missing capabilities. */
   #baseline = "";
 
   private constructor(cluster: RecipeCluster, database: Database, journal: Rig["journal"]) {
@@ -38,13 +38,13 @@ export class Rig {
   /** Starts the cluster, without the database yet. */
   static async create(scope: Scope, database: Database, journal: Rig["journal"]): Promise<Rig> {
     const rig = new Rig(await recipeCluster(scope, 3, DEFAULT_TIMES), database, journal);
-    // It would ask each node for everything after each change.
+    // It would request the full state of each node after every change.
     rig.cluster.field.watch.close();
     scope.after(() => Promise.all(rig.machines.map((machine) => machine.retire())));
     return rig;
   }
 
-  /** Resolves when the database takes writes. */
+  /** Resolves when the database accepts writes. */
   async install(): Promise<void> {
     for (const machine of this.machines) await machine.addDisk();
     this.#baseline = await this.#check();
@@ -74,7 +74,7 @@ export class Rig {
     return await this.cluster.attempt(machine.node, command);
   }
 
-  /** The line of `status --check`, without its figures. */
+  /** The output line of `status --check`, without its numbers. */
   async #check(): Promise<string> {
     return (await this.operate("systole status --check")).out.replace(/ \|.*/s, "");
   }

@@ -1,4 +1,4 @@
-// A lasting connection to a database through its command-line client: one line in, one line out.
+// A persistent database connection through the command-line client: one line in, one line out.
 
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
@@ -15,7 +15,7 @@ export class Session {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** One request at a time. Without the expected answer it closes the connection, and the next request opens a new one. */
+  /** One request at a time. Without the expected response it closes the connection, and the next request opens a new one. */
   async ask(request: string, expected: RegExp): Promise<string | undefined> {
     this.#child ??= this.#connect();
     const timer = setTimeout(() => this.#onAnswer(undefined), this.#timeoutMs);

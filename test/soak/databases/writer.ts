@@ -1,4 +1,4 @@
-// A client that writes numbers all the time, and remembers which were acknowledged.
+// A client that continuously writes numbers, and records which were acknowledged.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Database } from "./kinds.ts";

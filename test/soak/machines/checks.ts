@@ -1,4 +1,4 @@
-// What must hold in every scenario, and the figures of a run.
+// Invariants of every scenario, and the statistics of a run.
 
 import { Client } from "./client.ts";
 import type { Cluster, Placement } from "./cluster.ts";
@@ -18,7 +18,7 @@ export class Checks {
     this.#cluster = cluster;
   }
 
-  /** Records the result, and goes on. */
+  /** Records the result, and continues. */
   expect(what: string, holds: boolean, evidence: unknown = ""): void {
     this.figures.checks += 1;
     const text = holds || evidence === "" ? what : `${what}: ${JSON.stringify(evidence)}`;
@@ -26,7 +26,7 @@ export class Checks {
     if (!holds) this.faults.push(text);
   }
 
-  /** Runs `work` while a client writes, then looks for every acknowledged record. */
+  /** Runs `work` while a client writes, then verifies every acknowledged record. */
   async whileWriting(work: (placement: Placement, client: Client) => Promise<void>): Promise<void> {
     const placement = await this.#cluster.settled();
     const startedEpochMs = Date.now();

@@ -1,4 +1,4 @@
-// The client that never stops: sends numbered records to the virtual IP, and remembers those that were acknowledged.
+// A client that continuously sends numbered records to the virtual IP, and tracks the acknowledged ones.
 
 import { randomUUID } from "node:crypto";
 import { createInterface } from "node:readline";
@@ -8,7 +8,7 @@ import type { Lab } from "./lab.ts";
 
 const RECORD_PAUSE_MS = 250;
 const RECONNECT_PAUSE_MS = 2_000;
-/** Ends a connection to a machine that has gone silent. */
+/** Idle timeout of a connection to an unresponsive machine. */
 const SILENCE_SECONDS = 20;
 
 export interface Acknowledgement {

@@ -57,7 +57,7 @@ export class Cluster {
     }
   }
 
-  /** Waits until both nodes are online and can be fenced, all services run, and nothing is under way. */
+  /** Waits until both nodes are online and can be fenced, all services run, and nothing is pending. */
   settled(): Promise<Placement> {
     return until("the cluster has settled", async () => {
       const { nodes, resources, transition, fencing } = await this.status(this.nodes[0]);
@@ -80,7 +80,7 @@ export class Cluster {
     });
   }
 
-  /** Stops services, nodes and machines in an orderly way, and keeps their disks. The services start again after `resume`. */
+  /** Shuts down services, nodes and machines cleanly, and saves their disks. The services start again after `resume`. */
   async save(name: string): Promise<void> {
     await this.systole("cluster", "stop", "--start-again", "--yes");
     await this.onBoth(async (node) => {
@@ -96,7 +96,7 @@ export class Cluster {
   }
 
   async boot(): Promise<void> {
-    // Sequential: the first guest makes the network.
+    // Sequential, because the first guest creates the network.
     await this.lab.tool(["up", "2"]);
   }
 }

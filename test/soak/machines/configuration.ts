@@ -1,4 +1,4 @@
-// What the cluster runs: a file system, a virtual IP, the ledger as a unit of systemd, and a process that the node starts itself.
+// The cluster's resources: a file system, a virtual IP, the ledger as a systemd unit, and a process that the node starts itself.
 
 import { pairs } from "../../process/field.ts";
 
@@ -63,7 +63,7 @@ const ON_MIRROR = `<rsc_colocation id="with-mirror" rsc="site" with-rsc="mirror"
 
 const FENCING = `<primitive id="watchdog" class="stonith" type="systole:watchdog">${set("instance_attributes", "watchdog-parameters", { disk: WATCHDOG_DISK })}</primitive>`;
 
-/** Two nodes must have a device. This one is for neither of them. */
+/** A two-node cluster must have a fence device. This one covers neither node. */
 const IDLE_FENCING = `<primitive id="idle" class="stonith" type="systole:dummy">${set("instance_attributes", "idle-parameters", { directory: "/run", pcmk_host_list: "n3" })}</primitive>`;
 
 /** `unfenced`: in maintenance and without a watchdog, so that a node can crash under its services. */

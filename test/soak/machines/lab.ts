@@ -1,4 +1,4 @@
-// Debian guests under qemu, through the tool `machines` that lies beside the project.
+// Debian guests under qemu, through the `machines` tool next to the project.
 
 import { type ChildProcessWithoutNullStreams, execFile, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -19,7 +19,7 @@ export function note(text: string): void {
   process.stdout.write(`${new Date().toISOString().slice(11, 19)} ${text}\n`);
 }
 
-/** Resolves to what the program prints; rejects if it fails. */
+/** Resolves with the program's output; rejects if it fails. */
 export function execute(program: string, words: readonly string[], input = "", cwd = PROJECT): Promise<string> {
   return new Promise((resolve, reject) => {
     const options = { cwd, timeout: COMMAND_TIMEOUT_MS, maxBuffer: MAX_OUTPUT_BYTES };
@@ -30,7 +30,7 @@ export function execute(program: string, words: readonly string[], input = "", c
   });
 }
 
-/** Polls slowly, because each poll takes the guests' processor time. A rejection means "not yet": the guest may be rebooting. */
+/** Polls slowly, because each poll costs the guests CPU time. A rejection means "not yet": the guest may be rebooting. */
 export async function until<T>(what: string, condition: () => Promise<T | false | undefined>): Promise<T> {
   const deadlineMs = performance.now() + WAIT_TIMEOUT_MS;
   let last = "";

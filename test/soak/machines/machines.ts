@@ -1,4 +1,4 @@
-// `npm run soak -- machines`: the Debian package on guests that really boot, under a client that writes all the time.
+// `npm run soak -- machines`: tests the Debian package on virtual machines that really boot, while a client writes continuously.
 
 import { existsSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -34,7 +34,7 @@ function refuse(reason: string): false {
   return false;
 }
 
-/** Runs the scenarios; whether nothing was found. */
+/** Runs the scenarios. Returns true if they found no violation. */
 export async function machines(options: readonly string[]): Promise<boolean> {
   const names = textOption(options, "scenarios")?.split(",") ?? Object.keys(SCENARIOS);
   if (!names.every(isName) || options.includes("--help")) return refuse(USAGE);
@@ -70,7 +70,7 @@ export async function machines(options: readonly string[]): Promise<boolean> {
   return checks.faults.length === 0;
 }
 
-/** Resolves to whether the scenario has run to its end. */
+/** Resolves with whether the scenario ran to completion. */
 async function play(name: Name, scene: Scene): Promise<boolean> {
   const { cluster, checks } = scene;
   const faults = checks.faults.length;

@@ -127,7 +127,7 @@ const restartNode: Fault = async (scene, { active }) => {
   scene.checks.expect("the services are the same processes", (await servicePids(active)) === services);
 };
 
-/** The node ends under its services: on request, then by a crash. Nothing can fence the crashed node, so the guests are switched off afterwards. */
+/** The node exits while its services run: first on request, then by a crash. Nothing can fence the crashed node, so the guests are powered off afterwards. */
 async function restart(scene: Scene): Promise<void> {
   const { cluster, checks } = scene;
   await withStorage(scene, "disk", restartNode);
@@ -163,14 +163,14 @@ async function upgrade(scene: Scene): Promise<void> {
   await checks.whileWriting((placement, client) => shutDown("reboot")(scene, placement, client));
 }
 
-/** The order is added after the start, so that only the node's own unit can keep it from closing a cycle. Gone after the boot. */
+/** The ordering is added after the start, so that only the node's own unit can prevent a cycle. It is gone after the boot. */
 const orderAfterBoot: Fault = async (scene, placement, client) => {
   await placement.active.write("/run/systemd/system/ledger.service.d/late.conf", "[Unit]\nAfter=multi-user.target\n");
   await placement.active.run("systemctl daemon-reload");
   await shutDown("poweroff")(scene, placement, client);
 };
 
-/** A second fault must wait until the mirror is whole again. */
+/** A second fault must wait until the mirror is in sync again. */
 const onWholeMirror =
   (fault: Fault): Fault =>
   async (scene, placement, client) => {

@@ -1,4 +1,4 @@
-// From nothing to saved disks: "base" has Debian with NFS and DRBD, and "release" a cluster of the earlier release. Neither depends on this build.
+// Builds the saved disks from scratch: "base" has Debian with NFS and DRBD, and "release" a cluster of the earlier release. Neither depends on this build.
 
 import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";

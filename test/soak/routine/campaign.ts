@@ -1,4 +1,4 @@
-// The routine campaign, inside its capsule: rounds of all routines in random order, and then a search for every acknowledged write.
+// The routine campaign, inside its capsule. Runs rounds of all routines in random order, then verifies every acknowledged write.
 
 import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -18,7 +18,7 @@ import { replicating, startStack } from "./stack.ts";
 /** Longer than the interval of every monitor of the stack. */
 const LAST_WATCH_MS = 25_000;
 
-/** Resolves with the figures. */
+/** Resolves with the statistics. */
 async function run(scope: Scope, plan: Plan, journal: Journal): Promise<string> {
   const cluster = await startStack(scope, plan.fromRelease, journal.directory);
   const { http, sql } = startClients(cluster);

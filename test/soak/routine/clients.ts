@@ -1,4 +1,4 @@
-// The clients that never stop: one fetches a page over a new connection each time, one writes to the database over a lasting one.
+// Continuous clients: one fetches a page over a new connection each time, and one writes to the database over a persistent connection.
 
 import type { RecipeCluster } from "../../interop/recipe.ts";
 import { POSTGRESQL, VIRTUAL_IP } from "../databases/kinds.ts";
@@ -10,7 +10,7 @@ import { DATABASE_SERVICES, PAGE, WEB_IP, WEB_SERVICES } from "./stack.ts";
 const TIMEOUT_MS = 15_000;
 const PAUSE_MS = 50;
 
-/** Answers each URL on its input with one line. */
+/** Prints one line for each URL on its input. */
 const HTTP_CLIENT = `readline.createInterface(process.stdin).on("line", (url) =>
   http.get(url, { agent: false }, (response) => require("node:stream/consumers").text(response).then((body) => body.trim().split("\\n")[0], String).then(console.log))
     .on("error", (error) => console.log(error.code)))`;

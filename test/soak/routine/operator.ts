@@ -9,7 +9,7 @@ import type { Client } from "./clients.ts";
 import { identities, settled } from "./stack.ts";
 import { type Planned, unplanned } from "./verdict.ts";
 
-/** Some commands return before the coordinator has begun its transition. What comes later still is found by the next step. */
+/** Some commands return before the coordinator has begun its transition. Anything later than this is caught by the next step. */
 const REACTION_MS = 1_000;
 
 export class Operator {
@@ -50,7 +50,7 @@ export class Operator {
     await this.step(`${node.name}: ${command}`, actions, () => this.#attempt(node, `${command} --yes --wait`));
   }
 
-  /** Restarts the node with the program under test while its services run on. */
+  /** Restarts the node with the program under test while its services keep running. */
   upgrade(node: FieldNode): Promise<void> {
     const { field, sh } = this.#cluster;
     return this.step(`${node.name}: systole stop --keep-services, and a start`, [], async () => {

@@ -12,7 +12,7 @@ export interface Plan {
   readonly routines: readonly Routine[];
   /** The stack is set up on nodes of release 5ee2072, which are then upgraded. */
   readonly fromRelease: boolean;
-  /** The logs stay although nothing was found. */
+  /** Keep the logs even without a violation. */
   readonly keep: boolean;
 }
 

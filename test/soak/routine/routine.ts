@@ -1,4 +1,4 @@
-// `npm run soak -- routine`: every routine command in random order, on a stack whose clients never stop. The campaign itself runs in a capsule.
+// `npm run soak -- routine`: runs every routine command in random order, on a stack with continuous clients. The campaign itself runs in a capsule.
 
 import { fileURLToPath } from "node:url";
 import { missing } from "../../interop/agent-at-work.ts";
@@ -16,7 +16,7 @@ const PROGRAMS = {
   ping: "iputils-ping",
 };
 
-/** Runs the campaign; whether nothing was found. */
+/** Runs the campaign. Returns true if it found no violation. */
 export async function routine(options: readonly string[]): Promise<boolean> {
   const plan = parsePlan(options);
   if (plan === undefined) {

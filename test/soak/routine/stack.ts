@@ -82,7 +82,7 @@ export async function startStack(scope: Scope, fromRelease: boolean, logDirector
   return cluster;
 }
 
-/** Resolves when all nodes are members, everything runs, and no transition is under way. */
+/** Resolves when all nodes are members, everything runs, and no transition is in progress. */
 export async function settled(field: Field): Promise<void> {
   const witness = field.node("n1");
   await field.together(...field.nodes);

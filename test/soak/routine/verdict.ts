@@ -1,4 +1,4 @@
-// What a step has touched although its plan did not name it.
+// Finds the effects of a step that its plan did not list.
 
 import { baseId } from "../../../runtime/model/cib/resources.ts";
 import type { ClusterEvent } from "../../../runtime/services/messages.ts";
@@ -6,7 +6,7 @@ import type { PlannedAction } from "../../../runtime/services/scheduler/result.t
 
 export type Planned = Pick<PlannedAction, "verb" | "subject">;
 
-/** What was observed from the end of the step before to the end of this one. */
+/** Observations from the end of the previous step to the end of this one. */
 export interface Observed {
   readonly events: readonly Pick<ClusterEvent, "kind" | "code" | "severity" | "text" | "resource">[];
   /** The services that have another process or node than before. */

@@ -1,4 +1,4 @@
-// The planner's thread, its copy of the CIB, and what a node prepares for a failover.
+// Tests the planner thread, its copy of the CIB, and a node's preparation for failover.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -24,7 +24,7 @@ import { scaleCib } from "../../../bench/scale-cib.ts";
 const NOW = 1_700_000_000;
 const LARGE = parseXml(scaleCib(4, 600));
 
-test("a copy follows any row of versions, with elements that are shared, moved, or cannot be told apart", () => {
+test("a copy follows any sequence of versions, with shared, moved or indistinguishable elements", () => {
   const recipe = fc.tuple(
     fc.constantFrom("a", "b"),
     fc.constantFrom("1", "2", undefined),
@@ -53,7 +53,7 @@ test("what two versions share is not sent", () => {
   assert.deepEqual([...copySteps(LARGE, withAttributes(LARGE, { epoch: "9" }))].slice(1), [0, 1, null]);
 });
 
-test("the thread makes the same plans and finds the same reasons, also after a change and after a rest", async (t) => {
+test("the thread makes the same plans and finds the same reasons, also after a change and after idling", async (t) => {
   let starts = 0;
   const planner = new Planner(assert.fail, () => {
     starts += 1;
@@ -77,7 +77,7 @@ test("the thread makes the same plans and finds the same reasons, also after a c
   assert.equal(starts, 2);
 });
 
-test("when the thread fails, that is said once, and plans are made without it", async () => {
+test("a thread failure is reported once, and planning continues without it", async () => {
   const warnings: string[] = [];
   const planner = new Planner(
     (text) => warnings.push(text),
@@ -89,7 +89,7 @@ test("when the thread fails, that is said once, and plans are made without it", 
   assert.equal(planner.usesThread(LARGE), false);
 });
 
-test("a silent thread is ended, and later another one is tried", async (t) => {
+test("an unresponsive thread is terminated, and a new one is tried later", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const listens = `const { parentPort } = require("node:worker_threads");
     parentPort.on("message", ({ type }) => type === "plan" && console.log("asked"));`;
@@ -107,7 +107,7 @@ test("a silent thread is ended, and later another one is tried", async (t) => {
   assert.equal(planner.usesThread(LARGE), true);
 });
 
-test("a quiet node has its digests; the coordinator and its heir have planned once for the death of the other", async () => {
+test("an idle node has its digests; the coordinator and its successor have each planned once for the other's failure", async () => {
   const members = [1, 2, 3].map((id) => ({ id, incarnation: 1, featureLevel: 4, primaryNumber: 1, seniority: 1 }));
   const standing = {
     ...initialQuorumState({ id: { number: 1, proposer: 1 }, members, departures: [] }, 1),

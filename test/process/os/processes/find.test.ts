@@ -1,4 +1,4 @@
-// Processes as /proc shows them: found by a mark, descendants included, zombies and strangers not, killed only by identity.
+// Tests process lookup in /proc: by mark, with descendants, without zombies or unrelated processes; and killing by identity.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -12,7 +12,7 @@ import { eventually } from "../../../eventually.ts";
 const mark = randomUUID();
 const children: ChildProcess[] = [];
 
-/** A shell with the mark that says when it has come to its point. */
+/** Starts a marked shell that reports when it is ready. */
 async function shell(script: string, value = mark): Promise<{ readonly pid: number; readonly said: string }> {
   const child = spawn("sh", ["-c", script], {
     env: { PATH: process.env["PATH"] ?? "", SYSTOLE_TEST: value },
@@ -30,14 +30,14 @@ describe("processes", { skip: process.platform === "linux" ? false : "missing: L
       try {
         if (pid !== undefined) process.kill(-pid, "SIGKILL");
       } catch {
-        // It has ended.
+        // The process has exited.
       }
     }
   });
 
   const found = async () => (await findProcesses({ marker: `SYSTOLE_TEST=${mark}` })).map(({ pid }) => pid);
 
-  test("by mark: who carries it, and descendants that do not, but not those with another value", async () => {
+  test("a mark finds its carriers and their unmarked descendants, but not those with another value", async () => {
     assert.deepEqual(await found(), []);
     const plain = await shell("sleep 1000 & echo $!; wait");
     const bare = await shell("env -i sleep 1000 & echo $!; wait");
@@ -48,7 +48,7 @@ describe("processes", { skip: process.platform === "linux" ? false : "missing: L
     assert.deepEqual(await found(), expected);
   });
 
-  test("killed by identity, they are gone, and a wrong start time kills nobody", async () => {
+  test("a kill by identity works, and a wrong start time kills nothing", async () => {
     const victims = await findProcesses({ marker: `SYSTOLE_TEST=${mark}` });
     const [first] = victims;
     assert.ok(first);
@@ -61,8 +61,8 @@ describe("processes", { skip: process.platform === "linux" ? false : "missing: L
     assert.deepEqual(await found(), []);
   });
 
-  test("a zombie does not live", async () => {
-    // The shell becomes a sleep that never collects its child.
+  test("a zombie is not alive", async () => {
+    // The shell execs a sleep that never reaps its child.
     const parent = await shell("sleep 1000 & echo $!; exec sleep 1000", randomUUID());
     await eventually(
       () => readFileSync(`/proc/${parent.pid}/comm`, "utf8") === "sleep\n",

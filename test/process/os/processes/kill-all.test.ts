@@ -1,4 +1,4 @@
-// The end by force finds what hides from the node that has started it, also from its earlier life, and nobody else.
+// Tests that the forced kill finds processes that escaped from the node or its earlier incarnation, and no others.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -12,10 +12,10 @@ import { claimNode } from "../../../../runtime/os/processes/marks.ts";
 import { processFacts } from "../../../../runtime/os/processes/proc.ts";
 
 const MARKS = join(import.meta.dirname, "../../../../runtime/os/processes/marks.ts");
-/** Leaves its session and its environment; says who it is. */
+/** Leaves its session, clears its environment, and prints its pid. */
 const HIDDEN = "env -i setsid sh -c 'echo $$; exec sleep 1000' & wait";
 
-/** A node with this state directory that has started a service; it ends as soon as that runs. */
+/** Runs a node with this state directory that starts a service and then exits. */
 async function earlierLife(stateDirectory: string): Promise<number> {
   const program = `import { spawn } from "node:child_process";
     import { claimNode } from ${JSON.stringify(MARKS)};
@@ -41,7 +41,7 @@ const folder = mkdtempSync(join(tmpdir(), "systole-forced-end-"));
 const skip = claimNode(folder) === undefined ? "missing: Linux with the package koffi" : false;
 test.after(() => rmSync(folder, { recursive: true, force: true }));
 
-test("what this life and an earlier one have started is killed, and nothing of another node", { skip }, async () => {
+test("processes of this and an earlier incarnation are killed, but none of another node", { skip }, async () => {
   const foreign = await earlierLife(join(folder, "another"));
   const before = await earlierLife(folder);
   const now = await saidPid(spawn("sh", ["-c", HIDDEN], { detached: true, stdio: ["ignore", "pipe", "ignore"] }));

@@ -1,4 +1,4 @@
-// The mark by which a node's processes are known: inherited, renewed where it was taken away.
+// Tests the mark that identifies a node's processes: it is inherited, and restored where it was removed.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -20,7 +20,7 @@ test("a node is found by the environment that it was started with", { skip }, ()
   assert.equal(nodesWith("SYSTOLE_TEST_NODE=another").size, 0);
 });
 
-test("a service has a number of its own, from its first moment and for all that it starts", { skip }, async () => {
+test("a service has its own number from the start, shared by all its descendants", { skip }, async () => {
   const mark = newMark();
   const child = startMarked(mark, () =>
     spawn("sh", ["-c", "env -i setsid sleep 1000 & echo $!; exec sleep 1000"], {
@@ -57,7 +57,7 @@ test("what a program starts through runuser, which resets all limits, is marked 
   }
 });
 
-test("services that are looked for at the same time are told apart, again and again", { skip }, async (t) => {
+test("concurrent lookups of services never confuse them", { skip }, async (t) => {
   const services = ["a", "b", "c"].map((name) => {
     const signs = { token: `${name}${process.pid}`, mark: newMark() };
     const env = name === "c" ? process.env : { ...process.env, [TOKEN_NAME]: signs.token };

@@ -1,4 +1,4 @@
-// One command for a plugin, with real programs.
+// Tests running a plugin's command, with real programs.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -22,7 +22,7 @@ test("output, input, environment, directory", async () => {
   assert.equal((await runCommand("printf", ["%s|", "a b", "$HOME", "*"], {}, around)).stdout, "a b|$HOME|*|");
 });
 
-test("without input a program reads an end, and bash does not read its user's settings", async () => {
+test("without input a program reads EOF, and bash does not read its user's settings", async () => {
   const home = mkdtempSync(join(tmpdir(), "systole-run-"));
   try {
     writeFileSync(join(home, ".bashrc"), "echo settings\n");
@@ -33,7 +33,7 @@ test("without input a program reads an end, and bash does not read its user's se
   }
 });
 
-test("an exit code is an error that quotes stderr, unless it is wanted", async () => {
+test("an unexpected exit code is an error that quotes stderr", async () => {
   await assert.rejects(sh("echo reason >&2; exit 4"), {
     code: "generic",
     message: "sh failed with exit code 4: reason",
@@ -43,7 +43,7 @@ test("an exit code is an error that quotes stderr, unless it is wanted", async (
   assert.equal((await sh("exit 4", { allowFailure: true })).code, 4);
 });
 
-test("what cannot be run says why", async () => {
+test("a program that cannot run reports the reason", async () => {
   await assert.rejects(runCommand("no-such-program", [], {}, around), { code: "not-installed", message: /install it/ });
   await assert.rejects(runCommand("/etc/passwd", [], {}, around), { code: "privileges", message: /EACCES/ });
   await assert.rejects(sh("true", { directory: "/no/such" }), { code: "arguments", message: /working directory/ });
@@ -62,18 +62,18 @@ test("a missing program is reported as missing, also with a directory in PATH th
   await assert.rejects(runCommand("not-executable", [], { env }, ordinary), { code: "privileges" });
 });
 
-test("too much output ends the command", async () => {
+test("too much output terminates the command", async () => {
   await assert.rejects(sh("yes"), { code: "generic", message: /printed more than 1048576 bytes/ });
 });
 
-test("an aborted command and its children are ended, and the caller does not wait", async () => {
+test("an aborted command and its children are terminated, and the caller does not wait", async () => {
   const controller = new AbortController();
   const running = sh("sleep 1000 & echo started >&2; wait", {}, controller.signal);
   setTimeout(() => controller.abort(new Error("enough")), 50);
   await assert.rejects(running, { message: "enough" });
 });
 
-test("something left behind with the pipe in hand does not hold the call", async () => {
+test("a leftover process that holds the pipe does not block the call", async () => {
   const { stdout } = await sh("sleep 1000 & echo $!");
   assert.match(stdout, /^[1-9]\d*\n$/);
   assert.ok(process.kill(Number(stdout), "SIGKILL"), "it still ran when the call returned");

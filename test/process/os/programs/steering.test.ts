@@ -1,4 +1,4 @@
-// Variables that make another program of a granted one: the list, and real programs that do what it says of them.
+// Tests the list of environment variables that make a granted program run another one, against real programs.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -19,7 +19,7 @@ writeFileSync(join(folder, "lib.cjs"), `require("node:child_process").execFileSy
 writeFileSync(join(folder, "lib.mk"), `$(shell ${other})\n`);
 writeFileSync(join(folder, "wgetrc"), `use_askpass=${other}\n`);
 
-/** A program with harmless arguments, and the variables with which it starts the other one. */
+/** Programs with harmless arguments, and the variables that make them start another program. */
 const PROGRAMS: Readonly<Record<string, { readonly args: string[]; readonly env: Readonly<Record<string, string>> }>> =
   {
     tar: {
@@ -42,7 +42,7 @@ const PROGRAMS: Readonly<Record<string, { readonly args: string[]; readonly env:
     bash: { args: ["-c", "true"], env: { BASH_ENV: other } },
   };
 
-describe("a program starts another one by its environment, and these variables need a permission", () => {
+describe("variables that make a program start another one need a permission", () => {
   for (const [program, { args, env }] of Object.entries(PROGRAMS)) {
     const isThere = spawnSync("sh", ["-c", `command -v ${program}`]).status === 0;
     test(program, { skip: isThere ? false : `${program} is not installed` }, () => {
@@ -71,7 +71,7 @@ test("the list covers what agents commonly start", () => {
   for (const name of steering.split(/\s+/)) assert.equal(codeLoadingVariables({ [name]: "x" }).length, 1, name);
 });
 
-test("what harmless plugins pass needs no permission", () => {
+test("variables that harmless plugins pass need no permission", () => {
   const harmless = `LC_ALL LANG TZ TERM COLUMNS USER LOGNAME DEBIAN_FRONTEND IPMI_PASSWORD IPMITOOL_PASSWORD PGPASSWORD PGHOST PGPORT PGUSER PGDATABASE PGDATA
     PGOPTIONS PGCONNECT_TIMEOUT MYSQL_PWD MYSQL_HOST MYSQL_TCP_PORT REDISCLI_AUTH RSYNC_PASSWORD SSHPASS ORACLE_HOME ORACLE_SID TNS_ADMIN DB2INSTANCE
     DOCKER_HOST AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN AWS_REGION AWS_DEFAULT_REGION AZURE_TENANT_ID AZURE_CLIENT_SECRET

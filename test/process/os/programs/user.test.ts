@@ -1,4 +1,4 @@
-// Programs that run as another user: user, groups and variables change, and nothing else.
+// Tests running programs as another user: only the user, groups and variables change.
 
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
@@ -18,7 +18,7 @@ test("a program has the user, its groups and its variables, and keeps the node's
   assert.match(stdout, /^daemon daemon daemon \/usr\/sbin daemon daemon n1\n$/);
 });
 
-test("a program that is not there is not installed, for every user", { skip }, async () => {
+test("a missing program is reported as not installed, for every user", { skip }, async () => {
   for (const program of ["no-such-program", "/no/such/program"])
     await assert.rejects(runCommand(program, [], { user: "daemon" }, around), { code: "not-installed" });
   await assert.rejects(runCommand("true", [], { user: "daemon", directory: "/no/such" }, around), {
@@ -26,12 +26,12 @@ test("a program that is not there is not installed, for every user", { skip }, a
   });
 });
 
-test("who is no user of this node is refused, also with more of the line of one", async () => {
+test("an unknown or malformed user name is refused", async () => {
   for (const user of ["no-such-user", "root:x", "", "-x", "0", "daemon\nroot"])
     await assert.rejects(runCommand("true", [], { user }, around), { code: "not-installed", message: /has no user/ });
 });
 
-test("a node that is not root runs nothing as somebody else", (t) => {
+test("a node that is not root runs nothing as another user", (t) => {
   const { getuid } = process;
   t.after(() => {
     if (getuid !== undefined) process.getuid = getuid;

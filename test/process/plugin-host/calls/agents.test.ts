@@ -1,4 +1,4 @@
-// What runs is stopped as it was started: after its configuration changed, after it was deleted, and in the node's next life.
+// Tests that a resource is stopped with the parameters that started it: after a change, after deletion, and in the node's next incarnation.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
@@ -17,7 +17,7 @@ after(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** What a plugin may wish without declaring it, and the line that is missing. */
+/** Undeclared requests of a plugin, each with the missing manifest line. */
 const WISHES = {
   'ctx.run("ip")': 'run: ["ip"]',
   "ctx.daemon.adopt()": 'daemon: ["..."]',
@@ -33,7 +33,7 @@ const WISHES = {
   'ctx.fs.readText("/etc/hostname")': 'read: ["/etc/hostname"]',
 };
 
-/** Keeps a marker file, says what it finds in its state, and can be told to ask for what it does not declare. */
+/** Keeps a marker file, reports its stored state, and can be made to use undeclared capabilities. */
 const marker = (name: string): string => `import { defineResourceAgent, Type } from "systole/sdk";
 const wishes: Record<string, (ctx: any) => unknown> = {
   ${Object.keys(WISHES)
@@ -134,7 +134,7 @@ test("a resource whose parameters were changed is stopped with the old ones, and
   assert.equal(await stateOf("a", fresh), "running");
 });
 
-test("an agent that can reload says so, and then counts as started with the new parameters", async () => {
+test("an agent that can reload reports it, and then counts as started with the new parameters", async () => {
   const [old, fresh] = ["old", "fresh"].map((text) => ({ file: join(folder, "fluid"), text }));
   assert.ok(old && fresh);
   const reloads = { ...done, notes: { restart: [] } };
@@ -144,7 +144,7 @@ test("an agent that can reload says so, and then counts as started with the new 
   assert.equal(await stateOf("f", fresh, "fluid"), "running");
 });
 
-test("a promoted one that was changed or deleted is demoted, and read as such", async () => {
+test("a promoted instance that was changed or deleted is demoted, and monitored as such", async () => {
   const parameters = { file: join(folder, "promoted"), text: "old" };
   assert.deepEqual(await call("start", "p", parameters), done);
   for (const configured of [{ ...parameters, text: "new" }, { file: parameters.file }, {}]) {
@@ -155,7 +155,7 @@ test("a promoted one that was changed or deleted is demoted, and read as such", 
   assert.match(await stateOf("p", { ...parameters, text: "new" }), /text changed since/, "a look at the resource");
 });
 
-test("what was deleted, or configured wrongly, is stopped; by the next life of the node too", async () => {
+test("a deleted or misconfigured resource is stopped, also by the node's next incarnation", async () => {
   for (const [id, configured] of Object.entries({ deleted: {}, wrong: { file: "relative", fiel: "x" } })) {
     const parameters = { file: join(folder, id) };
     assert.deepEqual(await call("start", id, parameters), done);
@@ -168,7 +168,7 @@ test("what was deleted, or configured wrongly, is stopped; by the next life of t
   }
 });
 
-test("a resource of another agent now is stopped by the one that started it, and its state is not handed on", async () => {
+test("a resource whose agent changed is stopped by the old agent, and its state is not passed on", async () => {
   const parameters = { file: join(folder, "changed") };
   assert.deepEqual(await call("start", "c", parameters), done);
   assert.equal(await stateOf("c", parameters), "running");
@@ -186,7 +186,7 @@ test("a resource of another agent now is stopped by the one that started it, and
   assert.equal(said.at(-1), "state of undefined");
 });
 
-test("a probe that is refused is not running, and a start that was allowed nothing leaves nothing to stop", async () => {
+test("a refused probe means not running, and a fully denied start leaves nothing to stop", async () => {
   const denied = { file: join(folder, "denied"), does: 'ctx.run("ip")' };
   const probe = await call("monitor", "d", denied);
   assert.ok(probe.outcome === "error" && probe.code === "arguments", "not running, and not allowed here");
@@ -198,14 +198,14 @@ test("a probe that is refused is not running, and a start that was allowed nothi
   assert.ok(stop.outcome === "state" && stop.state === "stopped", JSON.stringify(stop));
 });
 
-test("a start that was refused for a parameter leaves nothing to stop, whatever the agent makes of its lack", async () => {
+test("a start refused for a parameter leaves nothing to stop, however the agent handles the missing value", async () => {
   const wrong = { file: "relative" };
   assert.equal((await call("start", "w", wrong)).outcome, "error");
   const stop = await call("stop", "w", wrong);
   assert.ok(stop.outcome === "state" && stop.state === "stopped", JSON.stringify(stop));
 });
 
-test("what the manifest does not declare is denied with the line that is missing", async () => {
+test("an undeclared capability is denied with the missing manifest line", async () => {
   for (const [does, line] of Object.entries(WISHES)) {
     const outcome = await call("monitor", "u", { file: join(folder, "u"), does });
     assert.ok(
@@ -215,18 +215,18 @@ test("what the manifest does not declare is denied with the line that is missing
   }
 });
 
-test("a full state directory makes no stop fail", async () => {
+test("a full state directory does not fail a stop", async () => {
   const stateDirectory = join(folder, "full");
   host = newLife(stateDirectory);
   const parameters = { file: join(folder, "f") };
   assert.deepEqual(await call("start", "f", parameters), done);
-  // Nothing can be written in the place of the file any more.
+  // The file can no longer be replaced.
   mkdirSync(join(stateDirectory, "plugins/state/f.json.new"));
   assert.deepEqual(await call("stop", "f", parameters), done);
   assert.equal(await stateOf("f", parameters), "stopped");
 });
 
-test("what was left running does not count as stopped when its plugin is gone, until the machine has rebooted", async () => {
+test("a running resource whose plugin is gone does not count as stopped until the machine has rebooted", async () => {
   const directory = join(folder, "left-running");
   const parameters = { file: join(folder, "left") };
   const stateFile = join(directory, "plugins/state/left.json");

@@ -1,4 +1,4 @@
-// Alert sinks as the node's driver sees them: plugins really in their sandbox, and programs as Pacemaker's alert agents are.
+// Tests alert sinks through the plugin host: sandboxed plugins, and programs in the style of Pacemaker's alert agents.
 
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
@@ -100,7 +100,7 @@ function call({ timeoutMs = 120_000, check, ...sink }: Given): Promise<AlertOutc
 
 const wicked = (does: string, more: Given = {}) => call({ ...more, parameters: { does } });
 
-test("a sandboxed sink delivers to the recipient that it was granted, and to nobody else", async () => {
+test("a sandboxed sink delivers only to its granted recipient", async () => {
   assert.deepEqual(await wicked("post", { recipient: url }), { outcome: "done" });
   assert.deepEqual(posted.splice(0), ["resource monitor of web on node1 failed: it is not running"]);
   const denied = await wicked("stray", { recipient: url });
@@ -108,20 +108,20 @@ test("a sandboxed sink delivers to the recipient that it was granted, and to nob
   assert.ok(events.some(({ code, resource }) => code === "permission-denied" && resource === "ops"));
 });
 
-test("what may pass is an error, what will not is refused, and secrets stay secret", async () => {
+test("a transient failure is an error, a permanent one is a refusal, and secrets are redacted", async () => {
   assert.deepEqual(await wicked("throw"), { outcome: "error", reason: "no way with ******" });
   assert.deepEqual(await wicked("refuse"), { outcome: "refused", reason: "never" });
   assert.deepEqual(await wicked("later"), { outcome: "error", reason: "busy, ******", retryAfterMs: 5000 });
   assert.deepEqual(await wicked("gone"), { outcome: "gone", reason: "moved" });
 });
 
-test("a sink that hangs is late, is shown by name, and the next call works; one that loops loses its process only", async () => {
+test("a hung sink times out and is named, and the next call works; a looping one loses only its process", async () => {
   const late = await wicked("hang", { timeoutMs: 300 });
   assert.equal(late.outcome, "timeout");
   assert.ok(host.inFlight().some(({ kind, subject, overdue }) => kind === "alert" && subject === "ops" && overdue));
   const looped = await wicked("loop", { timeoutMs: 500, id: "loops" });
   assert.equal(looped.outcome, "timeout");
-  // What comes before its process was ended waits for the next one.
+  // A call that arrives before the process was terminated waits for the next process.
   assert.deepEqual(await wicked("nothing", { id: "after" }), { outcome: "done" });
 });
 
@@ -167,12 +167,12 @@ for (const [what, given, reason] of REFUSED) {
   }
 }
 
-test("a look delivers nothing", async () => {
+test("a check delivers nothing", async () => {
   assert.deepEqual(await wicked("post", { recipient: url, check: true }), { outcome: "done" });
   assert.deepEqual(posted, []);
 });
 
-test("syslog reaches a real server over TCP and over UDP, and notices a TCP server that is not there", async () => {
+test("syslog reaches a real server over TCP and UDP, and detects a missing TCP server", async () => {
   const streams = createTcpServer();
   const whole = new Promise<string>((resolve) => {
     streams.once("connection", async (socket) => {
@@ -212,7 +212,7 @@ function program(name: string, text: string, mode = 0o755): string {
   return path;
 }
 
-test("a program finds the facts in the variables of Pacemaker, and runs without rights", async () => {
+test("a program gets the alert in Pacemaker's variables, and runs unprivileged", async () => {
   const seen = join(folder, "seen");
   mkdirSync(seen);
   chmodSync(seen, 0o777);
@@ -248,7 +248,7 @@ test("a program finds the facts in the variables of Pacemaker, and runs without 
   assert.equal(argumentCount, "0");
 });
 
-test("a program that fails or is late says so; one that is in the way of its own rights is refused", async () => {
+test("a program that fails or times out is reported; one with unsuitable permissions is refused", async () => {
   const fails = await call({ path: program("fails.sh", "echo broken >&2; exit 3") });
   assert.equal(fails.outcome, "error");
   assert.match("reason" in fails ? fails.reason : "", /failed with exit code 3: broken/);
@@ -264,7 +264,7 @@ test("a program that fails or is late says so; one that is in the way of its own
   }
 });
 
-test("a link that leads out of the folder, and a variable that decides what runs, are refused", async () => {
+test("a link that leads out of the directory, and a variable that controls what runs, are refused", async () => {
   const link = join(programs, "link.sh");
   symlinkSync("/bin/true", link);
   assert.equal((await call({ path: link })).outcome, "refused");
@@ -278,7 +278,7 @@ test("a link that leads out of the folder, and a variable that decides what runs
   assert.equal(existsSync(mark), false);
 });
 
-test("systole plugin describe knows it by each of its names", async () => {
+test("systole plugin describe finds it by each of its names", async () => {
   for (const name of ["webhook", "systole:webhook"]) {
     const [found] = await host.describe(name);
     assert.equal(found?.kind, "alert");

@@ -1,4 +1,4 @@
-// Arbiters as the node's driver sees them: in their sandbox, against the server of `systole arbiter`, and when they misbehave.
+// Tests sandboxed arbiter plugins through the plugin host, against the `systole arbiter` server and when they misbehave.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -62,7 +62,7 @@ const call = (host: PluginHost, asked: ArbiterCall, timeoutMs = TIMEOUT_MS): Pro
 const ask = (does: string, asked: ArbiterCall = READ, timeoutMs = TIMEOUT_MS): Promise<ArbiterOutcome> =>
   call(open({ plugin: "wicked", parameters: { does } }), asked, timeoutMs);
 
-test("a register on the server of systole arbiter is created, read, replaced, and refused to who comes late", async (t) => {
+test("a register on systole arbiter is created, read and replaced, and a stale write is refused", async (t) => {
   const registers = mkdtempSync(join(tmpdir(), "systole-registers-"));
   const server = await openArbiterServer({
     address: "127.0.0.1",
@@ -91,7 +91,7 @@ test("a register on the server of systole arbiter is created, read, replaced, an
   assert.doesNotMatch(wrong.reason, /hushhush/);
 });
 
-test("what is no clear answer is an error, in a sentence, without secrets", async () => {
+test("an unclear response is an error with a message, without secrets", async () => {
   const replace: ArbiterCall = { verb: "replace", text: "x" };
   for (const does of ['"replaced"', "7", "{}", '{"text":"x"}', '{"text":"x","tag":7}', "[]"]) {
     const outcome = await ask(does);
@@ -106,7 +106,7 @@ test("what is no clear answer is an error, in a sentence, without secrets", asyn
   assert.equal((await ask("hang", READ, 500)).outcome, "timeout");
 });
 
-test("no arbiter, one that there is not, and parameters that are wrong are told as such", async () => {
+test("a missing arbiter, an unknown one and invalid parameters are reported as such", async () => {
   const cases: readonly (readonly [ArbiterSetting | undefined, RegExp])[] = [
     [undefined, /names no arbiter, although the cluster has one/],
     [{ plugin: "nowhere", parameters: {} }, /nowhere/],

@@ -1,4 +1,4 @@
-// The plugin host with a BMC that has room for one session, named by a plugin and by a fence agent in several devices.
+// Tests the plugin host with a single-session BMC that a plugin and a fence agent share across several devices.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -33,7 +33,7 @@ else require("node:http").get("http://" + ip + ":" + ipport + "/" + action, (ans
 `;
 
 const folder = mkdtempSync(join(tmpdir(), "systole-bmcs-"));
-/** The requests that are open; the test answers them. */
+/** Open requests, to which the test responds. */
 const sessions = new Map<ServerResponse, string>();
 const server = createServer(({ url = "" }, response) => {
   sessions.set(response, url.slice(1));

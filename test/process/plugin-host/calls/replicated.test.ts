@@ -97,7 +97,7 @@ test("a report becomes an attribute: one bounded line, without secrets", async (
   assert.deepEqual(figures, { lagMs: 5 });
 });
 
-test("a flawed report fails no monitor, keeps its sound parts, and is one event", async () => {
+test("an invalid report fails no monitor, keeps its valid parts, and causes one event", async () => {
   const answer = { state: "running", degraded: "behind", detail: 7, figures: { "lag ms": 1, gap: "2", lagBytes: 3 } };
   for (let count = 0; count < 2; count += 1) assert.deepEqual(await monitor("flawed", answer), RUNNING);
   assert.deepEqual(reportOf("flawed"), { degraded: "behind", figures: { lagBytes: 3 } });
@@ -109,7 +109,7 @@ test("reports that keep changing exceed no limit", async () => {
     assert.deepEqual(await monitor("busy", { state: "running", figures: { lagMs } }), RUNNING);
 });
 
-test("a report ends with a stop, and with any monitor that gives none", async () => {
+test("a report is cleared by a stop, and by any monitor that returns none", async () => {
   const endings: Record<string, (id: string) => Promise<unknown>> = {
     stop: (id) => call("stop", id),
     plain: (id) => monitor(id, "running"),
@@ -132,7 +132,7 @@ test("a monitor knows its interval, and asks for a recheck no sooner than allowe
   assert.deepEqual(rechecks, [["copying:1", 100]]);
 });
 
-test("an action answers with its sentence, and the record is compared and swapped", async () => {
+test("an action returns its message, and the record is compared and swapped", async () => {
   const claim = (id: string, says: string) => call("action", id, { parameters: { says }, meta: { action: "claim" } });
   assert.deepEqual(await claim("db", "first"), { outcome: "done", reason: "true first" });
   assert.deepEqual(await claim("db", "second"), { outcome: "done", reason: "false first" });

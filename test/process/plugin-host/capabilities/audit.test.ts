@@ -1,4 +1,4 @@
-// What was seen of plugins, written down and read back as the smallest manifest.
+// Tests the audit log of capability use, and the minimal manifest that is derived from it.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
@@ -18,7 +18,7 @@ import { eventually } from "../../../eventually.ts";
 const folder = mkdtempSync(join(tmpdir(), "systole-audit-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-test("parameters become placeholders where they stand as a whole, the longest first", () => {
+test("parameters become placeholders where they match as a whole, the longest first", () => {
   const values = { address: "192.0.2.1", prefix: 24, device: "eth0", url: "http://192.0.2.1:80/x", list: ["a1", "b1"] };
   assert.equal(
     withPlaceholders("ip addr add 192.0.2.1/24 dev eth0", values),
@@ -35,7 +35,7 @@ test("parameters become placeholders where they stand as a whole, the longest fi
   assert.equal(withPlaceholders("rm *", values), "rm ?", "a star that was asked for is none that grants");
 });
 
-test("a host writes each use, and the proposal allows what was seen", { timeout: 600_000 }, async () => {
+test("a host logs each use, and the proposed manifest allows it", { timeout: 600_000 }, async () => {
   const file = join(folder, "audit.jsonl");
   const audit = openAudit(file, assert.fail);
   const host = createPluginHost({
@@ -96,7 +96,7 @@ const use: PluginUse = {
   allowed: true,
 };
 
-test("after the file was renamed, a new one begins under its name, and no line is lost", async () => {
+test("a renamed file is reopened under its name, and no line is lost", async () => {
   const [file, rotated] = [join(folder, "rotated.jsonl"), join(folder, "rotated.jsonl.1")];
   const audit = openAudit(file, assert.fail);
   audit.write({ ...use, resource: "before" });
@@ -114,7 +114,7 @@ test("after the file was renamed, a new one begins under its name, and no line i
   assert.deepEqual([resources(rotated), resources(file)], [["before", "between"], ["after"]]);
 });
 
-test("a file that could not be written is written again once it is opened anew", async () => {
+test("a file that could not be written is written again after reopening", async () => {
   const said: string[] = [];
   const file = join(folder, "later/audit.jsonl");
   const audit = openAudit(file, (text) => said.push(text));
@@ -126,7 +126,7 @@ test("a file that could not be written is written again once it is opened anew",
   assert.deepEqual(JSON.parse(readFileSync(file, "utf8")), use);
 });
 
-test("a file that cannot be written is told once, and nothing waits for it", async () => {
+test("an unwritable file is reported once, and blocks nothing", async () => {
   const said: string[] = [];
   const audit = openAudit(join(folder, "no/such/folder"), (text) => said.push(text));
   audit.write(use);

@@ -1,4 +1,4 @@
-// A node that dies at any step of starting a service finds in its next life what runs, and starts nothing twice.
+// Tests that a node that crashes at any step of starting a service finds it in its next incarnation, and starts nothing twice.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -34,7 +34,7 @@ describe("a node that dies", { skip: process.platform === "linux" ? false : "mis
       });
       const [, signal] = await once(first, "exit");
       assert.equal(signal, "SIGKILL");
-      // It is the other program from the moment on in which the environment is gone.
+      // Once the environment is gone, the process has executed the other program.
       const expected = count === 0 ? 0 : 1;
       await eventually(() => sleepers(seconds) === expected, "the daemon has settled");
       const states = openStateStore(join(folder, "state"));

@@ -1,4 +1,4 @@
-// What daemons print cannot fill a disk, be it the host's own file, one that was renamed or deleted, or one that the operator chose.
+// Tests that daemon output cannot fill a disk, whether it goes to the host's file, a renamed or deleted file, or one that the operator chose.
 
 import assert from "node:assert/strict";
 import {
@@ -31,7 +31,7 @@ function longFile(name: string, mebibytes: number): string {
   return path;
 }
 
-test("a file of the host is cut to its end", () => {
+test("a file of the host is truncated to its tail", () => {
   const path = longFile("own", 2);
   assert.ok((truncateOutput({ path, pid: 0, named: false }) ?? MEBIBYTE) < MEBIBYTE / 8);
   const text = readFileSync(path, "utf8");
@@ -39,24 +39,24 @@ test("a file of the host is cut to its end", () => {
   assert.ok(text.endsWith("\nlast words\n"));
 });
 
-test("a file that the operator chose is cut when the disk is nearly full", () => {
+test("a file that the operator chose is truncated when the disk is nearly full", () => {
   const path = longFile("named", 65);
   const printed = { path, pid: 0, named: true };
   assert.ok((truncateOutput(printed, () => 0.5) ?? 0) > 65 * MEBIBYTE);
   assert.ok((truncateOutput(printed, () => 0.05) ?? MEBIBYTE) < MEBIBYTE);
 });
 
-test("what is not a file of its own is left alone", () => {
+test("anything but a file of its own is left alone", () => {
   assert.equal(truncateOutput({ path: "/dev/null", pid: 0, named: true }), undefined);
   const path = longFile("other", 2);
   assert.equal(truncateOutput({ path, file: "1:1", pid: process.pid, named: false }), undefined);
   assert.ok(statSync(path).size > 2 * MEBIBYTE);
 });
 
-describe("a daemon that prints without end", {
+describe("a daemon that prints endlessly", {
   skip: process.platform === "linux" ? false : "missing: Linux (/proc)",
 }, () => {
-  test("is held, also when its file was renamed", async () => {
+  test("is bounded, also after its file was renamed", async () => {
     const states = openStateStore(join(folder, "state"));
     const outputFolder = join(folder, "output");
     const daemons = openDaemons({ states, outputFolder, childEnvironment: {} });
@@ -64,7 +64,7 @@ describe("a daemon that prints without end", {
     const path = join(outputFolder, "chatty.log");
     const wasCut = (file: string) => readFileSync(file, "latin1").startsWith("[Systole cut this file");
     try {
-      // 4 MiB a second at most: enough to be cut soon, and no load.
+      // At most 4 MiB per second: enough to trigger truncation soon, without causing load.
       await daemon.start("sh", ["-c", "while :; do head -c 400000 /dev/zero | tr '\\0' '\\n'; sleep 0.1; done"]);
       await eventually(() => wasCut(path), "the output is truncated");
       renameSync(path, `${path}.1`);
@@ -80,7 +80,7 @@ describe("a daemon that prints without end", {
   });
 });
 
-test("a file is opened to append, and known by more than its name", () => {
+test("a file is opened for appending, and identified by more than its name", () => {
   const path = join(folder, "fresh");
   const { descriptor, file } = openOutput(path, true);
   closeSync(descriptor);

@@ -1,4 +1,4 @@
-// Daemons with real processes: found again after a restart of Systole, never mistaken, ended with everything they left behind.
+// Tests daemons with real processes: they are found after a restart of Systole, never confused, and stopped with all their descendants.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -16,7 +16,7 @@ const folder = mkdtempSync(join(tmpdir(), "systole-daemons-"));
 const never = new Lifetime();
 const outputFolder = join(folder, "output");
 
-/** As a node that has just started would open them. */
+/** Opens the daemons as a freshly started node would. */
 function open() {
   const states = openStateStore(join(folder, "state"));
   return { states, ...openDaemons({ states, outputFolder, childEnvironment: { MARK: "n1" } }) };
@@ -28,7 +28,7 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     rmSync(folder, { recursive: true, force: true });
   });
 
-  test("one is started once, marked, in a session of its own, and stopped", async () => {
+  test("a daemon is started once, marked, in its own session, and stopped", async () => {
     const daemon = open().of("a", never);
     const identity = await daemon.start("sleep", ["1000"]);
     assert.deepEqual(await daemon.start("sleep", ["1000"]), identity);
@@ -67,7 +67,7 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     await node.of("stranger", never).stop();
   });
 
-  test("another boot ends everything", async () => {
+  test("after a reboot nothing counts as running", async () => {
     const node = open();
     const identity = { pid: process.pid, startTicks: processFacts(process.pid)?.startTicks ?? 0, bootId: "another" };
     node.states.of("d").set("host:daemon", JSON.stringify({ identity, token: "t", program: "sleep", logFile: "" }));
@@ -78,7 +78,7 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     assert.equal(node.states.of("d").get("host:daemon"), undefined);
   });
 
-  test("what it leaves behind is seen, forbids a start, and is killed by a stop", async () => {
+  test("leftover processes are detected, block a start, and are killed by a stop", async () => {
     const daemon = open().of("e", never);
     const leader = await daemon.start("sh", ["-c", "sleep 1000 & setsid sleep 1000 & echo last words; exit 3"]);
     await eventually(() => !lives(leader), "the leader ends");
@@ -90,7 +90,7 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     for (const pid of leftBehind) assert.ok(processFacts(pid)?.ended !== false);
   });
 
-  test("what ignores the signal is killed after the grace", async () => {
+  test("a daemon that ignores the signal is killed after the grace period", async () => {
     const daemon = open().of("f", never);
     const identity = await daemon.start("sh", ["-c", "trap '' TERM; echo deaf; while :; do sleep 1000; done"]);
     await eventually(() => readFileSync(join(outputFolder, "f.log"), "utf8") === "deaf\n", "the trap is set");
@@ -98,7 +98,7 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     assert.ok(!lives(identity));
   });
 
-  test("a signal to read files anew goes to the leader alone, and nowhere once it has ended", async () => {
+  test("a reload signal goes only to the leader, and nowhere once it has exited", async () => {
     const daemon = open().of("reload", never);
     const child = "trap 'echo child told' HUP; echo ready; while :; do sleep 0.01; done";
     const script = `sh -c "${child}" & trap 'echo leader told' HUP; while :; do sleep 0.01; done`;
@@ -115,9 +115,9 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     });
   });
 
-  test("a signal for the leader reaches its children only after its end", async () => {
+  test("a signal for the leader reaches its children only after it exits", async () => {
     const daemon = open().of("leader", never);
-    // The child says which signal it got; the leader says that it ends, and waits for nobody.
+    // The child prints the signal that it got. The leader prints that it exits, and does not wait.
     const child = "trap 'echo child told; exit' TERM; sleep 1000 & echo ready; wait";
     const script = `trap 'echo leader told; sleep 0.2; echo leader ends; exit' TERM; sh -c "${child}" & wait`;
     await daemon.start("sh", ["-c", script]);
@@ -156,7 +156,7 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     await node.of("g", never).stop({ graceMs: 0 });
   });
 
-  test("what cannot be written down is not left running", async () => {
+  test("a daemon that cannot be recorded is not left running", async () => {
     const node = open();
     mkdirSync(join(folder, "state/i.json.new"), { recursive: true });
     await assert.rejects(node.of("i", never).start("sleep", ["4321"]), {
@@ -168,7 +168,7 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
       await eventually(() => processFacts(Number(pid))?.ended !== false, "the process ends");
   });
 
-  test("what cannot be started says why", async () => {
+  test("a daemon that cannot start reports the reason", async () => {
     const daemon = open().of("h", never);
     await assert.rejects(daemon.start("/no/such/program"), {
       code: "not-installed",

@@ -1,5 +1,5 @@
-// A node that dies while it starts a service: `dying-host.ts FOLDER COUNT SECONDS` starts `sleep SECONDS`, which loses its environment,
-// and kills itself before it writes its state for the COUNTth time (0: the first), or after all when it writes less often.
+// A node that crashes while starting a service. `dying-host.ts DIRECTORY COUNT SECONDS` starts `sleep SECONDS`, which clears its environment, and kills itself
+// before state write number COUNT (from 0), or at the end if there are fewer writes.
 
 import { join } from "node:path";
 import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemons.ts";

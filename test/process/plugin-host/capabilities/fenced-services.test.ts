@@ -1,4 +1,4 @@
-// process-power against real programs that overwrite their environment: when it reads "off", nothing of the victim lives.
+// Tests process-power against real programs that overwrite their environment: when it reads "off", no process of the victim is alive.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -28,7 +28,7 @@ async function freePort(): Promise<number> {
   return typeof address === "object" && address !== null ? address.port : 0;
 }
 
-/** Whether something listens there. */
+/** Checks for a listener on the port. */
 async function answers(port: number): Promise<boolean> {
   const socket = connect(port, "127.0.0.1");
   try {
@@ -41,7 +41,7 @@ async function answers(port: number): Promise<boolean> {
   }
 }
 
-/** A program with settings for a folder and a port on loopback. */
+/** A program configured with a directory and a loopback port. */
 interface Service {
   readonly program: string;
   readonly args: (folder: string, port: number) => readonly string[];
@@ -80,7 +80,7 @@ function contextFor(victim: string) {
   };
 }
 
-/** Processes that bear the same node's number as one of them. */
+/** Processes that carry the same node number as this one. */
 function fellowsOf(pid: number): ProcessFacts[] {
   const node = nodeOf(markOf(pid) ?? 0);
   const living = allPids().flatMap((one) => (nodeOf(markOf(one) ?? 0) === node ? (processFacts(one) ?? []) : []));
@@ -122,7 +122,7 @@ describe("fencing", { skip: process.platform === "linux" ? false : "missing: Lin
     });
   }
 
-  test("a victim that something starts again at once was off", async () => {
+  test("a victim that is restarted immediately still counts as having been off", async () => {
     const victim = randomUUID();
     const device = contextFor(victim);
     const start = () =>

@@ -1,4 +1,4 @@
-// The context of a transport or an exported agent, which runs in the host's own process.
+// Tests the context of a transport or exported agent, which runs in the host's own process.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -29,7 +29,7 @@ function open(permissions: Permissions, lifetime: Lifetime) {
   return inProcessContext(createContext(parts, { lifetime }));
 }
 
-test("what is not declared is there, and denies with the manifest line", async () => {
+test("an undeclared capability exists, and denies with the manifest line", async () => {
   const { spawn, fs, unix } = open({}, new Lifetime());
   const denial = (message: RegExp) => ({ name: "AgentError", code: "privileges", denied: true, message });
   await assert.rejects(spawn("true"), denial(/run: \["true"\]/));
@@ -37,7 +37,7 @@ test("what is not declared is there, and denies with the manifest line", async (
   await assert.rejects(unix.connect("/x"), denial(/unix: \["\/x"\]/));
 });
 
-test("connections that come and go use up no limit, and the rest ends with the context", async () => {
+test("closed connections count against no limit, and open ones close with the context", async () => {
   const lifetime = new Lifetime();
   const { tcp } = open({ listen: ["{self}:0/tcp"], net: ["{peers}:*/tcp"] }, lifetime);
   const listener = await tcp.listen({ address: "127.0.0.1", port: 0 });
@@ -56,12 +56,12 @@ test("connections that come and go use up no limit, and the rest ends with the c
   });
 });
 
-test("an unread program is held back", async () => {
+test("a program whose output is not read gets backpressure", async () => {
   const lifetime = new Lifetime();
   const { spawn } = open({ run: ["head"] }, lifetime);
   const flood = await spawn("head", ["-c", "20000000", "/dev/zero"]);
   await flood.stdout.read();
-  // This one has had all the time that the first would need.
+  // By now the first program would have had enough time.
   const other = await spawn("head", ["-c", "20000000", "/dev/zero"]);
   while ((await other.stdout.read()) !== undefined);
   await flood.kill();

@@ -1,5 +1,5 @@
-// Which plugins a release runs: those of its own API version and of the one before. First the table, then a host with another
-// table: what it runs it runs whole-way, in a process; what it does not run is refused in words wherever it could come in.
+// Tests that a release runs plugins of its own API version and the previous one. Covers the version table, then a host with another table: supported versions
+// run end to end in a process, and others are refused with a message at every entry point.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -28,14 +28,14 @@ test("the table has this release's version first, and at most the one before", (
   );
 });
 
-test("what is in the table runs", () => {
+test("versions in the table are accepted", () => {
   assert.deepEqual(
     [1, 2, 3, 4, "3", undefined, 2.5].map((api) => isRunnableApi(api, [3, 2])),
     [false, true, true, false, false, false, false],
   );
 });
 
-test("a refusal says which versions, and which of the two is too old", () => {
+test("a refusal names both versions, and which is too old", () => {
   const refusals = [
     [1, [3, 2], "Plugin x speaks plugin API 1, which is too old; this Systole speaks 3 and 2."],
     [4, [3, 2], "Plugin x speaks plugin API 4, which is newer than this release; this Systole speaks 3 and 2."],
@@ -49,7 +49,7 @@ test("a refusal says which versions, and which of the two is too old", () => {
 
 let made = 0;
 
-/** A plugin that says that it is of this version, as a file of the folder. */
+/** Writes a plugin file that declares this version. */
 function pluginFile(api: number): string {
   const file = `speaks-${api}.js`;
   writeFileSync(
@@ -105,7 +105,7 @@ async function bytesOf(api: number): Promise<Uint8Array> {
   return (await bundlePackage(await openPackage(join(folder, `speaks-${api}.js`), folder))).bytes;
 }
 
-test("a host of API 2 runs plugins of 2 and of 1 whole-way, and refuses others when it loads them", async (t) => {
+test("a host of API 2 runs plugins of 2 and 1 end to end, and refuses others on load", async (t) => {
   const host = open(t, [2, 1], [0, 1, 2, 3]);
   assert.equal(await monitor(host, 1), "running");
   assert.equal(await monitor(host, 2), "running");
@@ -139,7 +139,7 @@ test("a host of API 1 refuses plugins of 0 and 2 when they are added", async (t)
   );
 });
 
-test("a node of an older release does not run what newer ones agreed on, and says so", async (t) => {
+test("a node of an older release refuses a plugin that newer nodes locked, and reports it", async (t) => {
   const [newer, older] = [open(t, [2, 1], []), open(t, [1], [])];
   const bytes = await bytesOf(2);
   const { sha512, plugin } = await newer.trust.offer(bytes, []);
@@ -157,7 +157,7 @@ test("a node of an older release does not run what newer ones agreed on, and say
   );
 });
 
-test("a process that says another version at its handshake than was agreed on is refused", async (t) => {
+test("a process whose handshake has another version than the lock is refused", async (t) => {
   const newer = open(t, [2, 1], []);
   const { sha512 } = await newer.trust.offer(await bytesOf(2), []);
   const version = { sha512, api: 1, source: "speaks-2.js", permissions: {}, grants: {} };

@@ -1,4 +1,4 @@
-// Plugins that are wrong, each in its own way: one clear line with a code and a remedy, and no harm to the others.
+// Tests that each kind of invalid plugin gives one clear line with a code and a remedy, and does not affect other plugins.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -17,7 +17,7 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 
 const looks = new Map<string, ReturnType<Evaluate>>();
 
-/** Each loader looks at all plugins of the release too: once is enough for those. */
+/** Every loader also evaluates all bundled plugins, so their results are cached. */
 const evaluate: Evaluate = (source) => {
   if (!source.shown.startsWith("plugins/")) return describeInSandbox(source);
   const look = looks.get(source.shown) ?? describeInSandbox(source);
@@ -29,7 +29,7 @@ function loaderOf(...plugins: readonly string[]): Loader {
   return createLoader({ plugins, pluginsBase: folder, bundleFolder: join(folder, "bundles"), evaluate });
 }
 
-/** What is wrong, by the file it is wrong with. */
+/** The problems, by file. */
 async function problemsOf(loader: Loader) {
   return (await loader.all()).flatMap(({ problem }) => (problem === undefined ? [] : [problem]));
 }
@@ -43,7 +43,7 @@ const GOOD = (name: string): string => `import { defineResourceAgent, Type } fro
 export default defineResourceAgent({ name: "${name}", summary: "Good", parameters: Type.Object({}),
   async monitor(): Promise<"stopped"> { return "stopped"; }, async start() {}, async stop() {} });`;
 
-/** Code and beginning of the message of the only problem with this file. */
+/** Code and start of the message of this file's only problem. */
 async function problemWith(file: string, text: string): Promise<string> {
   const problems = await problemsOf(loaderOf(write(file, text)));
   assert.equal(problems.length, 1);
@@ -66,7 +66,7 @@ test("a TypeScript plugin by path and a package by name are bundled and loaded",
   assert.equal((await loader.find("resource-agent", "dummy")).manifest.name, "dummy");
 });
 
-test("what does not exist", async () => {
+test("a missing plugin is reported", async () => {
   const [name, file] = await problemsOf(loaderOf("./nowhere.ts", "no-such-package"));
   assert.match(
     `${file?.code}: ${file?.message}`,
@@ -78,7 +78,7 @@ test("what does not exist", async () => {
   );
 });
 
-test("what does not parse says where", async () => {
+test("a syntax error has its position", async () => {
   assert.match(
     await problemWith("syntax.ts", "export default {\n  name: ,\n}"),
     /^plugin-syntax: Plugin \.\/syntax\.ts does not compile at syntax\.ts:2:9: /,
@@ -90,7 +90,7 @@ test("what does not parse says where", async () => {
   assert.match(await problemWith("no-default.ts", "export const a = 1;"), /^plugin-syntax: .*No matching export/);
 });
 
-test("what throws, or never ends, while it is loaded", async () => {
+test("a plugin that throws or hangs on load is reported", async () => {
   assert.match(
     await problemWith("throws.ts", 'throw new Error("boom\\nbang"); export default 1;'),
     /^plugin-import: Plugin \.\/throws\.ts failed while it was loaded: boom bang \(at throws\.ts:1:7\)\. A plugin may only define/,
@@ -105,7 +105,7 @@ test("what throws, or never ends, while it is loaded", async () => {
   );
 });
 
-test("wrong kind and unknown API version are seen before anything else is touched", async () => {
+test("a wrong kind and an unknown API version are detected first", async () => {
   const trap = 'get spec() { throw new Error("touched"); }';
   assert.match(
     await problemWith("nothing.ts", "export default 42;"),
@@ -138,7 +138,7 @@ test("a duplicate is refused, and the first one stays", async () => {
   assert.notEqual((await loader.find("resource-agent", "dummy")).manifest.summary, "Good");
 });
 
-test("an unknown name says so, and names those that could not be loaded", async () => {
+test("an unknown name is reported, with the plugins that failed to load", async () => {
   const loader = loaderOf(write("broken.ts", "export default 1;"));
   await assert.rejects(loader.find("resource-agent", "mine"), {
     code: "plugin-not-found",
@@ -148,7 +148,7 @@ test("an unknown name says so, and names those that could not be loaded", async 
   await assert.rejects(loader.find("fence-device", "../agents/dummy"), { code: "plugin-not-found" });
 });
 
-test("one that cannot be loaded is called after its file, or after the folder whose entry it is", async () => {
+test("a plugin that fails to load is named after its file, or after the directory whose entry point it is", async () => {
   mkdirSync(join(folder, "torn"), { recursive: true });
   const wrong = "export default 1;";
   const loader = loaderOf(write("broken.ts", wrong), write("torn/mod.ts", wrong), "@me/my.package");

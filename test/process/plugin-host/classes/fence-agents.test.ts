@@ -1,4 +1,4 @@
-// Fence agents of others, as small scripts: what they hear, and what is made of their answers. Only a clear "off" is one.
+// Tests third-party fence agents with small scripts: their input, and the interpretation of their results. Only an unambiguous "off" counts as off.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -18,7 +18,7 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 const agents = new FenceAgents([join(folder, "missing"), programs], "n1");
 const { signal } = new AbortController();
 
-/** An agent that takes a plug, and does the rest for every action. */
+/** Installs an agent that takes a plug and runs `rest` for every action. */
 function install(type: string, rest: string, about = `<parameter name="plug"/><action name="reboot"/>`): void {
   const path = join(programs, type);
   const metadata = `<resource-agent name="${type}">${about}</resource-agent>`;
@@ -42,7 +42,7 @@ function call(
 
 const told = (): string[] => readFileSync(heard, "utf8").trim().split("\n").sort();
 
-test("the agent hears its own parameters, the plug and the action", async () => {
+test("the agent receives its own parameters, the plug and the action", async () => {
   install("fence_good", "exit 0");
   const ours = { pcmk_host_map: "n1:3", pcmk_off_action: "reboot", priority: "5", action: "reboot" };
   const parameters = { ip: "192.0.2.1", passwd: 'a b"c#d=e', ...ours };
@@ -60,7 +60,7 @@ test("the agent hears its own parameters, the plug and the action", async () => 
   await assert.rejects(call("fence_good", "power", { ip: "x\naction=on" }), { code: "arguments" });
 });
 
-test("the power is off only when the agent says so with its exit code and in words", async () => {
+test("the power is off only when both the exit code and the output say so", async () => {
   for (const [rest, expected] of [
     ["echo 'Status: ON'", "on"],
     ["echo 'Status: OFF'; exit 2", "off"],
@@ -75,13 +75,13 @@ test("the power is off only when the agent says so with its exit code and in wor
   }
 });
 
-test("a failure is told in the agent's words, without passwords", async () => {
+test("a failure is reported with the agent's output, without passwords", async () => {
   install("fence_bad", "echo 'cannot log in with hush and secret' >&2; exit 1");
   const reason = 'fence_bad failed at "off" with exit code 1: cannot log in with ****** and secret';
   assert.deepEqual(await call("fence_bad", "setPower", { passwd: "hush" }), { outcome: "error", reason });
 });
 
-/** As fence_scsi and fence_brocade say it. */
+/** As in the metadata of fence_scsi and fence_brocade. */
 const CUTTING = `<parameter name="plug"/><action name="on" automatic="1"/><action name="off"/><action name="status"/><action name="monitor"/>`;
 const KNOWN = { provides: "unfencing", pcmk_host_map: "n1:plug\\ 1;n3:plug\\ 3" };
 
@@ -92,7 +92,7 @@ function installStorage(...letIn: readonly string[]): void {
   install("fence_disk", `case $input in *action=status*) ${status} ;; *) exit 0 ;; esac`, CUTTING);
 }
 
-test("who is cut off from the storage is off, if the node that asks is let in", async () => {
+test("a node cut off from the storage is off, if the asking node has access", async () => {
   installStorage("plug 1");
   assert.deepEqual(await call("fence_disk", "power", KNOWN), { outcome: "power", power: "off" });
   assert.ok(!told().includes("provides=unfencing"), "the agent does not know it");
@@ -100,9 +100,9 @@ test("who is cut off from the storage is off, if the node that asks is let in", 
   assert.deepEqual(await call("fence_disk", "power", KNOWN), { outcome: "power", power: "on" });
 });
 
-test("storage that has forgotten everybody cuts nobody off", async () => {
+test("storage that has lost all registrations fences no node", async () => {
   installStorage();
-  // A node that the device is not there for has nothing to compare with.
+  // A node that the device does not cover has nothing to compare with.
   const others = { ...KNOWN, pcmk_host_map: "n3:plug\\ 3" };
   for (const parameters of [KNOWN, others]) {
     const outcome = await call("fence_disk", "power", parameters);
@@ -110,26 +110,26 @@ test("storage that has forgotten everybody cuts nobody off", async () => {
   }
 });
 
-test("an exit code without words is no off of a storage either", async () => {
+test("an exit code without output does not mean off for storage either", async () => {
   install("fence_disk", "exit 2", CUTTING);
   assert.equal((await call("fence_disk", "power", KNOWN)).outcome, "error");
 });
 
-test("nobody is cut off before the configuration says what the device is", async () => {
+test("no node is cut off before the configuration declares the kind of device", async () => {
   installStorage("plug 1");
   const { provides: _provides, ...unknown } = KNOWN;
   for (const verb of ["setPower", "power"] as const)
     await assert.rejects(call("fence_disk", verb, unknown), /systole resource update power --meta provides=unfencing/);
 });
 
-test("a device is looked at from the moment when it has let this node in", async () => {
+test("a device is monitored once it has unfenced this node", async () => {
   install("fence_disk", `case $input in *action=monitor*) echo "no key" >&2; exit 1 ;; esac`, CUTTING);
   assert.deepEqual(await call("fence_disk", "check", KNOWN), { outcome: "done" });
   assert.deepEqual(await call("fence_disk", "setPower", KNOWN, "on"), { outcome: "done" });
   assert.equal((await call("fence_disk", "check", KNOWN)).outcome, "error");
 });
 
-test("what is missing, may be changed by everybody, or cannot say that it has cut a node off is not run", async () => {
+test("an agent that is missing, world-writable or unable to confirm a fence is not run", async () => {
   await assert.rejects(call("fence_missing", "power"), { code: "not-installed", message: /fenceFolders/ });
   install("fence_storage", "exit 0", `<action name="off"/>`);
   await assert.rejects(call("fence_storage", "power"), /does not switch power, and has no action on or status/);
@@ -140,7 +140,7 @@ test("what is missing, may be changed by everybody, or cannot say that it has cu
 
 const BOTH_NAMES = `<parameter name="plug" obsoletes="port"/><parameter name="port" deprecated="1"/><action name="reboot"/>`;
 
-test("the agent hears one plug: the configured one under either name, or else that of the victim", async () => {
+test("the agent receives one plug: the configured one under either name, or else the victim's", async () => {
   install("fence_both", "exit 0", BOTH_NAMES);
   for (const [parameters, expected] of [
     [{}, ["plug=plug 3"]],
@@ -182,7 +182,7 @@ test("fence_sbd under any name, and an agent without status, are refused already
   assert.deepEqual(await call("fence_blind", "check", { pcmk_status_action: "state" }), { outcome: "done" });
 });
 
-test("metadata that could not be read is asked for again", async () => {
+test("metadata that could not be read is requested again", async () => {
   const broken = join(folder, "broken");
   install("fence_flaky", "exit 0");
   const path = join(programs, "fence_flaky");
@@ -193,7 +193,7 @@ test("metadata that could not be read is asked for again", async () => {
   assert.deepEqual(await call("fence_flaky", "check"), { outcome: "done" });
 });
 
-test("an agent that switches on is killed when the node ends; one that switches off may finish", async () => {
+test("an agent that powers on is killed when the node exits; one that powers off may finish", async () => {
   const dump = join(folder, "dump");
   install("fence_dump", `exec setpriv --dump > ${dump}`);
   await call("fence_dump", "setPower", {}, "on");

@@ -1,4 +1,4 @@
-// OCF agents as small scripts: what they hear, what is made of their answers, and what happens to what they start.
+// Tests OCF agents with small scripts: their input, the interpretation of their results, and the handling of their child processes.
 
 import assert from "node:assert/strict";
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -27,7 +27,7 @@ after(() => {
 const logged: PluginLogLine[] = [];
 const around = { childEnvironment: { SYSTOLE_NODE: "n1" }, log: (line: PluginLogLine) => logged.push(line) };
 
-/** A new life of the node, which knows what it has started. */
+/** A new incarnation of the node, which remembers what it has started. */
 function life(): ScriptAgents {
   const installed = new OcfAgents([agents], {});
   const started = new StartedResources(openStateStore(join(folder, "state")));
@@ -54,7 +54,7 @@ async function call(on: ScriptAgents, wanted: AgentCall, signal = new AbortContr
   return await plan.perform(Lifetime.until(signal)).catch((error: unknown) => plan.failed(error));
 }
 
-test("an agent hears the action, the parameters under their names, and what surrounds the operation", async () => {
+test("an agent receives the action, the named parameters and the operation's metadata", async () => {
   install("heard", `env > ${folder}/heard; echo "$*" >> ${folder}/heard`);
   const parameters = { ip: "a b=c", OCF_CHECK_LEVEL: "10" };
   const meta = { timeout: "7000", on_node: "n1", op_target_rc: "7", notify_type: "post" };
@@ -83,7 +83,7 @@ test("an agent hears the action, the parameters under their names, and what surr
   assert.ok(!heard.some((line) => line.includes("op_target_rc")));
 });
 
-test("the exit code is the answer, with the last reason that the agent gives and without its secrets", async () => {
+test("the exit code is the result, with the agent's last exit reason and without its secrets", async () => {
   const secret = `<parameters><parameter name="key" private="1"/></parameters>`;
   install(
     "says",
@@ -102,7 +102,7 @@ test("the exit code is the answer, with the last reason that the agent gives and
   assert.deepEqual(mumbled, { outcome: "exit", code: 5, reason: "no such disk", notes: { secret: [] } });
 });
 
-test("what runs is stopped as it was started, in the node's next life, too", async () => {
+test("a resource is stopped as it was started, also in the node's next incarnation", async () => {
   install("kept", `echo "$1 $OCF_RESKEY_port" >> ${folder}/kept`);
   await call(life(), callOf("kept", "start", { parameters: { port: "1" } }));
   const next = life();
@@ -124,7 +124,7 @@ test("what runs is stopped as it was started, in the node's next life, too", asy
   assert.ok(!next.serves(other));
 });
 
-test("a probe finds what was started with other parameters, and names them", async () => {
+test("a probe finds a resource that was started with other parameters, and names them", async () => {
   const file = `${folder}/address-$OCF_RESKEY_ip`;
   install("address", `case $1 in start) touch ${file};; stop) rm ${file};; *) [ -e ${file} ] || exit 7;; esac`);
   const secret = join(folder, "secret");
@@ -144,7 +144,7 @@ test("a probe finds what was started with other parameters, and names them", asy
   assert.deepEqual(await probe({ parameters: { ip: "2" } }), [7, undefined]);
 });
 
-test("a late agent is killed with all that it has started; what a start leaves behind lives on", async () => {
+test("an agent that times out is killed with its descendants; processes left by a start survive", async () => {
   const pids = join(folder, "pids");
   install("slow", `sleep 1000 & echo $! > ${pids}; echo "still waiting" >&2; sleep 1000`);
   const controller = new AbortController();
@@ -170,7 +170,7 @@ function readStatus(pid: number): string {
   }
 }
 
-test("an agent that is missing is not installed, and was not to be stopped if it was never started", async () => {
+test("a missing agent is not installed, and needs no stop if it was never started", async () => {
   install("there", "exit 0");
   const outcome = await call(life(), callOf("ther", "monitor"));
   assert.ok(outcome.outcome === "error" && outcome.code === "not-installed");
@@ -183,7 +183,7 @@ test("an agent that is missing is not installed, and was not to be stopped if it
   assert.ok(writable.outcome === "error" && writable.code === "privileges");
 });
 
-test("changed parameters are reloaded by the action that the agent has for it", async () => {
+test("changed parameters are reloaded by the agent's reload action", async () => {
   const reloadable = `<parameters><parameter name="a" reloadable="1"/><parameter name="b"/></parameters>`;
   install("new", `echo "$1" > ${folder}/reloaded`, `${reloadable}<actions><action name="reload-agent"/></actions>`);
   const outcome = await call(life(), callOf("new", "reload"));

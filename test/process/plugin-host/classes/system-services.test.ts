@@ -1,4 +1,4 @@
-// Init scripts and units of systemd, with small programs in their place.
+// Tests init scripts and systemd units, with stub programs.
 
 import assert from "node:assert/strict";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -43,7 +43,7 @@ async function ask(kind: string, type: string, verb: AgentCall["verb"]): Promise
 
 const exit = (code: number, reason = "") => ({ outcome: "exit", code, reason });
 
-test("an init script: dead is not running, whatever it has left; a stop of what is stopped is done", async () => {
+test("a dead init script service is not running, whatever it left behind; stopping a stopped one succeeds", async () => {
   program(
     join(paths.initScripts, "web"),
     `case $1 in status) exit 3;; stop) echo "not there" >&2; exit 7;; *) exit 0;; esac`,
@@ -55,7 +55,7 @@ test("an init script: dead is not running, whatever it has left; a stop of what 
   assert.deepEqual(await ask("lsb", "web", "start"), exit(1, "port 80 is used"));
 });
 
-test("a unit of systemd: its state decides; without systemd that is said", async () => {
+test("a systemd unit's state decides the result; a missing systemd is reported", async () => {
   assert.match(JSON.stringify(await ask("systemd", "web", "start")), /does not run systemd/);
   mkdirSync(paths.runtimeDirectory);
   program(paths.systemctl, `echo "$*" >> ${folder}/asked; cat ${folder}/state.txt`);
@@ -80,7 +80,7 @@ test("a unit of systemd: its state decides; without systemd that is said", async
   assert.deepEqual(await ask("systemd", "web", "start"), exit(5, masked));
 });
 
-test("while the main process of a unit lives, systemd is not asked", async () => {
+test("systemd is not queried while a unit's main process is alive", async () => {
   const asked = join(folder, "looks");
   program(paths.systemctl, `echo look >> ${asked}; printf 'ActiveState=active\\nMainPID=${process.pid}\\n'`);
   for (let look = 0; look < 3; look += 1) assert.deepEqual(await ask("systemd", "own", "monitor"), exit(0));
@@ -95,7 +95,7 @@ test("a unit that runs for the cluster is ordered before the node, until it is t
   assert.equal(readFileSync(join(folder, "order"), "utf8"), "daemon-reload 3\nstart 3\ndaemon-reload 0\nstop 0\n");
 });
 
-test("no name leads elsewhere, and nothing is promoted", async () => {
+test("no name can escape to another path, and nothing is promoted", async () => {
   for (const type of ["../web", "--help", "a/b", ""]) {
     const outcome = await ask("lsb", type, "start");
     assert.deepEqual([outcome.outcome, "code" in outcome && outcome.code], ["error", "not-configured"], type);
@@ -103,14 +103,14 @@ test("no name leads elsewhere, and nothing is promoted", async () => {
   assert.match(JSON.stringify(await ask("lsb", "web", "promote")), /unimplemented/);
 });
 
-test("the name of a unit reaches systemctl whole, colons included", async () => {
+test("a unit name reaches systemctl intact, colons included", async () => {
   mkdirSync(paths.runtimeDirectory, { recursive: true });
   program(paths.systemctl, `echo "$*" > ${folder}/stopped`);
   await ask("systemd", "tunnel@db:5432", "stop");
   assert.equal(readFileSync(join(folder, "stopped"), "utf8"), "stop tunnel@db:5432.service\n");
 });
 
-test("a probe that a busy systemd has not answered is repeated, and is no failure", async () => {
+test("a probe that a busy systemd has not answered is retried, and is not a failure", async () => {
   const busy = `touch ${folder}/busy; echo "Failed to get properties: Connection timed out" >&2; exit 1`;
   program(paths.systemctl, `[ -e ${folder}/busy ] || { ${busy}; }; echo ActiveState=inactive`);
   assert.deepEqual(await ask("service", "late", "monitor"), exit(7));

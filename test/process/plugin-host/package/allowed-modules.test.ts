@@ -1,11 +1,11 @@
-// What a plugin may import has to be there when it runs: in the sandbox, with nothing around it.
+// Tests that every module that a plugin may import is available in the bare sandbox.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ALLOWED_MODULES } from "../../../../runtime/plugin-host/package/allowed-modules.ts";
 import { describeInSandbox } from "../../../../runtime/plugin-host/sandbox/describe.ts";
 
-test("every module of the allow-list can be imported in the sandbox, and computes", async () => {
+test("every module of the allow-list can be imported and used in the sandbox", async () => {
   const names = [...ALLOWED_MODULES];
   const imports = names.map((name, at) => `import * as m${at} from "node:${name}";`).join("\n");
   const empty = names.map((name, at) => `Object.keys(m${at}).length === 0 ? "${name} " : ""`).join(" + ");

@@ -1,4 +1,4 @@
-// Where packages come from: a file, a folder, a tarball, the npm registry. Nothing of theirs is run.
+// Tests package sources: a file, a directory, a tarball and the npm registry. No code of a package is run.
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -26,7 +26,7 @@ const packed = tarball([
   { path: "package/main.js", text: "export default { kind: 'resource-agent' };" },
 ]);
 
-/** The registry's answer about the package, and the package. */
+/** Serves the package's metadata and tarball. */
 const registry = createServer((request, response) => {
   const host = `http://${request.headers.host ?? ""}`;
   if (request.url === "/my-agent") {
@@ -75,7 +75,7 @@ test("a package of the npm registry is fetched, bundled, and none of its scripts
   assert.ok(!existsSync(marker), "a script of the package was run");
 });
 
-test("a package that the registry does not have, and names that are none", async () => {
+test("an unknown package and invalid names are refused", async () => {
   await assert.rejects(openPackage("no-such-agent", scratch), /Plugin no-such-agent cannot be fetched with npm: .*404/);
   for (const name of [
     "git+ssh://example.org/x",
@@ -92,14 +92,14 @@ test("a package that the registry does not have, and names that are none", async
   }
 });
 
-/** A folder with these files, opened. */
+/** Creates a directory with these files, and opens it. */
 async function folder(name: string, files: Readonly<Record<string, string>>) {
   mkdirSync(join(scratch, name), { recursive: true });
   for (const [file, text] of Object.entries(files)) writeFileSync(join(scratch, name, file), text);
   return openPackage(`./${name}`, scratch);
 }
 
-test("the entry of a folder: exports, main, its own name, mod, index", async () => {
+test("the entry point of a directory: exports, main, its own name, mod, index", async () => {
   const exports = { ".": { systole: "./systole.ts", import: "./import.js" } };
   assert.equal(
     (await folder("a", { "package.json": JSON.stringify({ exports }), "systole.ts": "" })).entry,

@@ -1,5 +1,5 @@
-// Control groups: in a folder that looks like the kernel's, what is written, and where nothing is; and in the kernel's own, where
-// this machine has one that can bound memory. A machine whose controllers belong to hierarchies of version 1 has none.
+// Tests cgroups: which files are written in a fake cgroup directory, and enforcement in the real hierarchy if it can limit memory. That is not possible where
+// the controllers belong to cgroup v1.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -23,7 +23,7 @@ import { confine, prepareControlGroups } from "../../../../runtime/plugin-host/s
 const folder = mkdtempSync(join(tmpdir(), "systole-cgroup-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-test("where the kernel has not made the files of a group, none are made, and the group is taken away", () => {
+test("if the kernel has not created a group's files, none are created and the group is removed", () => {
   const root = join(folder, "no-kernel");
   mkdirSync(root);
   assert.equal(confine([1], 128, root), undefined, "no control groups at all");
@@ -40,7 +40,7 @@ test("without the memory controller nothing is tried", () => {
   assert.ok(existsSync(root));
 });
 
-/** The group of a unit with one process, a group that a crashed node has left, and one of somebody else. */
+/** Creates a unit's group with one process, a group left by a crashed node, and an unrelated group. */
 function unitGroup(name: string): string {
   const own = join(folder, name);
   for (const child of ["node", "systole-41-1", "other"]) mkdirSync(join(own, child), { recursive: true });
@@ -63,7 +63,7 @@ test("a node takes over only a delegated group, and removes the groups of earlie
   }
 });
 
-/** Hierarchies of control groups, version 2, that are mounted here, with what a group in them can bound. */
+/** The mounted cgroup v2 hierarchies, with their available controllers. */
 function hierarchies(): { readonly root: string; readonly bounds: readonly string[] }[] {
   const text = (file: string): string => (existsSync(file) ? readFileSync(file, "utf8") : "");
   return text("/proc/self/mounts")
@@ -93,7 +93,7 @@ const real = hierarchies().find(
 const found = hierarchies().map(({ root, bounds }) => `${root} (${bounds.join(", ") || "nothing"})`);
 const noReal = `not on this kernel: no hierarchy of control groups, version 2, that this user may write to bounds memory and pids; there is ${found.join(", ") || "none at all"}`;
 
-test("a real hierarchy that bounds no memory is left as it is", {
+test("a real hierarchy without a memory controller is left unchanged", {
   skip: bare === undefined ? "not on this kernel: every hierarchy bounds memory" : false,
 }, () => {
   const root = bare?.root ?? "";
@@ -102,14 +102,14 @@ test("a real hierarchy that bounds no memory is left as it is", {
   assert.deepEqual(groupsIn(root), before);
 });
 
-/** Takes 512 MiB when it is told to. */
+/** Allocates 512 MiB on request. */
 const TAKE = `process.stdin.once("data", () => {
   const all = Array.from({ length: 512 }, () => Buffer.alloc(1 << 20, 7));
   console.log(all.length);
   process.exit(0);
 });`;
 
-/** What a process says that takes memory, and what ends it. */
+/** Runs a process that allocates memory. Returns its output and how it ended. */
 async function taking(
   around: (pid: number) => void,
 ): Promise<{ readonly said: string; readonly signal: NodeJS.Signals | null }> {
@@ -124,7 +124,7 @@ async function taking(
   return { said: said.trim(), signal: child.signalCode };
 }
 
-test("the kernel itself ends what takes more than its group may have, and the group goes with it", {
+test("the kernel kills a process that exceeds its group's limit, and the group is removed", {
   skip: real === undefined ? noReal : false,
   timeout: 600_000,
 }, async () => {

@@ -1,4 +1,4 @@
-// What the node's log shows of a plugin's errors and of its console, in Deno and in the Node fallback.
+// Tests how a plugin's errors and console output appear in the node's log, in Deno and in the Node fallback.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -14,7 +14,7 @@ import { eventually } from "../../../eventually.ts";
 const folder = mkdtempSync(join(tmpdir(), "systole-diagnostics-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-/** `console` escapes it otherwise than JSON does. */
+/** `console` escapes it differently from JSON. */
 const SECRET = 'hush"hush\\hush';
 
 const AGENT = `import { AgentError, defineResourceAgent, Secret, Type } from "systole/sdk";

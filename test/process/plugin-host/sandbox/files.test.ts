@@ -27,7 +27,7 @@ const plugin = sandboxedPlugin({
   write: ["{directory}/open/**", "{directory}/blind/*", "{directory}/far/away/**"],
 });
 
-/** A directory with a secret outside of the grants, and links to it within. */
+/** A directory with a secret outside the grants, and links to it from inside. */
 function prepare(): { directory: string; at: (path: string) => string } {
   const directory = plugin.directory();
   const at = (path: string): string => join(directory, path);
@@ -271,7 +271,7 @@ const NAMESPACES = ["--net", "--mount", "--propagation", "private"];
 const hasNamespaces = spawnSync("unshare", [...NAMESPACES, "mount", "-t", "sysfs", "sysfs", "/sys"]).status === 0;
 const IN_NAMESPACES = { ...LIMIT, skip: !hasNamespaces && "needs network and mount namespaces" };
 
-test("settings of the kernel and mount points are written in place", IN_NAMESPACES, () => {
+test("kernel settings and mount points are written in place", IN_NAMESPACES, () => {
   const { directory, at } = prepare();
   writeFileSync(at("kernel.ts"), KERNEL_AGENT);
   const script = `set -e; mount -t sysfs sysfs /sys; touch blind/mounted blind/setuid

@@ -1,4 +1,4 @@
-// What a killed node left running is ended by its next life, and nothing else is.
+// Tests that a node's next incarnation kills the guests of a killed node, and nothing else.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -14,7 +14,7 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 
 const skip = process.platform === "linux" ? false : "missing: /proc";
 
-test("guests of an earlier life are ended; who else stands there, and guests of others, live on", {
+test("guests of an earlier incarnation are killed; other processes in that directory and other nodes' guests survive", {
   skip,
 }, async () => {
   const start = (cwd: string, ...options: string[]) =>

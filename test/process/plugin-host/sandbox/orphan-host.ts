@@ -1,5 +1,4 @@
-// A host for orphan.test.ts, which kills it: opens the plugins of the folder named by the argument, has one of them loop for ever, and
-// says which process that is.
+// A host for orphan.test.ts to kill. Opens the plugins in the given directory, sends one into an endless loop, and prints its pid.
 
 import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
 

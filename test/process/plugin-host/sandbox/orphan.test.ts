@@ -1,4 +1,4 @@
-// When the node is killed, no plugin outlives it, not even one that never looks up.
+// Tests that no plugin outlives a killed node, even one in a busy loop.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -21,7 +21,7 @@ export default defineResourceAgent({
   async start() {}, async stop() {},
 });`;
 
-/** Whether it runs: who has ended and waits to be noticed does not. */
+/** A zombie does not count as running. */
 function runs(pid: number): boolean {
   try {
     return !/\) [ZX] /.test(readFileSync(`/proc/${pid}/stat`, "latin1"));

@@ -1,4 +1,4 @@
-// What counts as time that a guest has had, on a machine that may be busy.
+// Tests the accounting of a guest's time on a machine that may be busy.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -6,7 +6,7 @@ import { mock, test } from "node:test";
 import { activityOf, type GuestActivity, limitOwnTime } from "../../../../runtime/plugin-host/sandbox/own-time.ts";
 import { eventually } from "../../../eventually.ts";
 
-/** How often a guest with a limit of one second is looked at before it is over, and why it is. */
+/** The number of polls until a guest's one-second limit expires, and the reason. */
 function looksOf(activity: (look: number) => GuestActivity | undefined): [looks: number, why: string] {
   mock.timers.enable({ apis: ["setInterval", "setImmediate"] });
   try {
@@ -23,7 +23,7 @@ function looksOf(activity: (look: number) => GuestActivity | undefined): [looks:
   }
 }
 
-test("a guest that computes, or that rests, has its time", () => {
+test("a guest is charged for computing and for sleeping", () => {
   assert.deepEqual(
     looksOf((look) => ({ usedMs: look * 100, isIdle: false })),
     [11, "had its time"],
@@ -34,28 +34,28 @@ test("a guest that computes, or that rests, has its time", () => {
   );
 });
 
-test("a guest that waits for a processor has as much time as it gets", () => {
+test("a guest that waits for a CPU is charged only for the time that it gets", () => {
   assert.deepEqual(
     looksOf((look) => ({ usedMs: look * 10, isIdle: false })),
     [101, "had its time"],
   );
 });
 
-test("a guest that gets nothing is given up in the end, and not blamed", () => {
+test("a fully starved guest eventually times out, and is not blamed", () => {
   assert.deepEqual(
     looksOf(() => ({ usedMs: 7, isIdle: false })),
     [600, "busy machine"],
   );
 });
 
-test("where nobody can look, the clock counts", () => {
+test("without activity data, wall-clock time counts", () => {
   assert.deepEqual(
     looksOf(() => undefined),
     [10, "had its time"],
   );
 });
 
-test("a real process: asleep it rests, in a loop it uses the processor", {
+test("a real process is idle while asleep, and uses CPU in a loop", {
   skip: process.platform !== "linux" ? "missing: /proc" : false,
 }, async () => {
   const loop = spawn(process.execPath, ["-e", "process.stdin.once('data', () => { for (;;) {} }); console.log()"]);

@@ -1,4 +1,4 @@
-// Plugins that do their worst, in real processes: each hurts itself only, is answered honestly, and comes back.
+// Tests misbehaving plugins in real processes: each harms only itself, gets an accurate outcome, and recovers.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
@@ -87,7 +87,7 @@ class Bench {
     });
   }
 
-  /** The plugin works, perhaps after its restart. */
+  /** Asserts that the plugin works, possibly after a restart. */
   async works(type = "worst"): Promise<void> {
     assert.deepEqual(await this.monitor("", 120_000, type), { outcome: "state", state: "running" });
   }
@@ -97,7 +97,7 @@ class Bench {
   }
 }
 
-/** Processes of this test's guests: they stand in its folder. */
+/** This test's guest processes, found by working directory. */
 function guests(): number[] {
   return readdirSync("/proc")
     .filter((entry) => /^\d+$/.test(entry))
@@ -136,7 +136,7 @@ for (const [title, name, sandbox] of [
     });
 
     test(
-      "an endless loop is answered at its deadline, ended after grace; a monitor that was under way is asked again",
+      "an endless loop times out at its deadline and is killed after the grace period; a pending monitor is retried",
       LIMIT,
       async () => {
         await bench.works();
@@ -156,12 +156,12 @@ for (const [title, name, sandbox] of [
       },
     );
 
-    test("the other plugin has noticed nothing", LIMIT, async () => {
+    test("the other plugin is unaffected", LIMIT, async () => {
       await bench.works("other");
       assert.ok(!bench.events.some(({ text }) => text.includes("other.ts")));
     });
 
-    test("a heap or bytes without end: unknown, then it works again", LIMIT, async () => {
+    test("unbounded heap or buffer growth gives unknown, and the plugin recovers", LIMIT, async () => {
       for (const does of ["heap", "bytes"]) {
         const outcome = await bench.monitor(does);
         assert.equal(outcome.outcome, "unknown", does);
@@ -170,7 +170,7 @@ for (const [title, name, sandbox] of [
       assert.match(bench.lastEnd(), /used \d+ MiB of memory, more than its memoryLimitMiB of 128/);
     });
 
-    test("answers that are none are an error of the plugin, which lives on", LIMIT, async () => {
+    test("invalid results are an error of the plugin, which keeps running", LIMIT, async () => {
       const pid = guests().length;
       for (const does of ["circle", "nothing", "deep", "long", "recurse"]) {
         const { outcome } = await bench.monitor(does);
@@ -180,7 +180,7 @@ for (const [title, name, sandbox] of [
       assert.equal(guests().length, pid);
     });
 
-    test("a forgotten promise and the console are lines in the log", LIMIT, async () => {
+    test("an unhandled rejection and console output are logged", LIMIT, async () => {
       assert.equal((await bench.monitor("forget")).outcome, "state");
       assert.equal((await bench.monitor("console")).outcome, "state");
       await bench.works();
@@ -189,13 +189,13 @@ for (const [title, name, sandbox] of [
       assert.ok(texts.some((text) => text.includes("forgotten")));
     });
 
-    test("what reaches out is not there, and text is no code", LIMIT, async () => {
+    test("APIs that reach outside are absent, and strings cannot be evaluated", LIMIT, async () => {
       assert.deepEqual(await bench.monitor("globals"), { outcome: "state", state: "failed", reason: "" });
       const outcome = await bench.monitor("eval");
       assert.ok(outcome.outcome === "error" && /Code generation from strings disallowed/.test(outcome.reason));
     });
 
-    test("the host says how far plugins are held", LIMIT, async () => {
+    test("the host reports the isolation level of plugins", LIMIT, async () => {
       const [plugin] = await bench.host.describe("ocf:systole:worst");
       assert.equal(plugin?.trust, name === "deno" ? "sandboxed" : "not sandboxed");
       assert.equal(
@@ -206,7 +206,7 @@ for (const [title, name, sandbox] of [
   });
 }
 
-test("memory is watched from the first moment on, also while a plugin is being loaded", LIMIT, async () => {
+test("memory is monitored from the start, also while a plugin is loading", LIMIT, async () => {
   writeFileSync(join(folder, "greedy.ts"), GREEDY);
   const bench = new Bench("greedy", { requireSandbox: true }, ["./greedy.ts"]);
   try {
@@ -235,7 +235,7 @@ test("where a sandbox is required and there is none, no plugin is started", LIMI
   await bench.host.close();
 });
 
-/** The process at the end of a line of only children: behind the wall, that is the plugin. */
+/** The last process in a chain of single children. Under bubblewrap, that is the plugin. */
 function innermost(pid: number): number {
   const [child = ""] = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ");
   return child === "" ? pid : innermost(Number(child));

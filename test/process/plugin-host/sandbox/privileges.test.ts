@@ -1,4 +1,4 @@
-// Plugins of a privileged host are nobody's, with any setpriv or none. Needs root: only root has something to give away.
+// Tests that plugins of a privileged host run as the user nobody, with any version of setpriv or none. Needs root.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -12,7 +12,7 @@ import { promisify } from "node:util";
 const ROOT = dirname(fileURLToPath(new URL("../../../../package.json", import.meta.url)));
 const SETPRIV = "/usr/bin/setpriv";
 
-/** Starts a guest that says who it is, and describes how it was started. */
+/** Starts a guest that prints its identity, and describes how it was started. */
 const PROGRAM = `
 import { guestProgram } from "./runtime/plugin-host/sandbox/program.ts";
 import { GuestChild } from "./runtime/plugin-host/sandbox/child.ts";
@@ -29,12 +29,12 @@ const child = new GuestChild(program, "/", {
   ended: (why) => { console.log(why); process.exit(1); },
 });`;
 
-/** An old setpriv: it refuses what util-linux 2.32 did not know. */
+/** An old setpriv, which refuses options unknown to util-linux 2.32. */
 const old = (real: string): string => `#!/bin/sh
 case "$*" in *--pdeathsig*) echo "unrecognized option" >&2; exit 1;; esac
 exec "${real}" "$@"`;
 
-/** Who a guest is where this was done to /usr/bin/setpriv, in mounts of their own. */
+/** The identity of a guest after this change to /usr/bin/setpriv, made in a private mount namespace. */
 async function guestWhere(change: string): Promise<string[]> {
   const folder = mkdtempSync(join(tmpdir(), "systole-rights-"));
   const script = `chmod 755 "$FOLDER" && cp ${SETPRIV} "$FOLDER/real" && ${change} && exec "$@"`;
@@ -62,7 +62,7 @@ test("with one that is older than util-linux 2.33", { skip }, async () => {
   assert.deepEqual((await guestWhere(change)).slice(0, 6), [...NOBODY, "1"]);
 });
 
-test("without one that works, and then it is said", { skip }, async () => {
+test("without a working one, which is reported", { skip }, async () => {
   const found = await guestWhere(`touch "$FOLDER/none" && mount --bind "$FOLDER/none" ${SETPRIV}`);
   assert.deepEqual(found.slice(0, 5), NOBODY);
   assert.match(found[6] ?? "", /^Node child process, user 65534, without setpriv/);

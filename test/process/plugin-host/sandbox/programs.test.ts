@@ -34,7 +34,7 @@ const pipes = plugin.add(async ({ spawn }, { bytes, text }) => {
 });
 
 test(
-  "bytes of any length pass through a program in order, and its output can be read after its end",
+  "data of any length passes through a program in order, and its output can be read after it exits",
   LIMIT,
   async () => {
     assert.deepEqual(await pipes(), [true, { code: 0 }, 100_000]);
@@ -73,7 +73,7 @@ test("a failure has its system code, and a denial its manifest line", LIMIT, asy
 });
 
 const many = plugin.add(async ({ spawn }, { outcome }) => {
-  // Programs that have ended count for no limit, even if their output is never read.
+  // Exited programs count against no limit, even if their output is never read.
   for (let count = 0; count < 40; count += 1) await (await spawn("head", ["-c", "10", "/dev/zero"])).wait();
   const started = await Promise.all(Array.from({ length: 20 }, () => spawn("sleep", ["600"]).catch(() => undefined)));
   return { pids: started.flatMap((one) => one?.pid ?? []), beyond: await outcome(spawn("true")) };
@@ -108,7 +108,7 @@ const forks = forking.add(async ({ run, spawn, params: { directory, input } }, {
   return [await text(spawned.stdout), (await run("sh", ["-c", script, `${directory}/run`])).stdout];
 });
 
-test("what a program leaves running can print after the call", LIMIT, async () => {
+test("a process left running by a program can print after the call", LIMIT, async () => {
   const directory = forking.directory();
   const print = "head -c 2000000 /dev/zero";
   const server = `until [ -e $0.go ] || [ ! -d ${directory} ]; do sleep 0.05; done; ${print} && ${print} >&2; echo $? >$0.status`;

@@ -1,5 +1,5 @@
-// What a plugin in its sandbox can reach through `ctx`, against real servers on loopback: names, certificates, connections,
-// datagrams, ciphers, attributes; and what the grants keep it from.
+// Tests what a sandboxed plugin can reach through `ctx`, and what its grants deny, against real servers on loopback: names, certificates, connections,
+// datagrams, ciphers and attributes.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -84,7 +84,7 @@ function portOf(server: { address(): unknown }): number {
   return address.port;
 }
 
-/** What the plugin says, or why it failed. */
+/** The plugin's result, or its failure reason. */
 async function said(does: string, parameters: Readonly<Record<string, string>>): Promise<string> {
   lastId += 1;
   const outcome = await host.call("resource-agent", {
@@ -173,7 +173,7 @@ test("a certificate: unknown, by its authority, by its fingerprint, by the wrong
   );
 });
 
-test("a name that leads to this machine is denied, unless the address is granted", LIMIT, async () => {
+test("a name that resolves to this machine is denied, unless the address is granted", LIMIT, async () => {
   const asked: string[] = [];
   const denied = () => {
     throw new Error("denied");
@@ -182,7 +182,7 @@ test("a name that leads to this machine is denied, unless the address is granted
   assert.deepEqual(await resolveGranted("192.0.2.7", 80, { check: denied }), [{ address: "192.0.2.7", family: 4 }]);
   assert.deepEqual(await resolveGranted("[::1]", 80, { check: denied }), [{ address: "::1", family: 6 }]);
   assert.ok((await resolveGranted("localhost", 80, { check: denied })).length > 0);
-  // This machine's own name leads to it, here by /etc/hosts or not at all.
+  // This machine's own name resolves to it through /etc/hosts, or not at all.
   await assert.rejects(resolveGranted("no-such-host.invalid", 80, grants), { code: "generic" });
   for (const name of ["ip6-localhost", "ip6-loopback"]) {
     const hosts = readFileSync("/etc/hosts", "utf8");
@@ -205,7 +205,7 @@ test("a connection, read to its end; another port is denied", LIMIT, async () =>
   server.close();
 });
 
-test("a datagram there and back", LIMIT, async () => {
+test("a datagram round trip", LIMIT, async () => {
   const server = createSocket("udp4");
   server.on("message", (data, { port, address }) => server.send(`${data} pong`, port, address));
   server.bind(0, "127.0.0.1");
@@ -215,7 +215,7 @@ test("a datagram there and back", LIMIT, async () => {
   server.close();
 });
 
-test("DES as OpenSSL has it", LIMIT, async () => {
+test("DES matches OpenSSL", LIMIT, async () => {
   const [closed = "", ...opened] = (await said("cipher", {})).split(" ");
   assert.equal(opened.join(" "), "sixteen bytes ok");
   const key = Buffer.from("12345678");
@@ -224,7 +224,7 @@ test("DES as OpenSSL has it", LIMIT, async () => {
   assert.equal(Buffer.concat([one.update(bytes), one.final()]).toString(), "sixteen bytes ok");
 });
 
-test("attributes: a granted one is set and taken back; one that steers the cluster is not", LIMIT, async () => {
+test("a granted attribute is set and cleared; one that controls the cluster is denied", LIMIT, async () => {
   assert.equal(await said("attribute", {}), "state");
   assert.deepEqual(attributes, ["seen-r=yes", "seen-r=null"]);
   assert.match(await said("steer", {}), /The attribute terminate controls the cluster itself/);

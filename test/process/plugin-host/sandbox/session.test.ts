@@ -1,4 +1,4 @@
-// A guest that is not one: whatever it says out of turn ends it and nothing else, with one clause that says what it did.
+// Tests misbehaving guests: any protocol violation terminates only that guest, with a clause that names the violation.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -16,7 +16,7 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 
 const LIMIT = { timeout: 600_000 };
 
-/** A program that behaves as the script says: `ready()`, `say(object)`, `raw(text)`, and `on(message)` for each line it gets. */
+/** A scripted guest program. The script can use `ready()`, `say(object)`, `raw(text)`, and `on(message)` for each received line. */
 function scripted(script: string): GuestProgram {
   const prelude = `const raw = (text) => process.stdout.write(text);
 const say = (message) => raw(JSON.stringify({ jsonrpc: "2.0", ...message }) + "\\n");
@@ -63,7 +63,7 @@ function context(signal: AbortSignal, lines: string[] = []): HostContext {
   };
 }
 
-/** A sentence that will be heard. */
+/** A deferred message. */
 function heard(): { readonly promise: Promise<string>; readonly resolve: (text: string) => void } {
   let resolve: (text: string) => void = () => undefined;
   const promise = new Promise<string>((settle) => {
@@ -72,7 +72,7 @@ function heard(): { readonly promise: Promise<string>; readonly resolve: (text: 
   return { promise, resolve };
 }
 
-/** How a guest with this script ends when it is given one call. */
+/** The termination reason of a guest with this script after one call. */
 async function endOf(script: string): Promise<string> {
   const { promise, resolve } = heard();
   const session = new GuestSession(scripted(script), folder, { log: () => undefined, ended: resolve });
@@ -83,7 +83,7 @@ async function endOf(script: string): Promise<string> {
   return await promise;
 }
 
-/** Answers `load`, then does this on a call, whose number is `id`. */
+/** Responds to `load`, then runs the script on a call, whose number is `id`. */
 const onCall = (script: string): string =>
   `on = ({ id, method }) => { if (method === "load") say({ id, result: {} }); if (method === "call") { ${script} } }; ready();`;
 
@@ -167,7 +167,7 @@ for (const [name, [script, end]] of Object.entries(WRONG)) {
   test(`${name}: that guest ends`, LIMIT, async () => assert.match(await endOf(script), end));
 }
 
-test("an honest guest is heard, and prototypes stay what they were", LIMIT, async () => {
+test("a well-behaved guest works, and prototypes are not polluted", LIMIT, async () => {
   const script = `on = ({ id, method, result }) => {
     if (method === "load") say({ id, result: {} });
     if (method === "call") { globalThis.call = id; say({ id: 1, method: "state.get", params: { call: id, arguments: ["k"] } }); }
@@ -181,7 +181,7 @@ test("an honest guest is heard, and prototypes stay what they were", LIMIT, asyn
   await session.close();
 });
 
-test("a failure carries its code; wrong arguments of a question are an error, not the end", LIMIT, async () => {
+test("a failure carries its code; invalid request arguments are an error, and do not terminate the guest", LIMIT, async () => {
   const script = `on = ({ id, method, error }) => {
     if (method === "load") say({ id, result: {} });
     if (method === "call") { globalThis.call = id; say({ id: 1, method: "state.set", params: { call: id, arguments: ["k", 5] } }); }
@@ -199,7 +199,7 @@ test("a failure carries its code; wrong arguments of a question are an error, no
 });
 
 test(
-  "a guest that does not turn after its call is over is ended, and what else it did is over too",
+  "a guest that is unresponsive after its call is terminated, with its other calls",
   LIMIT,
   async () => {
     const { promise, resolve } = heard();
@@ -215,7 +215,7 @@ test(
   },
 );
 
-test("a guest that ignores its end is killed, and one whose host is gone ends by itself", LIMIT, async () => {
+test("a guest that ignores termination is killed, and one whose host is gone exits", LIMIT, async () => {
   const stubborn = `process.on("SIGTERM", () => {}); process.stdin.on("end", () => {}); setInterval(() => {}, 1000); ${onCall("")}`;
   const session = new GuestSession(scripted(stubborn), folder, { log: () => undefined, ended: () => undefined });
   await session.load(LOAD);
@@ -223,7 +223,7 @@ test("a guest that ignores its end is killed, and one whose host is gone ends by
   assert.throws(() => process.kill(session.pid ?? 0, 0), { code: "ESRCH" });
 });
 
-test("a flood of log lines is cut, and a long line is shortened", LIMIT, async () => {
+test("a flood of log lines is throttled, and a long line is truncated", LIMIT, async () => {
   const lines: string[] = [];
   const flood = onCall(
     'for (let i = 0; i < 5000; i += 1) say({ method: "log", params: { call: id, level: "info", text: "x".repeat(5000) } }); say({ id, result: 1 });',
@@ -236,7 +236,7 @@ test("a flood of log lines is cut, and a long line is shortened", LIMIT, async (
   await session.close();
 });
 
-test("a guest that floods with questions waits for the answers, and the host is not drowned", LIMIT, async () => {
+test("a guest that floods requests gets backpressure, and the host is not overwhelmed", LIMIT, async () => {
   let most = 0;
   let open = 0;
   const slow = async (): Promise<string> => {
@@ -261,7 +261,7 @@ test("a guest that floods with questions waits for the answers, and the host is 
 });
 
 test(
-  "long questions that wait for their answers: the guest is not listened to while they are more than a few MiB",
+  "a guest is not read while its pending requests exceed a few MiB",
   LIMIT,
   async () => {
     const asked = 40;
@@ -284,7 +284,7 @@ test(
         },
       };
       const called = session.call(CALL, waiting);
-      // Nothing more is heard until something is answered: so a turn in which nothing came is followed by an answer.
+      // Nothing more is read until a response is sent, so a turn without input is followed by a response.
       const answering = (async () => {
         for (let known = -1; !quiet.signal.aborted; known = answers.length) {
           await new Promise((resolve) => setTimeout(resolve, 50));

@@ -30,7 +30,7 @@ after(() => {
   for (const server of servers) server.close();
 });
 
-/** Returns the port, if there is no path. */
+/** Returns the port, unless a path is given. */
 async function serve(server: Server, path?: string): Promise<number> {
   servers.push(server);
   server.on("connection", (socket) => {
@@ -62,7 +62,7 @@ const halfClose = plugin.add(async ({ tcp, params: { port } }, { bytes, text, ou
   return [same, connection.remote, await outcome(connection.write(bytes("x")))];
 });
 
-test("writes of any length arrive in order, and the answer is read after a half close", LIMIT, async () => {
+test("writes of any length arrive in order, and the response is read after a half close", LIMIT, async () => {
   const port = await serve(echo());
   assert.deepEqual(await halfClose({ port }), [true, { address: "127.0.0.1", port }, "EPIPE"]);
 });
@@ -113,7 +113,7 @@ const startTls = plugin.add(async ({ tcp, params: { port, input } }, { bytes, ou
   return [answer, await outcome(connection.startTls())];
 });
 
-test("STARTTLS: a read that is waiting gets the first decrypted bytes", LIMIT, async () => {
+test("STARTTLS: a pending read gets the first decrypted bytes", LIMIT, async () => {
   const { key, cert } = credentials();
   const server = createServer((plain) =>
     plain.once("data", () => {
@@ -147,7 +147,7 @@ const pending = plugin.add(async ({ tcp, params: { port } }, { bytes }) => {
   return (await Promise.all(reads)).filter((one) => one !== undefined).length;
 });
 
-test("reads that wait do not keep the host from the write that they wait for", LIMIT, async () => {
+test("pending reads do not block the write that they wait for", LIMIT, async () => {
   assert.equal(await pending({ port: await serve(echo()) }), 1);
 });
 
@@ -321,7 +321,7 @@ const broken = urlOnly.add(async ({ http, params: { port } }, { bytes, text, out
     yield bytes("some");
     throw new Error("no more");
   }
-  // Responses that nobody reads count for no limit.
+  // Unread responses count against no limit.
   for (let count = 0; count < 70; count += 1) await http.request(`${base}/echo`);
   return [
     ...[await silent, await reading, await outcome(http.request(`${base}/cut`).then(text))],
@@ -341,7 +341,7 @@ const reset = urlOnly.add(async ({ http, params: { port } }, { text, outcome }) 
   return await outcome(text(response));
 });
 
-test("a response without a length is complete only if its connection ends in order", LIMIT, async () => {
+test("a response without a length is complete only if its connection closes cleanly", LIMIT, async () => {
   let first: Socket | undefined;
   const server = createServer((socket) =>
     socket.once("data", () => {

@@ -1,4 +1,4 @@
-// A plugin that is stuck in one call: what else is asked of it, above all a stop, goes to a process that answers, and has its whole time.
+// Tests a plugin that is stuck in one call: other calls, above all a stop, go to a responsive process and get their full timeout.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -13,7 +13,7 @@ const LIMIT = { timeout: 600_000 };
 const folder = mkdtempSync(join(tmpdir(), "systole-stuck-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-/** Each verb does what the parameter of its name says. */
+/** Each operation behaves as the parameter of the same name specifies. */
 const STUCK = `import { defineResourceAgent, Type } from "systole/sdk";
 const kept = [];
 const act = async (what, { fs, run, params, log }) => {
@@ -40,7 +40,7 @@ interface Wish {
 
 type Perform = (verb: AgentVerb, wish?: Wish) => Promise<AgentOutcome>;
 
-/** A node with this plugin at work, and what it has written to its log. */
+/** A node that runs this plugin, and its log. */
 async function bench(t: { after(work: () => Promise<void>): void }): Promise<{ perform: Perform; said: string[] }> {
   writeFileSync(join(folder, "stuck.ts"), STUCK);
   const said: string[] = [];
@@ -74,13 +74,13 @@ async function bench(t: { after(work: () => Promise<void>): void }): Promise<{ p
   return { perform, said };
 }
 
-test("after a monitor in an endless loop, the stop goes to a process that answers", LIMIT, async (t) => {
+test("after a monitor in an endless loop, the stop goes to a responsive process", LIMIT, async (t) => {
   const { perform } = await bench(t);
   assert.equal((await perform("monitor", { parameters: { monitor: "loop" }, timeoutMs: 200 })).outcome, "timeout");
   assert.deepEqual(await perform("stop"), { outcome: "done" });
 });
 
-test("a stop does not wait for the end of a loop in which another resource's start is", LIMIT, async (t) => {
+test("a stop does not wait for another resource's looping start", LIMIT, async (t) => {
   const { perform, said } = await bench(t);
   const start = perform("start", { resource: "b", parameters: { start: "loop" } });
   await eventually(() => said.includes("b does loop"), "b loops", { state: () => said });
@@ -89,7 +89,7 @@ test("a stop does not wait for the end of a loop in which another resource's sta
   assert.equal(stuck.outcome, "unknown", "nobody knows how far a start came that was begun");
 });
 
-test("what waits in a process that is stuck and was not begun is done by the next one, once", LIMIT, async (t) => {
+test("a call queued in a stuck process runs once, in the next process", LIMIT, async (t) => {
   const { perform, said } = await bench(t);
   const monitor = perform("monitor", { resource: "b", parameters: { monitor: "loop" }, timeoutMs: 1_000 });
   await eventually(() => said.includes("b does loop"), "b loops", { state: () => said });
@@ -101,7 +101,7 @@ test("what waits in a process that is stuck and was not begun is done by the nex
   assert.equal(said.filter((line) => line === "c does mark").length, 1);
 });
 
-test("a loop is found long before the deadline of its call", LIMIT, async (t) => {
+test("a loop is detected long before the deadline of its call", LIMIT, async (t) => {
   const { perform, said } = await bench(t);
   const start = await perform("start", { parameters: { start: "loop" }, timeoutMs: 3_600_000 });
   assert.equal(start.outcome, "unknown");
@@ -109,7 +109,7 @@ test("a loop is found long before the deadline of its call", LIMIT, async (t) =>
   assert.ok(said.includes("a does loop"));
 });
 
-test("a plugin that dies of each stop: some processes are tried, then there is an answer", LIMIT, async (t) => {
+test("if every stop crashes the plugin, a few processes are tried and then the call returns", LIMIT, async (t) => {
   const { perform, said } = await bench(t);
   const parameters = { stop: "crash" };
   assert.equal((await perform("start", { parameters })).outcome, "done");
@@ -119,7 +119,7 @@ test("a plugin that dies of each stop: some processes are tried, then there is a
   assert.equal(said.filter((line) => line === "a does crash").length, 3);
 });
 
-test("a resource whose calls never come back can still be stopped", LIMIT, async (t) => {
+test("a resource whose calls never return can still be stopped", LIMIT, async (t) => {
   const { perform } = await bench(t);
   for (let monitors = 0; monitors < 12; monitors += 1)
     await perform("monitor", { parameters: { monitor: "never" }, timeoutMs: 300 });

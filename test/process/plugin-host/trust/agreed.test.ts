@@ -1,5 +1,4 @@
-// The plugins that the cluster has agreed on, on one node, with real processes: what runs, what does not and why, how a new
-// version takes the place of the present one without a gap.
+// Tests the cluster's locked plugins on one node with real processes: which ones run, why others do not, and updates without a gap.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -34,7 +33,7 @@ const EMPTY = parseXml(
   `<cib validate-with="pacemaker-3.9"><configuration><crm_config/><nodes/><resources/><constraints/></configuration><status/></cib>`,
 );
 
-/** An agent whose monitor says what stands in the file. `says`: put before it. */
+/** An agent whose monitor reports the contents of a file. `monitor` is code that runs first. */
 const agent = (version: string, monitor: string): string => `import { defineResourceAgent, Type } from "systole/sdk";
 // ${version}
 export default defineResourceAgent({ name: "lamp", summary: "${version}", parameters: Type.Object({ file: Type.String() }),
@@ -118,7 +117,7 @@ function start(
         verb: "monitor",
         parameters: { file },
         meta: {},
-        // What is left of an operation's time is no whole number.
+        // The remaining time of an operation is not an integer.
         timeoutMs: 19_999.7,
         intervalMs: 10_000,
       });
@@ -134,7 +133,7 @@ function versionOf({ sha512, plugin }: PluginOffer, source: string): PluginVersi
 
 const RUNNING: AgentOutcome = { outcome: "state", state: "running" };
 
-/** The agent's summary tells which version runs. */
+/** Identifies the running version by the agent's summary. */
 async function whichRuns({ host }: Node): Promise<string> {
   const [found] = await host.describe("lamp");
   return found?.summary ?? "none";
@@ -160,7 +159,7 @@ async function update(node: Node, text: string, source: string): Promise<PluginV
   return version;
 }
 
-test("bytes are offered, agreed on, run; taken back, they do not run any more", async (t) => {
+test("a bundle is offered, locked and run; once removed, it no longer runs", async (t) => {
   const node = start(t);
   const offer = await node.offer(await bundle(FIRST));
   assert.equal(offer.plugin.reference, "ocf:systole:lamp");
@@ -178,7 +177,7 @@ test("bytes are offered, agreed on, run; taken back, they do not run any more", 
   assert.match(JSON.stringify(await node.monitor()), /There is no resource-agent ocf:systole:lamp on this node/);
 });
 
-test("an update goes over without a gap, and back", async (t) => {
+test("an update and a rollback take over without a gap", async (t) => {
   const node = start(t);
   await add(node);
   await configure(node);
@@ -206,7 +205,7 @@ test("an update goes over without a gap, and back", async (t) => {
   );
 });
 
-test("a version that sees something else does not take over; the one before goes on", async (t) => {
+test("a version with different monitor results does not take over, and the previous one continues", async (t) => {
   const node = start(t);
   await add(node);
   await configure(node);
@@ -236,7 +235,7 @@ test("a version that sees something else does not take over; the one before goes
   assert.equal(verified?.good, false);
 });
 
-test("a node that was not asked when new bytes were proven says so as soon as they are agreed on, and proves them itself", async (t) => {
+test("a node that missed the test of a new bundle reports that once it is locked, and tests it itself", async (t) => {
   const node = start(t);
   const other = (): string[] => node.events.filter(({ code }) => code === "plugin-other-bytes").map(({ text }) => text);
   await add(node);
@@ -263,7 +262,7 @@ test("a node that was not asked when new bytes were proven says so as soon as th
   assert.equal(other().length, 1, "what has run here needs no proof");
 });
 
-test("with the operator's word it takes over all the same; a rollback asks nobody", async (t) => {
+test("with the operator's override it takes over anyway; a rollback needs no test", async (t) => {
   const node = start(t);
   await add(node);
   await configure(node);
@@ -277,7 +276,7 @@ test("with the operator's word it takes over all the same; a rollback asks nobod
   assert.deepEqual(await node.monitor(), RUNNING);
 });
 
-test("a shadow watches for its time and leaves no trace", async (t) => {
+test("a shadow monitors for its period and leaves no trace", async (t) => {
   const node = start(t);
   await add(node);
   await configure(node);
@@ -295,7 +294,7 @@ test("a shadow watches for its time and leaves no trace", async (t) => {
   assert.equal(await whichRuns(node), "first");
 });
 
-test("what a node does not have, it says, and gets it from another one", async (t) => {
+test("a node reports a missing bundle, and fetches it from another node", async (t) => {
   const there = new Map<string, Uint8Array>();
   const node = start(t, { fetchBundle: async (sha512) => there.get(sha512) });
   const bytes = await bundle(FIRST);
@@ -315,7 +314,7 @@ test("what a node does not have, it says, and gets it from another one", async (
   assert.deepEqual(await node.monitor(), RUNNING);
 });
 
-/** Processes of plugins below this one. */
+/** Plugin processes below this one. */
 function guests(): number[] {
   const below = (pid: number): number[] => {
     const text = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8");
@@ -326,7 +325,7 @@ function guests(): number[] {
   return below(process.pid).filter(isGuest);
 }
 
-test("a plugin that nobody uses has no process; it starts with its first use, and stays", async (t) => {
+test("an unused plugin has no process; it starts on first use, and stays", async (t) => {
   const node = start(t);
   const before = guests().length;
   await add(node);
@@ -353,7 +352,7 @@ test("a plugin that nobody uses has no process; it starts with its first use, an
   assert.deepEqual(guests().slice(-1), [pid], "the next call finds it there");
 });
 
-test("a plugin that a resource of the CIB names has its process before anybody calls it", async (t) => {
+test("a plugin used by a resource in the CIB has a process before its first call", async (t) => {
   const node = start(t);
   const before = guests().length;
   await add(node);
@@ -363,7 +362,7 @@ test("a plugin that a resource of the CIB names has its process before anybody c
   assert.equal(guests().length, before + 1);
 });
 
-test("without approval it does not run; with less than it asks for, it is denied the rest", async (t) => {
+test("without approval it does not run; with partial approval the rest is denied", async (t) => {
   const node = start(t);
   const { grants: _, ...waiting } = versionOf(await node.offer(await bundle(FIRST)), "first.ts");
   await node.change(addPluginEdits(node.cib, "resource-agent", "lamp", waiting));
@@ -385,7 +384,7 @@ test("without approval it does not run; with less than it asks for, it is denied
   assert.deepEqual(await node.monitor(), RUNNING);
 });
 
-test("what somebody writes into the CIB by hand grants no more than the plugin asks for", async (t) => {
+test("a hand-edited CIB grants no more than the plugin requests", async (t) => {
   const node = start(t);
   const version = versionOf(await node.offer(await bundle(FIRST)), "first.ts");
   const grants = { ...version.permissions, run: ["*"], constructor: ["*"] };
@@ -400,7 +399,7 @@ test("what somebody writes into the CIB by hand grants no more than the plugin a
   assert.equal((await node.host.trust.verify())[0]?.good, false);
 });
 
-test("the policy on signatures: require refuses, warn tells", async (t) => {
+test("signature policy: require refuses, warn reports", async (t) => {
   const strict = start(t, { signatures: { policy: "require", keys: [] } });
   await add(strict);
   assert.match(JSON.stringify(await strict.monitor()), /lamp is not signed/);
@@ -410,7 +409,7 @@ test("the policy on signatures: require refuses, warn tells", async (t) => {
   assert.equal(mild.events.filter(({ code }) => code === "plugin-signature").length, 1);
 });
 
-test("an entry that says something else than the bytes is refused", async (t) => {
+test("an entry that does not match its bundle is refused", async (t) => {
   const node = start(t);
   const version = versionOf(await node.offer(await bundle(FIRST)), "first.ts");
   await node.change(addPluginEdits(node.cib, "resource-agent", "lantern", version));
@@ -426,7 +425,7 @@ test("an entry that says something else than the bytes is refused", async (t) =>
   ]);
 });
 
-test("bytes that are not a plugin are refused when they are offered", async (t) => {
+test("a bundle that is not a plugin is refused when offered", async (t) => {
   const node = start(t);
   const bytes = await bundle(THROWS);
   await assert.rejects(node.offer(bytes), /The plugin failed while it was loaded: .*I need a database/);

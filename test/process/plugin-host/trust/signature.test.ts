@@ -1,4 +1,4 @@
-// Signatures: who signed, what the policy makes of it, and keys that are none.
+// Tests plugin signatures, signature policies and invalid keys.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -33,7 +33,7 @@ const bytes = digestOf(Buffer.from("a bundle"));
 const other = digestOf(Buffer.from("another bundle"));
 const signature = signDigest(bytes, release.privateKey);
 
-test("a signature is of one digest and one key", () => {
+test("a signature is bound to one digest and one key", () => {
   const keys = [stranger.trusted, release.trusted];
   assert.deepEqual(signersOf(bytes, [signature], keys), [release.trusted]);
   assert.deepEqual(signersOf(other, [signature], keys), []);
@@ -43,7 +43,7 @@ test("a signature is of one digest and one key", () => {
   ]);
 });
 
-test("what each policy makes of it", () => {
+test("each policy gives its verdict", () => {
   const keys = [release.trusted];
   const strange = signDigest(bytes, stranger.privateKey);
   for (const policy of ["require", "warn", "off"] as const) {
@@ -67,7 +67,7 @@ test("what each policy makes of it", () => {
   }
 });
 
-test("keys that are none are refused with what to do", () => {
+test("invalid keys are refused with a remedy", () => {
   const wrong = (name: string, text: string | Buffer): string => {
     writeFileSync(join(folder, name), text);
     return join(folder, name);

@@ -1,4 +1,4 @@
-// The test of a new version, on one node with real processes: parameters, power readings, and plugins of the node's own file.
+// Tests the verification of a new plugin version, on one node with real processes: parameters, power readings, and plugins from the node's configuration file.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -30,7 +30,7 @@ export default defineResourceAgent({ name: "lamp", summary: "${summary}",
 const OPTIONAL = agent("optional", "mode: Type.Optional(Type.String())");
 const REQUIRED = agent("required", "mode: Type.String()");
 
-/** It notes each call in a file, and whether another one was under way. */
+/** Logs each call to a file, and whether it overlapped with another. */
 const device = (reading: string, more = ""): string => `import { defineFenceDevice, Type } from "systole/sdk";
 export default defineFenceDevice({ name: "plug", summary: "A plug", bmcParameter: "host",
   parameters: Type.Object({ host: Type.String(), log: Type.String(), ${more} }), permissions: { write: ["{log}"] },
@@ -106,7 +106,7 @@ function start(t: TestContext, options: Partial<PluginHostOptions> = {}) {
       const element = parseXml(`<${section}>${content}</${section}>`);
       change({ edits: [{ edit: "put", parent: [{ name: "configuration" }], element }], summary: "", notes: [] });
     },
-    /** Puts it into the lock without asking this node, as when the node is away. */
+    /** Adds it to the lock without a test on this node, as when the node is down. */
     async agree(text: string, edits = addPluginEdits, isApproved = true): Promise<void> {
       const { kind, name, version } = await offer(text);
       change(edits(cib, kind, name, isApproved ? { ...version, grants: version.permissions } : version));
@@ -212,7 +212,7 @@ test("both versions of a fence device read each target, one call at a time, and 
   assert.match(readFileSync(node.file, "utf8"), /^(<[23]>)+$/, "also beside the node's own calls");
 });
 
-test("what the present version cannot read is not called the same", async (t) => {
+test("a target that the current version cannot read does not count as equal", async (t) => {
   const node = start(t);
   await node.agree(device('throw new Error("404");'));
   node.configure(plug(node.file));
@@ -222,7 +222,7 @@ test("what the present version cannot read is not called the same", async (t) =>
   assert.match(text, /^it starts\. Not compared: n2 through rack, n3 through rack/);
 });
 
-test("a plugin of the node's file goes on until the cluster's has passed the test", async (t) => {
+test("a plugin from the node's file stays active until the cluster's has passed the test", async (t) => {
   const node = start(t, { plugins: [written(agent("own"))] });
   const { file } = node;
   const starter = async (): Promise<string> => {

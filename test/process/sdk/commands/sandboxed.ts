@@ -16,7 +16,7 @@ export function scratchDirectory(): string {
   return directory;
 }
 
-/** Returns what runs one scenario: the plugin gets its name, and an empty directory, as parameters. */
+/** Returns a function that runs one scenario. The plugin gets the scenario's name and an empty directory as parameters. */
 export async function openSandboxed(file: string) {
   const root = realpathSync(mkdtempSync(join(tmpdir(), "systole-commands-")));
   const requests: CapabilityCall[] = [];
