@@ -178,13 +178,17 @@ export class AgentCalls {
       }
       if (verb === "stop" || verb === "demote") this.#ending.set(resource.id, { verb, as });
       progress.isInvoked = true;
-      const caller = instance.caller(lifetime, endsMs, call.intervalMs);
-      const invoke = (path: string, args: readonly unknown[]) => plugin.pluginProcess.call(path, args, 0, caller);
-      result = await performVerb({ manifest: plugin.manifest, invoke, redact: instance.redact }, call);
+      const performOn = (target: Instance): Promise<VerbResult> => {
+        const caller = target.caller(lifetime, endsMs, call.intervalMs);
+        const invoke = (path: string, args: readonly unknown[]) => plugin.pluginProcess.call(path, args, 0, caller);
+        return performVerb({ manifest: plugin.manifest, invoke, redact: target.redact }, call);
+      };
+      result = await performOn(instance);
       outcome = result.outcome;
       if (verb === "monitor" && call.intervalMs === 0 && outcome.outcome === "state") {
         const interpreted = this.#interpretProbe(call, started, { instance, manifest: plugin.manifest, as }, outcome);
-        if (interpreted === undefined) return await this.#perform(call, lifetime, progress, endsMs);
+        const isReplaced = interpreted?.outdated && (await this.#replaceFound(call, as, plugin.manifest, performOn));
+        if (interpreted === undefined || isReplaced) return await this.#perform(call, lifetime, progress, endsMs);
         outcome = interpreted;
       }
       if (outcome.outcome === "done") this.#recordSuccess(call, as, plugin.manifest);
@@ -286,6 +290,24 @@ export class AgentCalls {
       return { ...outcome, outdated: { parameters: found.parameters } };
     started.found({ ...as, permissions: manifest.permissions, by: "found" });
     return outcome;
+  }
+
+  /**
+   * Replaces the record of a resource that was found running, if its parameters find nothing now that the configured ones do: it was restarted by hand, and
+   * a stop with them would succeed without stopping anything.
+   */
+  async #replaceFound(
+    call: AgentCall,
+    configured: StartRecord,
+    manifest: Manifest,
+    probe: (instance: Instance) => Promise<VerbResult>,
+  ): Promise<boolean> {
+    const started = this.#started.of(call.resource.id);
+    if (started.as?.by !== "found") return false;
+    const earlier = await probe(this.#instance(call, started.as, manifest)).catch(() => undefined);
+    if (earlier?.outcome.outcome !== "state" || earlier.outcome.state !== "stopped") return false;
+    started.found({ ...configured, permissions: manifest.permissions, by: "found" });
+    return true;
   }
 
   #recordSuccess({ verb, resource }: AgentCall, as: StartRecord, manifest: Manifest): void {

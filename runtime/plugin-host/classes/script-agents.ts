@@ -59,6 +59,14 @@ const IS_STATE = new Set([OK, NOT_RUNNING, 8, 190, 191]);
 /** A probe that has not found the service: wrong arguments, not installed, not configured, not running. */
 const NOT_FOUND = new Set([2, 5, 6, NOT_RUNNING]);
 
+function isMissed(probe: AgentOutcome): boolean {
+  return probe.outcome === "error" || (probe.outcome === "exit" && NOT_FOUND.has(probe.code));
+}
+
+function isRunning(probe: AgentOutcome): boolean {
+  return probe.outcome === "exit" && probe.code !== NOT_RUNNING && IS_STATE.has(probe.code);
+}
+
 export class ScriptAgents {
   readonly #classes: Readonly<Record<string, AgentClass>>;
   readonly #deps: Pick<InstanceDeps, "childEnvironment" | "log">;
@@ -123,7 +131,10 @@ export class ScriptAgents {
     return isSame || !started.mayRunInThisBoot() ? undefined : as;
   }
 
-  /** The new parameters may name another service, such as another address. Then only the earlier ones find what still runs. */
+  /**
+   * The new parameters may name another service, such as another address, so both sets are probed. If only the new ones find it, it was restarted by hand,
+   * and they replace the record: a stop with the earlier ones would succeed without stopping anything.
+   */
   async #probeChanged(
     call: AgentCall,
     as: StartRecord,
@@ -136,11 +147,15 @@ export class ScriptAgents {
         return this.#failed(call, error);
       });
     const first = await probe(as);
-    const isMissed = first.outcome === "error" || (first.outcome === "exit" && NOT_FOUND.has(first.code));
-    const last = isMissed ? await probe(earlier) : first;
-    if (last.outcome !== "exit" || last.code === NOT_RUNNING || !IS_STATE.has(last.code)) return first;
+    if (!isMissed(first) && !isRunning(first)) return first;
+    const second = await probe(earlier);
     const resource = earlier.type === as.type ? undefined : { id: call.resource.id, ...identityOf(earlier.type) };
-    return { ...last, outdated: { parameters: earlier.parameters, ...given({ resource }) } };
+    const outdated = { parameters: earlier.parameters, ...given({ resource }) };
+    if (isMissed(first)) return isRunning(second) ? { ...second, outdated } : first;
+    if (isRunning(second) || second.outcome === "unknown") return { ...first, outdated };
+    this.#started.of(call.resource.id).found({ ...as, by: "found" });
+    // A probe that finds nothing may withdraw the promotion score. One that fails leaves it open whether the change was applied.
+    return isMissed(second) ? probe(as) : { ...first, outdated };
   }
 
   async #run(call: AgentCall, as: StartRecord, signal: AbortSignal): Promise<AgentOutcome> {
@@ -180,7 +195,8 @@ export class ScriptAgents {
     if (verb === "reload" && code === OK) started.begin(as);
     if ((verb === "stop" && code === OK) || (isProbe && code === NOT_RUNNING)) {
       if (started.mayRun) started.end();
-    } else if (isProbe && IS_STATE.has(code) && started.as === undefined) started.found({ ...as, by: "found" });
+    } else if (isProbe && IS_STATE.has(code) && (started.as === undefined || !started.mayRunInThisBoot()))
+      started.found({ ...as, by: "found" });
   }
 
   #failed({ verb, resource }: AgentCall, error: unknown): AgentOutcome {

@@ -134,6 +134,21 @@ test("a resource whose parameters were changed is stopped with the old ones, and
   assert.equal(await stateOf("a", fresh), "running");
 });
 
+for (const by of ["start", "found"]) {
+  test(`a service restarted by hand with new parameters is stopped with those (first record: ${by})`, async () => {
+    const [id, old, fresh] = [`hand-${by}`, { file: join(folder, `${by}-old`) }, { file: join(folder, `${by}-new`) }];
+    if (by === "start") await call("start", id, old);
+    else writeFileSync(old.file, "x");
+    assert.equal(await stateOf(id, old), "running");
+    writeFileSync(fresh.file, "x");
+    assert.deepEqual((await call("monitor", id, fresh)).outdated?.parameters, old, "the old one still runs");
+    rmSync(old.file);
+    assert.deepEqual(await call("monitor", id, fresh), { outcome: "state", state: "running" });
+    assert.deepEqual(await call("stop", id, fresh), done);
+    assert.equal(existsSync(fresh.file), false);
+  });
+}
+
 test("an agent that can reload reports it, and then counts as started with the new parameters", async () => {
   const [old, fresh] = ["old", "fresh"].map((text) => ({ file: join(folder, "fluid"), text }));
   assert.ok(old && fresh);

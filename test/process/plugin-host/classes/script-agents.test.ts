@@ -1,7 +1,16 @@
 // Tests OCF agents with small scripts: their input, the interpretation of their results, and the handling of their child processes.
 
 import assert from "node:assert/strict";
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -118,6 +127,7 @@ test("a resource is stopped as it was started, also in the node's next incarnati
   assert.deepEqual(readFileSync(join(folder, "kept"), "utf8").trim().split("\n"), [
     "start 1",
     "monitor 2",
+    "monitor 1",
     "stop 1",
     "stop 2",
   ]);
@@ -142,6 +152,34 @@ test("a probe finds a resource that was started with other parameters, and names
   assert.deepEqual(await probe({ parameters: { ip: "2" } }), [0, { parameters }], "another address");
   await call(life(), callOf("address", "stop", { parameters: { ip: "2" } }));
   assert.deepEqual(await probe({ parameters: { ip: "2" } }), [7, undefined]);
+});
+
+for (const [earlier, code] of Object.entries({ stopped: 7, failed: 1 })) {
+  test(`a service restarted by hand with new parameters is stopped with those, if the old ones read ${earlier}`, async () => {
+    const type = `by-hand-${earlier}`;
+    const file = `${folder}/${type}-$OCF_RESKEY_name`;
+    install(type, `case $1 in start) touch ${file};; stop) rm -f ${file};; *) [ -e ${file} ] || exit ${code};; esac`);
+    const [old, fresh] = [{ name: "old" }, { name: "new" }];
+    await call(life(), callOf(type, "start", { parameters: old }));
+    renameSync(join(folder, `${type}-old`), join(folder, `${type}-new`));
+    const probe = await call(life(), callOf(type, "monitor", { parameters: fresh }));
+    assert.deepEqual(
+      ["code" in probe && probe.code, probe.outdated],
+      [0, code === 7 ? undefined : { parameters: old }],
+    );
+    await call(life(), callOf(type, "stop"));
+    assert.equal(existsSync(join(folder, `${type}-new`)), false);
+  });
+}
+
+test("a stop spares another service that runs with the new parameters", async () => {
+  const file = `${folder}/swap-$OCF_RESKEY_name`;
+  install("swap", `case $1 in start) touch ${file};; stop) rm -f ${file};; *) [ -e ${file} ] || exit 7;; esac`);
+  await call(life(), callOf("swap", "start", { parameters: { name: "own" } }));
+  writeFileSync(join(folder, "swap-other"), "");
+  for (const verb of ["monitor", "stop"] as const)
+    await call(life(), callOf("swap", verb, { parameters: { name: "other" } }));
+  assert.deepEqual([existsSync(join(folder, "swap-own")), existsSync(join(folder, "swap-other"))], [false, true]);
 });
 
 test("an agent that times out is killed with its descendants; processes left by a start survive", async () => {
