@@ -6,6 +6,7 @@ import { momentAt } from "../model/cib/moment.ts";
 import { baseId } from "../model/cib/resources.ts";
 import { localZone } from "../os/time-zone.ts";
 import { unmanagedServices } from "../services/controller/maintenance/unmanaged.ts";
+import { activeResources } from "../services/controller/status/history.ts";
 import { isDown } from "../services/controller/status/node-states.ts";
 
 /** The unmanaged primitives that are active on one node. */
@@ -23,6 +24,16 @@ export function leftRunning(cib: Element): LeftRunning[] {
     const resources = [...new Set(unmanagedServices(cib, configuration, id).map(baseId))].sort();
     return resources.length === 0 ? [] : [{ node, offline: isDown(state), resources }];
   });
+}
+
+/** The primitives that offline nodes have left running, whether or not they are managed again. */
+export function leftOffline(cib: Element): LeftRunning[] {
+  return childrenNamed(childNamed(cib, "status"), "node_state")
+    .filter(isDown)
+    .flatMap(({ attributes: { id = "", uname: node = id } }) => {
+      const resources = [...new Set(activeResources(cib, id).map(baseId))].sort();
+      return resources.length === 0 ? [] : [{ node, offline: true, resources }];
+    });
 }
 
 export function isLeftOn(left: readonly LeftRunning[], resource: string, node: string): boolean {

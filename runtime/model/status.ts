@@ -172,7 +172,7 @@ function withLeftRunning(
   return { ...node, leftRunning: { resources: active.length, upgrade } };
 }
 
-/** Drops offline nodes' histories. One that still shows active resources was not fenced (that clears it), so the node becomes unclean. */
+/** Drops offline nodes' histories. One that still shows active resources was not fenced (that clears it), so the node becomes unclean. Services that were left running stay, also without fencing. */
 function markUncleanNodes(
   nodes: readonly NodeFacts[],
   histories: readonly ResourceOnNode[],
@@ -190,15 +190,19 @@ function markUncleanNodes(
     const suspect = suspects.get(node.name);
     return suspect === undefined ? node : { ...node, state: "unclean", reason: `${suspect} may still be active there` };
   });
-  return { nodes: settled, histories: histories.filter(({ node }) => !off.has(node) || suspects.has(node)) };
+  const left = new Set(nodes.filter(({ leftRunning }) => leftRunning !== undefined).map(({ name }) => name));
+  const kept = histories.filter(({ node }) => !off.has(node) || suspects.has(node) || left.has(node));
+  return { nodes: settled, histories: kept };
 }
 
-/** Marks the resources on unclean nodes, whose state is unknown. */
+/** Marks the resources whose state is unknown: on unclean nodes, or left running. */
 function withUncleanMarks(
   histories: readonly ResourceOnNode[],
   nodes: readonly NodeStatus[],
 ): readonly ResourceOnNode[] {
-  const unclean = new Set(nodes.filter(({ state }) => state === "unclean").map(({ name }) => name));
+  const unclean = new Set(
+    nodes.filter(({ state, leftRunning }) => state === "unclean" || leftRunning).map(({ name }) => name),
+  );
   if (unclean.size === 0) return histories;
   const left = new Set(nodes.filter(({ leftRunning }) => leftRunning !== undefined).map(({ name }) => name));
   return histories.map((history) => {

@@ -11,6 +11,7 @@ import type { Goal } from "../wait/goal.ts";
 import { commit, commitError } from "./commit.ts";
 import { deferredRestarts } from "./deferred-restarts.ts";
 import { estimateDowntime } from "./downtime.ts";
+import { checkRemovals } from "./removals.ts";
 import type { Applied, ApplyOptions, Draft, Preview, PreviewOptions } from "./types.ts";
 import { checkVetoes, previewVeto } from "./veto.ts";
 
@@ -34,6 +35,8 @@ export interface ChangeSpec {
   readonly secrets?: readonly string[];
   /** Overrides the node's check of agents and parameters. */
   readonly force?: boolean | undefined;
+  /** Allows removing a resource that an offline node has left running. */
+  readonly forceRemoval?: boolean;
 }
 
 // The scheduler is large, so the modules that need it are imported on demand.
@@ -54,13 +57,15 @@ export class Change {
   }
 
   async #compute(): Promise<Draft> {
-    const { base, edit, check, warnings = [], secrets = [] } = this.#spec;
+    const { base, edit, check, forceRemoval, warnings = [], secrets = [] } = this.#spec;
     const { version, cib } = base ?? (await queryCib(this.#session));
     const draft = { ...orThrow(edit(cib)), version, before: cib, after: cib, warnings, secrets };
     if (draft.edits.length === 0) return draft;
     const edited = applyEdits(cib, draft.edits);
     if (!edited.ok) throw refused({ relayed: edited.code }, edited.reason);
-    return { ...draft, after: edited.cib, warnings: [...warnings, ...((await check?.(cib, edited.cib)) ?? [])] };
+    const checked = (await check?.(cib, edited.cib)) ?? [];
+    const removals = checkRemovals(cib, edited.cib, forceRemoval);
+    return { ...draft, after: edited.cib, warnings: [...warnings, ...checked, ...removals] };
   }
 
   /** What would change, and what the cluster would do then. Changes nothing. */

@@ -42,7 +42,7 @@ function sectionOf(cib: Element, name: string): Element {
 export interface ReplaceOptions {
   /** Names the document in messages and in the history. */
   readonly source: string;
-  /** Accepts a document that is based on an older version, and agents that cannot run. */
+  /** Accepts a document that is based on an older version, agents that cannot run, and the removal of a service that an offline node has left running. */
   readonly force?: boolean;
 }
 
@@ -73,6 +73,7 @@ export async function replaceConfiguration(
     },
     warnings: kept.length === 0 ? [] : [`Kept as they are, because the cluster maintains them: ${kept.join(", ")}.`],
     force,
+    forceRemoval: force,
   });
 }
 

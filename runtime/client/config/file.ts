@@ -59,6 +59,7 @@ export async function loadConfiguration(session: Session, file: string, { force 
     warnings: [...read.notes, ...notes, ...warnings, ...cycles, ...shortDefaultWarnings(next, agents)],
     secrets,
     force,
+    forceRemoval: force,
   });
 }
 

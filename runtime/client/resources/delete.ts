@@ -10,11 +10,12 @@ import { clusterStatus } from "../../model/status.ts";
 import { orThrow, SystoleError } from "../../os/errors.ts";
 import { resolveSelector, type Selector } from "../arguments.ts";
 import { Change } from "../change/change.ts";
+import { leftOffline } from "../left-running.ts";
 import { queryCib, type Session } from "../session.ts";
 import { isActive, isManaged } from "./state.ts";
 
 export interface DeleteOptions {
-  /** Also deletes a resource that other parts of the configuration need. */
+  /** Also deletes a resource that other parts of the configuration need, or that an offline node has left running. */
   readonly force?: boolean;
   /** Default: true. `apply` then stops the resources, and deletes them only once they have stopped. */
   readonly stopFirst?: boolean;
@@ -27,7 +28,8 @@ export async function deleteResources(
 ): Promise<Change> {
   const ids = resolveSelector((await queryCib(session)).cib, selector);
   const edit = (now: Element) => editEach(now, { ids }, (cib, id) => deleteEdits(cib, id, options.force === true));
-  if (options.stopFirst === false) return new Change(session, { edit });
+  const forceRemoval = options.force === true;
+  if (options.stopFirst === false) return new Change(session, { edit, forceRemoval });
   const stop = new Change(session, {
     edit: (cib) => {
       orThrow(edit(cib));
@@ -35,16 +37,20 @@ export async function deleteResources(
       if (!("refused" in result) || result.code !== "unmanaged") return result;
       throw new SystoleError("unmanaged", result.refused, { data: { option: "stopFirst" } });
     },
-    goal: (cib) => ({ kind: "stopped", resources: ids, otherwise: notDeletedText(cib, ids) }),
+    goal: (cib) => ({ kind: "stopped", resources: ids, left: leftOffline(cib), otherwise: notDeletedText(cib, ids) }),
   });
-  return new Change(session, {
+  const deletion: Change = new Change(session, {
     edit,
+    forceRemoval,
     prepare: async (applyOptions) => {
+      // A deletion that is refused must stop nothing.
+      await deletion.draft();
       const { changed, summary, settled } = await stop.apply(applyOptions);
       if (changed) applyOptions.onProgress?.({ kind: "step", text: summary });
       await settled(applyOptions);
     },
   });
+  return deletion;
 }
 
 /** Names the resources that `stopIfActive` has disabled, because they stay so. */
@@ -63,7 +69,9 @@ function stopIfActive(cib: Element, id: string): EditResult {
   if ("refused" in whole) return whole;
   const own = whole.element.attributes["id"] ?? id;
   const status = findStatus(clusterStatus(cib).resources, own);
-  if (status === undefined || !isActive(status)) return plan([], `"${own}" does not run.`);
+  const offline = leftOffline(cib).map(({ node }) => node);
+  if (status === undefined || !isActive(status, offline))
+    return plan([], `"${own}" does not run${offline.length === 0 ? "" : " on any online node"}.`);
   if (isManaged(status)) return stopEdits(cib, own);
   const text = `"${own}" runs and is not managed, so the cluster cannot stop it. Run "systole resource manage ${own}" first.`;
   return { refused: text, code: "unmanaged" };

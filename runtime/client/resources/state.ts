@@ -2,9 +2,13 @@
 
 import type { ResourceStatus } from "../../model/status/schema.ts";
 
-/** Whether any part runs, or is about to. */
-export function isActive({ activities, members }: ResourceStatus): boolean {
-  return activities.some(({ role, pending }) => role !== "Stopped" || pending !== undefined) || members.some(isActive);
+/** Whether any part runs, or is about to, on a node that is not ignored. */
+export function isActive({ activities, members }: ResourceStatus, ignored: readonly string[] = []): boolean {
+  return (
+    activities.some(
+      ({ node, role, pending }) => !ignored.includes(node) && (role !== "Stopped" || pending !== undefined),
+    ) || members.some((member) => isActive(member, ignored))
+  );
 }
 
 /** Whether the cluster may start and stop all of it. */

@@ -1,6 +1,9 @@
 // `cluster stop`, `cluster start`, `stop` and `maintenance off` with services that the cluster does not manage.
 
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { formatMetrics } from "../../../runtime/api/metrics.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
@@ -195,4 +198,39 @@ test("commands and metrics treat a service that was left running as the status d
   assert.match(metrics, /^systole_resource_running\{resource="c"\} 1$/m);
   assert.match(metrics, /^systole_resource_unclean\{resource="c"\} 0$/m);
   assert.match((await node.run("status --check")).out, /resources_running=3;/);
+});
+
+for (const fencing of ["true", "false"]) {
+  test(`with stonith-enabled=${fencing}, removing a service that was left running needs --force`, async (t) => {
+    const node = await cluster(t, true);
+    node.setProperty("stonith-enabled", fencing);
+    assert.match((await node.run("status", { columns: 1000 })).out, /Started n3 \(left running on n3\)/);
+    const directory = mkdtempSync(join(tmpdir(), "systole-rename-"));
+    t.after(() => rmSync(directory, { recursive: true }));
+    const renamed = join(directory, "renamed.xml");
+    writeFileSync(renamed, (await node.run("cib query")).out.replace('<primitive id="c"', '<primitive id="d"'));
+    const before = node.cib;
+    for (const command of [
+      "resource delete c",
+      "resource delete a c",
+      "resource delete c --no-wait",
+      `cib apply ${renamed}`,
+    ]) {
+      const { code, out } = await node.run(`${command} --yes --json`);
+      assert.deepEqual([code, JSON.parse(out).error?.code], [1, "unmanaged"], command);
+      assert.match(out, /c on n3.*Start n3/);
+      assert.equal(node.cib, before);
+    }
+    assert.match((await node.run(`cib apply ${renamed} --force --plan`)).out, /Still running: c on n3/);
+  });
+}
+
+test("resource delete --force does not wait for the stop of a service that was left running", async (t) => {
+  const node = await cluster(t, true);
+  // Completes the probes, which the deletion waits for.
+  stopsWithNextChange(node, "1", "2");
+  await node.run("resource update a --meta priority=1");
+  const { code, out, err } = await node.run("resource delete c --yes --force", { columns: 1000 });
+  assert.equal(code, 0, err);
+  assert.match(out, /Still running: c on n3/);
 });

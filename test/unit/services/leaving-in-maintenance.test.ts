@@ -110,6 +110,23 @@ for (const fencing of [true, false]) {
   });
 }
 
+test("a node that is away is fenced before its service starts elsewhere, also after all others have restarted", () => {
+  const cluster = started(true);
+  cluster.input(2, { type: "attribute", name: "maintenance", value: "true" });
+  cluster.run(100);
+  stop(cluster, 2);
+  cluster.view([1, 3], "left");
+  property(cluster, "maintenance-mode", "true");
+  const sinceMs = cluster.nowMs;
+  cluster.start(1, 3);
+  cluster.view([1, 3]);
+  cluster.run(5000);
+  property(cluster, "maintenance-mode", "false");
+  cluster.run(120_000);
+  assert.deepEqual(cluster.doubles, []);
+  assert.match(deeds(cluster, sinceMs).join("\n"), /switches n2 off[\s\S]*start web on/);
+});
+
 test("a cleanup does not forget the services that an absent node has left running", () => {
   for (const fencing of [true, false]) {
     const cluster = started(fencing);
