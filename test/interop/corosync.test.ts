@@ -134,7 +134,7 @@ test("with Corosync's default timeouts, a machine failure blocks messages for se
   const fenced = field.watch.events.slice(since).filter(({ code }) => code === "fenced");
   assert.deepEqual([...new Set(fenced.map(({ node }) => node))], [victim.name]);
   for (const node of [n1, n2])
-    assert.doesNotMatch(field.log(node, 10_000), /without it for a while|cannot be kept|gets through/);
+    assert.doesNotMatch(field.log(node, 10_000), /without it for a while|cannot be kept|acknowledges no messages/);
 });
 
 test("the transport conforms over real daemons", { skip: corosyncMissing() }, async (t) => {

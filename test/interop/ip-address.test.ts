@@ -154,7 +154,7 @@ describe("ip-address with the real ip", { skip: lacking === undefined ? false : 
     const looks = async () => assert.equal(await resource.state(), "running");
     await teaches("192.0.2.70", async () => await teaches("2001:db8::70", looks));
     assert.deepEqual(
-      agents.said.filter((line) => line.includes("told again")),
+      agents.said.filter((line) => line.includes("Announcing")),
       [`info Announcing ${address} again on ${DEVICE}: the link was lost meanwhile.`],
     );
     await looks();

@@ -52,9 +52,9 @@ console.log(ports.shop);\nexport default cluster({ resources: Object.keys(ports)
 
 test("a file has no clock, randomness, network or access to other files", async () => {
   const cases: readonly (readonly [string, RegExp])[] = [
-    ["export default cluster({ properties: { a: Date.now() } });", /^cluster\.ts:2:\d+: Date is not there/],
-    ["export default cluster({ properties: { a: Math.random() } });", /^cluster\.ts:2:\d+: Math\.random is not there/],
-    ["export default cluster({ properties: { a: crypto.randomUUID() } });", /crypto is not there/],
+    ["export default cluster({ properties: { a: Date.now() } });", /^cluster\.ts:2:\d+: Date is not available/],
+    ["export default cluster({ properties: { a: Math.random() } });", /^cluster\.ts:2:\d+: Math\.random is not available/],
+    ["export default cluster({ properties: { a: crypto.randomUUID() } });", /crypto is not available/],
     ['export default await fetch("http://127.0.0.1/");', /fetch is not defined/],
     ['import { readFileSync } from "node:fs"; export default readFileSync;', /"node:fs" cannot be imported/],
     ['export default await import("/etc/passwd");', /"\/etc\/passwd" cannot be imported/],

@@ -231,7 +231,7 @@ describe("an invalid file is refused with the position and a suggestion", () => 
       "an option",
       "operations:",
       "operatoins:",
-      /cluster\.ts:10:5: resource "web" has "operatoins".* Did you mean "operations"\?/,
+      /cluster\.ts:10:5: resource "web" has the unknown key "operatoins".* Did you mean "operations"\?/,
     ],
     ["a value", '"migration-threshold": 3', '"migration-threshold": "x"', /cluster\.ts:10:5: web: .*is not a score/],
     [
