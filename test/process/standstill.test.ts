@@ -63,7 +63,7 @@ test("one command stops a cluster, and one starts it with the same placement", a
   await field.until("the places are forgotten", () => (field.status(n1)?.leftBehind.length === 0 ? true : undefined));
   const texts = field.watch.events.filter(({ epochMs }) => epochMs >= sinceEpochMs).map((event) => event.text);
   assert.deepEqual(
-    texts.filter((line) => /is moved|switched off|switches/.test(line)),
+    texts.filter((line) => /is moved|is being fenced/.test(line)),
     [],
   );
 });
