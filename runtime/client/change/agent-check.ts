@@ -3,6 +3,7 @@
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibChange } from "../../kernel/messages.ts";
+import { KEPT_SECRET } from "../../model/as-code/kept-secrets.ts";
 import { BLOT } from "../../model/secrets.ts";
 import { type Problem, problemText } from "../../model/validate.ts";
 import { hasCode, invalidData } from "../../os/errors.ts";
@@ -95,18 +96,25 @@ function resourceIds(element: Element): string[] {
   ];
 }
 
-/** A file from a report or from a read-only user has no passwords. Applying it would overwrite the real ones. */
+/** Refuses placeholders that would overwrite real passwords. A file from a report or from a read-only user has them. */
 export function refuseRedacted(changes: readonly CibChange[], file: string): void {
+  // Only a whole value is restored.
+  if (setsValue(changes, (value) => value !== KEPT_SECRET && value.includes(KEPT_SECRET))) {
+    const text = `Nothing was changed: ${file} has ${KEPT_SECRET} inside a longer value, but it can only stand for a whole, unchanged value. Write the whole value with its password, or put that value into a file on every node and name the file: secret:file:/etc/systole/NAME`;
+    throw invalidData("secrets-missing", text);
+  }
   // Also inside a value, as in `--password ******`. A longer row of asterisks is the user's own text.
-  const isRedacted = (value = ""): boolean => value.split(/[^*]+/).includes(BLOT);
-  const hasRedacted = ({ attributes, children }: Element): boolean =>
-    isRedacted(attributes["value"]) || children.some(hasRedacted);
-  const isLoss = changes.some(
-    (change) =>
-      (change.operation === "create" && hasRedacted(change.element)) ||
-      (change.operation === "modify" && isRedacted(change.set["value"])),
-  );
-  if (!isLoss) return;
+  if (!setsValue(changes, (value) => value.split(/[^*]+/).includes(BLOT))) return;
   const text = `Nothing was changed: ${file} has "${BLOT}" in the place of secrets. Take a file that root has written with "systole cib query", or write the secrets into this one.`;
   throw invalidData("secrets-missing", text);
+}
+
+function setsValue(changes: readonly CibChange[], matches: (value: string) => boolean): boolean {
+  const hasMatch = ({ attributes, children }: Element): boolean =>
+    matches(attributes["value"] ?? "") || children.some(hasMatch);
+  return changes.some(
+    (change) =>
+      (change.operation === "create" && hasMatch(change.element)) ||
+      (change.operation === "modify" && matches(change.set["value"] ?? "")),
+  );
 }

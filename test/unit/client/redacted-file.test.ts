@@ -10,3 +10,8 @@ test("a file with a redacted password is refused, also where that is part of a v
     assert.throws(applying(value), { code: "secrets-missing" }, value);
   for (const value of ["* * * * *", "********** banner **********"]) assert.doesNotThrow(applying(value), value);
 });
+
+test("secret:kept inside a longer value is refused", () => {
+  for (const value of ["--port 2 --password secret:kept", "mysql://u:secret:kept@host"])
+    assert.throws(applying(value), { code: "secrets-missing" }, value);
+});
