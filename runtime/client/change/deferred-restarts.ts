@@ -1,14 +1,20 @@
 // Finds restarts that the cluster would defer because the service is unmanaged. They are refused or announced, never silent.
 
-import type { Element } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
-import { agentOf, primitivesOf, readParameters, readResource } from "../../model/cib/resources.ts";
+import { agentOf, baseId, primitivesOf, readParameters, readResource } from "../../model/cib/resources.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
+import { historiesOf } from "../../model/status/history.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
+import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
+import { digestText } from "../../services/scheduler/action/digests.ts";
 import { leftRunning } from "../left-running.ts";
+
+const OCF_SUCCESS = "0";
+const OCF_NOT_RUNNING = "7";
 
 /** A running primitive that the cluster neither stops nor starts. */
 export interface Unmanaged {
@@ -56,7 +62,10 @@ function causeOf(status: ClusterStatus, resource: string, node: string): { cause
 /** The unmanaged services whose agent or parameters a change replaces, each with its announcement. */
 export function deferredRestarts(before: Element, after: Element): { resource: string; text: string }[] {
   const moment = momentAt(Date.now(), localZone);
-  const changed = unmanagedIn(after, (resource) => hasNewParameters(before, after, resource, moment));
+  const changed = unmanagedIn(
+    after,
+    (resource) => hasNewParameters(before, after, resource, moment) && !runsAsConfigured(after, resource, moment),
+  );
   const announcements = changed.map(({ resource, cause, when }) => {
     const text = `${resource} keeps running with its old parameters: ${cause}. It is restarted or reloaded ${when}.`;
     return [text, { resource, text }] as const;
@@ -67,14 +76,28 @@ export function deferredRestarts(before: Element, after: Element): { resource: s
 /** Whether a primitive that both configurations have gets another agent or other parameters. */
 export function hasNewParameters(before: Element, after: Element, primitive: string, moment: Moment): boolean {
   const [old, next] = [before, after].map((cib) => definitionOf(cib, primitive, moment));
-  return old !== undefined && next !== undefined && old !== next;
+  return old !== undefined && next !== undefined && (old.agent !== next.agent || old.digest !== next.digest);
 }
 
-function definitionOf(cib: Element, primitive: string, moment: Moment): string | undefined {
+/** Whether every instance was started with the configured agent and parameters, as after a change that was reverted. */
+function runsAsConfigured(cib: Element, primitive: string, moment: Moment): boolean {
+  const definition = definitionOf(cib, primitive, moment);
+  const isCurrent = (history: Element): boolean => {
+    const last = history.children.find(({ attributes }) => attributes["id"]?.endsWith("_last_0"))?.attributes ?? {};
+    if (last["rc-code"] === (last["operation"] === "stop" ? OCF_SUCCESS : OCF_NOT_RUNNING)) return true;
+    return agentOf({ config: history }) === definition?.agent && last["op-digest"] === definition.digest;
+  };
+  return childrenNamed(childNamed(cib, "status"), "node_state")
+    .flatMap(historiesOf)
+    .filter(({ attributes }) => baseId(attributes["id"] ?? "") === primitive)
+    .every(isCurrent);
+}
+
+function definitionOf(cib: Element, primitive: string, moment: Moment): { agent: string; digest: string } | undefined {
   const place = resourcePlaces(cib).get(primitive);
   if (place === undefined) return undefined;
   const configuration = configurationAt(cib, moment);
   const top = place.parents.find((parent) => !place.parents.some(({ children }) => children.includes(parent)));
   const found = primitivesOf(readResource(configuration, top ?? place.element)).find(({ id }) => id === primitive);
-  return found && JSON.stringify([agentOf(found), [...readParameters(found, configuration.input)].sort()]);
+  return found && { agent: agentOf(found), digest: md5Hex(digestText(readParameters(found, configuration.input))) };
 }

@@ -59,3 +59,13 @@ test("after a failed reload, a restart needs a flag", async (t) => {
   assert.equal(JSON.parse((await run("resource restart site --json")).out).error.code, "reload-failed");
   assert.equal((await run("resource restart site --no-wait --ignore-failed-reload")).code, 0);
 });
+
+test("a parameter that is set back to its running value defers nothing", async (t) => {
+  const run = await serve(t, site());
+  await run("resource update db --param delay=1s");
+  await run("resource unmanage db");
+  assert.match((await run("resource update db --param delay=2s")).out, /keeps running/);
+  const { code, out } = await run("resource update db --param delay=1s --wait");
+  assert.equal(code, 0);
+  assert.doesNotMatch(out, /keeps running/);
+});
