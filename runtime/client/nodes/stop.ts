@@ -4,15 +4,21 @@ import { randomUUID } from "node:crypto";
 import { editNodeState, withTransientAttribute } from "../../compat/simulate/status-edit.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { emptyCib } from "../../kernel/cib/version.ts";
-import { refused } from "../../os/errors.ts";
+import { refused, SystoleError } from "../../os/errors.ts";
+import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { PreviewOptions, WaitOptions } from "../change/types.ts";
 import { checkVetoes } from "../change/veto.ts";
 import { mayRebalance, STICKINESS } from "../cluster/stickiness.ts";
 import { leftRunning } from "../left-running.ts";
 import { levelOneMembers, refuseOlderNodes } from "../older-nodes.ts";
-import { queryCib, type Session } from "../session.ts";
+import { queryCib, queryReport, type Session } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
-import { checkQuorumLoss } from "./quorum-loss.ts";
+import { watch } from "../watch.ts";
+import { checkQuorumLoss, stoppingNodes } from "./quorum-loss.ts";
+
+/** An attribute is written within milliseconds, unless the coordinator changes meanwhile. */
+const ANNOUNCE_TIMEOUT_MS = 5_000;
+const WITHDRAW_PAUSE_MS = 200;
 
 export interface StopNodeOptions extends PreviewOptions {
   /** The node's services keep running, unmanaged, until it is back. */
@@ -54,6 +60,10 @@ async function cibIfAvailable(session: Session): Promise<Element | undefined> {
   return (await queryCib(session).catch(() => undefined))?.cib;
 }
 
+function reportIfAvailable(session: Session): Promise<StatusReport | undefined> {
+  return queryReport(session).catch(() => undefined);
+}
+
 /** Sets maintenance as a transient attribute, so that it ends when the node returns. */
 async function unmanageServices(session: Session, { force = false, onProgress }: StopNodeOptions): Promise<void> {
   const { node } = session.hello;
@@ -64,17 +74,56 @@ async function unmanageServices(session: Session, { force = false, onProgress }:
     'Use "systole stop": the services then move to other nodes first.',
   );
   const warn = (text: string): void => onProgress?.({ kind: "warning", text: `Warning: ${text}` });
-  const quorumWarning = await checkQuorumLoss(session, force);
-  if (quorumWarning !== undefined) warn(quorumWarning);
+  const report = await reportIfAvailable(session);
+  let quorumWarnings = report === undefined ? [] : await checkQuorumLoss(session, report, force);
+  await announce(session, "true");
+  if (report?.standing?.quorate && !force) quorumWarnings = (await recheckQuorum(session)) ?? quorumWarnings;
+  quorumWarnings.forEach(warn);
   const cib = await cibIfAvailable(session);
   if (cib !== undefined && mayRebalance(cib))
     warn(
       `No default stickiness is set, so services may be rebalanced when this node returns. To prevent that: systole defaults set ${STICKINESS} 1`,
     );
-  const body = { request: "attribute", node, name: "maintenance", value: "true", dampeningMs: 0 } as const;
+}
+
+/** Null withdraws the announcement. */
+async function announce(session: Session, value: "true" | null): Promise<void> {
+  const { node } = session.hello;
+  const body = { request: "attribute", node, name: "maintenance", value, dampeningMs: 0 } as const;
   const outcome = await session.call("request", { request: { ...body, id: randomUUID(), who: session.who } });
   if (outcome.outcome === "refused")
     throw refused({ relayed: outcome.code }, `The node keeps running: ${outcome.reason}`);
+}
+
+function isAnnounced(report: StatusReport): boolean {
+  return stoppingNodes(report).some(({ id }) => id === report.node.id);
+}
+
+/** Announcements are written in one order, so of two nodes that stop at once, at least one sees the other's here. */
+async function recheckQuorum(session: Session): Promise<readonly string[] | undefined> {
+  let report: StatusReport | undefined;
+  for await (const _ of watch(session, { timeoutMs: ANNOUNCE_TIMEOUT_MS })) {
+    report = await reportIfAvailable(session);
+    if (report === undefined || isAnnounced(report)) break;
+  }
+  try {
+    return report && (await checkQuorumLoss(session, report, false));
+  } catch (error) {
+    if (!(error instanceof SystoleError) || (await withdraw(session))) throw error;
+    const { node } = session.hello;
+    const remedy = `${node} may still be in maintenance. Run "systole attribute delete ${node} maintenance --transient".`;
+    throw refused("quorum-loss", error.message, [...error.details, remedy]);
+  }
+}
+
+/** Repeats the request until its effect is seen, because the other node that stops may be the coordinator. */
+async function withdraw(session: Session): Promise<boolean> {
+  for await (const _ of watch(session, { timeoutMs: ANNOUNCE_TIMEOUT_MS, throttleMs: WITHDRAW_PAUSE_MS })) {
+    await announce(session, null).catch(() => {});
+    const report = await reportIfAvailable(session);
+    if (report !== undefined && !isAnnounced(report)) return true;
+  }
+  return false;
 }
 
 /** The CIB as it will be once the node has requested its shutdown. */

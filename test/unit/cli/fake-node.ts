@@ -21,7 +21,7 @@ import type { ChangeOutcome, ChangeRequest, LogSnapshot, PastChange } from "../.
 import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import { didYouMean } from "../../../runtime/model/nearest.ts";
 import { leftBehind } from "../../../runtime/model/status/left-behind.ts";
-import { problemText, validateConfiguration } from "../../../runtime/model/validate.ts";
+import { type Problem, problemText, validateConfiguration } from "../../../runtime/model/validate.ts";
 import { eventFilter } from "../../../runtime/node/events/event-history.ts";
 import { EventLog } from "../../../runtime/node/events/event-log.ts";
 import type { PowerView } from "../../../runtime/node/rpc/power-status.ts";
@@ -30,6 +30,7 @@ import { SystoleError } from "../../../runtime/os/errors.ts";
 import { bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.ts";
 import { checkUse } from "../../../runtime/plugin-host/catalogue/use-check.ts";
 import type { ApiParams, ApiResult, StatusReport } from "../../../runtime/protocol/control/schema.ts";
+import { attributeEdit } from "../../../runtime/services/attributes/edits.ts";
 import { FakePlugins } from "./fake-plugins.ts";
 
 /** Noon, so that no text depends on the day of the test. */
@@ -188,6 +189,9 @@ export class FakeNode {
   readonly outcomes: ChangeOutcome[] = [];
   /** Called before a change is validated. */
   beforeChange: () => void = () => {};
+  editStatus: (report: StatusReport) => StatusReport = (report) => report;
+  /** What `cib-check` reports about the quorum settings. */
+  quorumProblems: readonly Problem[] = [];
   readonly socket: string;
   readonly #directory = mkdtempSync(join(tmpdir(), "systole-cli-"));
   #close: () => Promise<void> = async () => {};
@@ -252,6 +256,13 @@ export class FakeNode {
     this.cib = withAttributes(edited.cib, { epoch: `${versionOf(this.cib).epoch + 1}` });
   }
 
+  /** Sets or removes the transient attribute of `stop --keep-services`. */
+  setKeeping(node: string, value: string | null): void {
+    const edit = attributeEdit(this.cib, node.slice(1), "maintenance", value);
+    const edited = applyEdits(this.cib, edit === undefined ? [] : [edit]);
+    if (edited.ok) this.cib = edited.cib;
+  }
+
   get stored(): LogSnapshot {
     const lives = [1, 2].map((id) => ({ id, incarnation: 1 }));
     const numbers = { primaryNumber: 4, adoptedPrimary: 4, promisedPrimary: 4, index: this.history.length };
@@ -261,7 +272,7 @@ export class FakeNode {
 
   #handlers(): ApiHandlers {
     return {
-      status: () => this.#status(),
+      status: () => this.editStatus(this.#status()),
       overview: () => statusOfReport(this.#status()),
       "cib-query": () => ({ version: versionOf(this.cib), element: this.cib }),
       "cib-history": ({ limit }) => ({ changes: historyOf(this, limit) }),
@@ -272,6 +283,10 @@ export class FakeNode {
         this.requests.push(request);
         if (request.request === "fence" && request.node === "n1") {
           return { outcome: "refused", code: "no-device", reason: "No fence device is configured for n1. Add one." };
+        }
+        if (request.request === "attribute" && request.name === "maintenance") {
+          this.beforeChange();
+          this.setKeeping(request.node, request.value);
         }
         return { outcome: "done", text: `Done: ${request.request}.` };
       },
@@ -296,7 +311,9 @@ export class FakeNode {
       // Nothing is ever called here.
       "plugin-calls": ({ after }) => (after === undefined ? { calls: [], last: 0 } : new Promise(() => undefined)),
       "plugin-prove": (wish) => this.plugins.prove(wish),
-      "cib-check": async ({ configuration }) => ({ problems: await checkUse(configuration, bundledManifest) }),
+      "cib-check": async ({ configuration }) => ({
+        problems: [...(await checkUse(configuration, bundledManifest)), ...this.quorumProblems],
+      }),
       events: (question) => {
         const events = this.events.recent(question.limit).filter(eventFilter(question));
         return { events, silent: ["n3"] };
