@@ -1,12 +1,12 @@
 // Builds a graph of a configuration's start and stop orderings, for cycle detection.
 //
 // It has only the edges that the scheduler is sure to create when all resources start, or all stop (scheduler/constraints/order.ts). It omits orderings between
-// a start and a stop, sets with require-all=false, and orderings on a clone's member.
+// a start and a stop, sets with require-all=false, and orderings on a member of a bundle or of a unique clone.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { makeResolver } from "./cib/attribute-sets.ts";
 import type { Configuration } from "./cib/configuration.ts";
-import { type ConfiguredResource, isResource, readResource } from "./cib/resources.ts";
+import { type ConfiguredResource, isResource, primitiveIds, readResource } from "./cib/resources.ts";
 import { eachInSteps, type Steps } from "./steps.ts";
 import { isTrue, parseBoolean } from "./values/text.ts";
 
@@ -54,12 +54,19 @@ export function canBePromoted({ config, meta }: ConfiguredResource): boolean {
   return config.children.some(({ attributes }) => Number(attributes["promoted-max"] ?? attributes["masters"]) > 0);
 }
 
+function isAnonymous({ meta }: ConfiguredResource): boolean {
+  const unique = meta.get("globally-unique");
+  return unique === undefined ? !(Number(meta.get("clone-node-max")) > 1) : !isTrue(unique);
+}
+
 class Builder {
   /** In the order of the constraints that brought them. */
   readonly edges: Edge[] = [];
   readonly #configuration: Configuration;
   /** By the id of a resource or of a member of its group. */
   readonly #topResources = new Map<string, Element>();
+  /** By the id of a primitive inside it. */
+  readonly #clones = new Map<string, Element>();
   /** The members of tags, and the users of templates. */
   readonly #lists = new Map<string, string[]>();
   /** By action and id. */
@@ -70,6 +77,7 @@ class Builder {
     const input = { nowEpochSeconds: 0, zoneMinutes: 0, resolve: makeResolver(configuration) };
     this.#configuration = { element: configuration, input };
     for (const top of childNamed(configuration, "resources")?.children.filter(isResource) ?? []) {
+      if (top.name === "clone" || top.name === "master") for (const id of primitiveIds(top)) this.#clones.set(id, top);
       for (const resource of [top, ...(top.name === "group" ? childrenNamed(top, "primitive") : [])]) {
         this.#topResources.set(idOf(resource), top);
         const { template } = resource.attributes;
@@ -138,7 +146,10 @@ class Builder {
   }
 
   #spansOf({ ids, action }: Side): Span[] {
-    return ids.flatMap((id) => {
+    return ids.flatMap((name) => {
+      // The scheduler takes a primitive in an anonymous clone for the whole clone, as soon as it has been probed.
+      const clone = this.#clones.get(name);
+      const id = clone !== undefined && isAnonymous(readResource(this.#configuration, clone)) ? idOf(clone) : name;
       const top = this.#topResources.get(id);
       if (top !== undefined && !this.#added.has(top)) this.#addResource(top);
       return this.#spans.get(`${action} ${id}`) ?? [];

@@ -12,8 +12,10 @@ import {
   readResource,
 } from "../../model/cib/resources.ts";
 import { findResource } from "../../model/edits/plan.ts";
+import { cycleWarnings } from "../../model/order-cycles.ts";
 import { historiesOf } from "../../model/status/history.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
+import { runToCompletion } from "../../model/steps.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { byPrimitive, type PrimitivePlan } from "../../services/scheduler/explain/remedies/goal.ts";
@@ -93,6 +95,16 @@ export class Snapshot {
   planned(primitive: string): PrimitivePlan {
     this.#plan ??= this.#schedule(false);
     return byPrimitive(this.#plan).get(primitive) ?? { placements: [], actions: [] };
+  }
+
+  /** Describes the cycle of orderings that keeps required actions out of the plan, if there is one. */
+  blockingCycle(): string | undefined {
+    this.#plan ??= this.#schedule(false);
+    const cut = this.#plan.problems.find(({ code }) => code === "order-circle" || code === "waits-for-nothing");
+    if (cut === undefined) return undefined;
+    // The scheduler names a cycle only if no action waits for a missing one.
+    if (cut.code === "order-circle") return cut.text;
+    return runToCompletion(cycleWarnings(childNamed(this.cib, "configuration") ?? this.cib))[0];
   }
 
   /** Why the scheduler places its instances as it does. Costs a second plan. */

@@ -197,7 +197,11 @@ export class Verdict {
     const deferred = deferredRestarts(this.#before.cib, this.#after.cib).map(
       ({ resource, text }): Problem => ({ resource, text, isExplained: true }),
     );
-    return [...unmet(goal, now), ...shortfalls, ...deferred];
+    // A stop is observed directly, and must succeed so that a resource on the cycle can be deleted.
+    const own = unmet(goal, now);
+    const cycle = goal.kind === "stopped" && own.length === 0 ? undefined : now.blockingCycle();
+    const blocked: Problem[] = cycle === undefined ? [] : [{ resource: "", text: cycle, isExplained: true }];
+    return [...own, ...shortfalls, ...deferred, ...blocked];
   }
 
   /** A command without a goal of its own also waits for the moves that a first ping result may cause. */

@@ -23,11 +23,13 @@ const order = (first: string, next: string, more = ""): string =>
 
 const RESOURCES = `${primitives("a", "b")}<group id="g">${primitives("g1", "g2")}</group>
 <group id="u">${meta("u", "ordered", false)}${primitives("u1", "u2")}</group>
-<clone id="c">${primitives("c1")}</clone><clone id="p">${meta("p", "promotable", true)}${primitives("p1")}</clone>`;
+<clone id="c">${primitives("c1")}</clone><clone id="p">${meta("p", "promotable", true)}${primitives("p1")}</clone>
+<clone id="h"><group id="hg">${primitives("h1", "h2")}</group></clone>
+<clone id="q">${meta("q", "globally-unique", true)}${primitives("q1")}</clone>`;
 
 /** One node, on which everything has to start, or everything has to stop. */
 function cibWith(orders: string, resources = RESOURCES, phase: "start" | "stop" = "start"): Element {
-  const history = ["a", "b", "g1", "g2", "u1", "u2", "c1", "p1"].map((id) => {
+  const history = ["a", "b", "g1", "g2", "u1", "u2", "c1", "p1", "h1", "h2", "q1:0"].map((id) => {
     const code = phase === "start" ? 7 : id === "p1" ? 8 : 0;
     const key = `1:1:${code}:00000000-0000-0000-0000-000000000000`;
     return `<lrm_resource id="${id}" class="ocf" provider="systole" type="dummy"><lrm_rsc_op id="${id}_last_0" operation="monitor" interval="0" call-id="1" op-status="0" rc-code="${code}" transition-key="${key}" transition-magic="0:${code};${key}"/></lrm_resource>`;
@@ -81,6 +83,11 @@ for (const [isCycle, ...orders] of [
   [true, order("a", "a")],
   [false, order("g", "g1", 'symmetrical="false"')],
   [false, order("g1", "a"), order("a", "g2")],
+  [true, order("h1", "a"), order("a", "h2")],
+  [true, order("h", "a"), order("a", "h2")],
+  [true, order("h1", "h2")],
+  [false, order("hg", "a"), order("a", "h")],
+  [false, order("q1", "a"), order("a", "q")],
 ] as const) {
   test(`${isCycle ? "a cycle" : "no cycle"}, as for the scheduler: ${orders.join("")}`, () => {
     assert.equal(blocksScheduler(orders.join("")), isCycle);
@@ -89,7 +96,7 @@ for (const [isCycle, ...orders] of [
 }
 
 test("random orders: a cycle is reported only if it blocks the scheduler", () => {
-  const id = fc.constantFrom("a", "b", "g", "g1", "g2", "u", "u1", "u2", "c", "p", "t");
+  const id = fc.constantFrom("a", "b", "g", "g1", "g2", "u", "u1", "u2", "c", "p", "t", "c1", "p1", "h", "h1", "h2");
   const options = fc.constantFrom("", "", 'kind="Optional"', 'kind="Serialize"', 'symmetrical="false"');
   const actions = fc.constantFrom("", "", 'first-action="stop"', 'then-action="promote"');
   const plain = fc
