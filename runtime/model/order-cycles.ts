@@ -3,7 +3,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { type Edge, orderGraph, type Vertex } from "./order-graph.ts";
-import { eachInSteps, ITEMS_PER_STEP, type Steps } from "./steps.ts";
+import { eachInSteps, ITEMS_PER_STEP, runToCompletion, type Steps } from "./steps.ts";
 
 export interface OrderCycle {
   /** The last ordering in the cycle. */
@@ -73,17 +73,28 @@ function cycleText(cycle: readonly Edge[], verb: string): string {
   return `${chain} (${shortened(sources).join(", ")}). Each waits for the one before it, so none of them can ${verb} when all have to, as in a failover.`;
 }
 
-/** One cycle for each strongly connected component. */
+/** The edges of orderings that lie on a cycle. */
+function* cyclicEdges(
+  configuration: Element,
+): Steps<{ readonly edges: readonly Edge[]; readonly components: ReadonlyMap<Vertex, Vertex> }> {
+  const all = yield* orderGraph(configuration, childrenNamed(childNamed(configuration, "constraints"), "rsc_order"));
+  const components = yield* componentsOf(all);
+  const edges: Edge[] = [];
+  yield* eachInSteps(all, (edge) => {
+    if (edge.source.name === "rsc_order" && components.get(edge.from) === components.get(edge.to)) edges.push(edge);
+  });
+  return { edges, components };
+}
+
+/** One cycle for each strongly connected component. `isMeant` selects the orderings that it may end with. */
 export function* orderCycles(
   configuration: Element,
-  orders: readonly Element[] = childrenNamed(childNamed(configuration, "constraints"), "rsc_order"),
+  isMeant: (order: Element) => boolean = () => true,
 ): Steps<readonly OrderCycle[]> {
-  const edges = yield* orderGraph(configuration, orders);
-  const components = yield* componentsOf(edges);
+  const { edges, components } = yield* cyclicEdges(configuration);
   const lastEdges = new Map<Vertex | undefined, Edge>();
   yield* eachInSteps(edges, (edge) => {
-    const component = components.get(edge.from);
-    if (edge.source.name === "rsc_order" && component === components.get(edge.to)) lastEdges.set(component, edge);
+    if (isMeant(edge.source)) lastEdges.set(components.get(edge.from), edge);
   });
   // Symmetrical orderings form the same cycle of starts and of stops.
   const closing = new Map<Element, Edge>();
@@ -93,6 +104,13 @@ export function* orderCycles(
     order,
     text: cycleText(cycleThrough(edge, components), edge.from.isStop ? "stop" : "start"),
   }));
+}
+
+/** A cycle in the CIB `after` through an ordering that was on none `before`. A cycle that exists must not prevent other changes. */
+export function newCycle(before: Element, after: Element): OrderCycle | undefined {
+  const [old = before, next = after] = [before, after].map((cib) => childNamed(cib, "configuration"));
+  const cyclic = new Set(runToCompletion(cyclicEdges(old)).edges.map(({ source }) => source.attributes["id"]));
+  return runToCompletion(orderCycles(next, ({ attributes }) => !cyclic.has(attributes["id"])))[0];
 }
 
 export function cycleWarning({ text }: OrderCycle): string {

@@ -93,7 +93,7 @@ export const ERROR_CODES = {
   exists: ["failed", "The object or its id already exists."],
   twice: ["failed", "A name is given twice."],
   same: ["failed", "A constraint has the same resource on both sides."],
-  circle: ["failed", "The order constraint would create a cycle."],
+  circle: ["failed", "The change would create a cycle of order constraints."],
   rule: ["failed", "The rule of a constraint is invalid."],
   level: ["failed", "The fencing level is not a positive number."],
   operation: ["failed", "The operation definition is invalid."],

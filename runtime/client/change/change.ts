@@ -5,6 +5,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import type { EditResult } from "../../model/edits/plan.ts";
+import { newCycle } from "../../model/order-cycles.ts";
 import { orThrow, refused } from "../../os/errors.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
@@ -63,6 +64,9 @@ export class Change {
     if (draft.edits.length === 0) return draft;
     const edited = applyEdits(cib, draft.edits);
     if (!edited.ok) throw refused({ relayed: edited.code }, edited.reason);
+    // A whole file only gets a warning, so that existing files stay valid.
+    const cycle = base === undefined ? newCycle(cib, edited.cib) : undefined;
+    if (cycle) throw refused("circle", `This change would close a cycle of orders: ${cycle.text} Nothing was changed.`);
     const checked = (await check?.(cib, edited.cib)) ?? [];
     const removals = checkRemovals(cib, edited.cib, forceRemoval);
     return { ...draft, after: edited.cib, warnings: [...warnings, ...checked, ...removals] };

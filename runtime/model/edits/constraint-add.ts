@@ -73,7 +73,7 @@ export function addConstraint(cib: Element, tokens: readonly string[], ownId?: s
   const fresh = idMaker(cib);
   const id = isSame ? wanted : fresh(wanted);
   const named = withAttributes(withFreshIds(created, fresh), { id });
-  const refusal = checkNewConstraint(cib, named, old);
+  const refusal = checkNewConstraint(cib, named);
   if (refusal !== undefined) return refusal;
   const put = { edit: "put", parent: CONSTRAINTS, element: named } as const;
   const notes = [...cloneNotes(cib, tokens, created), ...unknownNodeWarnings(cib, created)];

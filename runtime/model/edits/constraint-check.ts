@@ -1,18 +1,16 @@
 // Checks of a new constraint against the rest of the configuration. Only `constraint add` makes them, so that existing files stay valid.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten } from "../cib/moment.ts";
 import { readResource } from "../cib/resources.ts";
 import { commandLine } from "../command-line.ts";
-import { orderCycles } from "../order-cycles.ts";
 import { canBePromoted } from "../order-graph.ts";
-import { runToCompletion } from "../steps.ts";
 import { findAnyNode, type Refused, resourcePlaces } from "./plan.ts";
 
-/** The error if a constraint cannot be added in place of `replaced`. */
-export function checkNewConstraint(cib: Element, created: Element, replaced: Element | undefined): Refused | undefined {
-  return created.name === "rsc_order" ? (unpromotable(cib, created) ?? closedCycle(cib, created, replaced)) : undefined;
+/** The error if a constraint cannot be added. */
+export function checkNewConstraint(cib: Element, created: Element): Refused | undefined {
+  return created.name === "rsc_order" ? unpromotable(cib, created) : undefined;
 }
 
 /** An ordering on a promote or demote that never happens has no effect. */
@@ -30,15 +28,6 @@ function unpromotable(cib: Element, { attributes }: Element): Refused | undefine
     return { refused: `${id} is not promotable. Order its start instead, or ${remedy}`, code: "not-promotable" };
   }
   return undefined;
-}
-
-function closedCycle(cib: Element, created: Element, replaced: Element | undefined): Refused | undefined {
-  const configuration = childNamed(cib, "configuration") ?? cib;
-  const others = childrenNamed(childNamed(configuration, "constraints"), "rsc_order").filter((one) => one !== replaced);
-  const cycle = runToCompletion(orderCycles(configuration, [...others, created])).find(
-    ({ order }) => order === created,
-  );
-  return cycle && { refused: `This order would close a cycle: ${cycle.text} Nothing was changed.`, code: "circle" };
 }
 
 /** A warning for each unknown node that a rule names. It is no error, because the node may join later. */

@@ -10,6 +10,7 @@ import { FORMS } from "../../../../runtime/model/constraint-forms.ts";
 import { constraintText } from "../../../../runtime/model/constraint-text.ts";
 import { removeConstraint } from "../../../../runtime/model/edits/constraint.ts";
 import { addConstraint } from "../../../../runtime/model/edits/constraint-add.ts";
+import { newCycle } from "../../../../runtime/model/order-cycles.ts";
 import { validateCib } from "../../../../runtime/model/validate.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
@@ -72,8 +73,10 @@ describe("constraints in sentence syntax", () => {
 const listed = (...sentences: string[]): string[] => constraints(sentences.reduce(say, CIB)).map(constraintText);
 
 function refusal(...sentences: string[]): string | undefined {
-  const made = addConstraint(sentences.slice(0, -1).reduce(say, CIB), sentences.slice(-1));
-  return "refused" in made ? made.code : undefined;
+  const before = sentences.slice(0, -1).reduce(say, CIB);
+  const made = addConstraint(before, sentences.slice(-1));
+  if ("refused" in made) return made.code;
+  return newCycle(before, sentences.slice(-1).reduce(say, before)) && "circle";
 }
 
 describe("the member of a clone", () => {
@@ -123,8 +126,7 @@ describe("two orders between the same resources", () => {
 
 describe("a new order", () => {
   test("is refused if it closes a cycle, which is named", () => {
-    const made = addConstraint(CIB, ["g2 before g1"]);
-    assert.match("refused" in made ? made.refused : "", /g1 -> g2 -> g1 \(group g, g2-before-g1\)/);
+    assert.match(newCycle(CIB, say(CIB, "g2 before g1"))?.text ?? "", /g1 -> g2 -> g1 \(group g, g2-before-g1\)/);
     assert.equal(refusal("web before db", "db before g", "g before web"), "circle");
     assert.equal(refusal("g2 before web", "web before g1"), "circle");
     assert.equal(refusal("stop of g1 before stop of g2 symmetrical=false"), "circle");
@@ -137,7 +139,7 @@ describe("a new order", () => {
       { edit: "put", parent: [{ name: "configuration" }, { name: "constraints" }], element: old },
     ]);
     assert.ok(edited.ok);
-    say(edited.cib, "web before g");
+    assert.equal(newCycle(edited.cib, say(edited.cib, "web before g")), undefined);
     assert.ok("edits" in removeConstraint(edited.cib, "g2 before g1"));
   });
 
