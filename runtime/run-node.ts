@@ -1,5 +1,6 @@
 // Process entry point of `systole node CONFIG`: handles signals, the exit reason and the exit code.
 
+import { existsSync, readdirSync } from "node:fs";
 import { resolve } from "node:path";
 import type { RunningNode } from "./main.ts";
 import { isDelegated } from "./node/diagnostics/own-unit.ts";
@@ -31,12 +32,15 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   // Whatever the reason for the exit, the network thread may be inside a native library.
   process.on("exit", exitImmediately);
   const { startNode } = await import("./main.ts");
-  const { loadConfig } = await import("./node/config/config.ts");
+  const { caseTwinError, loadConfig } = await import("./node/config/config.ts");
   const config = loadConfig(configFile);
+  const twins = caseTwinError(config);
+  if (twins !== undefined && !hasRun(config.stateDirectory)) throw twins;
   claimNode(config.stateDirectory);
   adoptOrphans();
   await prepareControlGroups(isDelegated);
   const node = await startNode(audit === undefined ? config : { ...config, audit: resolve(audit) });
+  if (twins !== undefined) node.log.write("warn", twins.message, { code: twins.code });
   clearExitReason(config.socket);
   handleSignals(node);
   handleBugs(node);
@@ -49,6 +53,10 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   if (code === EXIT.ok) await closeInTime(node);
   node.log.flush();
   return code;
+}
+
+function hasRun(stateDirectory: string): boolean {
+  return existsSync(stateDirectory) && readdirSync(stateDirectory).length > 0;
 }
 
 function handleSignals(node: RunningNode): void {

@@ -33,10 +33,9 @@ export async function confirmFenced(session: Session, name: string, options: Fen
 }
 
 async function confirmedNode(connection: Connection, name: string, { confirmNode }: FenceOptions): Promise<string> {
-  // The CIB of a new cluster lists no nodes until it has had quorum; the configuration file does.
+  // The CIB of a new cluster lists no nodes until it has had quorum; the configuration file does. An exact name never means another node.
   const { cib, nodes } = await queryReport(connection);
-  const found = findNode(cib, name);
-  const node = "refused" in found && nodes.some((one) => one.name === name) ? name : orThrow(found).name;
+  const node = nodes.some((one) => one.name === name) ? name : orThrow(findNode(cib, name)).name;
   await confirmNode?.(node);
   return node;
 }

@@ -3,6 +3,7 @@
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import type { NodeId } from "../kernel/membership/view.ts";
+import { sameText } from "./values/text.ts";
 
 export const MAX_NODES = 64;
 const MAX_LINKS = 8;
@@ -59,6 +60,13 @@ export function isSameList(a: readonly NodeEntry[], b: readonly NodeEntry[]): bo
 export function collide(a: NodeEntry, b: NodeEntry): boolean {
   if (a.id === b.id || a.name === b.name) return true;
   return a.links.some((one) => b.links.some((other) => one.port === other.port && one.address === other.address));
+}
+
+type NamedNode = Pick<NodeEntry, "id" | "name">;
+
+/** Another node whose name differs only in case. The CIB and the fence devices cannot tell the two apart. */
+export function caseTwinOf(nodes: readonly NamedNode[], { id, name }: NamedNode): NamedNode | undefined {
+  return nodes.find((other) => other.id !== id && other.name !== name && sameText(other.name, name));
 }
 
 /** The entries of all lists, sorted by id. Of entries that collide, the one from the earlier list stays. */

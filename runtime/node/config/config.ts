@@ -12,6 +12,7 @@ import { given } from "../../kernel/objects.ts";
 import type { QuorumConfig, QuorumNode } from "../../kernel/quorum/types.ts";
 import { refuseImpossible, refuseLossy } from "../../kernel/quorum/votes.ts";
 import { didYouMean } from "../../model/nearest.ts";
+import { caseTwinOf } from "../../model/node-list.ts";
 import { readFileBounded, TooLargeError } from "../../os/bounded-read.ts";
 import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 import { AGENT_DIRECTORIES, DEFAULT_SOCKET, FENCE_DIRECTORIES } from "../../os/paths.ts";
@@ -273,6 +274,14 @@ function refuseContradictions(config: ConfigFile, file: string): void {
       `In the configuration ${file}, "node" is ${config.node}, which is not in "nodes", so the node does not start.${hint}`,
     );
   }
+}
+
+/** Not part of parsing: earlier releases accepted such names, and a node that has run must still start. */
+export function caseTwinError({ nodes, file }: NodeConfig): SystoleError | undefined {
+  const names = nodes.filter((node) => caseTwinOf(nodes, node)).map(({ name }) => name);
+  if (names.length === 0) return undefined;
+  const text = `In the configuration ${file}, the names ${names.join(", ")} differ only in case, so the cluster cannot tell these nodes apart. Rename or remove one.`;
+  return new SystoleError("config-invalid", text);
 }
 
 function withDefaults(config: ConfigFile, text: string, file: string): NodeConfig {

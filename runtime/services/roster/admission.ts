@@ -40,7 +40,7 @@ function rosterUsed(cib: Element, known: KnownNodes): Roster | undefined {
 }
 
 /** A coordinator of an earlier release leaves the mark in place, but gives a vote to each node that it meets. */
-function isUnstarted(cib: Element, roster: Roster, id: NodeId): boolean {
+export function isUnstarted(cib: Element, roster: Roster, id: NodeId): boolean {
   return roster.unstarted.includes(id) && committedVoters(cib)?.has(id) !== true;
 }
 

@@ -6,6 +6,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import {
+  caseTwinOf,
   collide,
   entryOf,
   isSameEntry,
@@ -21,6 +22,7 @@ import { nodeState } from "../attributes/edits.ts";
 import { activeResources } from "../controller/status/history.ts";
 import { isDown } from "../controller/status/node-states.ts";
 import { committedArbiter, committedVoters } from "../controller/voters.ts";
+import { isUnstarted } from "./admission.ts";
 import type { Refusal, RosterCommand } from "./contract.ts";
 
 /** Older removals are remembered by `lastId` alone. */
@@ -61,6 +63,9 @@ export function addNode(
   }
   const other = roster.nodes.find((one) => collide(one, added));
   if (other !== undefined) return { refused: `${other.name} has the same id or address as ${node.name}.` };
+  const twin = caseTwinOf([...roster.nodes, ...listedNames(facts.cib)], added);
+  if (twin !== undefined)
+    return { refused: `There is a node ${twin.name} already, and names must differ in more than case.` };
   if (isRetired(roster, added))
     return { refused: `The id ${added.id} belonged to another node. Ids are never reused.` };
   if (roster.nodes.length >= MAX_NODES) return { refused: `A cluster has at most ${MAX_NODES} nodes.` };
@@ -78,7 +83,9 @@ export function removeNode(roster: Roster, name: string, facts: ClusterFacts): R
     if (votesOf(node) === 0) return roster;
     return commanded(withNodes(roster, mergeLists([{ ...node, votes: 0 }], roster.nodes), cib), node.id);
   }
-  const obstacle = whyNotDown(cib, node);
+  // A new node has no state if the CIB has refused its name.
+  const isUnused = isUnstarted(cib, roster, node.id) && nodeState(cib, `${node.id}`) === undefined;
+  const obstacle = isUnused ? undefined : whyNotDown(cib, node);
   if (obstacle !== undefined) return { refused: obstacle };
   if (committedArbiter(cib) !== undefined && isNeeded(node.id, roster, facts)) {
     const why = `Without ${name} the others have quorum only by the arbiter, and then votes cannot change`;
@@ -112,8 +119,14 @@ export function isRetired({ removed }: Roster, { id, name }: Pick<NodeEntry, "id
 function agreedNodes(roster: Roster, { cib, members, files }: ClusterFacts): NodeList {
   const [first = [], ...others] = files.values();
   const outdated = new Set(members.flatMap((id) => outdatedEntries(roster, id)));
+  const named = [...roster.nodes, ...first, ...listedNames(cib)];
+  const newTwins = first.filter(
+    (node) => entryOf(roster.nodes, node.id)?.name !== node.name && caseTwinOf(named, node),
+  );
   const isAgreed = (id: NodeId) =>
-    !outdated.has(id) && others.every((list) => isSameEntry(entryOf(list, id), entryOf(first, id)));
+    !outdated.has(id) &&
+    entryOf(newTwins, id) === undefined &&
+    others.every((list) => isSameEntry(entryOf(list, id), entryOf(first, id)));
   const agreed = first.filter((node) => isAgreed(node.id) && !isRetired(roster, node));
   // A node that no file lists stays until it is known to be down.
   const kept = roster.nodes.filter(
@@ -183,10 +196,7 @@ function isNeeded(id: NodeId, roster: Roster, { cib, members, expectedVotes }: C
 function idFor(roster: Roster, name: string, cib: Element): NodeId {
   const before = roster.removed.findLast((one) => one.name === name)?.id;
   if (before !== undefined) return before;
-  const listed = listedNodes(cib).map(({ attributes }) => ({
-    id: Number(attributes["id"]),
-    name: attributes["uname"],
-  }));
+  const listed = listedNames(cib);
   const own = listed.find((one) => one.name === name)?.id;
   const isFree = (id: NodeId) => entryOf([...roster.nodes, ...roster.removed], id) === undefined;
   if (own !== undefined && isNodeId(own) && isFree(own)) return own;
@@ -195,6 +205,10 @@ function idFor(roster: Roster, name: string, cib: Element): NodeId {
 
 function listedNodes(cib: Element): readonly Element[] {
   return childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node");
+}
+
+function listedNames(cib: Element): Pick<NodeEntry, "id" | "name">[] {
+  return listedNodes(cib).map(({ attributes }) => ({ id: Number(attributes["id"]), name: attributes["uname"] ?? "" }));
 }
 
 function isListed(cib: Element, { id, name }: NodeEntry): boolean {

@@ -19,9 +19,10 @@ import { bundlePlugin } from "../../../runtime/client/plugins/bundle.ts";
 import { addPlugin, removePlugin, updatePlugin } from "../../../runtime/client/plugins/install.ts";
 import { type Review, ReviewError } from "../../../runtime/client/plugins/review.ts";
 import { createSession } from "../../../runtime/client/session.ts";
+import { parseXml } from "../../../runtime/compat/xml.ts";
 import { holdOf } from "../../../runtime/model/records/cluster-stop.ts";
 import { readPluginLock } from "../../../runtime/model/records/plugin-lock.ts";
-import { FakeNode } from "../cli/fake-node.ts";
+import { CIB_TEXT, FakeNode } from "../cli/fake-node.ts";
 
 async function connect(t: TestContext) {
   const node = await FakeNode.start();
@@ -77,6 +78,14 @@ test("nothing is fenced unless the confirmation succeeds", async (t) => {
   assert.match(JSON.stringify(node.requests), /"node":"n3","action":"reboot".*alice@n1/);
   await assert.rejects(fence(session, "n1"), { code: "refused", originalCode: "no-device" });
   assert.equal((await fencingStatus(session)).ready, false);
+});
+
+test("the exact name of a node is never resolved to another node", async (t) => {
+  const { node, session } = await connect(t);
+  node.cib = parseXml(CIB_TEXT.replace('<node id="2" uname="n2"/>', '<node id="2" uname="N3"/>'));
+  const confirmNode = (name: string) => Promise.reject(new Error(name));
+  await assert.rejects(fence(session, "n3", { confirmNode }), { message: "n3" });
+  await assert.rejects(confirmFenced(session, "n3", { confirmNode }), { message: "n3" });
 });
 
 test("a plugin is installed only with approval, and updated only after a good trial", async (t) => {

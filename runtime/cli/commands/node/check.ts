@@ -1,7 +1,7 @@
 // `systole node CONFIG --check`: validates a node's configuration, key and plugins without starting it.
 
 import { lacksFailover, twoNodesProblem } from "../../../model/two-nodes.ts";
-import { loadConfig } from "../../../node/config/config.ts";
+import { caseTwinError, loadConfig } from "../../../node/config/config.ts";
 import { keyFingerprint, readKeyFile } from "../../../node/config/key.ts";
 import { checkConfiguredPlugins } from "../../../node/config/plugin-check.ts";
 import type { CliIo } from "../../io.ts";
@@ -11,6 +11,8 @@ const LINGER_MS = 1_000;
 
 export async function checkConfig(io: CliIo, options: { readonly json?: true }, file: string): Promise<void> {
   const config = loadConfig(file);
+  const twins = caseTwinError(config);
+  if (twins !== undefined) throw twins;
   const fingerprint = keyFingerprint(readKeyFile(config.keyFile));
   const fullTrust = await checkConfiguredPlugins(config).finally(() => {
     // A library of a trusted transport may have started a timer or a thread when it was imported.

@@ -6,6 +6,8 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
 import { momentAt } from "../../../model/cib/moment.ts";
+import { configuredNode } from "../../../model/cib/sections.ts";
+import { caseTwinOf } from "../../../model/node-list.ts";
 import type { FenceAction, FenceRecord } from "../../fencer/fencer.ts";
 import { areStorageDevices, unfencingTasks } from "../../fencer/storage-fencing.ts";
 import type { RequestOutcome } from "../../messages.ts";
@@ -147,6 +149,13 @@ export class Fences {
   ): void {
     const { node: target, action, who } = request;
     if (this.#refuseUnknown(from, requestId, target)) return;
+    const node = nodeNamed(this.#config, target);
+    const twin = node && caseTwinOf(this.#config.nodes, node);
+    if (twin !== undefined && configuredNode(context.writer.lastCommitted, `${node?.id}`) === undefined) {
+      const reason = `Fence devices cannot tell ${target} from ${twin.name}, so nothing was fenced. Run "systole member remove ${target}".`;
+      this.#respond(from, requestId, { outcome: "refused", code: "no-such-node", reason });
+      return;
+    }
     if (this.#waiting.length >= MAX_WAITING_REQUESTS) {
       const reason = `${MAX_WAITING_REQUESTS} fence requests are already pending. Try again later.`;
       this.#respond(from, requestId, { outcome: "refused", code: "busy", reason });

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { loadConfig, parseConfig } from "../../../../runtime/node/config/config.ts";
+import { caseTwinError, loadConfig, parseConfig } from "../../../../runtime/node/config/config.ts";
 import { type ErrorCode, EXIT, SystoleError } from "../../../../runtime/os/errors.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-config-"));
@@ -40,6 +40,12 @@ function refused(written: unknown, code: ErrorCode, words: RegExp): void {
     },
   );
 }
+
+test("names that differ only in case are reported, but the file still loads", () => {
+  const nodes = good().nodes.map((node) => (node["id"] === 3 ? { ...node, name: "N2" } : node));
+  assert.equal(caseTwinError(parse({ ...good(), nodes }))?.code, "config-invalid");
+  assert.equal(caseTwinError(parse(good())), undefined);
+});
 
 test("defaults are filled in, paths are relative to the file, and nodes are sorted", () => {
   const config = parse(good());

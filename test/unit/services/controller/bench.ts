@@ -48,6 +48,7 @@ function synapse({ id, after = [], priority = 0, ...action }: Step): Synapse {
 
 export class Bench {
   nowMs = 1000;
+  readonly nodes = [1, 2, 3].map((id) => ({ id, name: `n${id}` }));
   cib: Element;
   /** Plans in the order in which they are asked for; afterwards there is nothing to do. */
   readonly plans: (readonly Step[])[] = [];
@@ -89,7 +90,7 @@ export class Bench {
     };
     this.#schedule = schedule;
     const plansAside = () => this.plansAside;
-    const nodes = [1, 2, 3].map((id) => ({ id, name: `n${id}` }));
+    const { nodes } = this;
     const shared = { md5Hex: () => "0", digest: () => "0", runId: RUN_ID, timeZoneOffsetMinutes: 0 };
     const wanted = voters === undefined ? {} : { voters };
     this.controller = new Controller({ self: 1, nodes, ...wanted, schedule, plansAside, ...shared }, this.cib);

@@ -86,6 +86,24 @@ test("a node is removed only when it is known to be down, by a command and by th
   assert.deepEqual(idsOf(followFiles(FOUR, factsOf(FOUR_IS_DOWN, without)).nodes), [1, 2, 3]);
 });
 
+test("a name that differs only in case from one in the roster or the CIB is not added, by a command or by the files", () => {
+  assert.ok("refused" in add(FOUR, "N4", 5));
+  assert.ok("refused" in add(FOUR, "N7", 5, cibOf([...ALL, 7])));
+  accepted(add(REMOVED, "N4", 5));
+  const follow = (...nodes: Roster["nodes"]) =>
+    followFiles(FOUR, { ...factsOf(FOUR_IS_DOWN, { 1: ALL }), files: new Map([[1, [...list(1, 2, 3), ...nodes]]]) });
+  assert.equal(follow(node(4), node(5, "N2")), FOUR);
+  assert.equal(follow(node(4), node(5), node(6, "N5")), FOUR);
+  assert.equal(follow(node(4, "N2")), FOUR);
+  assert.equal(follow(node(4, "N4")).nodes[3]?.name, "N4");
+});
+
+test("a node that has never started is removed even if the CIB has no state for it", () => {
+  const roster = { ...FOUR, nodes: [...FOUR.nodes, node(5, "N2")], unstarted: [5] };
+  assert.deepEqual(idsOf(accepted(removeNode(roster, "N2", factsOf(cibOf(ALL), { 1: ALL, 2: ALL }))).nodes), ALL);
+  assert.ok("refused" in removeNode(roster, "N2", factsOf(cibOf(ALL, { 5: LOST }), { 1: ALL, 2: ALL })));
+});
+
 test("files change the roster only when all members agree", () => {
   const five = [...ALL, 5];
   assert.equal(followFiles(FOUR, factsOf(FOUR_IS_DOWN, { 1: five, 2: five, 3: ALL })), FOUR);

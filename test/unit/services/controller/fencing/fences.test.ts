@@ -21,6 +21,16 @@ test("node states follow the view: online, unclean with a fence, then down", () 
   assert(bench.effects.some((effect) => effect.type === "fenced" && effect.node === 2 && effect.incarnation === 1));
 });
 
+test("a node whose name the CIB takes for another node's is not fenced on request", () => {
+  const bench = started();
+  bench.holdCommits = true;
+  bench.nodes.push({ id: 4, name: "N2" });
+  bench.give({ type: "tick" });
+  for (const node of ["N2", "n2"])
+    bench.give({ type: "request", from: 1, request: { id: node, request: "fence", node, action: "off", who: "op" } });
+  assert.deepEqual(bench.fences, ["n2"]);
+});
+
 test("a node that left cleanly is down without a fence", () => {
   const bench = started();
   bench.view([1, 3], { departures: [{ id: 2, incarnation: 1, cause: "left" }] });
