@@ -23,10 +23,10 @@ export function withSelectionFlags(command: Command, node = "only what runs on t
 }
 
 /** @throws SystoleError if nothing is selected */
-export function selectionOf(ids: readonly string[], { all, node, type, tag }: SelectionFlags): Selection {
+export function selectionOf(ids: readonly string[], { all, node, type, tag }: SelectionFlags): Partial<Selection> {
   if (ids.length === 0 && !all && (node ?? type ?? tag) === undefined) {
     const text = "Name a resource, or choose several with --all, --node, --type or --tag. Nothing was changed.";
     throw new SystoleError("usage", text);
   }
-  return { ids, ...given({ all, node, type, tag }) };
+  return given({ ids: ids.length === 0 ? undefined : ids, all, node, type, tag });
 }

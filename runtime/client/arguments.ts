@@ -17,11 +17,13 @@ export type Selector = string | Partial<Selection>;
 
 export function toSelection(selector: Selector): Selection {
   const selection = typeof selector === "string" ? { ids: [selector] } : { ...selector, ids: selector.ids ?? [] };
-  if (!isEmpty(selection)) return selection;
+  // An empty list, such as the result of a filter, must not leave the choice to the other criteria.
+  const isEmptyList = typeof selector !== "string" && selector.ids?.length === 0;
+  if (!isEmptyList && !isEmpty(selection)) return selection;
   throw new SystoleError("usage", "No resource is selected. Nothing was changed.");
 }
 
-export function isEmpty({ ids, all, node, type, tag }: Selection): boolean {
+function isEmpty({ ids, all, node, type, tag }: Selection): boolean {
   return ids.length === 0 && (all ?? node ?? type ?? tag) === undefined;
 }
 

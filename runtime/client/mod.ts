@@ -4,6 +4,7 @@ import { DEFAULT_SOCKET } from "../os/paths.ts";
 import * as alerts from "./alerts.ts";
 import { backup } from "./backup.ts";
 import { thisUser } from "./caller.ts";
+import { checkArguments } from "./check-arguments.ts";
 import * as document from "./cib/document.ts";
 import * as history from "./cib/history.ts";
 import { startCluster } from "./cluster/start.ts";
@@ -33,6 +34,7 @@ import { clearResource, moveResource } from "./resources/move.ts";
 import { describeResources } from "./resources/show.ts";
 import * as update from "./resources/update.ts";
 import { createSession, type Session } from "./session.ts";
+import { SIGNATURES } from "./signatures.ts";
 import * as tags from "./tags.ts";
 import * as tickets from "./tickets.ts";
 
@@ -64,7 +66,21 @@ export type Cluster = ReturnType<typeof bindOperations>;
 /** @throws SystoleError `not-running`, `socket-permission`, `no-answer` or `api-version` */
 export async function connect({ socket, connection, who = thisUser() }: ConnectOptions = {}): Promise<Cluster> {
   const path = socket ?? (process.env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET);
-  return bindOperations(createSession(connection ?? (await connectApi(path)), who));
+  const cluster = bindOperations(createSession(connection ?? (await connectApi(path)), who));
+  checkArguments(cluster, SIGNATURES.cluster);
+  checkArguments(cluster.resources, SIGNATURES.resources);
+  checkArguments(cluster.fenceDevices, SIGNATURES.fenceDevices);
+  checkArguments(cluster.constraints, SIGNATURES.constraints);
+  checkArguments(cluster.tags, SIGNATURES.tags);
+  checkArguments(cluster.tickets, SIGNATURES.tickets);
+  checkArguments(cluster.nodes, SIGNATURES.nodes);
+  checkArguments(cluster.fencing, SIGNATURES.fencing);
+  checkArguments(cluster.plugins, SIGNATURES.plugins);
+  checkArguments(cluster.options, SIGNATURES.options);
+  checkArguments(cluster.alerts, SIGNATURES.alerts);
+  checkArguments(cluster.cib, SIGNATURES.cib);
+  checkArguments(cluster.config, SIGNATURES.config);
+  return cluster;
 }
 
 function bindOperations(session: Session) {

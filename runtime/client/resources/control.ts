@@ -9,7 +9,7 @@ import { restartEdits } from "../../model/edits/restart.ts";
 import { editEach, selectResources } from "../../model/edits/selection.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { orThrow, refused } from "../../os/errors.ts";
-import { isEmpty, resolveSelector, type Selector, toSelection } from "../arguments.ts";
+import { resolveSelector, type Selector, toSelection } from "../arguments.ts";
 import { Change } from "../change/change.ts";
 import { queryCib, type Session, sendRequest } from "../session.ts";
 import { isActive } from "./state.ts";
@@ -73,11 +73,10 @@ export async function cleanupResources(
   selector: Selector = {},
   signal?: AbortSignal,
 ): Promise<string> {
-  const { node: nodeName, ids = [], ...criteria } = typeof selector === "string" ? toSelection(selector) : selector;
+  const { node: nodeName, ...criteria } = typeof selector === "string" ? toSelection(selector) : selector;
   const { cib } = await queryCib(session);
   const node = nodeName === undefined ? undefined : orThrow(findAnyNode(cib, nodeName)).name;
-  const selection = { ids, ...criteria };
-  const resources = isEmpty(selection) ? [undefined] : resolveSelector(cib, selection);
+  const resources = Object.keys(criteria).length === 0 ? [undefined] : resolveSelector(cib, criteria);
   for (const id of resources) if (id !== undefined && !isOrphan(cib, id)) orThrow(findResource(cib, id));
   const texts: string[] = [];
   for (const resource of resources)

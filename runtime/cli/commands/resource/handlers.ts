@@ -59,7 +59,7 @@ export function clearResource(io: CliIo, options: ManyFlags, id: string): Promis
 
 export async function cleanupResources(io: CliIo, options: ManyFlags, ids: readonly string[]): Promise<void> {
   const { all, node, type, tag } = options;
-  const selector = { ids, ...given({ all, node, type, tag }) };
+  const selector = given({ ids: ids.length === 0 ? undefined : ids, all, node, type, tag });
   const summary = await withClient(io, options, (session) =>
     control.cleanupResources(session, selector, io.interrupted()),
   );
