@@ -1,11 +1,13 @@
 // A configuration change that can be previewed and applied. It is computed from the current CIB each time.
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import type { EditResult } from "../../model/edits/plan.ts";
 import { newCycle } from "../../model/order-cycles.ts";
+import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
 import { orThrow, refused } from "../../os/errors.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
@@ -17,7 +19,8 @@ import type { Applied, ApplyOptions, Draft, Preview, PreviewOptions } from "./ty
 import { checkVetoes, previewVeto } from "./veto.ts";
 
 /** How often a change is recomputed because the configuration changed under it. */
-const STALE_ATTEMPTS = 5;
+const STALE_ATTEMPTS = 20;
+const MAX_BACKOFF_MS = 500;
 
 /** Validates a change before it is sent. Returns warnings, and throws on errors. */
 export type Check = (before: Element, after: Element) => Promise<readonly string[]>;
@@ -94,7 +97,7 @@ export class Change {
     await prepare?.(options);
     for (let attempt = 1; ; attempt += 1) {
       const draft = await this.draft();
-      if (draft.edits.length === 0) return this.#applied(draft, draft.version);
+      if (draft.edits.length === 0) return this.#unchanged(draft);
       await confirm?.(draft);
       // An operator may have taken minutes to confirm, and agents must be asked about the present state.
       const cib = confirm === undefined && base === undefined ? draft.before : (await queryCib(this.#session)).cib;
@@ -106,7 +109,22 @@ export class Change {
       if (outcome.outcome === "done") return this.#applied(draft, outcome.version);
       const isStale = outcome.outcome === "refused" && outcome.code === "stale";
       if (!isStale || base !== undefined || attempt >= STALE_ATTEMPTS) throw commitError(outcome);
+      // Random, so that the losers of a race do not collide again.
+      await sleep(Math.random() * Math.min(10 * 2 ** attempt, MAX_BACKOFF_MS));
     }
+  }
+
+  /** Nothing is sent, so the coordinator cannot notice that the base is outdated. */
+  async #unchanged(draft: Draft): Promise<Applied> {
+    const { version, cib } =
+      this.#spec.base === undefined ? { ...draft, cib: draft.before } : await queryCib(this.#session);
+    const isCurrent = version.adminEpoch === draft.version.adminEpoch && version.epoch === draft.version.epoch;
+    if (isCurrent || differsOnlyInRecords(draft.before, cib)) return this.#applied(draft, version);
+    throw commitError({
+      outcome: "refused",
+      code: "stale",
+      reason: "The configuration has changed since it was read.",
+    });
   }
 
   /** Does not ask again when a recomputed change has the same impact. */

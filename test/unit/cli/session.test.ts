@@ -33,7 +33,7 @@ describe("changes", () => {
     const { code, err } = await node.run("resource stop web");
     assert.equal(code, 1);
     assert.match(err, /^systole: Refused, nothing was changed: The configuration has changed since/);
-    assert.equal(node.requests.length, 5);
+    assert.equal(node.requests.length, 20);
   });
 
   test("that stop a running service prompt a user first, but never a script", async () => {
