@@ -21,6 +21,7 @@ import type { TransportReport } from "../node/network/worker-protocol.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { collectEvents } from "../node/rpc/events.ts";
 import { collectHealthChecks } from "../node/rpc/health-check.ts";
+import { collectPending } from "../node/rpc/pending.ts";
 import { collectTrials } from "../node/rpc/plugin-trial.ts";
 import { collectPowers } from "../node/rpc/power-status.ts";
 import { epochMs, nowMs, runClock } from "../os/clock.ts";
@@ -122,7 +123,10 @@ function readHandlers(deps: NodeApiDeps) {
     return await redacted({ ...report, cib: await visibleCib(report.cib, caller) }, caller);
   };
   return {
-    status: (_, caller) => statusReport(caller),
+    status: async (params, caller) => {
+      const pending = params.pending ? await collectPending(host) : undefined;
+      return { ...(await statusReport(caller)), ...given({ pending }) };
+    },
     overview: async (_, caller) => await runInSlices(stepsOfReport(await statusReport(caller))),
     "cib-query": async ({ section }, caller) => queryCib(await visibleCib(host.cib, caller), section),
     "cib-history": async ({ limit }, { role }) => {

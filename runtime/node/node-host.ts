@@ -3,6 +3,7 @@
 
 import { BugError } from "../kernel/assert.ts";
 import type { Element } from "../kernel/cib/element.ts";
+import { versionOf } from "../kernel/cib/version.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, LogSnapshot, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
@@ -125,6 +126,7 @@ export class NodeHost {
       recentPlans: () => this.#causes.latest,
       requestAgent: (request) => this.agents.request(request),
     });
+    this.rpc.serve("pending", async () => ({ resources: machine.pendingResources, version: versionOf(this.cib) }));
     this.#powerMonitor = createPowerMonitor(self, machine, this.#recorder, readPowers);
     this.#unfencing = new UnfencingDevices({
       plugins: deps.plugins,

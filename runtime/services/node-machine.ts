@@ -28,6 +28,8 @@ export interface NodeMachine extends Machine<NodeInput, NodeEffect> {
   readonly transition: TransitionStatus | undefined;
   /** Local operations, and those that it awaits as coordinator; oldest first. */
   readonly inFlight: readonly OperationInFlight[];
+  /** The resources with an uncommitted operation here, or one that this node awaits as coordinator. Monitors and notifications do not count. */
+  readonly pendingResources: readonly string[];
   /** So many operations are pending that the latency of a single one does not matter. */
   readonly isCrowded: boolean;
   /** Messages about failing alert recipients. */

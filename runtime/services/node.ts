@@ -16,6 +16,7 @@ import type { ArbiterStatus } from "./arbiter/monitor.ts";
 import type { PluginOutcome } from "./calls.ts";
 import { formatRebootNeeded } from "./controller/fencing/cut-off.ts";
 import type { TransitionStatus } from "./controller/transition/moves.ts";
+import { endsRecurring } from "./executor/history.ts";
 import { FenceReaction } from "./fence-reaction.ts";
 import { stepOutCause } from "./fencer/causes.ts";
 import { FENCING_LEVEL, type FenceRecord } from "./fencer/types.ts";
@@ -135,6 +136,12 @@ class ClusterNode implements NodeMachine {
     const fences = fencer.underWay(this.#nowMs);
     const all = [...executor.inFlight, ...elsewhere.map(({ what, sinceMs }) => ({ what, sinceMs })), ...fences];
     return all.sort((a, b) => a.sinceMs - b.sinceMs);
+  }
+
+  get pendingResources(): readonly string[] {
+    const { controller, executor } = this.#router;
+    const all = [...executor.uncommitted, ...controller.awaited];
+    return [...new Set(all.filter(endsRecurring).map(({ resource }) => resource.id))];
   }
 
   get isCrowded(): boolean {

@@ -3,8 +3,8 @@
 import { SystoleError } from "../../os/errors.ts";
 import type { CibPair, WaitOptions } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
-import { queryReport } from "../session.ts";
 import { statusOfReport } from "../status-of-report.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
 import type { Goal } from "./goal.ts";
 import { Snapshot } from "./snapshot.ts";
@@ -42,10 +42,17 @@ export async function awaitGoal(
 
 async function observe(connection: Connection, verdict: Verdict, goal: Goal): Promise<Result> {
   try {
-    const report = await queryReport(connection);
-    return verdict.observe(new Snapshot(report.cib, statusOfReport(report)), performance.now());
+    // A node that states no feature level rejects the parameter.
+    const params = goal.kind === "shut-down" || connection.hello.featureLevel === undefined ? {} : { pending: true };
+    const report = await connection.call("status", params, { timeoutMs: QUERY_TIMEOUT_MS });
+    return verdict.observe(new Snapshot(report.cib, statusOfReport(report)), performance.now(), report.pending);
   } catch (error) {
-    if (goal.kind !== "shut-down" || !(error instanceof SystoleError)) throw error;
+    if (!(error instanceof SystoleError)) throw error;
+    if (goal.kind !== "shut-down") {
+      if (error.code !== "connection-lost") throw error;
+      const committed = `The change is committed, but its result is unknown. Run "systole status" on another node.`;
+      throw new SystoleError(error.code, error.message, { details: [committed] });
+    }
     // A node that cannot even report its status must still be stoppable.
     return error.code === "connection-lost" ? verdict.disconnected() : { state: "waiting", text: "" };
   }

@@ -151,7 +151,10 @@ export const OPERATION_META_DESCRIPTIONS: Readonly<Record<OperationMetaName, Opt
   "on-fail": option(
     "What a failure leads to: restart, ignore, block, stop, demote, standby or fence. A stop that fails leads to a fence.",
   ),
-  "record-pending": option("The status shows operations that are under way.", "true"),
+  "record-pending": option(
+    "No effect: the CIB gets an operation with its result. Commands that wait ask the nodes.",
+    "true",
+  ),
   role: option("For a monitor: only for instances in this role."),
   "start-delay": option("The delay before its first run.", "0"),
   timeout: option("How long it may take.", "20s"),

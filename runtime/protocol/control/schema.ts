@@ -101,8 +101,8 @@ const empty = Type.Object({}, closed);
 const hexadecimal = Type.String({ pattern: "^([0-9a-f]{2})*$", maxLength: 262_144 });
 
 export const API = {
-  /** Returns this node's raw status, including the CIB. */
-  status: { params: empty, result: statusSchema },
+  /** Returns this node's raw status, including the CIB. With `pending`, it first asks all members for their pending operations. */
+  status: { params: Type.Object({ pending: Type.Optional(Type.Boolean()) }, closed), result: statusSchema },
   /** Returns the cluster status that is derived from `status`, without the CIB. */
   overview: { params: empty, result: ClusterStatusSchema },
   /** Returns the committed CIB, or one section of it. */

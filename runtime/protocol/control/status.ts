@@ -122,6 +122,8 @@ export const statusSchema = Type.Object(
     plugins: pluginsStatusSchema,
     /** Descriptions and ages of what this node is doing, or waiting for as the coordinator. */
     operations: Type.Array(Type.Object({ what: Type.String(), sinceMs: milliseconds }, closed)),
+    /** On request: the resources with an operation, other than a monitor, whose result is not in `cib`. Not `complete` if a member is silent or ahead. */
+    pending: Type.Optional(Type.Object({ resources: texts, complete: Type.Boolean() }, closed)),
     /** The running transition; on the coordinator only. */
     transition: Type.Optional(
       Type.Object({ number: count, actions: count, confirmed: count, reason: Type.String(), moves }, closed),

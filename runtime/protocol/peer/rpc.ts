@@ -10,6 +10,7 @@ import { agentRequestSchema } from "./agent-requests.ts";
 import { bundleSchema, sha512, trialSchema } from "./bundle.ts";
 import { eventQuerySchema, MAX_EVENTS } from "./events.ts";
 import { findingSchema } from "./health-check.ts";
+import { versionSchema } from "./kernel.ts";
 import { nodeReportSchema } from "./node-report.ts";
 import { knownMachinesSchema, machineSchema, POWER_CHECK_TIMEOUT_MS, powerReadingsSchema } from "./power-status.ts";
 import { eventSchema, requestOutcomeSchema } from "./services.ts";
@@ -76,6 +77,13 @@ const METHODS = {
       findings: Type.Array(findingSchema, { maxItems: 1_024 }),
     },
     timeoutMs: 15_000,
+    isDiagnostic: true,
+  },
+  /** Lists the resources with a pending operation, and the version of the CIB that has all other results. Needs feature level 5. */
+  pending: {
+    params: {},
+    result: { resources: Type.Array(text, { maxItems: 65_536 }), version: versionSchema },
+    timeoutMs: 2_000,
     isDiagnostic: true,
   },
   /** Collects the node report: some megabytes from the disk or the journal. */

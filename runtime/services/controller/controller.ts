@@ -15,7 +15,7 @@ import { nodeState } from "../attributes/edits.ts";
 import { fenceSetup } from "../fencer/devices.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
 import { unfencingTasks } from "../fencer/storage-fencing.ts";
-import type { RequestOutcome, ServiceRequest } from "../messages.ts";
+import type { Operation, RequestOutcome, ServiceRequest } from "../messages.ts";
 import { admissionEdits, admittedNodes } from "../roster/admission.ts";
 import { type ControllerConfig, type ControllerContext, type ControllerEffect, nodeName } from "./effects.ts";
 import {
@@ -107,6 +107,10 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   /** True if the node has nothing left to stop and may leave, even without the quorum to commit that. */
   mayLeave(id: NodeId): boolean {
     return this.#writer !== undefined && isLeaving(nodeState(this.#writer.working, `${id}`));
+  }
+
+  get awaited(): readonly Operation[] {
+    return this.#engine.pendingOperations.all.map(({ operation }) => operation);
   }
 
   get inFlight(): readonly { readonly what: string; readonly sinceMs: number; readonly node: NodeId }[] {

@@ -177,6 +177,12 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     return this.#busy.all.size >= MANY_BUSY;
   }
 
+  /** Queued, running, or ended without an acknowledgement of the commit. */
+  get uncommitted(): readonly Operation[] {
+    const ended = [...this.#unacknowledged.values()].map(({ operation }) => operation);
+    return [...withoutResult(this.#resources.values()), ...ended];
+  }
+
   get inFlight(): readonly { readonly what: string; readonly sinceMs: number }[] {
     const list: { what: string; sinceMs: number }[] = [];
     for (const { running } of this.#busy.all) {

@@ -38,6 +38,10 @@ export class FaultyCluster extends Cluster {
     return this.node(1).machine.cib;
   }
 
+  get pending() {
+    return { resources: [1, 2].flatMap((id) => this.node(id).machine.pendingResources), complete: true };
+  }
+
   override input(id: NodeId, input: NodeInput): void {
     const isFaulty = input.type === "plugin-outcome" && input.kind === "fence-device" && this.faults.has("device");
     super.input(id, isFaulty ? { ...input, outcome: { outcome: "error", reason: "the disk is on fire" } } : input);
@@ -68,6 +72,7 @@ export async function serve(t: TestContext, cluster: FaultyCluster): Promise<(li
         ...report,
         nodes: nodes.slice(0, 2),
         cib,
+        pending: cluster.pending,
         ...(standing && { standing }),
         epochMs: EPOCH_MS + cluster.nowMs,
       };

@@ -106,6 +106,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
       chain: { primaryNumber: 0, seniority: 0 },
       transition: undefined,
       inFlight: [],
+      pendingResources: [],
       fencingHistory: [],
       alertProblems: [],
       fencingProblems: [],

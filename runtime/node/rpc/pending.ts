@@ -1,0 +1,23 @@
+// Finds the resources that have a pending operation on any member. The CIB cannot tell: it gets an operation only with its result.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
+import type { QuorumState } from "../../kernel/messages.ts";
+import type { StatusReport } from "../../protocol/control/schema.ts";
+import type { PeerRpc } from "./peer-rpc.ts";
+
+const LEVEL_OF_PENDING = 5;
+
+/** Older members are not asked; a newer coordinator reports their operations. Read the CIB afterwards, so that it has all other results. */
+export async function collectPending(host: {
+  readonly rpc: Pick<PeerRpc, "call">;
+  readonly standing: QuorumState | undefined;
+  readonly cib: Element;
+}): Promise<NonNullable<StatusReport["pending"]>> {
+  const members = host.standing?.view.members.filter(({ featureLevel }) => featureLevel >= LEVEL_OF_PENDING) ?? [];
+  const all = await Promise.all(members.map(({ id }) => host.rpc.call(id, "pending", {})));
+  return {
+    resources: [...new Set(all.flatMap((one) => one?.resources ?? []))],
+    complete: all.every((one) => one !== undefined && compareVersions(one.version, versionOf(host.cib)) <= 0),
+  };
+}
