@@ -138,7 +138,7 @@ export const ERROR_CODES = {
   "agent-refused": ["failed", "The agent reported an error."],
   "agent-unknown": ["failed", "The agent returned no result.", "unavailable"],
   timeout: ["failed", "The agent or its node did not respond in time.", "unavailable"],
-  interrupted: ["failed", "The agent call was cancelled.", "unavailable"],
+  interrupted: ["failed", "The operation or agent call was cancelled.", "unavailable"],
   // Waiting for a result
   held: ["failed", "The cluster settled without reaching the requested state."],
   "still-working": ["unavailable", "Waiting ended while the cluster was still working."],

@@ -2,10 +2,12 @@
 
 import { childNamed, type Element, sameElement } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import { pendingAttributes } from "../../model/pending-attributes.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
+import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { GraphAction } from "../../services/transition.ts";
 import { deferredRestarts } from "../change/deferred-restarts.ts";
 import type { CibPair } from "../change/types.ts";
@@ -66,7 +68,8 @@ export class Verdict {
     return this.#notices.splice(0);
   }
 
-  observe(now: Snapshot, nowMs: number): Result {
+  /** `pending`: a plan lacks the operations that began before the change. */
+  observe(now: Snapshot, nowMs: number, pending?: StatusReport["pending"]): Result {
     if (this.#isBehind(now)) return waiting("");
     this.#last = now;
     this.#record(now);
@@ -76,7 +79,8 @@ export class Verdict {
     if (goal.kind === "shut-down") return waiting(activeOnText(now, goal.node));
     const { judged, watched } = this.#scope;
     if (judged.some((id) => isActivating(now, id))) this.#observationMs = Math.max(this.#observationMs, STABLE_MS);
-    const isBusy = (id: string) => hasWork(now, id);
+    const inFlight = new Set(pending?.resources.map(baseId));
+    const isBusy = (id: string) => pending?.complete === false || inFlight.has(id) || hasWork(now, id);
     if (judged.some(isBusy)) return this.#busy(pendingText(now, judged));
     const problems = this.#problems(now);
     if (problems.length > 0 && watched.some(isBusy)) return this.#busy(pendingText(now, watched));

@@ -8,14 +8,14 @@ import { deleteResources } from "../../../runtime/client/resources/delete.ts";
 import { createSession } from "../../../runtime/client/session.ts";
 import { awaitGoal } from "../../../runtime/client/wait/await-goal.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
-import { PeerRpc } from "../../../runtime/node/rpc/peer-rpc.ts";
 import { collectPending } from "../../../runtime/node/rpc/pending.ts";
 import { FakeNode } from "../cli/fake-node.ts";
 import { FaultyCluster, serve } from "../cli/simulated-node.ts";
+import { rpcNetwork } from "../node/rpc/network.ts";
 
 const WEB = `<primitive id="web" class="ocf" provider="systole" type="dummy"/>`;
 
-/** The start of web has taken effect on n2, and its call returns 10 s later. */
+/** The start of web has taken effect on n2, and its call returns 7 s later. */
 async function starting(t: TestContext) {
   const cluster = new FaultyCluster(WEB, `<rsc_location id="web-n2" rsc="web" node="n2" score="10"/>`);
   const run = await serve(t, cluster);
@@ -26,7 +26,7 @@ async function starting(t: TestContext) {
   cluster.input = (id, one) => {
     if (isDelayed || one.type !== "plugin-outcome" || !isUp()) return input(id, one);
     isDelayed = true;
-    cluster.after(10_000, () => input(id, one));
+    cluster.after(7_000, () => input(id, one));
   };
   const started = await run("resource start web");
   assert.equal(started.code, 0, started.err);
@@ -83,13 +83,20 @@ test("a wait that loses its node says that the change is committed", async (t) =
 });
 
 test("the pending operations are incomplete while a member is silent, or has a later CIB", async () => {
-  const { standing } = new FaultyCluster("").node(1).machine;
+  const cluster = new FaultyCluster("");
+  cluster.featureLevel = 5;
+  cluster.view([1, 2]);
+  const { standing } = cluster.node(1).machine;
   const cib = element("cib", { admin_epoch: "0", epoch: "1", num_updates: "5" });
   const collect = (numUpdates: number | undefined) => {
-    const own = new PeerRpc({ self: 1, send: assert.fail.bind(assert, "sent"), members: () => [], onError() {} });
-    const version = { adminEpoch: 0, epoch: 1, numUpdates: numUpdates ?? 0 };
-    own.serve("pending", async () => (numUpdates === undefined ? undefined : { resources: ["web"], version }));
-    return collectPending({ rpc: { call: (_, method, params) => own.call(1, method, params) }, standing, cib });
+    const { node } = rpcNetwork(2);
+    const version = { adminEpoch: 0, epoch: 1, numUpdates: 5 };
+    node(1).serve("pending", async () => (numUpdates === undefined ? undefined : { resources: [], version }));
+    node(2).serve("pending", async () => ({
+      resources: ["web"],
+      version: { ...version, numUpdates: numUpdates ?? 5 },
+    }));
+    return collectPending({ rpc: node(1), standing, cib });
   };
   assert.deepEqual(await collect(5), { resources: ["web"], complete: true });
   assert.equal((await collect(6)).complete, false);
