@@ -9,7 +9,7 @@ import { type Access, OWNER } from "./api/access.ts";
 import { Invitations } from "./api/invitations.ts";
 import { openMetricsServer } from "./api/metrics-server.ts";
 import { type NodeApiDeps, nodeApi } from "./api/node-api.ts";
-import { Placements } from "./api/placement-reasons.ts";
+import { PlacementExplainer } from "./api/placement-reasons.ts";
 import { type ApiServerOptions, openApiServer } from "./api/server.ts";
 import { emptyCib } from "./kernel/cib/version.ts";
 import type { Incarnation } from "./kernel/membership/view.ts";
@@ -214,7 +214,7 @@ interface ServerDeps extends Omit<NodeApiDeps, "invitations" | "placements"> {
 async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): Promise<() => Promise<void>> {
   const { host, config, redactor, log, audit } = deps;
   const invitations = new Invitations(deps);
-  const placements = new Placements((text) => log.write("warn", text, { code: "planner" }));
+  const placements = new PlacementExplainer((text) => log.write("warn", text, { code: "planner" }));
   const handlers = nodeApi({ ...deps, placements, invitations });
   const api = await openApiServer({
     path: config.socket,

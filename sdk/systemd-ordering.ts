@@ -5,7 +5,7 @@
 // systems under running services. So no ordering is added that would close a cycle. Sources: systemd.unit(5), systemd.mount(5), systemd.special(7).
 
 /** Runs `systemctl` with these arguments, and resolves to its output. Needs the permission `systemctl show --property=* -- ...`. */
-export type Systemctl = (words: readonly string[]) => Promise<string>;
+export type Systemctl = (args: readonly string[]) => Promise<string>;
 
 type Direction = "After" | "Before";
 

@@ -25,9 +25,11 @@ function keepMeta(root: string, loaders: Set<string>): Plugin {
         const text = await readFile(path, "utf8");
         if (LATE_IMPORT.test(text)) loaders.add(relative(root, path));
         if (!text.includes("import.meta.")) return undefined;
-        const [url, folder, file] = [pathToFileURL(path).href, dirname(path), path].map((own) => JSON.stringify(own));
+        const [url, directory, file] = [pathToFileURL(path).href, dirname(path), path].map((own) =>
+          JSON.stringify(own),
+        );
         // Inserted on the first line, to preserve line numbers.
-        const own = `const ${META.url} = ${url}, ${META.dirname} = ${folder}, ${META.filename} = ${file};`;
+        const own = `const ${META.url} = ${url}, ${META.dirname} = ${directory}, ${META.filename} = ${file};`;
         return { contents: `${own} ${text}`, loader: "ts" };
       });
     },
@@ -48,15 +50,15 @@ function reaches(from: string, wanted: ReadonlySet<string>, inputs: Metafile["in
 export async function bundleTests(
   files: readonly string[],
   root: string,
-  folder: string,
+  directory: string,
 ): Promise<ReadonlyMap<string, string>> {
-  const programOf = (file: string): string => join(folder, relative(root, file).replace(/\.ts$/, ".mjs"));
+  const programOf = (file: string): string => join(directory, relative(root, file).replace(/\.ts$/, ".mjs"));
   const loaders = new Set<string>();
   const bundled = files.filter((file) => !WHOLE.test(file));
   const { metafile } = await build({
     entryPoints: bundled,
     absWorkingDir: root,
-    outdir: folder,
+    outdir: directory,
     outbase: root,
     outExtension: { ".js": ".mjs" },
     metafile: true,

@@ -35,7 +35,7 @@ async function hasSavedState(ctx: VirshContext, target: string): Promise<boolean
 }
 
 /** Why a machine that is shut off does not count as off; undefined if it does. */
-async function doubtAbout(ctx: VirshContext, target: string, reason: string): Promise<string | undefined> {
+async function whyNotOff(ctx: VirshContext, target: string, reason: string): Promise<string | undefined> {
   if (!OFF_REASONS.has(reason)) return `its reason is "${reason}", so it may have moved to another host`;
   const isSaved = (await hasSavedState(ctx, target)) ?? reason === "saved";
   return isSaved ? "its memory is saved, so it would resume with its services" : undefined;
@@ -58,9 +58,9 @@ export default defineFenceDevice({
     const [, state = "", reason = ""] = /^(.*?) \((.*)\)$/.exec(response.stdout.trim()) ?? [];
     if (ON.has(state)) return "on";
     if (state !== "shut off") return "unknown";
-    const doubt = await doubtAbout(ctx, target, reason);
-    if (doubt === undefined) return "off";
-    ctx.log.warn(`The machine "${target}" is shut off, but does not count as off: ${doubt}.`);
+    const problem = await whyNotOff(ctx, target, reason);
+    if (problem === undefined) return "off";
+    ctx.log.warn(`The machine "${target}" is shut off, but does not count as off: ${problem}.`);
     return "unknown";
   },
   async setPower(target, want, ctx) {

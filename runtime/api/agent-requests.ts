@@ -3,7 +3,7 @@
 import type { NodeHost } from "../node/node-host.ts";
 import type { PeerRpc } from "../node/rpc/peer-rpc.ts";
 import type { ApiParams } from "../protocol/control/schema.ts";
-import { LEVEL_OF_AGENT_REQUESTS, type PeerAgentRequest } from "../protocol/peer/agent-requests.ts";
+import { AGENT_REQUEST_FEATURE_LEVEL, type PeerAgentRequest } from "../protocol/peer/agent-requests.ts";
 import type { RequestOutcome } from "../services/messages.ts";
 import { operatorEvent } from "./operator-actions.ts";
 
@@ -43,7 +43,7 @@ async function forward(
   const id = config.nodes.find(({ name }) => name.toLowerCase() === node.toLowerCase())?.id;
   const member = host.standing?.view.members.find((one) => one.id === id);
   if (member === undefined) return { outcome: "refused", code: "not-member", reason: `${node} is not online.` };
-  if (member.featureLevel < LEVEL_OF_AGENT_REQUESTS) {
+  if (member.featureLevel < AGENT_REQUEST_FEATURE_LEVEL) {
     const reason = `${node} runs an older release of Systole, which has neither actions nor vetoes. Upgrade it first.`;
     return { outcome: "refused", code: "node-too-old", reason };
   }

@@ -30,7 +30,12 @@ export async function runClusterTool(
     resource: resource === undefined ? undefined : fromHex(resource),
   };
   const members = new Set(standing?.view.members.map(({ id }) => id));
-  const { code, out, err, wish } = runTool(question, {
+  const {
+    code,
+    out,
+    err,
+    wish: effect,
+  } = runTool(question, {
     cib: host.cib,
     self: config.self.name,
     nodes: config.nodes.map(({ id, name: node }) => ({ id, name: node, member: members.has(id) })),
@@ -39,23 +44,23 @@ export async function runClusterTool(
     zoneMinutes: localZone,
     pending: (attribute) => host.pendingAttribute(attribute),
   });
-  const refusal = wish === undefined ? undefined : await applyToolRequest(wish, question.resource ?? name, deps);
+  const refusal = effect === undefined ? undefined : await applyToolRequest(effect, question.resource ?? name, deps);
   if (refusal !== undefined) return { code: EXIT.error, out: "", err: toHex(`${name}: ${refusal}\n`) };
   return { code, out: toHex(out), err: toHex(err) };
 }
 
 /** Returns the reason for a failure, or undefined. */
 async function applyToolRequest(
-  wish: ToolEffect,
+  effect: ToolEffect,
   agent: string,
   { host, config }: ToolDeps,
 ): Promise<string | undefined> {
   const author = { id: randomUUID(), who: recordedWho(`the agent of ${agent} on ${config.self.name}`) };
-  if (wish.wish === "change") {
-    const outcome = await host.change({ ...author, edits: wish.edits, why: wish.why });
+  if (effect.wish === "change") {
+    const outcome = await host.change({ ...author, edits: effect.edits, why: effect.why });
     return outcome.outcome === "done" ? undefined : outcome.reason;
   }
-  const { node, name, value, dampeningMs } = wish;
+  const { node, name, value, dampeningMs } = effect;
   if (node === config.self.name) {
     // A local attribute is resent to each coordinator until it is in the CIB, so there is no need to wait.
     host.attribute(name, value, dampeningMs);

@@ -5,12 +5,12 @@ import type { QuorumState } from "../kernel/messages.ts";
 import type { PeerReport } from "../node/network/worker-protocol.ts";
 
 /** Replaces the reason if a peer has recently sent datagrams with another key, and none that could be decrypted. */
-export function withDroppedPeers(standing: QuorumState, peers: readonly PeerReport[]): QuorumState {
+export function withDroppedPeers(quorumState: QuorumState, peers: readonly PeerReport[]): QuorumState {
   const running = peers.filter(
     ({ received, dropped, lastDrop }) => received === 0 && "wrong-key" in dropped && lastDrop,
   );
-  if (standing.primary || running.length === 0) return standing;
+  if (quorumState.primary || running.length === 0) return quorumState;
   const what = `${running.map(({ name }) => name).join(", ")} ${running.length === 1 ? "runs" : "run"} with another cluster key`;
   const how = `If "systole member list" there does not show this node, it was removed from the cluster: stop it`;
-  return { ...standing, reason: `No quorum, so nothing is started here: ${what}. ${how}.` };
+  return { ...quorumState, reason: `No quorum, so nothing is started here: ${what}. ${how}.` };
 }

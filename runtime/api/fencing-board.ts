@@ -13,8 +13,8 @@ export function fencingBoard(
   views: readonly PowerView[],
 ): FencingBoard {
   const nameOf = (id: NodeId): string => nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
-  const namesOf = (answered: boolean): string[] =>
-    views.filter(({ readings }) => (readings !== undefined) === answered).map(({ from }) => nameOf(from));
+  const namesOf = (hasResponded: boolean): string[] =>
+    views.filter(({ readings }) => (readings !== undefined) === hasResponded).map(({ from }) => nameOf(from));
   const all = views.flatMap(({ from, readings = [] }) => readings.map((reading) => ({ from: nameOf(from), reading })));
   return {
     nodes: nodes.map(({ id, name }) => {

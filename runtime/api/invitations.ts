@@ -112,9 +112,9 @@ export class Invitations {
       if (!text.endsWith("\n")) return;
       const line = text;
       text = "";
-      const answer = this.#queue.then(() => this.#respond(line, socket.remoteAddress ?? "", invitation));
-      this.#queue = answer;
-      void answer.then((response) => socket.end(`${JSON.stringify(response)}\n`));
+      const queuedResponse = this.#queue.then(() => this.#respond(line, socket.remoteAddress ?? "", invitation));
+      this.#queue = queuedResponse;
+      void queuedResponse.then((response) => socket.end(`${JSON.stringify(response)}\n`));
     });
   }
 

@@ -143,10 +143,10 @@ async function removeStaleSocket(path: string): Promise<void> {
 
 function hasListener(path: string): Promise<boolean> {
   return new Promise((resolve) => {
-    const finish = (answer: boolean): void => {
+    const finish = (result: boolean): void => {
       clearTimeout(timer);
       probe.destroy();
-      resolve(answer);
+      resolve(result);
     };
     const probe = connect({ path });
     // A process that does not accept in time is stopped or hung, but still owns the socket.

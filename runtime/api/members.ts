@@ -18,7 +18,7 @@ import { poll } from "../os/poll.ts";
 import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 import type { SettingsStep } from "../protocol/peer/settings.ts";
 import { committedVoters } from "../services/controller/voters.ts";
-import { LEVEL_OF_ROSTER, type RosterCommand } from "../services/roster/contract.ts";
+import { ROSTER_FEATURE_LEVEL, type RosterCommand } from "../services/roster/contract.ts";
 import { olderRelease } from "../services/roster/coordinator.ts";
 
 export interface MembersDeps {
@@ -43,7 +43,7 @@ function refuseUnready(deps: MembersDeps): void {
   if (standing?.established !== true) return;
   if (!standing.primary)
     throw refused(`This node has no quorum now, so nothing was changed. "systole status" says why.`);
-  const older = standing.view.members.filter(({ featureLevel }) => featureLevel < LEVEL_OF_ROSTER);
+  const older = standing.view.members.filter(({ featureLevel }) => featureLevel < ROSTER_FEATURE_LEVEL);
   if (older.length > 0)
     throw refused(`${olderRelease(older.map(({ id }) => nameOf(deps, id))).refused} Nothing was changed.`);
 }

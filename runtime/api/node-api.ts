@@ -32,8 +32,8 @@ import { localZone } from "../os/time-zone.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { PluginError } from "../plugin-host/plugin-error.ts";
 import { API_LIMITS, type ApiParams, type ApiResult, type StatusReport } from "../protocol/control/schema.ts";
-import { LEVEL_OF_PURPOSES } from "../protocol/peer/bundle.ts";
-import { recounted } from "../services/validation.ts";
+import { PURPOSE_FEATURE_LEVEL } from "../protocol/peer/bundle.ts";
+import { recountVotes } from "../services/validation.ts";
 import type { Caller } from "./access.ts";
 import { handleAgentRequest } from "./agent-requests.ts";
 import { testAlert } from "./alert-test.ts";
@@ -45,7 +45,7 @@ import { changedAt, documentAt, historyOf } from "./history.ts";
 import type { Invitations } from "./invitations.ts";
 import { memberHandlers } from "./member-handlers.ts";
 import { operatorHandlers } from "./operator-actions.ts";
-import type { Placements } from "./placement-reasons.ts";
+import type { PlacementExplainer } from "./placement-reasons.ts";
 import { redactedFile } from "./redacted.ts";
 import type { ApiHandlers } from "./server.ts";
 
@@ -57,7 +57,7 @@ export interface NodeApiDeps {
   readonly config: NodeConfig;
   readonly identity: StatusReport["node"];
   readonly invitations: Invitations;
-  readonly placements: Placements;
+  readonly placements: PlacementExplainer;
 }
 
 export function nodeApi(deps: NodeApiDeps): ApiHandlers {
@@ -226,7 +226,7 @@ async function trialOnAllMembers(
   trial: ApiParams<"plugin-prove">,
 ): Promise<ApiResult<"plugin-prove">> {
   const members = trial.purpose === undefined ? [] : (host.standing?.view.members ?? []);
-  const older = members.filter(({ featureLevel }) => featureLevel < LEVEL_OF_PURPOSES).map(({ id }) => id);
+  const older = members.filter(({ featureLevel }) => featureLevel < PURPOSE_FEATURE_LEVEL).map(({ id }) => id);
   const others = collectTrials(host.rpc, trial, older);
   const own = await plugins.trust.prove(trial);
   const results = await others;
@@ -274,7 +274,7 @@ function statusOf(deps: NodeApiDeps, report: TransportReport): StatusReport {
     node: identity,
     epochMs: epochMs(),
     nodes: config.nodes.map(({ id, name, votes }) => ({ id, name, votes })),
-    ...given({ standing: standing && withDroppedPeers(recounted(standing, host.cib, config.quorum), report.peers) }),
+    ...given({ standing: standing && withDroppedPeers(recountVotes(standing, host.cib, config.quorum), report.peers) }),
     cib: host.cib,
     changedAt: changedAt(
       host,

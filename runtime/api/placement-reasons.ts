@@ -15,9 +15,9 @@ import type { Placement } from "../services/scheduler/result.ts";
 const IDLE_MS = 10_000;
 
 /** Uses its own planner thread, so that a failover plan never waits behind a query. */
-export class Placements {
+export class PlacementExplainer {
   readonly #planner: Planner;
-  readonly #inTurn = concurrencyLimit(1);
+  readonly #serialize = concurrencyLimit(1);
   #pauseUntilMs = 0;
   #idle: NodeJS.Timeout | undefined;
 
@@ -29,7 +29,7 @@ export class Placements {
 
   /** @throws SystoleError `not-found`, `internal-error` */
   async of(resource: string, cib: Element): Promise<ApiResult<"why">["placements"]> {
-    const all = await this.#inTurn(async () => {
+    const all = await this.#serialize(async () => {
       // The thread has real-time priority like all threads of a node, so it leaves half of the CPU time to the services.
       await sleep(Math.max(0, this.#pauseUntilMs - nowMs()));
       const beganMs = nowMs();

@@ -36,9 +36,9 @@ export class ReadThrottle {
 
   /** Starts a handler within the concurrency limit of its method. */
   run<Result>(method: ApiMethod, handler: () => Result | Promise<Result>): Promise<Result> {
-    const inTurn = this.#methods.get(method) ?? concurrencyLimit(RUNNING_PER_METHOD);
-    this.#methods.set(method, inTurn);
-    return inTurn(() => this.step(handler));
+    const limiter = this.#methods.get(method) ?? concurrencyLimit(RUNNING_PER_METHOD);
+    this.#methods.set(method, limiter);
+    return limiter(() => this.step(handler));
   }
 
   /**

@@ -36,7 +36,7 @@ const pastChange = closed("number who why epochMs changes characters", {
   patch: closed("", { forth: patchset, back: patchset }),
 });
 
-function standing(level: StrictLevel): Shape {
+function quorumStateShape(level: StrictLevel): Shape {
   const view = {
     id: closed("number proposer"),
     members: closed("primaryNumber seniority id incarnation featureLevel"),
@@ -54,7 +54,7 @@ function status(level: StrictLevel): Shape {
   return closed(level === 1 ? first : `${first} changedAt fencingProblems precedenceProblem advice`, {
     node: closed("id name incarnation pid startedEpochMs version featureLevel"),
     nodes: closed("id name votes"),
-    standing: standing(level),
+    standing: quorumStateShape(level),
     transport: closed("name links", {
       peers: closed("id name sent received dropped lastDrop", { links: closed("address silenceMs") }),
     }),
@@ -177,7 +177,9 @@ const placement = closed("resource node role activeOn", { causes: closed("code t
 
 /** By level and method. */
 export const RELEASED_RESPONSES: Readonly<Record<StrictLevel, ReadonlyMap<string, Shape>>> = {
-  1: new Map(Object.entries({ ...common(1), why: closed("", { placements: placement, standing: standing(1) }) })),
+  1: new Map(
+    Object.entries({ ...common(1), why: closed("", { placements: placement, standing: quorumStateShape(1) }) }),
+  ),
   4: new Map(Object.entries({ ...common(4), ...SINCE_LEVEL_4 })),
 };
 

@@ -135,12 +135,12 @@ export async function runCli(argv: readonly string[], io: CliIo): Promise<number
     if (error instanceof CommanderError) {
       if (error.exitCode === 0) return EXIT.ok;
       const report = usageReport(error, argv, program);
-      tellFailure(io, json, report);
+      printFailure(io, json, report);
       return report.exitCode;
     }
     const report = reportOf(error);
     if (report === undefined) throw error;
-    tellFailure(io, json, report);
+    printFailure(io, json, report);
     return report.exitCode;
   }
 }
@@ -149,7 +149,7 @@ function withMembers(command: Command): Command[] {
   return [command, ...command.commands.flatMap(withMembers)];
 }
 
-function tellFailure(io: CliIo, json: boolean, report: FailureReport): void {
+function printFailure(io: CliIo, json: boolean, report: FailureReport): void {
   const { code, message, details, exitCode } = report;
   if (message === "") return;
   if (json) io.out(`${JSON.stringify({ ok: false, error: { code, message, details, exitCode } })}\n`);
@@ -165,14 +165,14 @@ function usageReport(error: CommanderError, argv: readonly string[], program: Co
     const what = helpOf === "systole" ? "What shall be done" : `What shall "${helpOf}" do`;
     return { ...common, message: `${what}? ${next}` };
   }
-  const [said = "", suggestion] = error.message.replace(/^error: /, "").split("\n");
-  const unknown = /^unknown command '(.*)'$/.exec(said)?.[1];
-  const meant =
+  const [firstLine = "", suggestion] = error.message.replace(/^error: /, "").split("\n");
+  const unknown = /^unknown command '(.*)'$/.exec(firstLine)?.[1];
+  const suggested =
     unknown === undefined
       ? /\(Did you mean ((?:one of )?--.+?)\?\)/.exec(suggestion ?? "")?.[1]
       : suggestCommand(program, argumentsBefore(unknown, argv, program), unknown);
-  const sentence = `${said.charAt(0).toUpperCase()}${said.slice(1).replace(/'/g, '"').replace(/\.$/, "")}.`;
-  const hint = meant === undefined ? "" : ` Did you mean "${meant}"?`;
+  const sentence = `${firstLine.charAt(0).toUpperCase()}${firstLine.slice(1).replace(/'/g, '"').replace(/\.$/, "")}.`;
+  const hint = suggested === undefined ? "" : ` Did you mean "${suggested}"?`;
   return { ...common, message: `${sentence}${hint} ${next}` };
 }
 

@@ -41,6 +41,6 @@ export function suggestCommand(program: Command, path: readonly string[], typed:
   const harmless = all.flatMap(([word, command]) => (command !== undefined && isHarmless(command) ? [word] : []));
   if (HARMLESS.has(typed) && path.length === 0 && commandAt(program, ["resource", typed])) return `resource ${typed}`;
   const isMeantHarmless = HARMLESS.has(typed) || harmless.some((word) => word.startsWith(typed));
-  const slipped = isMeantHarmless ? undefined : all.find(([word]) => isTypoOf(typed, word))?.[0];
-  return slipped ?? nearest(typed, harmless) ?? harmless.find((word) => typed.length > 2 && word.startsWith(typed));
+  const typoMatch = isMeantHarmless ? undefined : all.find(([word]) => isTypoOf(typed, word))?.[0];
+  return typoMatch ?? nearest(typed, harmless) ?? harmless.find((word) => typed.length > 2 && word.startsWith(typed));
 }

@@ -67,7 +67,7 @@ function openSocket(path: string, timeoutMs: number): Promise<Socket> {
     const socket = connect({ path });
     const timer = setTimeout(() => {
       socket.destroy();
-      reject(noAnswer(path, timeoutMs));
+      reject(noResponseError(path, timeoutMs));
     }, timeoutMs);
     socket.once("connect", () => {
       clearTimeout(timer);
@@ -118,7 +118,7 @@ function statOf(path: string): Stats | undefined {
   }
 }
 
-function noAnswer(path: string, timeoutMs: number): SystoleError {
+function noResponseError(path: string, timeoutMs: number): SystoleError {
   return new SystoleError(
     "no-answer",
     `The node at ${path} did not answer within ${timeoutMs} ms: it hangs or is stopped. Its peers will fence it if it stays so.`,
@@ -137,10 +137,10 @@ const pushShape = lazy(() => shapeOf(pushSchema));
 const checkPush = lazy(() => Compile(pushSchema));
 
 function lazy<T>(make: () => T): () => T {
-  let made: T | undefined;
+  let cachedValue: T | undefined;
   return () => {
-    made ??= make();
-    return made;
+    cachedValue ??= make();
+    return cachedValue;
   };
 }
 
@@ -149,9 +149,9 @@ const resultValidators = new Map<ApiMethod, { Check(value: unknown): boolean }>(
 function resultValidator(method: ApiMethod): { Check(value: unknown): boolean } {
   const known = resultValidators.get(method);
   if (known !== undefined) return known;
-  const made = Compile(API[method].result);
-  resultValidators.set(method, made);
-  return made;
+  const cachedValue = Compile(API[method].result);
+  resultValidators.set(method, cachedValue);
+  return cachedValue;
 }
 
 class SocketConnection implements Connection {
@@ -183,7 +183,7 @@ class SocketConnection implements Connection {
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         this.close();
-        reject(noAnswer(this.#path, timeoutMs));
+        reject(noResponseError(this.#path, timeoutMs));
       }, timeoutMs);
       this.#onHello = (hello) => {
         clearTimeout(timer);
@@ -221,7 +221,7 @@ class SocketConnection implements Connection {
       };
       const onAbort = () => fail(new SystoleError("no-answer", `The request "${method}" was aborted.`));
       const timer =
-        timeoutMs === undefined ? undefined : setTimeout(() => fail(noAnswer(this.#path, timeoutMs)), timeoutMs);
+        timeoutMs === undefined ? undefined : setTimeout(() => fail(noResponseError(this.#path, timeoutMs)), timeoutMs);
       const done = () => {
         clearTimeout(timer);
         options.signal?.removeEventListener("abort", onAbort);

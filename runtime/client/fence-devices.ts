@@ -37,8 +37,8 @@ export function addLevel(session: Session, node: string, level: string, devices:
   return new Change(session, {
     edit: (cib) => {
       const found = findAnyNode(cib, node);
-      const objection = "refused" in found ? undefined : validateLevel(cib, found.name, devices);
-      return objection === undefined ? addLevelEdits(cib, node, level, devices) : { refused: objection, code: "level" };
+      const problem = "refused" in found ? undefined : validateLevel(cib, found.name, devices);
+      return problem === undefined ? addLevelEdits(cib, node, level, devices) : { refused: problem, code: "level" };
     },
   });
 }

@@ -8,9 +8,9 @@ type Clean = (text: string) => string;
 const FREE_TEXT = /^(?:text|reason|what|why|lastDrop|problems?|\w+Problems?)$/;
 
 /** A copy of an answer with its sentences redacted. A CIB in it has its own redaction, and is passed on as it is. */
-export function withRedactedTexts<Answer extends object>(answer: Answer, clean: Clean): Answer {
-  const copy = { ...answer };
-  for (const [name, value] of Object.entries(answer))
+export function withRedactedTexts<Answer extends object>(response: Answer, clean: Clean): Answer {
+  const copy = { ...response };
+  for (const [name, value] of Object.entries(response))
     if (name !== "cib") Reflect.set(copy, name, redacted(value, FREE_TEXT.test(name), clean));
   return copy;
 }

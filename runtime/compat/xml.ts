@@ -94,11 +94,11 @@ export function parseXml(text: string, limits: Partial<XmlLimits> = {}): Element
   parser.on("closetag", () => {
     const closed = open.pop();
     if (closed === undefined) return;
-    const made = { name: closed.name, attributes: closed.attributes, children: closed.children ?? NO_CHILDREN };
+    const completed = { name: closed.name, attributes: closed.attributes, children: closed.children ?? NO_CHILDREN };
     const parent = open[open.length - 1];
-    if (parent === undefined) root = made;
-    else if (parent.children === undefined) parent.children = [made];
-    else parent.children.push(made);
+    if (parent === undefined) root = completed;
+    else if (parent.children === undefined) parent.children = [completed];
+    else parent.children.push(completed);
   });
   for (let start = 0; start < text.length; start += CHUNK_CHARACTERS) {
     parser.write(text.slice(start, start + CHUNK_CHARACTERS));

@@ -67,9 +67,9 @@ export function createCibRedactor(
     if (ABOVE_HISTORIES.has(each.name)) return withChildren(each, each.children.map(shown));
     const known = histories.get(each);
     if (known !== undefined) return known;
-    const made = clean(each);
-    histories.set(each, made);
-    return made;
+    const redactedElement = clean(each);
+    histories.set(each, redactedElement);
+    return redactedElement;
   };
   return { secrets: [...found], shown };
 }

@@ -92,18 +92,18 @@ interface Holder {
 function takeLock(path: string): string {
   const file = join(path, LOCK_FILE);
   const own = `${process.pid} ${processFacts(process.pid)?.startTicks ?? 0} ${bootId() ?? "unknown"}\n`;
-  const mine = `${file}.${process.pid}`;
+  const temporaryFile = `${file}.${process.pid}`;
   try {
-    writeFileSync(mine, own, { mode: 0o600, flush: true });
+    writeFileSync(temporaryFile, own, { mode: 0o600, flush: true });
     for (let tries = 0; tries < LOCK_TRIES; tries += 1) {
-      if (tryLink(mine, file)) return own;
+      if (tryLink(temporaryFile, file)) return own;
       const found = readOr(file, "");
       const holder = parseHolder(found);
       if (holder !== undefined && holder.pid !== process.pid && lives(holder)) throw alreadyRunning(path, holder);
       removeStale(file, found);
     }
   } finally {
-    rmSync(mine, { force: true });
+    rmSync(temporaryFile, { force: true });
   }
   throw new SystoleError(
     "already-running",

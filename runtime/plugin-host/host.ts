@@ -207,9 +207,9 @@ function openPool(options: PluginHostOptions, directory: string): ReturnType<typ
   });
 }
 
-function openDropIns(options: PluginHostOptions, folder: string, pool: PluginPool, agreed: AgreedPlugins): DropIns {
+function openDropIns(options: PluginHostOptions, dropInPath: string, pool: PluginPool, agreed: AgreedPlugins): DropIns {
   const { dropInDirectory: directory, signatures: rules, onEvent } = options;
-  const scratch = join(folder, "drop-in");
+  const scratch = join(dropInPath, "drop-in");
   const own = new OwnPlugins(pool, options.nodeName);
   const locked = (kind: string, name: string) => agreed.locked(kind, name);
   return new DropIns({ directory, scratch, rules, start: pool.start, onEvent, locked, own });
@@ -256,10 +256,10 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const deps = withTracing(untracedDeps, recorder, reports);
   const pool = openPool(options, directory);
   const closing = new AbortController();
-  const inTurn: Bmcs["enqueue"] = (call, plan) => devices.bmcs.enqueue(call, plan);
+  const enqueueForBmc: Bmcs["enqueue"] = (call, plan) => devices.bmcs.enqueue(call, plan);
   const probes = new Probes({
     deps: untracedDeps,
-    enqueue: inTurn,
+    enqueue: enqueueForBmc,
     arbiter: options.arbiter,
     signal: closing.signal,
   });

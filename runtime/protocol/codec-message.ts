@@ -24,8 +24,8 @@ const BYTE_STRING = 2;
 /** Anything shorter fits into one datagram. */
 const MIN_COMPRESSED_BYTES = 1_200;
 /** Nodes of an earlier level cannot decompress. */
-export const LEVEL_OF_COMPRESSION = 3;
-const LEVEL_OF_JSON = 4;
+export const COMPRESSION_FEATURE_LEVEL = 3;
+const JSON_FEATURE_LEVEL = 4;
 /** In CBOR, only a text of more than 4 GiB starts with this byte. */
 const JSON_BEGINS = "{".charCodeAt(0);
 
@@ -69,7 +69,7 @@ export function createMessageCodec(): MessageCodec {
       return parts.map((part: unknown) => (part instanceof Uint8Array ? decode(part) : unusable("not-plain")));
     },
     encode(message, featureLevel = 1) {
-      const isJson = featureLevel >= LEVEL_OF_JSON && !isRpcMessage(message);
+      const isJson = featureLevel >= JSON_FEATURE_LEVEL && !isRpcMessage(message);
       if (last?.message !== message || last.isJson !== isJson)
         last = { message, isJson, bytes: (isJson ? asJson(message) : undefined) ?? codec.encode(message) };
       return last.bytes;

@@ -20,10 +20,10 @@ export interface RouterDeps {
   send(to: NodeId, message: ServiceMessage): void;
   respond(to: NodeId, requestId: string, outcome: RequestOutcome): void;
   report(event: UntimedEvent): void;
-  quorumChanged(standing: QuorumState): void;
+  quorumChanged(quorumState: QuorumState): void;
   deviceOutcome(id: number, outcome: DeviceOutcome): void;
   /** Terminates the node. */
-  stepOut(code: string, text: string, farewell: boolean): void;
+  stepOut(code: string, text: string, leavesCleanly: boolean): void;
 }
 
 export type ComponentInput =

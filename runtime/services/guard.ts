@@ -48,18 +48,18 @@ function guardConfiguration(
   // Records belong to node ids, so fix those first. A node that only this node's file has would be fenced if it were listed.
   const listed = applyEdits(next, missingNodes(next, rosterOf(previous)?.nodes ?? nodes));
   const wanted = listed.ok ? listed.cib : next;
-  const aimedAt = new Set(request.edits.flatMap((edit) => namesAimedAt(edit, previous, next)));
+  const targeted = new Set(request.edits.flatMap((edit) => targetedNames(edit, previous, next)));
   const isOwnPromise = ({ name, node }: SafetyRecord) =>
     name === WATCHDOG_PROMISE && node?.attributes["id"] === `${from}` && request.id.includes(OWN_REQUEST);
   const changes = safetyChanges(previous, wanted);
   const forbidden = [...changes.from, ...changes.to].find(
-    (record) => record.kind.instead !== undefined && aimedAt.has(record.name) && !isOwnPromise(record),
+    (record) => record.kind.instead !== undefined && targeted.has(record.name) && !isOwnPromise(record),
   );
   if (forbidden !== undefined) return `Only the cluster writes ${recordName(forbidden)}. ${forbidden.kind.instead}`;
   const isOfRemovedNode = ({ node }: SafetyRecord) =>
     node !== undefined && !isListed(wanted, node.attributes["id"] ?? "");
   const isUndone = ({ kind }: SafetyRecord) => kind === PLUGIN_LOCK && UNDO_OF_OLDER_CLIENT.test(request.why);
-  const mayChange = (record: SafetyRecord) => aimedAt.has(record.name) || isOfRemovedNode(record) || isUndone(record);
+  const mayChange = (record: SafetyRecord) => targeted.has(record.name) || isOfRemovedNode(record) || isUndone(record);
   return keepSafetyState(wanted, previous, mayChange).cib;
 }
 
@@ -76,7 +76,7 @@ function isListed(cib: Element, id: string): boolean {
 }
 
 /** The nvpairs that an edit targets directly: by path, or as the only content of a new set. */
-function namesAimedAt(edit: CibEdit, previous: Element, next: Element): string[] {
+function targetedNames(edit: CibEdit, previous: Element, next: Element): string[] {
   if (edit.edit === "replace-configuration") return [];
   const put = edit.edit === "put" && edit.element.children.length === 1 ? edit.element.children[0] : undefined;
   const targets =

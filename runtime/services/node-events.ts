@@ -39,23 +39,23 @@ export function viewEvents(
 }
 
 export function quorumEvent(
-  standing: QuorumState,
+  quorumState: QuorumState,
   self: number,
   nodes: readonly { readonly id: number }[],
   nameOf: NameOf,
 ): UntimedEvent {
-  const role = standing.coordinator === self ? "this node" : nameOf(standing.coordinator);
+  const role = quorumState.coordinator === self ? "this node" : nameOf(quorumState.coordinator);
   // Every node starts alone, even a removed one, so it is too early for recovery advice.
-  const { view } = standing;
+  const { view } = quorumState;
   const absent = nodes.filter(({ id }) => !view.members.some((member) => member.id === id)).map(({ id }) => nameOf(id));
-  const isStarting = !standing.primary && !hasRunningMember(view) && absent.length > 0;
+  const isStarting = !quorumState.primary && !hasRunningMember(view) && absent.length > 0;
   const waiting = `${nameOf(self)} started and is waiting for ${absent.join(", ")}.`;
   return {
     kind: "standing",
-    code: standing.primary ? "primary" : standing.quorate ? "quorate" : "no-quorum",
-    text: isStarting ? waiting : `${role} is the coordinator. ${standing.reason}`,
-    severity: standing.primary ? "info" : "warning",
-    node: nameOf(standing.coordinator),
+    code: quorumState.primary ? "primary" : quorumState.quorate ? "quorate" : "no-quorum",
+    text: isStarting ? waiting : `${role} is the coordinator. ${quorumState.reason}`,
+    severity: quorumState.primary ? "info" : "warning",
+    node: nameOf(quorumState.coordinator),
   };
 }
 

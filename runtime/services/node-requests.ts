@@ -75,8 +75,8 @@ export class NodeRequests {
     }
     const target = this.#config.nodes.find((one) => one.name === node);
     const { cib, standing } = this.#router.kernel;
-    const isKeeping = target !== undefined && name === "maintenance" && value !== null;
-    const reason = isKeeping ? refuseKeepServices(cib, target, standing?.primary === true) : undefined;
+    const setsMaintenance = target !== undefined && name === "maintenance" && value !== null;
+    const reason = setsMaintenance ? refuseKeepServices(cib, target, standing?.primary === true) : undefined;
     if (reason !== undefined) {
       this.respond(from, request.id, { outcome: "refused", code: "no-quorum", reason });
       return;

@@ -283,11 +283,11 @@ class ClusterNode implements NodeMachine {
     });
   }
 
-  #requestAgent(asked: AgentRequest): void {
+  #requestAgent(requested: AgentRequest): void {
     const moment = momentAt(this.#nowMs + (this.#epochOffsetMs ?? 0), this.#config.timeZoneOffsetMinutes);
     this.#router.post({
       part: "executor",
-      input: { type: "agent-request", request: configuredRequest(asked, this.cib, moment, this.#name) },
+      input: { type: "agent-request", request: configuredRequest(requested, this.cib, moment, this.#name) },
     });
   }
 
@@ -442,9 +442,9 @@ class ClusterNode implements NodeMachine {
     if (this.#isStopped) return;
     if (effect.type === "change-answer" && this.#records.onResponse(effect.requestId, effect.outcome)) return;
     if (effect.type === "cib" || effect.type === "standing") this.#records.clusterChanged();
-    const asked = watchdogCallOf(effect);
-    if (asked === undefined) this.#effects.push(effect);
-    else this.#router.post({ part: "watchdogs", input: asked });
+    const requested = watchdogCallOf(effect);
+    if (requested === undefined) this.#effects.push(effect);
+    else this.#router.post({ part: "watchdogs", input: requested });
     if (effect.type === "plugin-abort" && effect.kind === "fence-device")
       this.#router.post({ part: "watchdogs", input: { type: "abort", id: effect.id } });
   }

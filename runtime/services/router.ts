@@ -28,7 +28,7 @@ export type { RouterDeps as Surroundings } from "./component-inputs.ts";
 export const MAX_DELIVERIES_PER_STEP = 1_000_000;
 
 /** Members of this feature level terminate when notified that they survived their fence; older ones stay and are probed again. */
-const LEVEL_OF_SURVIVORS = 2;
+const SURVIVOR_FEATURE_LEVEL = 2;
 
 export class Router extends Components {
   readonly #deps: RouterDeps;
@@ -171,16 +171,16 @@ export class Router extends Components {
     }
   }
 
-  #setQuorumState(standing: QuorumState): void {
+  #setQuorumState(quorumState: QuorumState): void {
     for (const part of ["watchdogs", "controller", "alerts", "arbiter", "roster"] as const) {
-      this.post({ part, input: { type: "standing", standing } });
+      this.post({ part, input: { type: "standing", standing: quorumState } });
     }
-    const coordinator = standing.established ? standing.coordinator : undefined;
-    this.#openGate(standing);
+    const coordinator = quorumState.established ? quorumState.coordinator : undefined;
+    this.#openGate(quorumState);
     this.post({ part: "attributes", input: { type: "coordinator", coordinator } });
     if (coordinator !== undefined) this.post({ part: "executor", input: { type: "report-again" } });
     this.#notifySurvivors();
-    this.#deps.quorumChanged(standing);
+    this.#deps.quorumChanged(quorumState);
   }
 
   /** Tells the executor whether it may activate resources. */
@@ -235,17 +235,17 @@ export class Router extends Components {
   }
 
   #fromExecutor(effect: ExecutorEffect): void {
-    const { standing } = this.kernel;
+    const { standing: quorumState } = this.kernel;
     switch (effect.type) {
       case "operation-result":
         this.post({ part: "alerts", input: effect });
         this.#deps.emit(effect);
         // Without a coordinator, the executor resends it later.
-        if (standing?.established === true) this.#deps.send(standing.coordinator, effect);
+        if (quorumState?.established === true) this.#deps.send(quorumState.coordinator, effect);
         break;
       case "operations-under-way":
-        if (standing?.established === true)
-          this.#deps.send(standing.coordinator, { ...effect, viewNumber: standing.view.id.number });
+        if (quorumState?.established === true)
+          this.#deps.send(quorumState.coordinator, { ...effect, viewNumber: quorumState.view.id.number });
         break;
       default:
         this.#deps.emit(effect);
@@ -299,14 +299,14 @@ export class Router extends Components {
 
   /** Notifies each survivor of a fence as soon as it is a member again. */
   #notifySurvivors(): void {
-    const { standing } = this.kernel;
-    if (standing?.established !== true) return;
+    const { standing: quorumState } = this.kernel;
+    if (quorumState?.established !== true) return;
     for (const [id, { incarnation, device }] of this.#survivors) {
-      const member = standing.view.members.find((candidate) => candidate.id === id);
+      const member = quorumState.view.members.find((candidate) => candidate.id === id);
       if (member === undefined) continue;
       this.#survivors.delete(id);
       if (member.incarnation !== incarnation) continue;
-      if (member.featureLevel >= LEVEL_OF_SURVIVORS)
+      if (member.featureLevel >= SURVIVOR_FEATURE_LEVEL)
         this.#deps.send(id, { type: "fence-survived", incarnation, device });
       else this.post({ part: "controller", input: { type: "still-alive", node: id, incarnation } });
     }

@@ -99,18 +99,18 @@ export class Shutdown {
     const isAdmitted = state?.attributes[INCARNATION] === `${this.#config.incarnation}`;
     const isReleased = isAdmitted && isLeaving(state);
     if (!isReleased && !isRequested) return undefined;
-    const standing = kernel.standing?.established === true ? kernel.standing : undefined;
+    const quorumState = kernel.standing?.established === true ? kernel.standing : undefined;
     const { active } = executor;
     const isIdle = this.#runsOnlyWhatStays(active) && this.#lastAlertsAreOut(nowMs);
     const skipsStops = isRequested && isBugInjected(this.#config, "leave-with-resources");
-    if (skipsStops || (standing !== undefined && isReleased && isIdle && !watchdogs.wouldStrand)) {
+    if (skipsStops || (quorumState !== undefined && isReleased && isIdle && !watchdogs.wouldStrand)) {
       return { code: 0, text: formatLeaving(this.#name, active), farewell: true };
     }
     if (!isRequested) return undefined;
-    const others = standing?.view.members.filter(({ id }) => id !== this.#config.self);
+    const others = quorumState?.view.members.filter(({ id }) => id !== this.#config.self);
     const isCountedOn =
       isAdmitted && others?.every(({ id, incarnation }) => mustExit(kernel.cib, id, incarnation)) !== true;
-    if (standing?.primary === false && !isCountedOn && isIdle) {
+    if (quorumState?.primary === false && !isCountedOn && isIdle) {
       const text = `${this.#name} has no quorum, and no other node depends on it, so it stops at once`;
       return { code: 0, text, farewell: false };
     }

@@ -43,24 +43,30 @@ export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastW
 }
 
 /** Refreshes the vote count for display: it dates from view formation, and a newly added node gets its vote later. */
-export function recounted(standing: QuorumState, cib: Element, settings: VoteSettings): QuorumState {
-  if (!standing.primary) return standing;
+export function recountVotes(quorumState: QuorumState, cib: Element, settings: VoteSettings): QuorumState {
+  if (!quorumState.primary) return quorumState;
   // In a primary view, every member has the whole log.
   const whole = {
-    promisedPrimary: standing.primaryNumber,
-    promisedMembers: standing.view.members,
+    promisedPrimary: quorumState.primaryNumber,
+    promisedMembers: quorumState.view.members,
     intact: true,
     empty: false,
   };
-  const states = standing.view.members.map(({ id, incarnation }) => ({
+  const states = quorumState.view.members.map(({ id, incarnation }) => ({
     id,
     incarnation,
     ...whole,
     fenced: [],
     startOverride: false,
   }));
-  const { primary, votes, expectedVotes, reason } = evaluateQuorum(quorumUnder(cib, settings), standing.view, states);
-  return primary && expectedVotes !== standing.expectedVotes ? { ...standing, votes, expectedVotes, reason } : standing;
+  const { primary, votes, expectedVotes, reason } = evaluateQuorum(
+    quorumUnder(cib, settings),
+    quorumState.view,
+    states,
+  );
+  return primary && expectedVotes !== quorumState.expectedVotes
+    ? { ...quorumState, votes, expectedVotes, reason }
+    : quorumState;
 }
 
 /** The voters according to this node's configuration. */

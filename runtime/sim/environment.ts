@@ -59,7 +59,7 @@ export interface WatchdogHost {
 export interface SbdHost {
   /** Clears a message that was meant for an earlier incarnation. */
   clear(node: string, incarnation: Incarnation): void;
-  read(node: string, respond: (isDoomed: boolean) => void): void;
+  read(node: string, respond: (isResetRequested: boolean) => void): void;
   write(by: string, order: SbdSlotOrder, respond: (problem: string | undefined) => void): void;
 }
 

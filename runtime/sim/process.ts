@@ -310,7 +310,7 @@ export class Process implements ProcessFacts {
       case "watchdog":
         // The network thread gets this order before any later one to stop.
         this.#isIdle = effect.terms?.idle !== false;
-        this.networkThread.post(() => this.#obeyWatchdogOrder(effect));
+        this.networkThread.post(() => this.#applyWatchdogOrder(effect));
         return;
       case "slot-write":
         this.#environment.slots?.write(name, effect, (problem) =>
@@ -351,7 +351,7 @@ export class Process implements ProcessFacts {
     });
   }
 
-  #obeyWatchdogOrder({ terms, timeoutMs }: WatchdogOrder): void {
+  #applyWatchdogOrder({ terms, timeoutMs }: WatchdogOrder): void {
     const { watchdog } = this.#computer;
     if (watchdog === undefined) return;
     if (terms === undefined) {

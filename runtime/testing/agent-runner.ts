@@ -113,7 +113,7 @@ export class AgentRunner implements AgentHost {
     this.#calls.get(id)?.abort();
   }
 
-  perform(call: AgentCall, answer: (outcome: AgentOutcome) => void): void {
+  perform(call: AgentCall, respond: (outcome: AgentOutcome) => void): void {
     const resource = baseName(call.resource.id);
     const service = this.#deps.resources[resource];
     const parameters = this.#deps.parameters[resource];
@@ -137,7 +137,7 @@ export class AgentRunner implements AgentHost {
         this.#updateState(resource, installed, call.verb, outcome);
         if (call.verb === "monitor" || call.verb === "stop") this.#report(resource, call.verb, result);
         // As on a node: an agent that can reload needs no restart for any parameter.
-        answer(service.agent.spec.reload === undefined ? outcome : { ...outcome, notes: { restart: [] } });
+        respond(service.agent.spec.reload === undefined ? outcome : { ...outcome, notes: { restart: [] } });
       },
     });
     this.#calls.set(call.id, running);
@@ -232,11 +232,11 @@ function outcomeOf({ verb, timeoutMs }: AgentCall, result: CallResult): AgentOut
     if (result.late) return { outcome: "timeout", reason: `${verb} timed out after ${timeoutMs} ms` };
     return { outcome: "error", code: isAgentError(result.error) ? result.error.code : "generic", reason };
   }
-  const { answer } = result;
-  if (verb === "veto" && answer !== undefined) return { outcome: "error", code: "generic", reason: String(answer) };
-  if (verb === "action") return { outcome: "done", reason: String(answer) };
+  const { answer: respond } = result;
+  if (verb === "veto" && respond !== undefined) return { outcome: "error", code: "generic", reason: String(respond) };
+  if (verb === "action") return { outcome: "done", reason: String(respond) };
   if (verb !== "monitor") return { outcome: "done" };
-  const read = parseMonitorResult(answer);
-  if (read === undefined) return { outcome: "unknown", reason: `monitor answered ${JSON.stringify(answer)}` };
+  const read = parseMonitorResult(respond);
+  if (read === undefined) return { outcome: "unknown", reason: `monitor answered ${JSON.stringify(respond)}` };
   return read.state === "failed" ? { outcome: "state", ...read } : { outcome: "state", state: read.state };
 }

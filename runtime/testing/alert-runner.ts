@@ -38,7 +38,7 @@ export class AlertRunner implements SinkHost {
     return [...this.#running.values()].map(({ call }) => call).filter((call) => call.sink.id === sink);
   }
 
-  perform(call: AlertCall, answer: (outcome: AlertOutcome) => void): void {
+  perform(call: AlertCall, respond: (outcome: AlertOutcome) => void): void {
     const { id } = call.sink;
     const { recipients, parameters, worlds, calls, onDelivery } = this.#deps;
     const recipient = recipients[id];
@@ -46,7 +46,7 @@ export class AlertRunner implements SinkHost {
     if (recipient === undefined || world === undefined) throw new Error(`there is no recipient ${id}`);
     const { alert } = call;
     if (alert === undefined) {
-      answer({ outcome: "done" });
+      respond({ outcome: "done" });
       return;
     }
     const state = this.#states.get(id) ?? new Map<string, string>();
@@ -61,7 +61,7 @@ export class AlertRunner implements SinkHost {
         this.#running.delete(call.id);
         const outcome = outcomeOf(result);
         onDelivery(this.#node, id, alert, outcome);
-        answer(outcome);
+        respond(outcome);
       },
     });
     this.#running.set(call.id, { call, ...running });
@@ -78,8 +78,8 @@ export class AlertRunner implements SinkHost {
   }
 }
 
-function isNotDelivered(answer: unknown): answer is NotDelivered {
-  return typeof answer === "object" && answer !== null && "reason" in answer;
+function isNotDelivered(respond: unknown): respond is NotDelivered {
+  return typeof respond === "object" && respond !== null && "reason" in respond;
 }
 
 function outcomeOf(result: CallResult): AlertOutcome {
@@ -87,10 +87,10 @@ function outcomeOf(result: CallResult): AlertOutcome {
     const reason = result.error instanceof Error ? result.error.message : String(result.error);
     return { outcome: result.late ? "timeout" : "error", reason };
   }
-  const { answer } = result;
-  if (!isNotDelivered(answer)) return { outcome: "done" };
-  const { reason } = answer;
-  return "gone" in answer
+  const { answer: respond } = result;
+  if (!isNotDelivered(respond)) return { outcome: "done" };
+  const { reason } = respond;
+  return "gone" in respond
     ? { outcome: "gone", reason }
-    : { outcome: "error", reason, retryAfterMs: answer.retryAfterMs };
+    : { outcome: "error", reason, retryAfterMs: respond.retryAfterMs };
 }

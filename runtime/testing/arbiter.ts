@@ -15,7 +15,7 @@ export function pluginArbiter(
   const fake = world();
   const state = new Map<string, string>();
   return {
-    perform(_node, call, timeoutMs, answer) {
+    perform(_node, call, timeoutMs, response) {
       calls.begin({
         context: { ...fake.context(params), resource: "arbiter" },
         invoke: async (ctx) => {
@@ -26,7 +26,7 @@ export function pluginArbiter(
         timeoutMs,
         state,
         onCapabilityCall: () => undefined,
-        ended: (result) => answer("error" in result ? failure(result) : outcomeOf(call, result.answer)),
+        ended: (result) => response("error" in result ? failure(result) : outcomeOf(call, result.answer)),
       });
     },
   };
@@ -36,10 +36,10 @@ function failure({ error, late }: { readonly error: unknown; readonly late: bool
   return { outcome: late ? "timeout" : "error", reason: error instanceof Error ? error.message : String(error) };
 }
 
-function outcomeOf({ verb }: ArbiterCall, answer: unknown): ArbiterOutcome {
-  if (verb === "read" && answer === undefined) return { outcome: "absent" };
-  if (verb === "replace" && (answer === "replaced" || answer === "conflict")) return { outcome: answer };
-  if (verb === "read" && typeof answer === "object" && answer !== null && "text" in answer && "tag" in answer)
-    return { outcome: "read", text: String(answer.text), tag: String(answer.tag) };
-  return { outcome: "error", reason: `The arbiter answered ${JSON.stringify(answer)} to ${verb}.` };
+function outcomeOf({ verb }: ArbiterCall, response: unknown): ArbiterOutcome {
+  if (verb === "read" && response === undefined) return { outcome: "absent" };
+  if (verb === "replace" && (response === "replaced" || response === "conflict")) return { outcome: response };
+  if (verb === "read" && typeof response === "object" && response !== null && "text" in response && "tag" in response)
+    return { outcome: "read", text: String(response.text), tag: String(response.tag) };
+  return { outcome: "error", reason: `The arbiter answered ${JSON.stringify(response)} to ${verb}.` };
 }

@@ -135,7 +135,7 @@ export async function conformAlertSink(
     ...loaded.checks,
     [
       "takes-every-kind",
-      async () => inTurn(eachOf(alerts), (alert) => expectDelivery("takes-every-kind", enter(), alert)),
+      async () => forEachInOrder(eachOf(alerts), (alert) => expectDelivery("takes-every-kind", enter(), alert)),
     ],
     [
       "takes-it-again",
@@ -148,7 +148,7 @@ export async function conformAlertSink(
     [
       "undelivered-is-no-success",
       async () =>
-        await inTurn(eachOf(alerts), async (alert) => {
+        await forEachInOrder(eachOf(alerts), async (alert) => {
           const nowhere = { world: createFakeWorld({ dead: true }) };
           await expectFailure("undelivered-is-no-success", "although nobody could be reached", alert, nowhere);
           await expectFailure("undelivered-is-no-success", "that was refused", alert, { fault: () => "refuse" });
@@ -161,8 +161,8 @@ export async function conformAlertSink(
   ]);
 }
 
-async function inTurn(alerts: readonly Alert[], doIt: (alert: Alert) => Promise<void>): Promise<void> {
-  for (const alert of alerts) await doIt(alert);
+async function forEachInOrder(alerts: readonly Alert[], deliverOne: (alert: Alert) => Promise<void>): Promise<void> {
+  for (const alert of alerts) await deliverOne(alert);
 }
 
 /** Registers one test per conformance rule of an alert sink. */

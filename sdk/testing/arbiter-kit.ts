@@ -36,21 +36,26 @@ async function created({ read, replace }: Harness, text: string): Promise<Regist
 }
 
 /** `when` ends the failure message. */
-async function answers(
+async function expectReplaceResult(
   { replace }: Harness,
   wanted: "replaced" | "conflict",
   replacement: RegisterReplacement,
   when: string,
 ): Promise<void> {
-  const answer = await replace(replacement);
-  assert.equal(answer, wanted, `\`replace\` answered "${answer}" ${when}`);
+  const result = await replace(replacement);
+  assert.equal(result, wanted, `\`replace\` answered "${result}" ${when}`);
 }
 
 const CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>> = {
   "created-once": async (harness) => {
     assert.equal((await harness.read()) ?? undefined, undefined);
     const content = await created(harness, "first\n");
-    await answers(harness, "conflict", { text: "second\n" }, "when there was a text already, and none was expected");
+    await expectReplaceResult(
+      harness,
+      "conflict",
+      { text: "second\n" },
+      "when there was a text already, and none was expected",
+    );
     assert.deepEqual(await harness.read(), content);
   },
   "keeps-the-text": async (harness) => {
@@ -63,13 +68,13 @@ const CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>> = {
   },
   "one-replaces-it": async (harness) => {
     const { tag } = await created(harness, "first\n");
-    await answers(
+    await expectReplaceResult(
       harness,
       "replaced",
       { text: "second\n", expectedTag: tag },
       "to the first of two that had read the same",
     );
-    await answers(
+    await expectReplaceResult(
       harness,
       "conflict",
       { text: "third\n", expectedTag: tag },
@@ -83,7 +88,7 @@ const CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>> = {
     const second = await harness.read();
     assert.ok(second);
     assert.equal(await harness.replace({ text: "first\n", expectedTag: second.tag }), "replaced");
-    await answers(
+    await expectReplaceResult(
       harness,
       "conflict",
       { text: "third\n", expectedTag: first.tag },
@@ -111,7 +116,7 @@ export async function conformArbiter(
   const { spec } = loaded.plugin;
   const { read, replace } = spec;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
-  const benchOf = (harness: CallBench): Harness => {
+  const arbiterHarness = (harness: CallBench): Harness => {
     const how = (what?: "dead" | "aborted"): CallOptions => ({
       aborted: what === "aborted",
       ...(what === "dead" ? { world: createFakeWorld({ dead: true }) } : {}),
@@ -119,19 +124,19 @@ export async function conformArbiter(
     return {
       async read(what) {
         let content: RegisterContent | undefined;
-        const ask = async (ctx: KitContext): Promise<void> => {
+        const invoke = async (ctx: KitContext): Promise<void> => {
           content = await spec.read(ctx);
         };
-        const { error } = (await harness.call("read", read, ask, how(what))).outcome;
+        const { error } = (await harness.call("read", read, invoke, how(what))).outcome;
         if (error !== undefined) throw error;
         return content;
       },
       async replace(wanted, what) {
         let done: "replaced" | "conflict" = "conflict";
-        const ask = async (ctx: KitContext): Promise<void> => {
+        const invoke = async (ctx: KitContext): Promise<void> => {
           done = await spec.replace(wanted, ctx);
         };
-        const { error } = (await harness.call("replace", replace, ask, how(what))).outcome;
+        const { error } = (await harness.call("replace", replace, invoke, how(what))).outcome;
         if (error !== undefined) throw error;
         return done;
       },
@@ -139,7 +144,7 @@ export async function conformArbiter(
   };
   const checks = Object.entries(CHECKS).map(
     ([rule, runCheck]) =>
-      [rule, async () => await runCheck(benchOf(new CallBench(spec, setup.world(), params)))] as const,
+      [rule, async () => await runCheck(arbiterHarness(new CallBench(spec, setup.world(), params)))] as const,
   );
   return await runChecks(
     `arbiter ${spec.name}`,

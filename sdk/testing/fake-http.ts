@@ -36,25 +36,25 @@ export function fakeHttp(
   const fetch: Fetch = async (url, options = {}) => {
     await guard();
     const { urls = {} } = world;
-    const answer = urls[url] ?? Object.entries(urls).find(([known]) => normalized(known) === normalized(url))?.[1];
-    if (answer === undefined)
+    const scripted = urls[url] ?? Object.entries(urls).find(([known]) => normalized(known) === normalized(url))?.[1];
+    if (scripted === undefined)
       throw new AgentError("generic", `${url} cannot be reached (ECONNREFUSED).`, { systemCode: "ECONNREFUSED" });
-    return { status: 200, headers: {}, text: "", ...answer(options) };
+    return { status: 200, headers: {}, text: "", ...scripted(options) };
   };
   const request: Http["request"] = async (url, { method = "GET", headers = [], body, tls, signal } = {}) => {
     signal?.throwIfAborted();
-    const answer = await fetch(url, {
+    const scripted = await fetch(url, {
       method,
       headers: joinHeaders(headers),
       ...(body === undefined ? {} : { body: await bodyText(body) }),
       ...(tls === undefined ? {} : { tls }),
     });
     const content = new FakePipe();
-    content.finish(answer.text);
+    content.finish(scripted.text);
     return {
-      status: answer.status,
+      status: scripted.status,
       statusText: "",
-      headers: Object.entries(answer.headers).map(([name, value]) => [name.toLowerCase(), value]),
+      headers: Object.entries(scripted.headers).map(([name, value]) => [name.toLowerCase(), value]),
       async read() {
         signal?.throwIfAborted();
         return await content.read();

@@ -41,7 +41,7 @@ function fakeUdp(network: ScriptedNetwork, guard: FakeGuard): Udp {
         port: port === 0 ? FAKE_PORT : port,
         send(bytes, address, to) {
           network.endpoints?.[`${address}:${to}/udp`]?.(bytes);
-          for (const answer of network.peers?.[`${address}:${to}`]?.(bytes) ?? []) receive(answer, address, to);
+          for (const response of network.peers?.[`${address}:${to}`]?.(bytes) ?? []) receive(response, address, to);
         },
         close: async () => undefined,
       };

@@ -9,29 +9,29 @@ import { PROGRAM } from "../process/field.ts";
 const PROJECT = join(import.meta.dirname, "../..");
 
 /** Builds the commit with the packages that are installed here. */
-function build(commit: string, folder: string): string {
-  const archive = join(folder, "source.tar");
+function build(commit: string, directory: string): string {
+  const archive = join(directory, "source.tar");
   execFileSync("git", ["archive", "--output", archive, commit], { cwd: PROJECT });
-  execFileSync("tar", ["-xf", archive], { cwd: folder });
-  symlinkSync(join(PROJECT, "node_modules"), join(folder, "node_modules"));
-  execFileSync(process.execPath, ["runtime/build.mjs"], { cwd: folder });
-  return join(folder, "dist/systole.mjs");
+  execFileSync("tar", ["-xf", archive], { cwd: directory });
+  symlinkSync(join(PROJECT, "node_modules"), join(directory, "node_modules"));
+  execFileSync(process.execPath, ["runtime/build.mjs"], { cwd: directory });
+  return join(directory, "dist/systole.mjs");
 }
 
 /** Runs the benchmark with the given name and options against both builds. */
-export function runInPairs(commit: string, pairs: number, words: readonly string[]): void {
-  const folder = mkdtempSync(join(tmpdir(), "systole-against-"));
+export function runInPairs(commit: string, pairs: number, args: readonly string[]): void {
+  const directory = mkdtempSync(join(tmpdir(), "systole-against-"));
   try {
-    const programs = { [commit]: build(commit, folder), "this folder": PROGRAM };
+    const programs = { [commit]: build(commit, directory), "this folder": PROGRAM };
     for (let pair = 1; pair <= pairs; pair += 1) {
       for (const [name, program] of Object.entries(programs)) {
         process.stdout.write(`--- pair ${pair}: ${name}\n`);
         const env = { ...process.env, SYSTOLE_TEST_PROGRAM: program };
-        const command = [...process.execArgv, join(import.meta.dirname, "main.ts"), ...words];
+        const command = [...process.execArgv, join(import.meta.dirname, "main.ts"), ...args];
         if (spawnSync(process.execPath, command, { env, stdio: "inherit" }).status !== 0) process.exitCode = 1;
       }
     }
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }

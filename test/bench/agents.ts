@@ -13,10 +13,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { type AgentAtWork, AgentsAtWork } from "../interop/agent-at-work.ts";
+import { AgentHarness, type HarnessResource } from "../interop/agent-at-work.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
-import { ranMs } from "./processes.ts";
+import { cpuTimeMs } from "./processes.ts";
 
 const SHELL_AGENTS = "/usr/lib/ocf/resource.d/heartbeat";
 const INSIDE = "SYSTOLE_BENCH_INSIDE";
@@ -38,16 +38,16 @@ interface Pair {
   readonly environment: Readonly<Record<string, string>>;
 }
 
-function pairsIn(folder: string): readonly Pair[] {
-  const nginx = join(folder, "nginx.conf");
-  const redis = join(folder, "redis.conf");
+function pairsIn(directory: string): readonly Pair[] {
+  const nginx = join(directory, "nginx.conf");
+  const redis = join(directory, "redis.conf");
   writeFileSync(
     nginx,
-    `pid ${folder}/nginx.pid; error_log ${folder}/nginx.log; events {}\nhttp { server { listen 127.0.0.1:80; } }`,
+    `pid ${directory}/nginx.pid; error_log ${directory}/nginx.log; events {}\nhttp { server { listen 127.0.0.1:80; } }`,
   );
   writeFileSync(
     redis,
-    `bind 127.0.0.1\nsave ""\ndir ${folder}\npidfile ${folder}/redis.pid\nunixsocket ${folder}/redis.sock\n`,
+    `bind 127.0.0.1\nsave ""\ndir ${directory}\npidfile ${directory}/redis.pid\nunixsocket ${directory}/redis.sock\n`,
   );
   return [
     {
@@ -58,9 +58,9 @@ function pairsIn(folder: string): readonly Pair[] {
     },
     {
       ours: "filesystem",
-      parameters: { device: "tmpfs", directory: `${folder}/mounted`, type: "tmpfs" },
+      parameters: { device: "tmpfs", directory: `${directory}/mounted`, type: "tmpfs" },
       theirs: "Filesystem",
-      environment: { device: "tmpfs", directory: `${folder}/mounted`, fstype: "tmpfs" },
+      environment: { device: "tmpfs", directory: `${directory}/mounted`, fstype: "tmpfs" },
     },
     {
       ours: "nginx",
@@ -74,7 +74,7 @@ function pairsIn(folder: string): readonly Pair[] {
       theirs: "redis",
       environment: {
         config: redis,
-        rundir: folder,
+        rundir: directory,
         pidfile_name: "redis.pid",
         socket_name: "redis.sock",
         user: "root",
@@ -91,17 +91,17 @@ function endedMs(): number {
 }
 
 /** Mean CPU time of several sequential monitors. */
-async function timeOf(look: () => Promise<unknown>, counted: () => number): Promise<number> {
+async function timeOf(monitorOnce: () => Promise<unknown>, counted: () => number): Promise<number> {
   const before = counted();
   for (let turn = 0; turn < TURN; turn += 1) {
-    await look();
+    await monitorOnce();
     await wait(PAUSE_MS);
   }
   return (counted() - before) / TURN;
 }
 
 /** Runs a shell agent as an executor does. */
-async function shellMonitor({ theirs, environment }: Pair, folder: string): Promise<void> {
+async function shellMonitor({ theirs, environment }: Pair, directory: string): Promise<void> {
   const parameters = Object.entries(environment).map(([name, value]) => [`OCF_RESKEY_${name}`, value]);
   const env = {
     PATH: "/usr/sbin:/usr/bin:/sbin:/bin",
@@ -111,8 +111,8 @@ async function shellMonitor({ theirs, environment }: Pair, folder: string): Prom
     OCF_RESOURCE_PROVIDER: "heartbeat",
     OCF_RA_VERSION_MAJOR: "1",
     OCF_RA_VERSION_MINOR: "1",
-    HA_SBIN_DIR: join(folder, "cluster"),
-    HA_RSCTMP: folder,
+    HA_SBIN_DIR: join(directory, "cluster"),
+    HA_RSCTMP: directory,
     HA_debug: "0",
     HA_logfacility: "none",
     HA_logfile: "/dev/null",
@@ -122,28 +122,28 @@ async function shellMonitor({ theirs, environment }: Pair, folder: string): Prom
     ...Object.fromEntries(parameters),
   };
   const child = spawn(join(SHELL_AGENTS, theirs), ["monitor"], { env, stdio: ["ignore", "ignore", "pipe"] });
-  let said = "";
+  let output = "";
   child.stderr.on("data", (bytes) => {
-    said += String(bytes);
+    output += String(bytes);
   });
   const [code] = await once(child, "close");
-  if (code !== 0) throw new Error(`${theirs} does not see the service (exit code ${code}): ${said}`);
+  if (code !== 0) throw new Error(`${theirs} does not see the service (exit code ${code}): ${output}`);
 }
 
-async function measure(pair: Pair, resource: AgentAtWork, folder: string, rounds: number): Promise<void> {
-  const look = async (): Promise<void> => {
+async function measure(pair: Pair, resource: HarnessResource, directory: string, rounds: number): Promise<void> {
+  const monitorOnce = async (): Promise<void> => {
     const state = await resource.state();
     if (state !== "running") throw new Error(`${pair.ours} does not see the service: ${state}`);
   };
   const [ours, theirs]: [number[], number[]] = [[], []];
   // Warms up the JIT, as on a long-running node.
   for (let turn = 0; turn < WARM; turn += 1) {
-    await look();
+    await monitorOnce();
     await wait(PAUSE_MS);
   }
   for (let round = 0; round < rounds; round += 1) {
-    const own = await timeOf(look, () => ranMs(process.pid) + endedMs());
-    const shell = await timeOf(() => shellMonitor(pair, folder), endedMs);
+    const own = await timeOf(monitorOnce, () => cpuTimeMs(process.pid) + endedMs());
+    const shell = await timeOf(() => shellMonitor(pair, directory), endedMs);
     ours.push(own);
     theirs.push(shell);
   }
@@ -153,28 +153,28 @@ async function measure(pair: Pair, resource: AgentAtWork, folder: string, rounds
 }
 
 async function inside(rounds: number): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), "systole-bench-agents-"));
-  mkdirSync(join(folder, "cluster"));
+  const directory = mkdtempSync(join(tmpdir(), "systole-bench-agents-"));
+  mkdirSync(join(directory, "cluster"));
   for (const program of ["crm_master", "crm_attribute", "crm_mon", "crm_node"])
-    symlinkSync("/bin/true", join(folder, "cluster", program));
-  for (const words of ["link set lo up", "link add v0 type veth peer name v1", "link set v0 up", "link set v1 up"])
-    spawnSync("ip", words.split(" "));
+    symlinkSync("/bin/true", join(directory, "cluster", program));
+  for (const args of ["link set lo up", "link add v0 type veth peer name v1", "link set v0 up", "link set v1 up"])
+    spawnSync("ip", args.split(" "));
   // sysfs shows the interfaces of the namespace in which it was mounted.
   spawnSync("mount", ["-t", "sysfs", "sysfs", "/sys"]);
-  const agents = new AgentsAtWork();
+  const agents = new AgentHarness();
   try {
     await agents.resource("dummy", {}).state();
     await wait(SETTLE_MS);
     process.stdout.write(`Processor time of a monitor, medians of ${rounds} times ${TURN}\n`);
-    for (const pair of pairsIn(folder)) {
+    for (const pair of pairsIn(directory)) {
       const resource = agents.resource(pair.ours, pair.parameters);
       await resource.does("start");
-      await measure(pair, resource, folder, rounds);
+      await measure(pair, resource, directory, rounds);
       await resource.does("stop");
     }
   } finally {
     await agents.close();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
@@ -184,7 +184,7 @@ export async function benchAgents(options: readonly string[]): Promise<void> {
   if (process.env[INSIDE] === "1") return await inside(rounds);
   if (!existsSync(SHELL_AGENTS)) throw new Error(`${SHELL_AGENTS} is missing (Debian: resource-agents).`);
   const main = fileURLToPath(new URL("main.ts", import.meta.url));
-  const words = ["--net", "--mount", process.execPath, "--import", "tsx", main, "agents", ...options];
-  const { status } = spawnSync("unshare", words, { stdio: "inherit", env: { ...process.env, [INSIDE]: "1" } });
+  const args = ["--net", "--mount", process.execPath, "--import", "tsx", main, "agents", ...options];
+  const { status } = spawnSync("unshare", args, { stdio: "inherit", env: { ...process.env, [INSIDE]: "1" } });
   if (status !== 0) throw new Error("It needs root, and the right to make network and mount namespaces.");
 }

@@ -7,7 +7,7 @@ import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import type { FromNetwork, NetworkStart, ToNetwork } from "../../runtime/node/network/worker-protocol.ts";
 
 /** The built file, so that nothing has to be transpiled first. */
-const PULSE = fileURLToPath(new URL("../../dist/pulse.mjs", import.meta.url));
+const NETWORK_THREAD = fileURLToPath(new URL("../../dist/pulse.mjs", import.meta.url));
 const MESSAGE = new Uint8Array(1_024);
 const ANSWER = new Uint8Array(1);
 const ANSWERED = 8;
@@ -23,9 +23,9 @@ export interface Talk {
 
 process.on("disconnect", () => process.exit());
 const { start, seconds } = await new Promise<Talk>((resolve) => process.once("message", resolve));
-const pulse = new Worker(PULSE, { workerData: start, execArgv: [] });
-const tell = (message: ToNetwork): void => pulse.postMessage(message);
-setInterval(() => tell({ type: "alive" }), ALIVE_MS);
+const networkThread = new Worker(NETWORK_THREAD, { workerData: start, execArgv: [] });
+const post = (message: ToNetwork): void => networkThread.postMessage(message);
+setInterval(() => post({ type: "alive" }), ALIVE_MS);
 
 const isSender = start.self.number === 1;
 /** Per node: messages received from it, or sent to it and not yet acknowledged. */
@@ -40,14 +40,14 @@ function fill(): void {
     for (let under = counts.get(to) ?? 0; under < WINDOW; under += 1) messages.push({ to, bytes: MESSAGE });
     counts.set(to, WINDOW);
   }
-  tell({ type: "submit", messages });
+  post({ type: "submit", messages });
 }
 
 function take(from: NodeId): void {
   const count = counts.get(from) ?? 0;
   if (!isSender) {
     counts.set(from, count + 1);
-    if ((count + 1) % ANSWERED === 0) tell({ type: "submit", messages: [{ to: from, bytes: ANSWER }] });
+    if ((count + 1) % ANSWERED === 0) post({ type: "submit", messages: [{ to: from, bytes: ANSWER }] });
     return;
   }
   arrived += ANSWERED;
@@ -60,7 +60,7 @@ function take(from: NodeId): void {
   }
 }
 
-pulse.on("message", (message: FromNetwork) => {
+networkThread.on("message", (message: FromNetwork) => {
   if (message.type === "failed") throw new Error(message.message);
   if (message.type === "deliver") take(message.from);
   if (message.type !== "view" || message.view.members.length <= start.peers.length) return;

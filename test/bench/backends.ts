@@ -13,16 +13,16 @@ import { loadConfig } from "../../runtime/node/config/config.ts";
 import { readKeyFile } from "../../runtime/node/config/key.ts";
 import { networkStart } from "../../runtime/node/network/worker-settings.ts";
 import { CorosyncLab, corosyncMissing } from "../interop/corosync-lab.ts";
-import { Field, type FieldNode, processesOf } from "../process/field.ts";
+import { type ClusterNode, ProcessCluster, processesOf } from "../process/field.ts";
 import type { Talk } from "./backends-talker.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
-import { ranMs } from "./processes.ts";
+import { cpuTimeMs } from "./processes.ts";
 
 const TALKER = fileURLToPath(new URL("./backends-talker.ts", import.meta.url));
 const NO_CHAIN = { primaryNumber: 0, seniority: 0 };
 /** Real-time priority, like a node's network thread. */
-const FIRST = ["chrt", "--rr", "10"];
+const REALTIME = ["chrt", "--rr", "10"];
 const DEFAULT_ROUNDS = 3;
 /** Time for all nodes to start and form a view. */
 const SETTLE_MS = 15_000;
@@ -30,15 +30,15 @@ const IDLE_MS = 10_000;
 const TALK_SECONDS = 5;
 
 /** Three nodes on a backend. */
-interface Bed {
-  readonly field: Field;
+interface Testbed {
+  readonly field: ProcessCluster;
   /** Command prefix that runs a program in the node's namespaces. */
-  enter(node: FieldNode): readonly string[];
+  enter(node: ClusterNode): readonly string[];
   /** Parent process of the backend's daemons on that node. */
-  readonly daemons?: (node: FieldNode) => number;
+  readonly daemons?: (node: ClusterNode) => number;
   /** Makes the machine unreachable for the others. */
-  lose(node: FieldNode): void;
-  mend?(node: FieldNode): void;
+  lose(node: ClusterNode): void;
+  mend?(node: ClusterNode): void;
 }
 
 interface Figures {
@@ -47,33 +47,36 @@ interface Figures {
   readonly detectionMs: number;
 }
 
-async function onNetworks(t: TestContext, config: Readonly<Record<string, unknown>>): Promise<Bed> {
-  const field = await Field.create(t, { networks: true, config: { detectionTimeoutMs: 1_000, ...config } });
+async function onNetworks(t: TestContext, config: Readonly<Record<string, unknown>>): Promise<Testbed> {
+  const cluster = await ProcessCluster.create(t, { networks: true, config: { detectionTimeoutMs: 1_000, ...config } });
   return {
-    field,
-    enter: ({ id }) => field.networks?.enter(id) ?? [],
-    lose: (node) => field.signal(node, "SIGKILL"),
+    field: cluster,
+    enter: ({ id }) => cluster.networks?.enter(id) ?? [],
+    lose: (node) => cluster.signal(node, "SIGKILL"),
   };
 }
 
-async function onHeartbeat(t: TestContext): Promise<Bed> {
-  const bed = await onNetworks(t, {});
-  const { directory, nodes } = bed.field;
+async function onHeartbeat(t: TestContext): Promise<Testbed> {
+  const testbed = await onNetworks(t, {});
+  const { directory, nodes } = testbed.field;
   const parameters = { haCf: join(directory, "ha.cf"), authkeys: join(directory, "authkeys") };
   const names = nodes.map(({ name }) => name).join(" ");
   writeFileSync(parameters.haCf, `keepalive 1\ndeadtime 10\nbcast link0\nbcast link1\nnode ${names}\n`);
   writeFileSync(parameters.authkeys, "auth 1\n1 sha1 secret\n", { mode: 0o600 });
-  for (const node of nodes) bed.field.configure(node, { transport: { name: "heartbeat", parameters } });
-  return bed;
+  for (const node of nodes) testbed.field.configure(node, { transport: { name: "heartbeat", parameters } });
+  return testbed;
 }
 
-async function onCorosync(t: TestContext): Promise<Bed> {
+async function onCorosync(t: TestContext): Promise<Testbed> {
   const lab = new CorosyncLab(3, "--no-pacemaker");
   const config = { transport: { name: "corosync" }, detectionTimeoutMs: 10_000 };
-  const field = await Field.create(t, { machines: (node, command) => [...lab.enter(node.name), ...command], config });
+  const cluster = await ProcessCluster.create(t, {
+    machines: (node, command) => [...lab.enter(node.name), ...command],
+    config,
+  });
   t.after(() => lab.remove());
   return {
-    field,
+    field: cluster,
     enter: ({ name }) => lab.enter(name),
     daemons: ({ name }) => Number(readFileSync(join(lab.folder, "cluster", name, "pid"), "utf8")),
     lose: ({ name }) => void lab.run("cut", name),
@@ -81,43 +84,43 @@ async function onCorosync(t: TestContext): Promise<Bed> {
   };
 }
 
-const BACKENDS: Readonly<Record<string, (t: TestContext) => Promise<Bed>>> = {
+const BACKENDS: Readonly<Record<string, (t: TestContext) => Promise<Testbed>>> = {
   udp: (t) => onNetworks(t, {}),
   corosync: onCorosync,
   heartbeat: onHeartbeat,
 };
 
 /** CPU milliseconds per second of a node and its daemons. */
-async function idle({ field, daemons }: Bed): Promise<number> {
+async function idle({ field: cluster, daemons }: Testbed): Promise<number> {
   const pids: number[] = [];
-  for (const node of field.nodes) {
-    pids.push(...(await processesOf(field, node, "systole.mjs")).slice(0, 1));
+  for (const node of cluster.nodes) {
+    pids.push(...(await processesOf(cluster, node, "systole.mjs")).slice(0, 1));
     if (daemons !== undefined) pids.push(daemons(node));
   }
-  const ran = (): number => pids.reduce((sum, pid) => sum + ranMs(pid), 0);
+  const ran = (): number => pids.reduce((sum, pid) => sum + cpuTimeMs(pid), 0);
   const before = ran();
   const beganMs = performance.now();
   await wait(IDLE_MS);
-  return ((ran() - before) / field.nodes.length / (performance.now() - beganMs)) * 1_000;
+  return ((ran() - before) / cluster.nodes.length / (performance.now() - beganMs)) * 1_000;
 }
 
-async function detection({ field, lose, mend }: Bed): Promise<number> {
-  const [one, two, victim] = field.nodes;
+async function detection({ field: cluster, lose, mend }: Testbed): Promise<number> {
+  const [one, two, victim] = cluster.nodes;
   if (one === undefined || two === undefined || victim === undefined) return Number.NaN;
   const beganMs = performance.now();
   lose(victim);
-  await field.together(one, two);
+  await cluster.together(one, two);
   const tookMs = performance.now() - beganMs;
-  await field.powerOff(victim);
+  await cluster.powerOff(victim);
   mend?.(victim);
   return tookMs;
 }
 
-async function messages({ field, enter }: Bed): Promise<number> {
-  const talkers = field.nodes.map((node) => {
-    const program = [...FIRST, process.execPath, "--import", import.meta.resolve("tsx"), TALKER];
-    const [command = "", ...words] = [...enter(node), ...program];
-    const talker = spawn(command, words, {
+async function messages({ field: cluster, enter }: Testbed): Promise<number> {
+  const talkers = cluster.nodes.map((node) => {
+    const program = [...REALTIME, process.execPath, "--import", import.meta.resolve("tsx"), TALKER];
+    const [command = "", ...args] = [...enter(node), ...program];
+    const talker = spawn(command, args, {
       stdio: ["ignore", "inherit", "inherit", "ipc"],
       serialization: "advanced",
       cwd: fileURLToPath(new URL("../..", import.meta.url)),
@@ -137,19 +140,19 @@ async function messages({ field, enter }: Bed): Promise<number> {
   }
 }
 
-async function measure(bed: Bed): Promise<Figures> {
-  const { field } = bed;
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
-  const detectionMs = await detection(bed);
-  for (const node of field.nodes) await field.powerOff(node);
+async function measure(testbed: Testbed): Promise<Figures> {
+  const { field: cluster } = testbed;
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  const detectionMs = await detection(testbed);
+  for (const node of cluster.nodes) await cluster.powerOff(node);
   // Answering status requests costs a node more than idling.
-  field.watch.close();
-  for (const node of field.nodes) field.start(node);
+  cluster.watch.close();
+  for (const node of cluster.nodes) cluster.start(node);
   await wait(SETTLE_MS);
-  const idleMs = await idle(bed);
-  for (const node of field.nodes) await field.powerOff(node);
-  return { idleMs, detectionMs, perSecond: await messages(bed) };
+  const idleMs = await idle(testbed);
+  for (const node of cluster.nodes) await cluster.powerOff(node);
+  return { idleMs, detectionMs, perSecond: await messages(testbed) };
 }
 
 /** Prints each round, and the medians as a table. */

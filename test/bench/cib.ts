@@ -18,7 +18,7 @@ import { PROGRAM } from "../process/field.ts";
 import { median, percentile } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { benchPacemaker } from "./pacemaker.ts";
-import { comeFirst } from "./with-field.ts";
+import { raisePriority } from "./with-field.ts";
 
 const WAIT_MS = 120_000;
 const LARGE_RESOURCES = 1_000;
@@ -26,7 +26,7 @@ export const WRITERS = 32;
 const DEFAULT_SEQUENTIAL = 300;
 const DEFAULT_SECONDS = 5;
 const DEFAULT_ROUNDS = 3;
-const PATIENCE_MS = 10_000;
+const DETECTION_MS = 10_000;
 /** Unit of the times in /proc/PID/stat. */
 const MS_PER_CLOCK_TICK = 10;
 /** Changes before the measurement, to warm up the JIT and the disk. */
@@ -126,11 +126,11 @@ async function begin(cluster: DemoCluster, configuration: Element): Promise<Conn
 async function measureRound(cluster: DemoCluster, clients: readonly Connection[], options: Options): Promise<Row> {
   const [first] = clients;
   if (first === undefined) throw new Error("There is no node.");
-  const began = await processorMs(cluster);
+  const began = await cpuTimeMs(cluster);
   const took = await sequential(first, options.sequential);
-  const between = await processorMs(cluster);
+  const between = await cpuTimeMs(cluster);
   const rate = await changesPerSecond(clients, options.seconds);
-  const ended = await processorMs(cluster);
+  const ended = await cpuTimeMs(cluster);
   const singleMs = (between - began) / took.length;
   const parallelMs = (ended - between) / (rate * options.seconds);
   return { p50: percentile(took, 50), p95: percentile(took, 95), rate, singleMs, parallelMs };
@@ -138,7 +138,7 @@ async function measureRound(cluster: DemoCluster, clients: readonly Connection[]
 
 async function measure(resources: number, options: Options): Promise<void> {
   // A node that is starved of CPU for a second should not count as failed here.
-  const cluster = await DemoCluster.create({ program: PROGRAM, detectionTimeoutMs: PATIENCE_MS });
+  const cluster = await DemoCluster.create({ program: PROGRAM, detectionTimeoutMs: DETECTION_MS });
   const configuration = parseXml(configurationText(resources));
   let clients: Connection[] = [];
   try {
@@ -167,7 +167,7 @@ async function measure(resources: number, options: Options): Promise<void> {
 }
 
 /** Total CPU time so far of the nodes and their children, including threads. */
-async function processorMs(cluster: DemoCluster): Promise<number> {
+async function cpuTimeMs(cluster: DemoCluster): Promise<number> {
   let totalMs = 0;
   for (const { pid } of await cluster.leftovers()) {
     try {
@@ -198,7 +198,7 @@ export async function benchCib(given: readonly string[]): Promise<void> {
     seconds: number("seconds", DEFAULT_SECONDS),
     rounds: number("rounds", DEFAULT_ROUNDS),
   };
-  comeFirst();
+  raisePriority();
   await measure(0, options);
   await measure(number("resources", LARGE_RESOURCES), options);
   if (!given.includes("--alone")) benchPacemaker({ exists: existsSync, run: spawnSync });

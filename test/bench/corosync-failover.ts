@@ -7,18 +7,18 @@ import { performance } from "node:perf_hooks";
 import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { CorosyncLab } from "../interop/corosync-lab.ts";
-import { configuration, Field, pairs } from "../process/field.ts";
+import { configuration, ProcessCluster, pairs } from "../process/field.ts";
 import { median } from "./figures.ts";
 
 const STATE = { systole: "/run/bench-systole", pacemaker: "/run/bench-pacemaker" } as const;
-type Who = keyof typeof STATE;
+type Manager = keyof typeof STATE;
 
 const VICTIM = "n3";
-const LOOK_MS = 5;
+const POLL_MS = 5;
 const MOST_MS = 120_000;
 const TOKEN_MS = 1_000;
 
-function dummy(who: Who): string {
+function dummy(who: Manager): string {
   const state = `<instance_attributes id="app-i">${pairs("app", { state: STATE[who] })}</instance_attributes>`;
   return `<primitive id="app" class="ocf" provider="pacemaker" type="Dummy">${state}</primitive>`;
 }
@@ -33,25 +33,25 @@ class Race {
   }
 
   /** Checks for the state file of that cluster's Dummy on the node. */
-  #runs(who: Who, node: string): boolean {
+  #runs(who: Manager, node: string): boolean {
     const pid = readFileSync(join(this.#lab.folder, "cluster", node, "pid"), "utf8").trim();
     return existsSync(`/proc/${pid}/root${STATE[who]}`);
   }
 
   /** Time from `sinceMs` until the Dummy runs on one of these nodes. */
-  async started(who: Who, nodes: readonly string[], sinceMs: number): Promise<number> {
+  async started(who: Manager, nodes: readonly string[], sinceMs: number): Promise<number> {
     while (!nodes.some((node) => this.#runs(who, node))) {
       if (performance.now() - sinceMs > MOST_MS) throw new Error(`${who} did not start the Dummy on ${nodes.join()}`);
-      await wait(LOOK_MS);
+      await wait(POLL_MS);
     }
     return performance.now() - sinceMs;
   }
 
   async settled(): Promise<void> {
-    const both: readonly Who[] = ["systole", "pacemaker"];
+    const both: readonly Manager[] = ["systole", "pacemaker"];
     for (const who of both) await this.started(who, [VICTIM], performance.now());
     for (const who of both) {
-      while (this.#runs(who, "n1") || this.#runs(who, "n2")) await wait(LOOK_MS);
+      while (this.#runs(who, "n1") || this.#runs(who, "n2")) await wait(POLL_MS);
     }
   }
 
@@ -75,21 +75,24 @@ export async function benchCorosyncFailover(runs: number): Promise<void> {
   await test("failover on corosync daemons", async (t) => {
     const lab = new CorosyncLab(3, "--token", `${TOKEN_MS}`, "--token-coefficient", "0");
     const config = { transport: { name: "corosync" }, detectionTimeoutMs: TOKEN_MS };
-    const field = await Field.create(t, { machines: (node, command) => [...lab.enter(node.name), ...command], config });
+    const cluster = await ProcessCluster.create(t, {
+      machines: (node, command) => [...lab.enter(node.name), ...command],
+      config,
+    });
     t.after(() => lab.remove());
     const race = new Race(lab);
-    const [first] = field.nodes;
+    const [first] = cluster.nodes;
     if (first === undefined) return;
-    for (const node of field.nodes) field.start(node);
-    await field.together(...field.nodes);
-    await field.give(first, configuration(field, { resources: dummy("systole"), constraints: PREFER }));
+    for (const node of cluster.nodes) cluster.start(node);
+    await cluster.together(...cluster.nodes);
+    await cluster.give(first, configuration(cluster, { resources: dummy("systole"), constraints: PREFER }));
     race.configurePacemaker();
-    const times: Record<Who, number>[] = [];
+    const times: Record<Manager, number>[] = [];
     for (let run = 0; run < runs; run += 1) {
       await race.settled();
       const beganMs = performance.now();
       lab.run("kill", VICTIM);
-      await field.powerOff(field.node(VICTIM));
+      await cluster.powerOff(cluster.node(VICTIM));
       const [systole, pacemaker] = await Promise.all([
         race.started("systole", ["n1", "n2"], beganMs),
         race.started("pacemaker", ["n1", "n2"], beganMs),
@@ -97,10 +100,10 @@ export async function benchCorosyncFailover(runs: number): Promise<void> {
       process.stdout.write(`Systole ${systole.toFixed(0)} ms, Pacemaker ${pacemaker.toFixed(0)} ms\n`);
       times.push({ systole, pacemaker });
       lab.start(VICTIM);
-      field.start(field.node(VICTIM));
-      await field.together(...field.nodes);
+      cluster.start(cluster.node(VICTIM));
+      await cluster.together(...cluster.nodes);
     }
-    const middle = (who: Who): string => median(times.map((time) => time[who])).toFixed(0);
+    const middle = (who: Manager): string => median(times.map((time) => time[who])).toFixed(0);
     process.stdout.write(
       `medians of ${runs} runs, token ${TOKEN_MS} ms: Systole ${middle("systole")} ms, Pacemaker ${middle("pacemaker")} ms\n`,
     );

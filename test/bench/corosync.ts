@@ -21,7 +21,7 @@ const DEFAULT_RUNS = 5;
 const WORKLOAD = [SECONDS, MESSAGE_BYTES, WINDOW, ROUND_TRIPS].map(String);
 
 /** Both run at real-time priority, like a node's threads. */
-const FIRST = ["chrt", "--rr", "10"];
+const REALTIME = ["chrt", "--rr", "10"];
 
 interface Figures {
   readonly perSecond: number;
@@ -30,14 +30,14 @@ interface Figures {
 }
 
 function measure(enter: readonly string[], program: readonly string[]): Figures {
-  const [command = "", ...words] = [...enter, ...FIRST, ...program, ...WORKLOAD];
-  const { status, stdout, stderr } = spawnSync(command, words, { encoding: "utf8" });
+  const [command = "", ...args] = [...enter, ...REALTIME, ...program, ...WORKLOAD];
+  const { status, stdout, stderr } = spawnSync(command, args, { encoding: "utf8" });
   if (status !== 0) throw new Error(`${program.join(" ")} ended with ${status}: ${stderr}`);
   const [perSecond = Number.NaN, ...trips] = stdout.trim().split("\n").map(Number);
   return { perSecond, medianUs: median(trips), slowUs: percentile(trips, 95) };
 }
 
-function inWords(who: string, rounds: readonly Figures[]): string {
+function formatFigures(who: string, rounds: readonly Figures[]): string {
   const middle = (figure: keyof Figures): string => median(rounds.map((one) => one[figure])).toFixed(0);
   return `${who}: ${middle("perSecond")} messages/s, round trip ${middle("medianUs")} us, slowest 5 % ${middle("slowUs")} us\n`;
 }
@@ -68,9 +68,9 @@ function benchMessages(rounds: number): void {
       ours.push(measure(lab.enter("n1"), [process.execPath, "--import", import.meta.resolve("tsx"), OURS]));
       if (compiler.status === 0) beside.push(measure(lab.enter("n1"), [compiled]));
     }
-    process.stdout.write(inWords("Systole", ours));
+    process.stdout.write(formatFigures("Systole", ours));
     if (beside.length === 0) return;
-    process.stdout.write(inWords("C      ", beside));
+    process.stdout.write(formatFigures("C      ", beside));
     const shares = ours.map(({ perSecond }, round) => perSecond / (beside[round]?.perSecond ?? Number.NaN));
     process.stdout.write(`Systole sends ${median(shares).toFixed(2)} times as many messages as C\n`);
   } finally {

@@ -8,11 +8,11 @@ import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { setScheduling } from "../../runtime/os/native.ts";
-import { configuration, type Field } from "../process/field.ts";
+import { configuration, type ProcessCluster } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
 import { busyLoops } from "../soak/chaos/faults.ts";
 import { numberOption, numbersOption } from "./options.ts";
-import { comeFirst, type Member, withField } from "./with-field.ts";
+import { type Member, raisePriority, withCluster } from "./with-field.ts";
 
 /** Until then, the startup of the last clusters disturbs the others. */
 const SETTLE_MS = 30_000;
@@ -28,14 +28,18 @@ interface Counted extends Trial {
   falseAlarms: number;
 }
 
-async function prepare(field: Field, members: readonly [Member, ...Member[]], trial: Trial): Promise<Counted> {
+async function prepare(
+  cluster: ProcessCluster,
+  members: readonly [Member, ...Member[]],
+  trial: Trial,
+): Promise<Counted> {
   const counted = { ...trial, falseAlarms: 0 };
-  const text = configuration(field, { fencing: "", resources: "", options: { "stonith-enabled": "false" } });
+  const text = configuration(cluster, { fencing: "", resources: "", options: { "stonith-enabled": "false" } });
   await change(members[0].client, [{ edit: "replace-configuration", element: parseXml(text) }], "fence nobody");
-  const losses = field.nodes.map(({ id }) => ({ from: id, link: 0, percent: trial.percent }));
+  const losses = cluster.nodes.map(({ id }) => ({ from: id, link: 0, percent: trial.percent }));
   for (const { node, client } of members) {
-    field.networks?.cable(node.id, 1, false);
-    if (trial.percent > 0) field.networks?.sieve(node.id, losses);
+    cluster.networks?.cable(node.id, 1, false);
+    if (trial.percent > 0) cluster.networks?.sieve(node.id, losses);
     for (const thread of readdirSync(`/proc/${client.hello.pid}/task`))
       setScheduling(Number(thread), { policy: "real-time", priority: PRIORITY, inherited: false });
     await client.subscribe(0, (push) => {
@@ -49,8 +53,8 @@ async function prepare(field: Field, members: readonly [Member, ...Member[]], tr
 function withAll([trial, ...rest]: readonly Trial[], measure: (all: Counted[]) => Promise<void>): Promise<void> {
   if (trial === undefined) return measure([]);
   const config = { detectionTimeoutMs: trial.detectionTimeoutMs };
-  return withField({ networks: true, config }, async (field, members) => {
-    const counted = await prepare(field, members, trial);
+  return withCluster({ networks: true, config }, async (cluster, members) => {
+    const counted = await prepare(cluster, members, trial);
     await withAll(rest, (others) => measure([counted, ...others]));
   });
 }
@@ -63,7 +67,7 @@ export async function benchDetection(options: readonly string[]): Promise<void> 
   const trials = numbersOption(options, "detection", [100, 200, 300, 500]).flatMap((detectionTimeoutMs) =>
     numbersOption(options, "loss", [0, 5, 20]).map((percent) => ({ detectionTimeoutMs, percent })),
   );
-  comeFirst();
+  raisePriority();
   const measure = async (all: Counted[]): Promise<void> => {
     await wait(SETTLE_MS);
     for (const loops of numbersOption(options, "loops", [0, 10])) {

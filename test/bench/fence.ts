@@ -3,9 +3,9 @@
 
 import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
-import { ADDRESS, FenceBench, freePort, missing } from "../interop/fence-bench.ts";
+import { ADDRESS, FenceHarness, freePort, missing } from "../interop/fence-bench.ts";
 import { median } from "./figures.ts";
-import { ranMs } from "./processes.ts";
+import { cpuTimeMs } from "./processes.ts";
 
 const DEFAULT_ROUNDS = 30;
 /** Debian's agent runs once per this many calls of ours. */
@@ -15,7 +15,7 @@ const STATUSES_AT_ONCE = 10;
 
 interface Rival {
   readonly label: string;
-  readonly simulator: ConstructorParameters<typeof FenceBench>[0];
+  readonly simulator: ConstructorParameters<typeof FenceHarness>[0];
   readonly protocol: "udp" | "tcp";
   readonly start: readonly string[];
   readonly type: string;
@@ -78,18 +78,18 @@ export async function benchFence(options: readonly string[]): Promise<void> {
 
 async function measure(rival: Rival, rounds: number): Promise<string[]> {
   const { simulator, protocol, start, type, target = ADDRESS, theirs } = rival;
-  const bench = new FenceBench(simulator);
+  const harness = new FenceHarness(simulator);
   const port = `${await freePort(protocol)}`;
-  bench.device("start", "--port", port, ...start);
+  harness.device("start", "--port", port, ...start);
   try {
     const parameters = {
       ...rival.parameters(port),
-      ...(simulator === "redfish-sim" ? { ca: bench.certificate() } : {}),
+      ...(simulator === "redfish-sim" ? { ca: harness.certificate() } : {}),
     };
     const call = async (wanted: "power" | "off" | "on", answer: string): Promise<void> => {
-      const outcome = await bench.call(wanted, type, parameters, target);
-      const said = outcome.outcome === "power" ? outcome.power : outcome.outcome;
-      if (said !== answer) throw new Error(`${type} ${wanted}: ${JSON.stringify(outcome)}`);
+      const outcome = await harness.call(wanted, type, parameters, target);
+      const result = outcome.outcome === "power" ? outcome.power : outcome.outcome;
+      if (result !== answer) throw new Error(`${type} ${wanted}: ${JSON.stringify(outcome)}`);
     };
     const reboot = async (): Promise<void> => {
       for (const want of ["off", "on"] as const) {
@@ -111,10 +111,10 @@ async function measure(rival: Rival, rounds: number): Promise<string[]> {
     };
     await reboot();
     for (let round = 0; round < rounds; round += 1) {
-      const ranBefore = ranMs(process.pid);
+      const ranBefore = cpuTimeMs(process.pid);
       for (let status = 0; status < STATUSES_AT_ONCE; status += 1)
         times.status.push(await timed(() => call("power", "on")));
-      times.ran.push((ranMs(process.pid) - ranBefore) / STATUSES_AT_ONCE);
+      times.ran.push((cpuTimeMs(process.pid) - ranBefore) / STATUSES_AT_ONCE);
       times.reboot.push(await timed(reboot));
       if (round % THEIRS_EVERY > 0) continue;
       times.theirStatus.push(await timed(agent("status")));
@@ -123,7 +123,7 @@ async function measure(rival: Rival, rounds: number): Promise<string[]> {
     const { status, reboot: rebooted, ran, theirStatus, theirReboot } = times;
     return [status, rebooted, ran, theirStatus, theirReboot].map((all) => median(all).toFixed(1));
   } finally {
-    await bench.close();
+    await harness.close();
   }
 }
 

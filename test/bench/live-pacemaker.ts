@@ -6,7 +6,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { CorosyncLab, corosyncMissing } from "../interop/corosync-lab.ts";
 import { missing } from "../interop/fence-bench.ts";
 
-const LOOK_EVERY_MS = 500;
+const POLL_MS = 500;
 
 /** Elements for <resources>. */
 export function dummies(count: number, provider: string, type: string): string {
@@ -30,7 +30,7 @@ export async function startUnderPacemaker(resources: number, limitMs: number): P
     lab.run("exec", "n1", "cibadmin", "--replace", "--scope", "resources", "--xml-file", file);
     let running = 0;
     while (running < resources && performance.now() - beganMs < limitMs) {
-      await wait(LOOK_EVERY_MS);
+      await wait(POLL_MS);
       const counts = ["n1", "n2", "n3"].map((node) => Number(shell(node, "find /run -name 'Dummy-*.state' | wc -l")));
       running = counts.reduce((sum, count) => sum + count);
     }

@@ -8,12 +8,12 @@ import type { Connection } from "../../runtime/client/connection.ts";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import type { ClusterStatus } from "../../runtime/model/status/schema.ts";
-import { configuration, type Field, pairs } from "../process/field.ts";
+import { configuration, type ProcessCluster, pairs } from "../process/field.ts";
 import { percentile } from "./figures.ts";
 import { dummies, startUnderPacemaker } from "./live-pacemaker.ts";
 import { numberOption, numbersOption } from "./options.ts";
-import { proportionalMebibytes, ranMs, threadMs } from "./processes.ts";
-import { comeFirst, type Member, withField } from "./with-field.ts";
+import { cpuTimeMs, proportionalMebibytes, threadMs } from "./processes.ts";
+import { type Member, raisePriority, withCluster } from "./with-field.ts";
 
 const SIZES = [100, 1_000, 3_000, 10_000];
 const LARGEST_OF_PACEMAKER = 1_000;
@@ -32,7 +32,7 @@ const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "clu
  * Maximum latency of a small request until the signal aborts. Three nodes share the cores here, so the maximum CPU time of the main thread before a
  * response is reported too.
  */
-async function longestAway(client: Connection, over: AbortSignal): Promise<string> {
+async function maxLatency(client: Connection, over: AbortSignal): Promise<string> {
   const { pid } = client.hello;
   let [longestMs, busyMs] = [0, 0];
   while (!over.aborted) {
@@ -57,7 +57,7 @@ async function follow(client: Connection, phase: Phase, resources: number, limit
   const over = new AbortController();
   const beganMs = performance.now();
   const acted = phase.act();
-  const away = longestAway(client, over.signal);
+  const away = maxLatency(client, over.signal);
   await acted;
   const took: number[] = [];
   let status: ClusterStatus;
@@ -78,47 +78,52 @@ async function follow(client: Connection, phase: Phase, resources: number, limit
   return `${running} run after ${seconds.toFixed(1)} s${isOver ? "" : " (NOT DONE)"}; ${answers}; ${status.failedOperations.length} failed`;
 }
 
-async function measure(field: Field, members: readonly Member[], resources: number, limitMs: number): Promise<void> {
+async function measure(
+  cluster: ProcessCluster,
+  members: readonly Member[],
+  resources: number,
+  limitMs: number,
+): Promise<void> {
   const [first, next] = members;
   if (first === undefined || next === undefined) throw new Error("Three nodes are needed.");
-  const say = (what: string, text: string) => process.stdout.write(`  ${what.padEnd(18)} ${text}\n`);
+  const print = (what: string, text: string) => process.stdout.write(`  ${what.padEnd(18)} ${text}\n`);
   const phase = ({ client }: Member, one: Phase) => follow(client, one, resources, limitMs);
-  const busyMs = () => members.reduce((sum, { client }) => sum + ranMs(client.hello.pid), 0);
+  const busyMs = () => members.reduce((sum, { client }) => sum + cpuTimeMs(client.hello.pid), 0);
   const wanted = { fencing: "", options: { "stonith-enabled": "false" } };
-  const text = configuration(field, { ...wanted, resources: dummies(resources, "systole", "dummy") });
+  const text = configuration(cluster, { ...wanted, resources: dummies(resources, "systole", "dummy") });
   const element = parseXml(text.replace("</configuration>", `${STICKY}</configuration>`));
 
   const beforeMs = busyMs();
   const give = () => change(first.client, [{ edit: "replace-configuration", element }], "start all");
-  say("start", await phase(first, { act: give, running: resources, online: 3 }));
+  print("start", await phase(first, { act: give, running: resources, online: 3 }));
   const eachMs = (busyMs() - beforeMs) / (resources * ACTIONS);
   const memory = members.map(({ client }) => proportionalMebibytes(client.hello.pid).toFixed(0));
-  say("", `${eachMs.toFixed(2)} ms of processor an action; memory ${memory.join(", ")} MiB`);
+  print("", `${eachMs.toFixed(2)} ms of processor an action; memory ${memory.join(", ")} MiB`);
 
   await wait(REST_MS);
   const cut = () => {
-    field.signal(first.node, "SIGKILL");
-    return field.powerOff(first.node);
+    cluster.signal(first.node, "SIGKILL");
+    return cluster.powerOff(first.node);
   };
-  say("coordinator dies", await phase(next, { act: cut, running: resources, online: 2 }));
+  print("coordinator dies", await phase(next, { act: cut, running: resources, online: 2 }));
 
   const path = [...OPTIONS, { name: "nvpair", id: "stop" }];
   const attributes = { name: "stop-all-resources", value: "true" };
   const stop = () => change(next.client, [{ edit: "set", path, attributes }], "stop all");
-  say("stop", await phase(next, { act: stop, running: 0, online: 2 }));
+  print("stop", await phase(next, { act: stop, running: 0, online: 2 }));
 
-  const logs = field.nodes.map(({ logPath }) => readFileSync(logPath, "utf8")).join();
-  say("taken for hung", `${logs.split('"main-hung"').length - 1} times`);
+  const logs = cluster.nodes.map(({ logPath }) => readFileSync(logPath, "utf8")).join();
+  print("taken for hung", `${logs.split('"main-hung"').length - 1} times`);
 }
 
 /** Prints some lines for each size. */
 export async function benchLive(options: readonly string[]): Promise<void> {
   const limitMs = numberOption(options, "limit", DEFAULT_LIMIT_SECONDS) * 1_000;
   const config = { detectionTimeoutMs: numberOption(options, "detection", 1_000) };
-  comeFirst();
+  raisePriority();
   for (const resources of numbersOption(options, "resources", SIZES)) {
     process.stdout.write(`${resources} resources\n`);
-    await withField({ config }, (field, members) => measure(field, members, resources, limitMs));
+    await withCluster({ config }, (cluster, members) => measure(cluster, members, resources, limitMs));
     if (resources <= LARGEST_OF_PACEMAKER && !options.includes("--alone"))
       process.stdout.write(`  ${"Pacemaker's start".padEnd(18)} ${await startUnderPacemaker(resources, limitMs)}\n`);
   }

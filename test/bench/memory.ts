@@ -7,7 +7,7 @@ import { configure, settledCoordinator, settledWeb } from "../../runtime/cli/dem
 import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
 import { findProcesses } from "../../runtime/os/processes/find.ts";
 import { PROGRAM } from "../process/field.ts";
-import { family, proportionalMebibytes } from "./processes.ts";
+import { processTree, proportionalMebibytes } from "./processes.ts";
 
 const WAIT_MS = 30_000;
 /** Long enough for the garbage from startup to be collected. */
@@ -34,7 +34,7 @@ export async function benchMemory(): Promise<void> {
     for (const node of cluster.nodes) {
       const [leader] = await findProcesses({ marker: `${POWER_MARKER}=${node.directory}` });
       const mebibytes = leader === undefined ? Number.NaN : proportionalMebibytes(leader.pid);
-      const plugins = leader === undefined ? [] : family(leader.pid).filter(isPlugin);
+      const plugins = leader === undefined ? [] : processTree(leader.pid).filter(isPlugin);
       const theirs = plugins.reduce((sum, pid) => sum + proportionalMebibytes(pid), 0);
       const role = node.name === coordinator.node.name ? "coordinator" : "member";
       process.stdout.write(

@@ -55,12 +55,12 @@ function ranMs(pid: number, plugins: readonly number[]): Ran {
 }
 
 /** Number of resources on a node, and their monitor interval. */
-interface Watch {
+interface Workload {
   readonly count: number;
   readonly intervalMs: number;
 }
 
-function configurationText({ intervalMs, count }: Watch): string {
+function configurationText({ intervalMs, count }: Workload): string {
   // A transition waits for each delay. Many resources need none, because their starts are spread enough.
   const delayMs = (at: number): number => (count > DEFAULT_RESOURCES ? 0 : Math.floor((at * INTERVAL_MS) / count));
   const monitor = (at: number): string =>
@@ -73,7 +73,7 @@ function configurationText({ intervalMs, count }: Watch): string {
   return `<configuration><crm_config><cluster_property_set id="options"><nvpair id="options-1" name="stonith-enabled" value="false"/></cluster_property_set></crm_config><nodes><node id="1" uname="n1"/></nodes><resources>${resources.join("")}</resources><constraints/></configuration>`;
 }
 
-async function configure(client: Connection, watch: Watch): Promise<void> {
+async function configure(client: Connection, watch: Workload): Promise<void> {
   const edits = [{ edit: "replace-configuration" as const, element: parseXml(configurationText(watch)) }];
   const outcome = await client.call("cib-change", { change: { id: randomUUID(), edits, who: "bench", why: "bench" } });
   if (outcome.outcome !== "done") throw new Error(`The configuration was not taken: ${JSON.stringify(outcome)}`);
@@ -85,18 +85,18 @@ const KINDS = [
   { name: "each by itself", intervalMs: INTERVAL_MS, gatherMonitors: false },
 ];
 
-function begin(folder: string, port: number, gatherMonitors: boolean): ChildProcess {
-  mkdirSync(folder);
-  const [socket, keyFile] = [join(folder, "socket"), join(folder, "key")];
+function begin(directory: string, port: number, gatherMonitors: boolean): ChildProcess {
+  mkdirSync(directory);
+  const [socket, keyFile] = [join(directory, "socket"), join(directory, "key")];
   createKeyFile(keyFile);
   const nodes = [{ id: 1, name: "n1", links: [{ address: "127.0.0.1", port }] }];
-  const own = { keyFile, stateDirectory: join(folder, "state"), socket, gatherMonitors };
-  writeFileSync(join(folder, "node.json"), JSON.stringify({ cluster: "bench", node: "n1", nodes, ...own }));
-  return spawn(process.execPath, [PROGRAM, "node", join(folder, "node.json")], { stdio: "ignore" });
+  const own = { keyFile, stateDirectory: join(directory, "state"), socket, gatherMonitors };
+  writeFileSync(join(directory, "node.json"), JSON.stringify({ cluster: "bench", node: "n1", nodes, ...own }));
+  return spawn(process.execPath, [PROGRAM, "node", join(directory, "node.json")], { stdio: "ignore" });
 }
 
 /** Measures a node's CPU time per round of monitors. */
-async function measure(node: ChildProcess, socket: string, watch: Watch, seconds: number): Promise<Ran[]> {
+async function measure(node: ChildProcess, socket: string, watch: Workload, seconds: number): Promise<Ran[]> {
   const { pid } = node;
   if (pid === undefined) throw new Error("The node did not start.");
   while (!existsSync(socket) && node.exitCode === null) await wait(50);
@@ -137,8 +137,13 @@ export async function benchMonitors(options: readonly string[]): Promise<void> {
   );
   const top = mkdtempSync(join(tmpdir(), "systole-bench-"));
   const nodes = KINDS.filter((kind) => kind.gatherMonitors || !options.includes("--gathered")).map((kind, at) => {
-    const folder = join(top, String(at));
-    return { ...kind, count, socket: join(folder, "socket"), child: begin(folder, PORT + at, kind.gatherMonitors) };
+    const directory = join(top, String(at));
+    return {
+      ...kind,
+      count,
+      socket: join(directory, "socket"),
+      child: begin(directory, PORT + at, kind.gatherMonitors),
+    };
   });
   try {
     const all = await Promise.all(nodes.map((node) => measure(node.child, node.socket, node, seconds)));

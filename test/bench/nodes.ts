@@ -11,19 +11,19 @@ import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { ENCRYPTION_OVERHEAD_BYTES } from "../../runtime/node/network/encryption.ts";
 import { createDatagramCodec } from "../../runtime/protocol/codec-datagram.ts";
 import { bundle, compress, createMessageCodec } from "../../runtime/protocol/codec-message.ts";
-import { configuration, type Field } from "../process/field.ts";
+import { configuration, type ProcessCluster } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
-import { PulseNet } from "../sim/pulse-net.ts";
+import { MembershipNet } from "../sim/pulse-net.ts";
 import { Cluster, property } from "../unit/kernel/cluster.ts";
 import { changesPerSecond, WRITERS } from "./cib.ts";
 import { numbersOption } from "./options.ts";
-import { comeFirst, type Member, withField } from "./with-field.ts";
+import { type Member, raisePriority, withCluster } from "./with-field.ts";
 
 const SECONDS = 5;
 const SIMULATED_CHANGES = 1_000;
 const TIMES = { detectionTimeoutMs: 1_000, heartbeatIntervalMs: 200 };
 /** Sixteen nodes on two cores can wait more than a second for the CPU. */
-const PATIENT = { ...TIMES, detectionTimeoutMs: 5_000, persistTimeoutMs: 30_000 };
+const LONG_TIMEOUTS = { ...TIMES, detectionTimeoutMs: 5_000, persistTimeoutMs: 30_000 };
 /** Ethernet, IPv4, UDP. */
 const HEADER_BYTES = 42;
 /** Extra bytes of a real incarnation number, which comes from the clock, over a simulated one. */
@@ -37,9 +37,9 @@ function sentBytes(members: readonly Member[]): number {
     .reduce((sum, line) => sum + Number(line.trim().split(/[:\s]+/)[9]), 0);
 }
 
-async function measure(field: Field, members: readonly [Member, ...Member[]]): Promise<string> {
+async function measure(cluster: ProcessCluster, members: readonly [Member, ...Member[]]): Promise<string> {
   const [{ client }] = members;
-  const text = configuration(field, { fencing: "", resources: "", options: { "stonith-enabled": "false" } });
+  const text = configuration(cluster, { fencing: "", resources: "", options: { "stonith-enabled": "false" } });
   await change(client, [{ edit: "replace-configuration", element: parseXml(text) }], "fence nobody");
   const clients = members.map((member) => member.client);
   await changesPerSecond(clients, SECONDS);
@@ -56,20 +56,21 @@ async function measure(field: Field, members: readonly [Member, ...Member[]]): P
       if (push.event.code === "peer-silent") silentMs = push.event.epochMs;
       if (push.event.kind === "standing") resolve(push.event.epochMs - silentMs);
     });
-    listening.then(() => field.signal((members.at(-1) ?? members[0]).node, "SIGKILL"), reject);
+    listening.then(() => cluster.signal((members.at(-1) ?? members[0]).node, "SIGKILL"), reject);
   });
   return `an idle node sends ${(idle / members.length / 1e3).toFixed(0)} kB/s; ${rate.toFixed(0)} changes/s of ${(each / 1e3).toFixed(1)} kB each; able to act ${viewMs} ms after a death was noticed`;
 }
 
 function simulate(nodes: number): string {
-  const net = new PulseNet({ nodes, links: 2, ...TIMES });
+  const net = new MembershipNet({ nodes, links: 2, ...TIMES });
   const codec = createDatagramCodec();
   net.startAll();
   net.run(2_100);
   let bytes = 0;
   net.filter = (_from, _to, _link, datagram) => {
-    const lives = 1 + (datagram.type === "heartbeat" ? datagram.heard.length : 0);
-    bytes += codec.encode(datagram).length + lives * INCARNATION_BYTES + ENCRYPTION_OVERHEAD_BYTES + HEADER_BYTES;
+    const incarnations = 1 + (datagram.type === "heartbeat" ? datagram.heard.length : 0);
+    bytes +=
+      codec.encode(datagram).length + incarnations * INCARNATION_BYTES + ENCRYPTION_OVERHEAD_BYTES + HEADER_BYTES;
     return true;
   };
   net.run(1_000);
@@ -86,23 +87,26 @@ function simulateChanges(nodes: number): string {
   const cluster = new Cluster({ nodes, featureLevel: FEATURE_LEVEL, wire: (message) => message });
   cluster.view([...cluster.nodes.keys()]);
   cluster.run(20);
-  const said = new Map<string, KernelMessage[]>();
+  const batches = new Map<string, KernelMessage[]>();
   let done = 0;
   cluster.onEffect = ({ id }, effect) => {
     if (effect.type === "answer" && effect.outcome.outcome === "done") done += 1;
     if (effect.type !== "send") return;
     const key = `${cluster.nowMs} ${id} ${effect.to}`;
-    said.set(key, [...(said.get(key) ?? []), effect.message]);
+    batches.set(key, [...(batches.get(key) ?? []), effect.message]);
   };
   const beganMs = performance.now();
-  for (let asked = 0; done < SIMULATED_CHANGES; cluster.run(1)) {
-    for (; asked < done + WRITERS; asked += 1)
-      cluster.ask(1 + (asked % nodes), { id: randomUUID(), edits: [property(`bench-${asked % WRITERS}`, `${asked}`)] });
+  for (let requested = 0; done < SIMULATED_CHANGES; cluster.run(1)) {
+    for (; requested < done + WRITERS; requested += 1)
+      cluster.ask(1 + (requested % nodes), {
+        id: randomUUID(),
+        edits: [property(`bench-${requested % WRITERS}`, `${requested}`)],
+      });
   }
   const rate = done / ((performance.now() - beganMs) / 1_000);
   const codec = createMessageCodec();
   let bytes = 0;
-  for (const messages of said.values())
+  for (const messages of batches.values())
     bytes += compress(bundle(messages.map((message) => codec.encode(message, FEATURE_LEVEL)))).length;
   return `${rate.toFixed(0)} changes/s of ${(bytes / done / 1e3).toFixed(1)} kB each, without headers`;
 }
@@ -113,7 +117,9 @@ export async function benchNodes(options: readonly string[]): Promise<void> {
     process.stdout.write(`${nodes} simulated nodes: ${simulate(nodes)}; ${simulateChanges(nodes)}\n`);
   const lacking = networksMissing();
   if (lacking !== undefined) throw new Error(lacking);
-  comeFirst();
+  raisePriority();
   for (const nodes of numbersOption(options, "nodes", [3, 8, 16]))
-    process.stdout.write(`${nodes} nodes: ${await withField({ nodes, networks: true, config: PATIENT }, measure)}\n`);
+    process.stdout.write(
+      `${nodes} nodes: ${await withCluster({ nodes, networks: true, config: LONG_TIMEOUTS }, measure)}\n`,
+    );
 }

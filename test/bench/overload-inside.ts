@@ -10,13 +10,13 @@ import { change } from "../../runtime/cli/demo/operator.ts";
 import { connectApi } from "../../runtime/client/connection.ts";
 import { SystoleError } from "../../runtime/os/errors.ts";
 import { makeNetworks } from "../process/networks.ts";
-import { settleInCapsule } from "../soak/chaos/capsule.ts";
+import { initCapsule } from "../soak/chaos/capsule.ts";
 import { configure, prepareNodes, waitWhile, whyNotTogether } from "../soak/chaos/cluster.ts";
 import { busyLoops } from "../soak/chaos/faults.ts";
 import { Machine, readProc } from "../soak/chaos/machine.ts";
 import { PowerSwitch } from "../soak/chaos/power-switch.ts";
 import { configuration, Services } from "../soak/chaos/services.ts";
-import { epochMs, Story } from "../soak/chaos/story.ts";
+import { epochMs, Timeline } from "../soak/chaos/story.ts";
 import type { OverloadOptions } from "./overload.ts";
 import { AGENTS, INIT, pacemakerLosses, pacemakerMissing, preparePacemaker } from "./overload-pacemaker.ts";
 
@@ -24,7 +24,7 @@ const NODES = 3;
 const BEGIN_MS = 120_000;
 const FAILOVER_MS = 120_000;
 const CHANGE_PAUSE_MS = 500;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 const MOVED = "web";
 
 /** Spurious failures caused by load alone. */
@@ -45,8 +45,8 @@ abstract class Cluster {
   protected readonly switchFolder: string;
   protected ended = 0;
 
-  constructor(folder: string, program: string, init?: string) {
-    this.folder = folder;
+  constructor(directory: string, program: string, init?: string) {
+    this.folder = directory;
     const networks = makeNetworks(NODES);
     const watch = {
       ended: (machine: Machine) => {
@@ -56,12 +56,12 @@ abstract class Cluster {
     };
     const more = init === undefined ? {} : { init };
     this.machines = Array.from({ length: NODES }, (_, at) => {
-      return new Machine({ id: at + 1, folder, enter: networks.enter(at + 1), program, watch, ...more });
+      return new Machine({ id: at + 1, folder: directory, enter: networks.enter(at + 1), program, watch, ...more });
     });
-    this.services = new Services(join(folder, "services"), this.machines);
-    this.switchFolder = join(folder, "power");
-    const story = new Story(() => {});
-    this.power = new PowerSwitch({ folder: this.switchFolder, machines: this.machines, story, lies: false });
+    this.services = new Services(join(directory, "services"), this.machines);
+    this.switchFolder = join(directory, "power");
+    const timeline = new Timeline(() => {});
+    this.power = new PowerSwitch({ folder: this.switchFolder, machines: this.machines, story: timeline, lies: false });
   }
 
   /** Starts the cluster and configures its services. */
@@ -74,7 +74,7 @@ abstract class Cluster {
   async settled(): Promise<void> {
     const endMs = epochMs() + BEGIN_MS;
     let wrong = this.services.wrong();
-    for (; wrong !== undefined && epochMs() < endMs; wrong = this.services.wrong()) await wait(LOOK_MS);
+    for (; wrong !== undefined && epochMs() < endMs; wrong = this.services.wrong()) await wait(POLL_MS);
     if (wrong !== undefined) throw new Error(`${this.name} does not get well: ${wrong}`);
   }
 
@@ -89,7 +89,7 @@ abstract class Cluster {
     while (epochMs() < beganMs + FAILOVER_MS) {
       const started = this.services.news().find(({ text }) => text.startsWith(`${MOVED} starts`));
       if (started !== undefined) return started.epochMs - beganMs;
-      await wait(LOOK_MS);
+      await wait(POLL_MS);
     }
     return Number.POSITIVE_INFINITY;
   }
@@ -99,8 +99,8 @@ class SystoleCluster extends Cluster {
   readonly name = "Systole";
   readonly #program: string;
 
-  constructor(folder: string, program: string) {
-    super(folder, program);
+  constructor(directory: string, program: string) {
+    super(directory, program);
     this.#program = program;
   }
 
@@ -135,8 +135,8 @@ class SystoleCluster extends Cluster {
 class PacemakerCluster extends Cluster {
   readonly name = "Pacemaker";
 
-  constructor(folder: string) {
-    super(folder, "", INIT);
+  constructor(directory: string) {
+    super(directory, "", INIT);
   }
 
   async begin(): Promise<void> {
@@ -153,7 +153,7 @@ class PacemakerCluster extends Cluster {
   }
 
   losses(): Losses {
-    const each = this.machines.map(({ folder }) => pacemakerLosses(folder));
+    const each = this.machines.map(({ folder: directory }) => pacemakerLosses(directory));
     const alive = (machine: Machine): boolean => {
       const names = machine.processes().map((pid) => readProc(`${pid}/comm`)?.trim());
       return names.includes("corosync") && names.includes("pacemakerd");
@@ -195,10 +195,10 @@ async function measure(cluster: Cluster, seconds: number): Promise<string> {
   return `${cluster.name.padEnd(9)} ${lost}, ${more("monitorsFailed")} monitors and ${failed} of ${made} changes failed; failover ${took}`;
 }
 
-async function run({ folder, program, loops, seconds }: OverloadOptions): Promise<void> {
+async function run({ folder: directory, program, loops, seconds }: OverloadOptions): Promise<void> {
   const missing = pacemakerMissing();
-  const clusters: Cluster[] = [new SystoleCluster(join(folder, "systole"), program)];
-  if (missing === undefined) clusters.push(new PacemakerCluster(join(folder, "pacemaker")));
+  const clusters: Cluster[] = [new SystoleCluster(join(directory, "systole"), program)];
+  if (missing === undefined) clusters.push(new PacemakerCluster(join(directory, "pacemaker")));
   else process.stdout.write(`Pacemaker beside it: skipped, ${missing}\n`);
   const processors = availableParallelism();
   for (const each of loops) {
@@ -213,6 +213,6 @@ async function run({ folder, program, loops, seconds }: OverloadOptions): Promis
   }
 }
 
-settleInCapsule(() => process.exit(130));
+initCapsule(() => process.exit(130));
 await run(JSON.parse(process.argv[2] ?? "{}"));
 process.exit(0);

@@ -54,8 +54,8 @@ esac
 `;
 
 /** Controls the power switch (test/soak/chaos/power-switch.ts), like Systole's fence device. */
-const fenceAgent = (switchFolder: string): string => `#!/bin/sh
-action=reboot port= folder=${switchFolder}
+const fenceAgent = (switchDirectory: string): string => `#!/bin/sh
+action=reboot port= folder=${switchDirectory}
 while IFS='=' read -r key value; do case $key in action) action=$value ;; port|plug|nodename) port=$value ;; esac; done
 wish() { echo "$1 $(uname -n)" >"$folder/$port.new"; mv "$folder/$port.new" "$folder/$port.wish"; }
 off() { wish off; until [ "$(cat "$folder/$port.power")" = off ]; do sleep 0.05; done; }
@@ -82,10 +82,14 @@ export function pacemakerMissing(): string | undefined {
 }
 
 /** Overlays the agents on the system directories, and writes each machine's files. */
-export function preparePacemaker(folder: string, switchFolder: string, machines: readonly { folder: string }[]): void {
-  layOver(folder, "/usr/sbin", { fence_bench: fenceAgent(switchFolder) });
-  layOver(folder, AGENTS_FOLDER, { "bench/process": AGENT });
-  const key = Buffer.alloc(KEY_BYTES, folder);
+export function preparePacemaker(
+  directory: string,
+  switchDirectory: string,
+  machines: readonly { folder: string }[],
+): void {
+  layOver(directory, "/usr/sbin", { fence_bench: fenceAgent(switchDirectory) });
+  layOver(directory, AGENTS_FOLDER, { "bench/process": AGENT });
+  const key = Buffer.alloc(KEY_BYTES, directory);
   for (const machine of machines) {
     const make = (path: string): string => {
       mkdirSync(join(machine.folder, path), { recursive: true, mode: 0o755 });
@@ -100,17 +104,17 @@ export function preparePacemaker(folder: string, switchFolder: string, machines:
 }
 
 /** Counts lost members and failed monitors in a machine's logs. */
-export function pacemakerLosses(folder: string): { readonly membersLost: number; readonly monitorsFailed: number } {
+export function pacemakerLosses(directory: string): { readonly membersLost: number; readonly monitorsFailed: number } {
   const count = (path: string, pattern: RegExp): number =>
-    readFileSync(join(folder, path), "latin1").match(pattern)?.length ?? 0;
+    readFileSync(join(directory, path), "latin1").match(pattern)?.length ?? 0;
   return {
     membersLost: count(COROSYNC_LOG, /\[TOTEM \].*Members.* left: /g),
     monitorsFailed: count(PACEMAKER_LOG, /Result of monitor operation for \S+ on \S+: (?!ok|not running)/gi),
   };
 }
 
-function layOver(folder: string, place: string, files: Readonly<Record<string, string>>): void {
-  const upper = join(folder, `over${place.replaceAll("/", "-")}`);
+function layOver(directory: string, place: string, files: Readonly<Record<string, string>>): void {
+  const upper = join(directory, `over${place.replaceAll("/", "-")}`);
   for (const [name, text] of Object.entries(files)) {
     const path = join(upper, name);
     mkdirSync(join(path, ".."), { recursive: true });

@@ -32,10 +32,15 @@ export async function benchOverload(options: readonly string[]): Promise<void> {
     return;
   }
   const option = (name: string, otherwise: string): string => textOption(options, name) ?? otherwise;
-  const folder = mkdtempSync(join(tmpdir(), "systole-overload-"));
+  const directory = mkdtempSync(join(tmpdir(), "systole-overload-"));
   const loops = option("loops", DEFAULT_LOOPS).split(",").map(Number);
-  const told = { folder, program: PROGRAM, loops, seconds: Number(option("seconds", DEFAULT_SECONDS)) };
+  const capsuleOptions = {
+    folder: directory,
+    program: PROGRAM,
+    loops,
+    seconds: Number(option("seconds", DEFAULT_SECONDS)),
+  };
   const inside = fileURLToPath(new URL("./overload-inside.ts", import.meta.url));
-  process.exitCode = await runInCapsule(inside, [JSON.stringify(told satisfies OverloadOptions)]);
-  rmSync(folder, { recursive: true, force: true });
+  process.exitCode = await runInCapsule(inside, [JSON.stringify(capsuleOptions satisfies OverloadOptions)]);
+  rmSync(directory, { recursive: true, force: true });
 }

@@ -19,7 +19,7 @@ export interface Shell {
   exists(path: string): boolean;
   run(
     program: string,
-    words: readonly string[],
+    args: readonly string[],
     options: { encoding: "utf8"; env: NodeJS.ProcessEnv },
   ): SpawnSyncReturns<string>;
 }
@@ -33,7 +33,7 @@ export function benchPacemaker(shell: Shell): void {
   // Uses a private lab, because other labs may be in use.
   const directory = mkdtempSync(join(tmpdir(), "systole-bench-lab-"));
   const env = { ...process.env, LAB_DIR: join(directory, "lab") };
-  const lab = (...words: readonly string[]) => shell.run(LAB, words, { encoding: "utf8", env });
+  const lab = (...args: readonly string[]) => shell.run(LAB, args, { encoding: "utf8", env });
   const up = lab("up", `${NODES}`);
   try {
     if (up.status !== 0) {
@@ -65,7 +65,7 @@ export function benchPacemaker(shell: Shell): void {
   }
 }
 
-function becomesQuorate(lab: (...words: readonly string[]) => SpawnSyncReturns<string>): boolean {
+function becomesQuorate(lab: (...args: readonly string[]) => SpawnSyncReturns<string>): boolean {
   for (let tries = 0; tries < START_TRIES; tries += 1) {
     const { stdout } = lab("exec", "n1", "sh", "-c", "sleep 1; crm_mon -1 2>/dev/null");
     if (/partition with quorum/.test(stdout) && /Online: \[ n1 n2 n3 \]/.test(stdout)) return true;

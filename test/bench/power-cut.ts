@@ -7,10 +7,10 @@ import { parseXml } from "../../runtime/compat/xml.ts";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { FakeBmc } from "../../runtime/testing/devices/bmc.ts";
 import { type ServedDevice, serveUdp } from "../../runtime/testing/devices/serve.ts";
-import { configuration, dummy, type Field, pairs, WAIT_MS } from "../process/field.ts";
+import { configuration, dummy, type ProcessCluster, pairs, WAIT_MS } from "../process/field.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
-import { comeFirst, type Member, withField } from "./with-field.ts";
+import { type Member, raisePriority, withCluster } from "./with-field.ts";
 
 /** Idle time before the power cut. After a minute, each node has read the power status once. */
 const QUIET_SECONDS = 65;
@@ -31,7 +31,7 @@ function eventsUntil({ client }: Member, code: string, act: () => Promise<void>)
   });
 }
 
-function withBmc(field: Field, victim: string, { address, port }: ServedDevice): string {
+function withBmc(cluster: ProcessCluster, victim: string, { address, port }: ServedDevice): string {
   const login = { username: "admin", password: "secret", cipherSuite: "3" };
   const parameters = pairs("bmc", {
     addresses: address,
@@ -39,7 +39,7 @@ function withBmc(field: Field, victim: string, { address, port }: ServedDevice):
     ...login,
     pcmk_host_map: `${victim}:${address}`,
   });
-  return configuration(field, {
+  return configuration(cluster, {
     fencing: `<primitive id="bmc" class="stonith" type="systole:ipmi"><instance_attributes id="bmc-parameters">${parameters}</instance_attributes></primitive>`,
     resources: dummy("app", "10s"),
     constraints: `<rsc_location id="first" rsc="app" node="${victim}" score="100"/>`,
@@ -48,7 +48,7 @@ function withBmc(field: Field, victim: string, { address, port }: ServedDevice):
 
 /** Returns the milliseconds of each step. */
 async function measure(
-  field: Field,
+  cluster: ProcessCluster,
   members: readonly Member[],
   who: string,
   quietMs: number,
@@ -58,15 +58,15 @@ async function measure(
   const [victim, survivor] = who === "coordinator" ? [first, next] : [last, first];
   const bmc = await serveUdp(new FakeBmc());
   try {
-    const element = parseXml(withBmc(field, victim.node.name, bmc));
+    const element = parseXml(withBmc(cluster, victim.node.name, bmc));
     await eventsUntil(first, STEPS.start, () =>
       change(first.client, [{ edit: "replace-configuration", element }], "start"),
     );
     await wait(quietMs);
     const cutMs = Date.now();
     const events = await eventsUntil(survivor, STEPS.start, () => {
-      field.signal(victim.node, "SIGKILL");
-      return field.powerOff(victim.node);
+      cluster.signal(victim.node, "SIGKILL");
+      return cluster.powerOff(victim.node);
     });
     const whenMs = (code: string) => events.findLast((event) => event.code === code)?.epochMs ?? Number.NaN;
     const figures: Record<string, number> = {};
@@ -85,11 +85,11 @@ async function measure(
 export async function benchPowerCut(options: readonly string[]): Promise<void> {
   const config = { detectionTimeoutMs: numberOption(options, "detection", 1_000) };
   const quietMs = numberOption(options, "quiet", QUIET_SECONDS) * 1_000;
-  comeFirst();
+  raisePriority();
   for (const who of ["member", "coordinator"]) {
     const runs: Record<string, number>[] = [];
     while (runs.length < numberOption(options, "runs", 3))
-      runs.push(await withField({ config }, (field, members) => measure(field, members, who, quietMs)));
+      runs.push(await withCluster({ config }, (cluster, members) => measure(cluster, members, who, quietMs)));
     const medians = Object.keys(runs[0] ?? {}).map((name) => `${name} ${median(runs.map((run) => run[name] ?? 0))}`);
     process.stdout.write(`the ${who} loses its power, in ms: ${medians.join(", ")}\n`);
   }

@@ -3,11 +3,11 @@
 import { readdirSync, readFileSync } from "node:fs";
 
 /** A process and its descendants. The plugin is a child of bubblewrap. */
-export function family(pid: number): number[] {
+export function processTree(pid: number): number[] {
   const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8")
     .split(" ")
     .filter((child) => child !== "");
-  return [pid, ...children.flatMap((child) => family(Number(child)))];
+  return [pid, ...children.flatMap((child) => processTree(Number(child)))];
 }
 
 /** CPU time of a thread. */
@@ -16,10 +16,10 @@ export function threadMs(pid: number, thread: number | string): number {
 }
 
 /** CPU time of all threads of a process and its children. */
-export function ranMs(pid: number | undefined): number {
+export function cpuTimeMs(pid: number | undefined): number {
   if (pid === undefined) return 0;
   let sumMs = 0;
-  for (const member of family(pid)) {
+  for (const member of processTree(pid)) {
     for (const thread of readdirSync(`/proc/${member}/task`)) sumMs += threadMs(member, thread);
   }
   return sumMs;

@@ -24,7 +24,7 @@ import { PluginProcess } from "../../runtime/plugin-host/sandbox/plugin-process.
 import { findDeno, guestProgram, NOBODY } from "../../runtime/plugin-host/sandbox/program.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
-import { family, ranMs } from "./processes.ts";
+import { cpuTimeMs, processTree } from "./processes.ts";
 
 const STARTS = 9;
 const RESOURCES = 100;
@@ -37,7 +37,7 @@ const IDLE_MS = 5_000;
 const DEFAULT_SECONDS = 20;
 
 /** A way of running the agent. */
-interface Place {
+interface Variant {
   monitor(resource: string): Promise<unknown>;
   readonly pid?: number;
 }
@@ -51,7 +51,7 @@ function memoryOf(pid: number | undefined): string {
   if (pid === undefined) return "none of its own";
   let pss = 0;
   let own = 0;
-  for (const member of family(pid)) {
+  for (const member of processTree(pid)) {
     const text = readFileSync(`/proc/${member}/smaps_rollup`, "utf8");
     pss += Number(/^Pss:\s+(\d+)/m.exec(text)?.[1]);
     own += Number(/^Private_Dirty:\s+(\d+)/m.exec(text)?.[1]);
@@ -63,11 +63,11 @@ function line(name: string, text: string): void {
   process.stdout.write(`  ${name.padEnd(34)} ${text}\n`);
 }
 
-async function sourceOfDummy(folder: string): Promise<PluginSource> {
+async function sourceOfDummy(directory: string): Promise<PluginSource> {
   const options = {
     plugins: [],
-    pluginsBase: folder,
-    bundleFolder: join(folder, "bundles"),
+    pluginsBase: directory,
+    bundleFolder: join(directory, "bundles"),
     evaluate: describeInSandbox,
   };
   const loader: Loader = createLoader(options);
@@ -75,9 +75,9 @@ async function sourceOfDummy(folder: string): Promise<PluginSource> {
 }
 
 /** Contexts for the agent, as the plugin host makes them. */
-function instances(folder: string) {
-  const states = openStateStore(join(folder, "state"));
-  const daemons = openDaemons({ states, outputFolder: folder, childEnvironment: {} });
+function instances(directory: string) {
+  const states = openStateStore(join(directory, "state"));
+  const daemons = openDaemons({ states, outputFolder: directory, childEnvironment: {} });
   const quiet = (): void => undefined;
   const manifest = checkManifest(summarize(dummy, PLUGIN_KINDS, API_VERSIONS), "dummy");
   const around = {
@@ -101,14 +101,14 @@ function instances(folder: string) {
 
 async function startIn(
   source: PluginSource,
-  folder: string,
+  directory: string,
   deno: string | undefined,
   wall: boolean,
 ): Promise<{ readonly pluginProcess: PluginProcess; readonly readyMs: number }> {
   const quiet = (): void => undefined;
   const pluginProcess = new PluginProcess(source.shown, source.text, {
     program: (heapMiB) => guestProgram(deno, { uid: NOBODY, gid: NOBODY, heapMiB, wall }),
-    directory: folder,
+    directory,
     startTurn: (start) => start(),
     log: quiet,
     onEnded: quiet,
@@ -119,42 +119,42 @@ async function startIn(
 }
 
 /** Measures sequential calls, concurrent calls, and calls at a cluster's monitor rate. */
-async function measure(place: Place, seconds: number): Promise<void> {
-  for (let warm = 0; warm < BURST; warm += 1) await place.monitor("warm");
+async function measure(variant: Variant, seconds: number): Promise<void> {
+  for (let warm = 0; warm < BURST; warm += 1) await variant.monitor("warm");
   const alone: number[] = [];
   for (let call = 0; call < BURST / 5; call += 1) {
     const startedMs = performance.now();
-    await place.monitor("alone");
+    await variant.monitor("alone");
     alone.push(performance.now() - startedMs);
   }
   line("one monitor, two round trips", `${median(alone).toFixed(2)} ms`);
-  const [ran, own, startedMs] = [ranMs(place.pid), ownMs(), performance.now()];
+  const [ran, own, startedMs] = [cpuTimeMs(variant.pid), ownMs(), performance.now()];
   const worker = async (name: string): Promise<void> => {
-    for (let call = 0; call < BURST / CONCURRENCY; call += 1) await place.monitor(name);
+    for (let call = 0; call < BURST / CONCURRENCY; call += 1) await variant.monitor(name);
   };
   await Promise.all(Array.from({ length: CONCURRENCY }, (_, index) => worker(`r${index}`)));
   const tookMs = performance.now() - startedMs;
-  const burst = `${((ranMs(place.pid) - ran) / BURST).toFixed(3)} ms of the plugin's and ${((ownMs() - own) / BURST).toFixed(3)} ms of the host's processor each`;
+  const burst = `${((cpuTimeMs(variant.pid) - ran) / BURST).toFixed(3)} ms of the plugin's and ${((ownMs() - own) / BURST).toFixed(3)} ms of the host's processor each`;
   line(`${CONCURRENCY} side by side`, `${Math.round((BURST / tookMs) * 1_000)} monitors/s, ${burst}`);
-  line("memory of the process", memoryOf(place.pid));
-  await measurePace(place, seconds);
+  line("memory of the process", memoryOf(variant.pid));
+  await measurePace(variant, seconds);
 }
 
-async function measurePace(place: Place, seconds: number): Promise<void> {
+async function measurePace(variant: Variant, seconds: number): Promise<void> {
   await wait(SETTLE_MS);
-  const idle = [ranMs(place.pid), ownMs()] as const;
+  const idle = [cpuTimeMs(variant.pid), ownMs()] as const;
   await wait(IDLE_MS);
-  const idlePerMs = [(ranMs(place.pid) - idle[0]) / IDLE_MS, (ownMs() - idle[1]) / IDLE_MS] as const;
-  const before = [ranMs(place.pid), ownMs()] as const;
+  const idlePerMs = [(cpuTimeMs(variant.pid) - idle[0]) / IDLE_MS, (ownMs() - idle[1]) / IDLE_MS] as const;
+  const before = [cpuTimeMs(variant.pid), ownMs()] as const;
   const pauseMs = INTERVAL_MS / RESOURCES;
   const startedMs = performance.now();
   let calls = 0;
   for (; performance.now() - startedMs < seconds * 1_000; calls += 1) {
-    await place.monitor(`r${calls % RESOURCES}`);
+    await variant.monitor(`r${calls % RESOURCES}`);
     await wait(Math.max(0, startedMs + (calls + 1) * pauseMs - performance.now()));
   }
   const tookMs = performance.now() - startedMs;
-  const plugin = (ranMs(place.pid) - before[0] - idlePerMs[0] * tookMs) / calls;
+  const plugin = (cpuTimeMs(variant.pid) - before[0] - idlePerMs[0] * tookMs) / calls;
   const host = (ownMs() - before[1] - idlePerMs[1] * tookMs) / calls;
   line(
     `${RESOURCES} resources every ${INTERVAL_MS / 1_000} s`,
@@ -165,22 +165,22 @@ async function measurePace(place: Place, seconds: number): Promise<void> {
 /** Prints the results for each way of running a plugin. */
 export async function benchSandbox(options: readonly string[]): Promise<void> {
   const seconds = numberOption(options, "seconds", DEFAULT_SECONDS);
-  const folder = mkdtempSync(join(tmpdir(), "systole-bench-"));
-  const { instanceOf, close } = instances(folder);
+  const directory = mkdtempSync(join(tmpdir(), "systole-bench-"));
+  const { instanceOf, close } = instances(directory);
   const deno = findDeno();
   try {
-    const source = await sourceOfDummy(folder);
-    const ways = [
+    const source = await sourceOfDummy(directory);
+    const variants = [
       ...(deno === undefined
         ? []
         : [["Deno and bubblewrap", deno, true] as const, ["Deno alone", deno, false] as const]),
       ["Node child process, not sandboxed", undefined, false] as const,
     ];
-    for (const [name, program, wall] of ways) {
+    for (const [name, program, wall] of variants) {
       process.stdout.write(`${name}\n`);
       const starts: number[] = [];
       for (let start = 0; start < STARTS; start += 1) {
-        const { pluginProcess, readyMs } = await startIn(source, folder, program, wall);
+        const { pluginProcess, readyMs } = await startIn(source, directory, program, wall);
         await pluginProcess.close();
         starts.push(readyMs);
       }
@@ -188,7 +188,7 @@ export async function benchSandbox(options: readonly string[]): Promise<void> {
         "start to ready",
         `${median(starts).toFixed(0)} ms (${Math.min(...starts).toFixed(0)} to ${Math.max(...starts).toFixed(0)})`,
       );
-      const { pluginProcess } = await startIn(source, folder, program, wall);
+      const { pluginProcess } = await startIn(source, directory, program, wall);
       const { pid } = pluginProcess;
       const monitor = (resource: string) =>
         pluginProcess.call("monitor", [], 0, instanceOf(resource).caller(new Lifetime()));
@@ -205,7 +205,7 @@ export async function benchSandbox(options: readonly string[]): Promise<void> {
     );
   } finally {
     close();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 

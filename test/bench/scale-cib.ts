@@ -70,9 +70,9 @@ function nodeState(index: number, resources: readonly string[], down: boolean): 
     const operations = operation(id, "start", 0, 2 * i + 1) + operation(id, "monitor", 10_000, 2 * i + 2);
     return `<lrm_resource id="${id}" type="Dummy" class="ocf" provider="heartbeat">${operations}</lrm_resource>`;
   });
-  const life = down ? 'in_ccm="false" crmd="offline" join="down"' : 'in_ccm="true" crmd="online" join="member"';
+  const membership = down ? 'in_ccm="false" crmd="offline" join="down"' : 'in_ccm="true" crmd="online" join="member"';
   return (
-    `<node_state id="${index + 1}" uname="node-${index}" ${life} expected="member"><lrm id="${index + 1}">` +
+    `<node_state id="${index + 1}" uname="node-${index}" ${membership} expected="member"><lrm id="${index + 1}">` +
     `<lrm_resources>${history.join("")}</lrm_resources></lrm></node_state>`
   );
 }

@@ -28,7 +28,7 @@ const OURS: Program = [process.execPath, PROGRAM, "simulate"];
 const THEIRS: Program = ["crm_simulate"];
 
 /** CPU time of a whole process. */
-function processorMs(program: Program, path: string, passes: number): number {
+function cpuTimeMs(program: Program, path: string, passes: number): number {
   const script = 'TIMEFORMAT="%3U %3S"; time "$@" >/dev/null 2>&1';
   const command = [...program, "--profile", path, "--repeat", String(passes)];
   const { status, stderr } = spawnSync("bash", ["-c", script, "bash", ...command], { encoding: "utf8" });
@@ -42,8 +42,8 @@ function processorMs(program: Program, path: string, passes: number): number {
 }
 
 function passMs(program: Program, path: string): number {
-  const few = processorMs(program, path, FEW);
-  const ms = (processorMs(program, path, MANY) - few) / (MANY - FEW);
+  const few = cpuTimeMs(program, path, FEW);
+  const ms = (cpuTimeMs(program, path, MANY) - few) / (MANY - FEW);
   if (ms > 0) return ms;
   throw new Error(
     `${program.join(" ")} took no longer for ${MANY} passes than for ${FEW} (${path}), so the machine is too busy to measure. Measure again later.`,
@@ -69,20 +69,20 @@ function largeCib(nodes: number, resources: number): string {
 }
 
 /** Copies the cases that crm_simulate accepts too. */
-function acceptedCases(folder: string): number {
-  mkdirSync(folder);
+function acceptedCases(directory: string): number {
+  mkdirSync(directory);
   let count = 0;
   for (const name of readdirSync(CASES)) {
     if (!name.endsWith(".xml")) continue;
     const { status } = spawnSync("crm_simulate", ["--run", "--quiet", "--xml-file", join(CASES, name)]);
     if (status !== 0) continue;
-    copyFileSync(join(CASES, name), join(folder, name));
+    copyFileSync(join(CASES, name), join(directory, name));
     count += 1;
   }
   return count;
 }
 
-function compareWithTheirs(folder: string, failedNode: string, rounds: number): void {
+function compareWithTheirs(directory: string, failedNode: string, rounds: number): void {
   if (spawnSync("crm_simulate", ["--version"]).status !== 0) {
     process.stdout.write("crm_simulate is not installed, so there is nothing to compare with.\n");
     return;
@@ -94,7 +94,7 @@ function compareWithTheirs(folder: string, failedNode: string, rounds: number): 
     process.stdout.write(`The reference cases are not there (${CASES}), so there are none to compare on.\n`);
     return;
   }
-  const cases = join(folder, "cases");
+  const cases = join(directory, "cases");
   const count = acceptedCases(cases);
   const both = `${count} reference cases that both accept: systole to crm_simulate`;
   compare(
@@ -109,11 +109,11 @@ function compareWithTheirs(folder: string, failedNode: string, rounds: number): 
 /** Prints each ratio with its limit. */
 export function benchScheduler(options: readonly string[]): void {
   const rounds = numberOption(options, "runs", DEFAULT_ROUNDS);
-  const folder = mkdtempSync(join(tmpdir(), "systole-bench-"));
+  const directory = mkdtempSync(join(tmpdir(), "systole-bench-"));
   try {
     const scale = (nodes: number, resources: number) => {
       // Uses a separate directory, because crm_simulate profiles only directories.
-      const place = join(folder, `${nodes}-${resources}`);
+      const place = join(directory, `${nodes}-${resources}`);
       mkdirSync(place);
       writeFileSync(join(place, "cib.xml"), largeCib(nodes, resources));
       return place;
@@ -126,8 +126,8 @@ export function benchScheduler(options: readonly string[]): void {
     const base = () => passMs(OURS, usual);
     compare("three times the resources", rounds, LIMITS.moreResources, () => passMs(OURS, resources), base);
     compare("twice the nodes", rounds, LIMITS.moreNodes, () => passMs(OURS, nodes), base);
-    compareWithTheirs(folder, usual, rounds);
+    compareWithTheirs(directory, usual, rounds);
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }

@@ -2,11 +2,11 @@
 
 import { type Connection, connectApi } from "../../runtime/client/connection.ts";
 import { setScheduling } from "../../runtime/os/native.ts";
-import { Field, type FieldNode, type FieldOptions, WAIT_MS } from "../process/field.ts";
+import { type ClusterNode, ProcessCluster, type ProcessClusterOptions, WAIT_MS } from "../process/field.ts";
 
 /** A node, and a connection to it. */
 export interface Member {
-  readonly node: FieldNode;
+  readonly node: ClusterNode;
   readonly client: Connection;
 }
 
@@ -14,29 +14,29 @@ export interface Member {
 const PRIORITY = 11;
 
 /** Raises this process's priority. Nodes run at real-time priority and can occupy all cores, which would otherwise be measured as latency. */
-export function comeFirst(): void {
+export function raisePriority(): void {
   setScheduling(0, { policy: "real-time", priority: PRIORITY, inherited: false });
 }
 
 /** Measures once all nodes are in one view. The coordinator is the first of the members. */
-export async function withField<Result>(
-  options: FieldOptions,
-  measure: (field: Field, members: readonly [Member, ...Member[]]) => Promise<Result>,
+export async function withCluster<Result>(
+  options: ProcessClusterOptions,
+  measure: (cluster: ProcessCluster, members: readonly [Member, ...Member[]]) => Promise<Result>,
 ): Promise<Result> {
   const ends: (() => unknown)[] = [];
   try {
-    const field = await Field.create({ after: (end) => ends.push(end) }, options);
-    for (const node of field.nodes) field.start(node);
-    await field.together(...field.nodes);
-    const coordinator = field.watch.reports()[0]?.report.standing?.coordinator;
+    const cluster = await ProcessCluster.create({ after: (end) => ends.push(end) }, options);
+    for (const node of cluster.nodes) cluster.start(node);
+    await cluster.together(...cluster.nodes);
+    const coordinator = cluster.watch.reports()[0]?.report.standing?.coordinator;
     // It would request the full state of each node after every change.
-    field.watch.close();
-    const nodes = field.nodes.toSorted((a, b) => Number(b.id === coordinator) - Number(a.id === coordinator));
+    cluster.watch.close();
+    const nodes = cluster.nodes.toSorted((a, b) => Number(b.id === coordinator) - Number(a.id === coordinator));
     const [first, ...others] = await Promise.all(
       nodes.map(async (node) => ({ node, client: await connectApi(node.socketPath, { timeoutMs: WAIT_MS }) })),
     );
     if (first === undefined) throw new Error("A cluster needs a node.");
-    return await measure(field, [first, ...others]);
+    return await measure(cluster, [first, ...others]);
   } finally {
     for (const end of ends) await end();
   }

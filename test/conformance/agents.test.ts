@@ -37,7 +37,7 @@ test("filesystem names the processes that keep it busy before the timeout, and n
 test("ip-address repeats its announcement only when a node has rejoined", async () => {
   const world = createFakeWorld({ commands: fakeIp("eth0"), others: { node2: {}, node3: {} } });
   const params = { address: "192.0.2.10/24", device: "eth0", source: false, announceFor: 0 };
-  const told = async () => {
+  const announcements = async () => {
     const before = world.commands.length;
     assert.equal(await ipAddress.spec.monitor(world.context(params)), "running");
     return world.commands.slice(before).filter((line) => line.startsWith("arping")).length;
@@ -45,12 +45,12 @@ test("ip-address repeats its announcement only when a node has rejoined", async 
   await ipAddress.spec.start(world.context(params));
   const node2 = world.others.get("node2");
   assert.ok(node2);
-  assert.equal(await told(), 0);
+  assert.equal(await announcements(), 0);
   world.others.delete("node2");
-  assert.equal(await told(), 0);
+  assert.equal(await announcements(), 0);
   world.others.set("node2", node2);
-  assert.equal(await told(), 1);
-  assert.equal(await told(), 0);
+  assert.equal(await announcements(), 1);
+  assert.equal(await announcements(), 0);
 });
 
 test("ip-address refuses an address that another node has reported as its own", async () => {
@@ -62,7 +62,7 @@ test("ip-address refuses an address that another node has reported as its own", 
 });
 
 test("http-check accepts only the expected response", async () => {
-  const asked = async (answers: readonly object[], wanted: object) => {
+  const monitorWith = async (answers: readonly object[], wanted: object) => {
     const left = [...answers];
     const answer = () => (left.length > 1 ? left.shift() : left[0]) ?? {};
     const world = createFakeWorld({ urls: { [READY_URL]: answer }, timeoutMs: 5_000 });
@@ -70,15 +70,15 @@ test("http-check accepts only the expected response", async () => {
     await world.context(params).daemon.start("sleep", ["infinity"]);
     return await httpCheck.spec.monitor(world.context(params));
   };
-  for (const status of [200, 299, 401]) assert.equal(await asked([{ status }], {}), "running");
+  for (const status of [200, 299, 401]) assert.equal(await monitorWith([{ status }], {}), "running");
   for (const status of [199, 300, 400, 500])
-    assert.deepEqual(await asked([{ status }], {}), { failed: `${READY_URL} answered with status ${status}` });
-  assert.deepEqual(await asked([{ text: "not now" }], { text: "ready" }), {
+    assert.deepEqual(await monitorWith([{ status }], {}), { failed: `${READY_URL} answered with status ${status}` });
+  assert.deepEqual(await monitorWith([{ text: "not now" }], { text: "ready" }), {
     failed: `the answer of ${READY_URL} does not have "ready" in it: "not now"`,
   });
   const failing = [{ status: 500 }, { status: 500 }, { status: 200 }];
-  assert.notEqual(await asked(failing, { tries: 2 }), "running");
-  assert.equal(await asked(failing, { tries: 3 }), "running");
+  assert.notEqual(await monitorWith(failing, { tries: 2 }), "running");
+  assert.equal(await monitorWith(failing, { tries: 3 }), "running");
 });
 
 test("process requests a monitor within a second of its start", async () => {
@@ -120,8 +120,8 @@ for (const agent of [nginx, haproxy]) {
 
   test(`${name} has reloaded when no old worker takes requests any more`, async () => {
     // The workers 5 and 6 are the old ones; 50 is another program's process.
-    const looks = ["5,6,50", "5,6,50", "5,7,50", "7,50"];
-    const sockets = () => ({ stdout: `users:${(looks.shift() ?? "7,50").replaceAll(/\d+/g, '("x",pid=$&,fd=3)')}` });
+    const polls = ["5,6,50", "5,6,50", "5,7,50", "7,50"];
+    const sockets = () => ({ stdout: `users:${(polls.shift() ?? "7,50").replaceAll(/\d+/g, '("x",pid=$&,fd=3)')}` });
     const world = createFakeWorld({
       commands: { [name]: () => ({}), ss: sockets },
       files: { "/proc/1001/task/1001/children": "5 6 7 " },
@@ -129,7 +129,7 @@ for (const agent of [nginx, haproxy]) {
     const context = () => world.context({ program: name, configuration: "/etc/x.conf", finishWithin: 5_000 });
     await agent.spec.start(context());
     await agent.spec.reload?.(context());
-    assert.deepEqual([looks, world.signals.length], [[], 1]);
+    assert.deepEqual([polls, world.signals.length], [[], 1]);
     // Now 7 is the old worker, and it does not exit.
     await assert.rejects(async () => await agent.spec.reload?.(context()), /still runs with its old configuration/);
   });
@@ -174,8 +174,8 @@ test("systemd-unit does not mistake the process of another unit for that of the 
 test("systemd-unit does not leave a start waiting for a unit that was active only for an instant", async () => {
   const params = { unit: "db.service" };
   /** The unit fails after this many polls have shown it active. */
-  const failingAfter = (looks: number) => {
-    const states = ["inactive", ...Array.from({ length: looks }, () => "active")];
+  const failingAfter = (polls: number) => {
+    const states = ["inactive", ...Array.from({ length: polls }, () => "active")];
     const systemctl = (words: readonly string[]) => ({
       stdout: words[1]?.includes("ActiveState") ? `ActiveState=${states.shift() ?? "failed"}\nResult=exit-code\n` : "",
     });

@@ -61,7 +61,7 @@ test("redfish follows no redirect to another host, out of /redfish/, or in a loo
   }
 });
 
-test("redfish sends ForceOff although the BMC reports \"Off\", as OpenBMC does for a host that has power", async () => {
+test('redfish sends ForceOff although the BMC reports "Off", as OpenBMC does for a host that has power', async () => {
   const bmc = new FakeRedfish();
   bmc.says.set("1", "Off");
   await redfish.spec.setPower(
@@ -86,9 +86,9 @@ type IpmiParameters = Static<typeof ipmi.spec.parameters>;
 const [TYPE, SECOND_BYTE] = [5, 17];
 const [OPEN_REQUEST, OPEN_RESPONSE] = [0x10, 0x11];
 
-function ipmiContext(hear: (bytes: Uint8Array) => readonly Uint8Array[], changes: Partial<IpmiParameters> = {}) {
+function ipmiContext(receive: (bytes: Uint8Array) => readonly Uint8Array[], changes: Partial<IpmiParameters> = {}) {
   const usual: IpmiParameters = { ...LOGIN, port: 623, privilege: "operator", cipherSuite: "auto" };
-  return createFakeWorld({ peers: { [`${ADDRESS}:623`]: hear } }).context({ ...usual, ...changes });
+  return createFakeWorld({ peers: { [`${ADDRESS}:623`]: receive } }).context({ ...usual, ...changes });
 }
 
 test("ipmi tries suite 3 after any refusal of suite 17, and names the suites when both are refused", async () => {
@@ -110,11 +110,11 @@ test("ipmi opens a session with the privilege that ipmitool writes", async () =>
   const written: unknown[] = [];
   for (const privilege of ["user", "operator", "administrator"] as const) {
     const bmc = new FakeBmc({ suites: ["17"] });
-    const hear = (bytes: Uint8Array) => {
+    const receive = (bytes: Uint8Array) => {
       if (bytes[TYPE] === OPEN_REQUEST) written.push(bytes[SECOND_BYTE]);
       return bmc.hear(bytes);
     };
-    await ipmi.spec.power(ADDRESS, ipmiContext(hear, { privilege }));
+    await ipmi.spec.power(ADDRESS, ipmiContext(receive, { privilege }));
   }
   assert.deepEqual(written, [2, 3, 0]);
 });

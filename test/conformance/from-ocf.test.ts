@@ -9,10 +9,10 @@ import { after, before, test } from "node:test";
 import { createFromOcf } from "../../runtime/cli/from-ocf/create.ts";
 import { systole } from "../unit/cli/fake-node.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-from-ocf-"));
-const root = join(folder, "ocf");
-const project = join(folder, "my-lamp");
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-from-ocf-"));
+const root = join(directory, "ocf");
+const project = join(directory, "my-lamp");
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 const parameter = (name: string, required: number, content: string): string =>
   `<parameter name="${name}" required="${required}" reloadable="1"><shortdesc lang="en">The "${name}" of \\\`it\\\`</shortdesc>${content}</parameter>`;
@@ -50,7 +50,7 @@ before(async () => {
   mkdirSync(join(root, "resource.d/home"), { recursive: true });
   writeFileSync(join(root, "resource.d/home/lamp"), SCRIPT);
   chmodSync(join(root, "resource.d/home/lamp"), 0o755);
-  assert.equal(await createFromOcf("resource-agent", "my-lamp", folder, "ocf:home:lamp", root), project);
+  assert.equal(await createFromOcf("resource-agent", "my-lamp", directory, "ocf:home:lamp", root), project);
 });
 
 function inProject(...args: readonly string[]): string {
@@ -82,7 +82,7 @@ test("it passes the agent conformance rules", () => {
 });
 
 test("it works with the real agent", async () => {
-  const file = join(folder, "lamp");
+  const file = join(directory, "lamp");
   const run = async (verb: string, ...more: string[]): Promise<[number, string]> => {
     const { code, out, err } = await systole([
       "agent",
@@ -90,7 +90,7 @@ test("it works with the real agent", async () => {
       verb,
       project,
       "--state",
-      join(folder, "state"),
+      join(directory, "state"),
       ...more,
     ]);
     process.exitCode = undefined;
@@ -108,9 +108,9 @@ test("it works with the real agent", async () => {
 });
 
 test("an OCF agent that is not installed is refused, and nothing is written", async () => {
-  const refuse = (kind: string, reference: string) => createFromOcf(kind, "other", folder, reference, root);
+  const refuse = (kind: string, reference: string) => createFromOcf(kind, "other", directory, reference, root);
   await assert.rejects(refuse("resource-agent", "ocf:home:candle"), { code: "not-found" });
   await assert.rejects(refuse("resource-agent", "ocf:home:../home/lamp"), { code: "request-invalid" });
   await assert.rejects(refuse("fence-device", "ocf:home:lamp"), { code: "request-invalid" });
-  assert.equal(existsSync(join(folder, "other")), false);
+  assert.equal(existsSync(join(directory, "other")), false);
 });

@@ -115,15 +115,15 @@ test(`${MUTATIONS} garbled answers, half of them under a valid seal: no crash an
   const random = new Random("ipmi");
   const seen = { on: 0, unknown: 0, refused: 0 };
   for (let run = 0; run < MUTATIONS; run += 1) {
-    const sealed = run % 2 === 0;
-    const at = random.integer(0, sealed ? 1 : 5);
+    const encrypted = run % 2 === 0;
+    const at = random.integer(0, encrypted ? 1 : 5);
     let replies = 0;
-    const spoil = (bytes: Uint8Array): Uint8Array => {
+    const corrupt = (bytes: Uint8Array): Uint8Array => {
       replies += 1;
       return replies > at ? mutated(bytes, random) : bytes;
     };
-    const bmc = new FakeBmc(sealed ? { alter: spoil } : {});
-    const wire: Wire = sealed ? untouched : (reply) => [spoil(reply)];
+    const bmc = new FakeBmc(encrypted ? { alter: corrupt } : {});
+    const wire: Wire = encrypted ? untouched : (reply) => [corrupt(reply)];
     const answer = await power(bmc, {}, wire).catch((error: unknown) => {
       assert.ok(error instanceof Error && error.name === "AgentError", `crashed in run ${run}: ${String(error)}`);
       return "refused" as const;

@@ -69,18 +69,18 @@ test(`${MUTATIONS} garbled answers, half of them under a valid seal: no crash an
   const random = new Random("pdu");
   const seen = { on: 0, unknown: 0, refused: 0 };
   let alter = (bytes: Uint8Array) => bytes;
-  const sealing = new FakePdu({ alter: (bytes) => alter(bytes) }, USER);
+  const encrypting = new FakePdu({ alter: (bytes) => alter(bytes) }, USER);
   const open = new FakePdu();
   for (let run = 0; run < MUTATIONS; run += 1) {
     const at = random.integer(0, 3);
     let replies = 0;
-    const spoil = (bytes: Uint8Array): Uint8Array => {
+    const corrupt = (bytes: Uint8Array): Uint8Array => {
       replies += 1;
       return replies > at ? mutated(bytes, random) : bytes;
     };
-    alter = spoil;
+    alter = corrupt;
     const context =
-      run % 2 === 0 ? contextWith(sealing, LOGIN) : contextWith(open, COMMUNITY, (reply) => [spoil(reply)]);
+      run % 2 === 0 ? contextWith(encrypting, LOGIN) : contextWith(open, COMMUNITY, (reply) => [corrupt(reply)]);
     const answer = await Promise.resolve(pdu.spec.power("2", context)).catch((error: unknown) => {
       assert.ok(error instanceof Error && error.name === "AgentError", `crashed in run ${run}: ${String(error)}`);
       return "refused" as const;

@@ -15,15 +15,15 @@ import {
   findingsIn,
 } from "systole/sdk/testing";
 
-interface Planted<Plugin, Setup> {
+interface BuggyPlugin<Plugin, Setup> {
   readonly default: Plugin;
   readonly breaks: string;
   readonly setup: Setup;
 }
 
-const FOLDER = fileURLToPath(new URL("planted", import.meta.url));
+const DIRECTORY = fileURLToPath(new URL("planted", import.meta.url));
 
-async function load<Plugin, Setup>(file: string): Promise<Planted<Plugin, Setup>> {
+async function load<Plugin, Setup>(file: string): Promise<BuggyPlugin<Plugin, Setup>> {
   return await import(pathToFileURL(file).href);
 }
 
@@ -40,13 +40,13 @@ function expectFinding(report: ConformanceReport, breaks: string, file: string):
 
 /** One test for each plugin in a directory. */
 function tryAll<Plugin, Setup>(
-  folder: string,
+  directory: string,
   what: string,
   conform: (plugin: Plugin, setup: Setup) => Promise<ConformanceReport>,
 ): void {
-  for (const name of readdirSync(join(FOLDER, folder))) {
+  for (const name of readdirSync(join(DIRECTORY, directory))) {
     test(`${what} that ${name.replace(/\..*/, "").replaceAll("-", " ")}`, async () => {
-      const file = join(FOLDER, folder, name);
+      const file = join(DIRECTORY, directory, name);
       const { default: plugin, breaks, setup } = await load<Plugin, Setup>(file);
       expectFinding(await conform(plugin, setup), breaks, file);
     });

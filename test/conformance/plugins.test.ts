@@ -299,9 +299,10 @@ testAlertSink(syslog, {
 });
 
 test("syslog writes RFC 5424 messages, with octet counting over a stream", async () => {
-  const heard: string[] = [];
-  const hear = (bytes: Uint8Array) => void heard.push(new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes));
-  const world = createFakeWorld({ endpoints: { "192.0.2.9:601/tcp": hear, "192.0.2.9:514/udp": hear } });
+  const received: string[] = [];
+  const receive = (bytes: Uint8Array) =>
+    void received.push(new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes));
+  const world = createFakeWorld({ endpoints: { "192.0.2.9:601/tcp": receive, "192.0.2.9:514/udp": receive } });
   const { node, fencing } = exampleAlerts();
   const params = { ...LOGS, transport: "tcp", facility: "daemon" } as const;
   await syslog.spec.deliver(node, world.context(params));
@@ -309,7 +310,7 @@ test("syslog writes RFC 5424 messages, with octet counting over a stream", async
   await syslog.spec.deliver(failed, world.context({ ...params, port: 514, transport: "udp", facility: "local7" }));
   const first =
     '<29>1 2026-01-04T15:07:09.001Z node1 systole - node [meta sequenceId="1"] example: node2 is a member of the cluster';
-  assert.deepEqual(heard, [
+  assert.deepEqual(received, [
     `${first.length} ${first}`,
     '<187>1 2026-01-04T15:07:09.002Z node1 systole - fencing [meta sequenceId="2"] \ufeffexample: Fencing of node2 has failed: g\u00e9n\u00e9rateur',
   ]);

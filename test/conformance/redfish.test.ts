@@ -71,11 +71,11 @@ test("of several systems, one has to be named", async () => {
 });
 
 test("a BMC reports the identity of its machine, and its system is looked up once", async () => {
-  const asked: string[] = [];
+  const requested: string[] = [];
   const bmc = new FakeRedfish();
   const urls = Object.entries(bmc.urls(`https://${ADDRESS}:443`)).map(([url, answer]) => {
     const heard: typeof answer = (request) => {
-      asked.push(new URL(url).pathname);
+      requested.push(new URL(url).pathname);
       return answer(request);
     };
     return [url, heard] as const;
@@ -86,7 +86,7 @@ test("a BMC reports the identity of its machine, and its system is looked up onc
   assert.deepEqual(identity, { uuid: "4c4c4544-0051-3010-8052-b4c04f4e3132" });
   assert.equal(await redfish.spec.power(ADDRESS, world.context(params)), "on");
   const system = "/redfish/v1/Systems/1";
-  assert.deepEqual(asked, ["/redfish/v1/Systems", system, system]);
+  assert.deepEqual(requested, ["/redfish/v1/Systems", system, system]);
 });
 
 test("each problem has its own error message", async () => {

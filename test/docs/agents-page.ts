@@ -16,10 +16,10 @@ export const BEGIN =
 
 /** All bundled agents, by name. */
 export async function readAgents(): Promise<ReadonlyMap<string, Manifest>> {
-  const folder = join(ROOT, "plugins/agents");
+  const directory = join(ROOT, "plugins/agents");
   const agents = new Map<string, Manifest>();
-  for (const entry of readdirSync(folder, { withFileTypes: true })) {
-    const file = join(folder, entry.name, ...(entry.isDirectory() ? ["mod.ts"] : []));
+  for (const entry of readdirSync(directory, { withFileTypes: true })) {
+    const file = join(directory, entry.name, ...(entry.isDirectory() ? ["mod.ts"] : []));
     // A directory of shared code.
     if (!existsSync(file)) continue;
     const module: unknown = await import(pathToFileURL(file).href);

@@ -29,10 +29,10 @@ test("there is a page for each top-level command, and for both kinds of settings
 const hasMan = spawnSync("man", ["--version"]).status === 0 && spawnSync("groff", ["--version"]).status === 0;
 
 test("man prints no warnings", { skip: skipIfQuick || (!hasMan && "man or groff is not installed") }, (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "systole-man-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const directory = mkdtempSync(join(tmpdir(), "systole-man-"));
+  t.after(() => rmSync(directory, { recursive: true }));
   for (const [name, text] of pages) {
-    const file = join(folder, name);
+    const file = join(directory, name);
     writeFileSync(file, text);
     const { status, stdout, stderr } = spawnSync("man", ["--warnings", "-E", "UTF-8", "-l", "-Tutf8", file], {
       encoding: "utf8",

@@ -27,12 +27,12 @@ export interface CallOptions {
 }
 
 /** A plugin host that records the agents' calls to it. */
-export class AgentsAtWork {
+export class AgentHarness {
   /** Node attributes that are set. */
   readonly attributes = new Map<string, string>();
   /** Plugin log lines and permission denials. */
   readonly said: string[] = [];
-  readonly #folder = mkdtempSync(join(tmpdir(), "systole-agents-"));
+  readonly #directory = mkdtempSync(join(tmpdir(), "systole-agents-"));
   readonly #host: ReturnType<typeof createPluginHost>;
   #calls = 0;
 
@@ -40,7 +40,7 @@ export class AgentsAtWork {
   constructor(path = process.env["PATH"] ?? "") {
     this.#host = createPluginHost({
       nodeName: "n1",
-      stateDirectory: this.#folder,
+      stateDirectory: this.#directory,
       plugins: [],
       pluginsBase: "/",
       childEnvironment: { PATH: path },
@@ -59,7 +59,7 @@ export class AgentsAtWork {
   }
 
   /** One resource; its id is the agent's name. */
-  resource(type: string, parameters: Readonly<Record<string, string>>, id = type): AgentAtWork {
+  resource(type: string, parameters: Readonly<Record<string, string>>, id = type): HarnessResource {
     const call = async (verb: AgentVerb, options: CallOptions = {}): Promise<AgentOutcome> => {
       this.#calls += 1;
       const resource = { id, class: "ocf", provider: "systole", type };
@@ -80,11 +80,11 @@ export class AgentsAtWork {
   /** Also stops everything that was started. */
   async close(): Promise<void> {
     await this.#host.close({ stopDaemons: true });
-    rmSync(this.#folder, { recursive: true, force: true });
+    rmSync(this.#directory, { recursive: true, force: true });
   }
 }
 
-export interface AgentAtWork {
+export interface HarnessResource {
   readonly call: (verb: AgentVerb, options?: CallOptions) => Promise<AgentOutcome>;
   /** Result of a recurring monitor: a state or the failure reason. */
   readonly state: (options?: CallOptions) => Promise<string>;

@@ -24,22 +24,22 @@ const verifies = spawnSync("crm_verify", ["--version"]).status === 0;
 const withoutTools = verifies ? false : "crm_verify is missing: install pacemaker-cli-utils";
 
 test("Pacemaker's sample agent writes what it writes for Pacemaker", { skip: withoutSample }, async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "systole-sample-"));
-  chmodSync(folder, 0o755);
-  const path = join(folder, "alert_file.sh");
+  const directory = mkdtempSync(join(tmpdir(), "systole-sample-"));
+  chmodSync(directory, 0o755);
+  const path = join(directory, "alert_file.sh");
   copyFileSync(SAMPLE, path);
   chmodSync(path, 0o755);
-  const heard = join(folder, "heard");
-  mkdirSync(heard);
-  chmodSync(heard, 0o777);
+  const recipientFile = join(directory, "heard");
+  mkdirSync(recipientFile);
+  chmodSync(recipientFile, 0o777);
   const host = createPluginHost({
     nodeName: "node1",
-    stateDirectory: join(folder, "state"),
+    stateDirectory: join(directory, "state"),
     plugins: [],
-    pluginsBase: folder,
+    pluginsBase: directory,
     childEnvironment: {},
     sandbox: { requireSandbox: false },
-    alertFolders: [folder],
+    alertFolders: [directory],
     version: "0.1.0",
     log: () => undefined,
     onEvent: () => undefined,
@@ -47,9 +47,9 @@ test("Pacemaker's sample agent writes what it writes for Pacemaker", { skip: wit
   });
   t.after(async () => {
     await host.close();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
-  const recipient = join(heard, "log");
+  const recipient = join(recipientFile, "log");
   const { node, fencing, resource, attribute } = exampleAlerts(recipient);
   for (const [at, alert] of [node, fencing, resource, attribute].entries()) {
     const sink = { id: "file", path, parameters: {}, recipient };
@@ -65,14 +65,14 @@ test("Pacemaker's sample agent writes what it writes for Pacemaker", { skip: wit
 });
 
 test("crm_verify accepts alerts that name plugins", { skip: withoutTools }, () => {
-  const folder = mkdtempSync(join(tmpdir(), "systole-verify-"));
-  const file = join(folder, "cib.xml");
+  const directory = mkdtempSync(join(tmpdir(), "systole-verify-"));
+  const file = join(directory, "cib.xml");
   const alert = `<alert id="ops" path="systole:webhook"><meta_attributes id="ops-m"><nvpair id="ops-t" name="timeout" value="5s"/></meta_attributes><instance_attributes id="ops-i"><nvpair id="ops-k" name="key" value="k"/></instance_attributes><select><select_nodes/><select_attributes><attribute id="ops-a" name="ping"/></select_attributes></select><recipient id="ops-1" value="https://hooks.example.net/"/></alert>`;
   const off = `<crm_config><cluster_property_set id="o"><nvpair id="o-f" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>`;
   const configuration = `<configuration>${off}<nodes/><resources/><constraints/><alerts>${alert}</alerts></configuration>`;
   const counters = `validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0"`;
   writeFileSync(file, `<cib ${counters}>${configuration}<status/></cib>`);
   const { status, stderr } = spawnSync("crm_verify", ["--xml-file", file, "-V"], { encoding: "utf8" });
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
   assert.equal(status, 0, stderr);
 });

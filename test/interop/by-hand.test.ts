@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import type { FieldNode } from "../process/field.ts";
+import type { ClusterNode } from "../process/field.ts";
 import { missing } from "./agent-at-work.ts";
 import { recipeCluster, recipesMissing } from "./recipe.ts";
 import { promotedOn } from "./replicated.ts";
@@ -14,26 +14,26 @@ const TWO_NODES = { quorum: { twoNode: true } };
 test("PostgreSQL: a failover by hand is adopted after a cleanup, and left to the operator without; no commit is discarded", {
   skip: skip || missing({ pg_ctlcluster: "postgresql" }),
 }, async (t) => {
-  const { field, follow, sh } = await recipeCluster(t, 2, TWO_NODES);
-  const [one, two] = [field.node("n1"), field.node("n2")];
+  const { field: cluster, follow, sh } = await recipeCluster(t, 2, TWO_NODES);
+  const [one, two] = [cluster.node("n1"), cluster.node("n2")];
   const data = "/var/lib/postgresql/15/main";
   /** Resolves with a command that finds the commit in a kept directory. */
-  const commit = async (node: FieldNode, table: string) => {
+  const commit = async (node: ClusterNode, table: string) => {
     const create = `SET synchronous_commit = local; CREATE TABLE ${table} AS SELECT 'only in ${table}'`;
     const sql = `${create}; SELECT pg_relation_filepath('${table}')`;
     return `grep -q 'only in ${table}' ${data}.kept-*/${await sh(node, `runuser -u postgres -- psql -XAtqc "${sql}"`)}`;
   };
-  const pgCtl = (node: FieldNode, verb: string) =>
+  const pgCtl = (node: ClusterNode, verb: string) =>
     sh(node, `runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl -D ${data} ${verb}`);
   await follow("docs/agents/postgresql.md");
-  await promotedOn(field, one, 2);
+  await promotedOn(cluster, one, 2);
 
   await sh(one, "systole maintenance on --yes --wait");
   await pgCtl(two, "promote");
   const findOnOld = await commit(one, "old");
   await pgCtl(one, "stop");
   await sh(one, "systole resource cleanup db; systole maintenance off --yes");
-  await promotedOn(field, one, 2, (node) => node === "n2");
+  await promotedOn(cluster, one, 2, (node) => node === "n2");
   await sh(one, findOnOld);
 
   await sh(one, "systole maintenance on --yes --wait");
@@ -45,18 +45,18 @@ test("PostgreSQL: a failover by hand is adopted after a cleanup, and left to the
   const status = async () => (await sh(one, "systole status")).replace(/\s+/g, " ");
   await eventually(async () => (await status()).includes(choice), "the advice", { state: status });
   await sh(one, `${choice} --yes`);
-  await promotedOn(field, one, 2, (node) => node === "n2");
+  await promotedOn(cluster, one, 2, (node) => node === "n2");
   await sh(one, findOnRival);
 });
 
 test("Redis: a primary that was restarted by hand is replaced, and one that refuses writes survives a restart", {
   skip: skip || missing({ "redis-server": "redis-server", "redis-cli": "redis-tools" }),
 }, async (t) => {
-  const { field, follow, sh, attempt } = await recipeCluster(t, 2, TWO_NODES);
-  const one = field.node("n1");
+  const { field: cluster, follow, sh, attempt } = await recipeCluster(t, 2, TWO_NODES);
+  const one = cluster.node("n1");
   const cli = "timeout 5 redis-cli -e --no-auth-warning -a my-password";
   const set = (key: string) => eventually(() => sh("client", `${cli} -h 192.0.2.10 SET ${key} kept`), key);
-  const primary = async () => field.node(await field.runs(one, "kv-ip"));
+  const primary = async () => cluster.node(await cluster.runs(one, "kv-ip"));
   const pid = `${cli} INFO server | tr -d '\\r' | sed -n 's/^process_id://p'`;
   await follow("docs/agents/redis.md");
   await set("before");
@@ -65,7 +65,7 @@ test("Redis: a primary that was restarted by hand is replaced, and one that refu
   await sh(first, `systole maintenance on --yes --wait; ${cli} SHUTDOWN`);
   await eventually(() => sh(first, `runuser -u redis -- redis-server /etc/redis/redis.conf; ${cli} PING`), "a server");
   await set("meanwhile");
-  for (const node of field.nodes)
+  for (const node of cluster.nodes)
     await eventually(async () => (await sh(node, `${cli} GET meanwhile`)) === "kept", `the key on ${node.name}`);
   const stray = await sh(first, `${pid}; systole maintenance off --yes >/dev/null`);
   await eventually(async () => (await attempt(first, `test -e /proc/${stray}/cwd`)).code !== 0, "the server's end");

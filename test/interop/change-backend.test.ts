@@ -2,7 +2,7 @@
 
 import { test } from "node:test";
 import { begin, changeBackend } from "../process/change-backend.ts";
-import { Field, type FieldNode } from "../process/field.ts";
+import { type ClusterNode, ProcessCluster } from "../process/field.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 import { ADDRESSES, HeartbeatLab, heartbeatMissing } from "./heartbeat-lab.ts";
 
@@ -15,24 +15,24 @@ test("switches from heartbeat to udp, next to a real Heartbeat daemon", { skip: 
     name,
     links: [{ address, port: PORT }],
   }));
-  const field = await Field.create(t, {
+  const cluster = await ProcessCluster.create(t, {
     prefix: "ts",
     machines: (node, command) => [...lab.enter(node.name), ...command],
     config: { nodes, transport: { name: "heartbeat", parameters: lab.files("n1") } },
   });
-  await begin(field);
-  for (const { name } of field.nodes) lab.sees("n1", name, "active");
-  await changeBackend(field, () => ({ transport: { name: "udp" } }));
-  for (const { name } of field.nodes) lab.sees("n1", name, "dead");
+  await begin(cluster);
+  for (const { name } of cluster.nodes) lab.sees("n1", name, "active");
+  await changeBackend(cluster, () => ({ transport: { name: "udp" } }));
+  for (const { name } of cluster.nodes) lab.sees("n1", name, "dead");
 });
 
 test("switches from udp to corosync and back", { skip: corosyncMissing() }, async (t) => {
   const lab = new CorosyncLab(3, "--no-pacemaker", "--token", "1000", "--token-coefficient", "0");
   t.after(() => lab.remove());
   const nodes = [1, 2, 3].map((id) => ({ id, name: `n${id}`, links: [{ address: `10.77.0.${id}`, port: PORT }] }));
-  const machines = (node: FieldNode, command: readonly string[]) => [...lab.enter(node.name), ...command];
-  const field = await Field.create(t, { machines, config: { nodes } });
-  await begin(field);
-  await changeBackend(field, () => ({ transport: { name: "corosync" }, detectionTimeoutMs: 5_000 }));
-  await changeBackend(field, () => ({}));
+  const machines = (node: ClusterNode, command: readonly string[]) => [...lab.enter(node.name), ...command];
+  const cluster = await ProcessCluster.create(t, { machines, config: { nodes } });
+  await begin(cluster);
+  await changeBackend(cluster, () => ({ transport: { name: "corosync" }, detectionTimeoutMs: 5_000 }));
+  await changeBackend(cluster, () => ({}));
 });

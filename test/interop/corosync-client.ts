@@ -23,38 +23,38 @@ export type FromClient =
   | { readonly type: "here" }
   | { readonly type: "refused"; readonly text: string };
 
-const say = (message: FromClient): void => void process.send?.(message);
+const sendToParent = (message: FromClient): void => void process.send?.(message);
 const corosync = openCorosync((text) => process.stderr.write(`${text}\n`));
 let group: CorosyncGroup | undefined;
 let isPouring = false;
 const DROP = new Uint8Array(500);
 
-function hear(event: CorosyncEvent): void {
-  if (!isPouring) say({ type: "event", event });
+function onEvent(event: CorosyncEvent): void {
+  if (!isPouring) sendToParent({ type: "event", event });
   else if (event.type === "message") group?.send(DROP);
 }
 
 async function obey(order: ToClient): Promise<void> {
-  if (order.type === "nodes") say({ type: "nodes", nodes: await corosync.nodes() });
+  if (order.type === "nodes") sendToParent({ type: "nodes", nodes: await corosync.nodes() });
   if (order.type === "join") {
-    group = await corosync.join(order.group, hear);
-    say({ type: "joined", self: group.self });
+    group = await corosync.join(order.group, onEvent);
+    sendToParent({ type: "joined", self: group.self });
   }
   if (order.type === "send") group?.send(order.bytes);
   if (order.type === "pour") {
     isPouring = true;
     for (let count = 0; count < order.messages; count += 1) group?.send(DROP);
   }
-  if (order.type === "call") say({ type: "here" });
+  if (order.type === "call") sendToParent({ type: "here" });
   if (order.type === "close") {
     await group?.close();
-    say({ type: "closed" });
+    sendToParent({ type: "closed" });
   }
 }
 
 process.on("message", (order: ToClient) => {
   obey(order).catch((error: unknown) =>
-    say({ type: "refused", text: error instanceof Error ? error.message : String(error) }),
+    sendToParent({ type: "refused", text: error instanceof Error ? error.message : String(error) }),
   );
 });
 process.on("disconnect", () => process.exit());

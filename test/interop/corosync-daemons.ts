@@ -128,7 +128,7 @@ export class RealDaemons implements TransportDaemons {
     this.#settled += 1;
     const members = [...this.#clients.values()].flat().filter(({ isFree }) => !isFree);
     const texts = members.map((_, index) => `${BARRIER} ${this.#settled} ${index}`);
-    const heard = members.map(
+    const received = members.map(
       (member) =>
         new Promise<void>((resolve) => {
           member.onBarrier = () => {
@@ -138,7 +138,7 @@ export class RealDaemons implements TransportDaemons {
     );
     for (const [index, member] of members.entries())
       member.send({ type: "send", bytes: new TextEncoder().encode(texts[index]) });
-    await Promise.all(heard);
+    await Promise.all(received);
   }
 
   end(): void {

@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { runsOn } from "../../runtime/cli/demo/operator.ts";
-import { configuration, Field } from "../process/field.ts";
+import { configuration, ProcessCluster } from "../process/field.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 import { missing } from "./fence-bench.ts";
 
@@ -55,37 +55,37 @@ test("a real quorum device lets one of two nodes continue, and losing the device
     ...lab.enter(node.name),
     ...command,
   ];
-  const field = await Field.create(t, { nodes: 2, machines, config });
+  const cluster = await ProcessCluster.create(t, { nodes: 2, machines, config });
   t.after(() => lab.remove());
   lab.signalDaemon(WITNESS, "KILL");
   startWitness(lab);
-  const [n1, n2] = field.nodes;
+  const [n1, n2] = cluster.nodes;
   assert.ok(n1 && n2);
-  for (const { name } of field.nodes) useDevice(lab, name);
-  for (const node of field.nodes) field.start(node);
-  await field.together(n1, n2);
-  const says = async (reason: RegExp): Promise<void> => {
-    await field.until(`${reason}`, () => reason.test(field.status(n1)?.quorum.reason ?? "") || undefined);
+  for (const { name } of cluster.nodes) useDevice(lab, name);
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(n1, n2);
+  const waitForReason = async (reason: RegExp): Promise<void> => {
+    await cluster.until(`${reason}`, () => reason.test(cluster.status(n1)?.quorum.reason ?? "") || undefined);
   };
-  await says(/^Quorum: 2 of 3 expected votes are here and 2 are needed/);
-  await field.give(n1, configuration(field));
-  await field.runs(n1, "app");
+  await waitForReason(/^Quorum: 2 of 3 expected votes are here and 2 are needed/);
+  await cluster.give(n1, configuration(cluster));
+  await cluster.runs(n1, "app");
 
   const hasVote = "corosync-quorumtool -s | grep -q 'Total votes: *3'";
   lab.run("exec", n1.name, "sh", "-c", `for i in $(seq 600); do ${hasVote} && exit; sleep 0.1; done; exit 1`);
   lab.run("kill", n2.name);
-  await field.powerOff(n2);
-  await says(/^Quorum: 1 of 3 expected votes are here, 1 more from the quorum device,/);
-  await field.runs(n1, "app", (on) => on === n1.name);
+  await cluster.powerOff(n2);
+  await waitForReason(/^Quorum: 1 of 3 expected votes are here, 1 more from the quorum device,/);
+  await cluster.runs(n1, "app", (on) => on === n1.name);
 
   lab.run("exec", WITNESS, "sh", "-c", "kill -KILL $(pidof corosync-qnetd)");
-  await says(/^No quorum: 1 of 3/);
-  await field.until("app stops", () => {
-    const status = field.status(n1);
+  await waitForReason(/^No quorum: 1 of 3/);
+  await cluster.until("app stops", () => {
+    const status = cluster.status(n1);
     return status !== undefined && runsOn(status.resources, "app") === undefined ? true : undefined;
   });
 
   startWitness(lab);
-  await field.together(n1);
-  await field.runs(n1, "app", (on) => on === n1.name);
+  await cluster.together(n1);
+  await cluster.runs(n1, "app", (on) => on === n1.name);
 });

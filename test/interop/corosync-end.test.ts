@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Field } from "../process/field.ts";
+import { ProcessCluster } from "../process/field.ts";
 import { Client } from "./corosync-daemons.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 
@@ -20,25 +20,25 @@ test(`a node that ends ${ENDS} times while messages pour in never crashes`, {
     ...lab.enter(node.name),
     ...command,
   ];
-  const field = await Field.create(t, { nodes: 1, machines, config });
+  const cluster = await ProcessCluster.create(t, { nodes: 1, machines, config });
   const stranger = new Client(lab.enter("n2"));
   t.after(() => {
     stranger.end();
     lab.remove();
   });
-  const [node] = field.nodes;
+  const [node] = cluster.nodes;
   assert.ok(node);
   await stranger.ask({ type: "join", group: "systole/cluster" }, "joined");
   stranger.send({ type: "pour", messages: 50 });
 
   for (let count = 1; count <= ENDS; count += 1) {
-    field.start(node);
-    await field.together(node);
+    cluster.start(node);
+    await cluster.together(node);
     // The second signal terminates the node immediately, like a fatal error.
-    field.signal(node, "SIGINT");
-    field.signal(node, "SIGTERM");
-    const end = await field.ended(node);
-    assert.ok(EXITS.includes(end), `${end} at end ${count}\n${field.log(node)}`);
-    await field.until("its last report is forgotten", () => field.status(node) === undefined || undefined);
+    cluster.signal(node, "SIGINT");
+    cluster.signal(node, "SIGTERM");
+    const end = await cluster.ended(node);
+    assert.ok(EXITS.includes(end), `${end} at end ${count}\n${cluster.log(node)}`);
+    await cluster.until("its last report is forgotten", () => cluster.status(node) === undefined || undefined);
   }
 });

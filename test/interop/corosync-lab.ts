@@ -30,10 +30,10 @@ export class CorosyncLab {
   }
 
   /** Runs a lab command. */
-  run(...words: readonly string[]): string {
+  run(...args: readonly string[]): string {
     const env = { ...process.env, LAB_DIR: join(this.folder, "cluster") };
-    const { status, stdout, stderr } = spawnSync(join(LAB, "real-cluster"), words, { env, encoding: "utf8" });
-    assert.equal(status, 0, `${words.join(" ")}: ${stderr}${stdout}`);
+    const { status, stdout, stderr } = spawnSync(join(LAB, "real-cluster"), args, { env, encoding: "utf8" });
+    assert.equal(status, 0, `${args.join(" ")}: ${stderr}${stdout}`);
     return stdout;
   }
 

@@ -8,26 +8,26 @@ import { conformTransport, findingsIn } from "systole/sdk/testing";
 import corosync from "../../plugins/comms/corosync/mod.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { EXIT } from "../../runtime/os/errors.ts";
-import { configuration, dummy, Field, type FieldNode } from "../process/field.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster } from "../process/field.ts";
 import { Client, RealDaemons } from "./corosync-daemons.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 
 /** A failure mode of a node, and the repair that it needs besides a restart. */
 interface Loss {
   readonly what: string;
-  lose(field: Field, lab: CorosyncLab, victim: FieldNode): Promise<void> | void;
-  mend?(lab: CorosyncLab, victim: FieldNode): void;
+  lose(cluster: ProcessCluster, lab: CorosyncLab, victim: ClusterNode): Promise<void> | void;
+  mend?(lab: CorosyncLab, victim: ClusterNode): void;
   /** Expected error of a node that is started before the repair. */
   readonly refusal?: RegExp;
 }
 
 const LOSSES: readonly Loss[] = [
-  { what: "the process of Systole dies alone", lose: (field, _, victim) => field.signal(victim, "SIGKILL") },
+  { what: "the process of Systole dies alone", lose: (cluster, _, victim) => cluster.signal(victim, "SIGKILL") },
   {
     what: "the machine dies",
-    async lose(field, lab, victim) {
+    async lose(cluster, lab, victim) {
       lab.run("kill", victim.name);
-      await field.powerOff(victim);
+      await cluster.powerOff(victim);
     },
     mend: (lab, { name }) => lab.start(name),
   },
@@ -54,31 +54,38 @@ test("a cluster on corosync daemons survives every loss of a node", { skip: coro
   const lab = new CorosyncLab(3, "--no-pacemaker", "--crypto", "--token", "1000", "--token-coefficient", "0");
   // The daemons detect failures. A node that is briefly starved of CPU must not count as failed, however busy this machine is.
   const config = { transport: { name: "corosync" }, detectionTimeoutMs: 5_000, mainSilenceMs: 30_000 };
-  const field = await Field.create(t, { machines: (node, command) => [...lab.enter(node.name), ...command], config });
+  const cluster = await ProcessCluster.create(t, {
+    machines: (node, command) => [...lab.enter(node.name), ...command],
+    config,
+  });
   t.after(() => lab.remove());
-  const [n1, n2, victim] = field.nodes;
+  const [n1, n2, victim] = cluster.nodes;
   assert.ok(n1 && n2 && victim);
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
   const prefer = `<rsc_location id="prefer" rsc="app" node="${victim.name}" score="50"/>`;
-  await field.give(n1, configuration(field, { constraints: prefer, resources: dummy("app") }));
+  await cluster.give(n1, configuration(cluster, { constraints: prefer, resources: dummy("app") }));
 
   for (const { what, lose, mend, refusal } of LOSSES) {
     await t.test(what, async () => {
-      await field.runs(n1, "app", (on) => on === victim.name);
-      const since = field.watch.events.length;
-      await lose(field, lab, victim);
-      await field.event(`${victim.name} fenced`, since, ({ code, node }) => code === "fenced" && node === victim.name);
-      await field.runs(n1, "app", (on) => on !== victim.name);
-      assert.equal(await field.ended(victim), "SIGKILL");
+      await cluster.runs(n1, "app", (on) => on === victim.name);
+      const since = cluster.watch.events.length;
+      await lose(cluster, lab, victim);
+      await cluster.event(
+        `${victim.name} fenced`,
+        since,
+        ({ code, node }) => code === "fenced" && node === victim.name,
+      );
+      await cluster.runs(n1, "app", (on) => on !== victim.name);
+      assert.equal(await cluster.ended(victim), "SIGKILL");
       if (refusal !== undefined) {
-        field.start(victim);
-        assert.equal(await field.ended(victim), EXIT.system);
-        assert.match(field.log(victim), refusal);
+        cluster.start(victim);
+        assert.equal(await cluster.ended(victim), EXIT.system);
+        assert.match(cluster.log(victim), refusal);
       }
       mend?.(lab, victim);
-      field.start(victim);
-      await field.together(...field.nodes);
+      cluster.start(victim);
+      await cluster.together(...cluster.nodes);
     });
   }
 
@@ -86,22 +93,22 @@ test("a cluster on corosync daemons survives every loss of a node", { skip: coro
     for (const votes of ["5", "3"]) {
       lab.run("exec", "n1", "corosync-quorumtool", "-e", votes);
       const wanted = `Quorum: 3 of ${votes} expected votes`;
-      await field.until(wanted, () => field.status(n1)?.quorum.reason.startsWith(wanted) || undefined);
+      await cluster.until(wanted, () => cluster.status(n1)?.quorum.reason.startsWith(wanted) || undefined);
     }
   });
 
-  await field.runs(n1, "app", (on) => on === victim.name);
-  const said = await Promise.all(field.nodes.map((node) => field.systole(node, "cib", "query")));
-  const [first, ...others] = said.map(({ out }) => parseXml(out));
+  await cluster.runs(n1, "app", (on) => on === victim.name);
+  const output = await Promise.all(cluster.nodes.map((node) => cluster.systole(node, "cib", "query")));
+  const [first, ...others] = output.map(({ out }) => parseXml(out));
   for (const other of others) assert.deepEqual(other, first);
 
   await t.test("a node that is stopped leaves, and is not fenced", async () => {
-    const since = field.watch.events.length;
-    await field.systole(victim, "stop");
-    assert.equal(await field.ended(victim), EXIT.ok);
-    await field.together(n1, n2);
-    await field.runs(n1, "app");
-    assert.ok(!field.watch.events.slice(since).some(({ code }) => code === "fenced"));
+    const since = cluster.watch.events.length;
+    await cluster.systole(victim, "stop");
+    assert.equal(await cluster.ended(victim), EXIT.ok);
+    await cluster.together(n1, n2);
+    await cluster.runs(n1, "app");
+    assert.ok(!cluster.watch.events.slice(since).some(({ code }) => code === "fenced"));
   });
 });
 
@@ -109,32 +116,34 @@ test("with Corosync's default timeouts, a machine failure blocks messages for se
   skip: corosyncMissing(),
 }, async (t) => {
   const lab = new CorosyncLab(3, "--no-pacemaker");
-  const field = await Field.create(t, { machines: (node, command) => [...lab.enter(node.name), ...command] });
+  const cluster = await ProcessCluster.create(t, {
+    machines: (node, command) => [...lab.enter(node.name), ...command],
+  });
   t.after(() => lab.remove());
-  const [n1, n2, victim] = field.nodes;
+  const [n1, n2, victim] = cluster.nodes;
   assert.ok(n1 && n2 && victim);
-  for (const node of field.nodes) {
+  for (const node of cluster.nodes) {
     const file = join(lab.folder, "cluster", node.name, "etc-corosync/corosync.conf");
-    const { out } = await field.systole(undefined, "import", file, "--transport", "corosync", "--node", node.name);
+    const { out } = await cluster.systole(undefined, "import", file, "--transport", "corosync", "--node", node.name);
     const { transport, detectionTimeoutMs } = JSON.parse(out);
     assert.deepEqual({ transport, detectionTimeoutMs }, { transport: { name: "corosync" }, detectionTimeoutMs: 8_030 });
-    field.configure(node, { transport, detectionTimeoutMs });
-    field.start(node);
+    cluster.configure(node, { transport, detectionTimeoutMs });
+    cluster.start(node);
   }
-  await field.together(...field.nodes);
-  await field.give(n1, configuration(field));
-  await field.runs(n1, "app");
-  const since = field.watch.events.length;
+  await cluster.together(...cluster.nodes);
+  await cluster.give(n1, configuration(cluster));
+  await cluster.runs(n1, "app");
+  const since = cluster.watch.events.length;
   lab.run("cut", victim.name);
   // Both survivors have messages for each other in the meantime.
-  await Promise.all([n1, n2].map((node) => field.systole(node, "resource", "cleanup", "app")));
-  await field.event("the lost node is fenced", since, ({ code }) => code === "fenced");
-  await field.together(n1, n2);
-  await field.runs(n1, "app", (on) => on !== victim.name);
-  const fenced = field.watch.events.slice(since).filter(({ code }) => code === "fenced");
+  await Promise.all([n1, n2].map((node) => cluster.systole(node, "resource", "cleanup", "app")));
+  await cluster.event("the lost node is fenced", since, ({ code }) => code === "fenced");
+  await cluster.together(n1, n2);
+  await cluster.runs(n1, "app", (on) => on !== victim.name);
+  const fenced = cluster.watch.events.slice(since).filter(({ code }) => code === "fenced");
   assert.deepEqual([...new Set(fenced.map(({ node }) => node))], [victim.name]);
   for (const node of [n1, n2])
-    assert.doesNotMatch(field.log(node, 10_000), /without it for a while|cannot be kept|acknowledges no messages/);
+    assert.doesNotMatch(cluster.log(node, 10_000), /without it for a while|cannot be kept|acknowledges no messages/);
 });
 
 test("the transport conforms over real daemons", { skip: corosyncMissing() }, async (t) => {
@@ -161,18 +170,18 @@ test("a client neither blocks on a hung daemon nor loses messages", {
   });
   await client.ask({ type: "join", group: "hang" }, "joined");
   const messages = 2_000;
-  const heard: number[] = [];
+  const received: number[] = [];
   const all = new Promise<void>((resolve) => {
     client.receive = (event) => {
-      if (event.type === "message" && heard.push(event.bytes.length) === messages) resolve();
+      if (event.type === "message" && received.push(event.bytes.length) === messages) resolve();
     };
   });
   lab.signalDaemon("n1", "STOP");
   const sizes = Array.from({ length: messages }, (_, index) => 1 + (index % 300));
   for (const size of sizes) client.send({ type: "send", bytes: new Uint8Array(size) });
   await client.ask({ type: "call" }, "here");
-  assert.deepEqual(heard, []);
+  assert.deepEqual(received, []);
   lab.signalDaemon("n1", "CONT");
   await all;
-  assert.deepEqual(heard, sizes);
+  assert.deepEqual(received, sizes);
 });

@@ -10,7 +10,7 @@ import { NODE_VERSION } from "../../runtime/packaging/node-release.ts";
 import { DEPENDS, SUGGESTS } from "../../runtime/packaging/relations.ts";
 import { bundledFiles, bundledManifest } from "../../runtime/plugin-host/catalogue/bundled.ts";
 import { ROOT } from "../docs/pages.ts";
-import { configuration, dummy, Field, type FieldNode, pairs, processesOf } from "../process/field.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster, pairs, processesOf } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
 import { SystemdMachines, systemdMissing, UNIT } from "./systemd-machine.ts";
 
@@ -27,26 +27,35 @@ umount /usr 2>/dev/null; rm -rf "$d"; exit $code`;
 const dpkgMissing = () => (spawnSync("dpkg", ["--version"]).status === 0 ? undefined : "missing: dpkg");
 const skip = systemdMissing() ?? networksMissing() ?? dpkgMissing() ?? layersMissing() ?? false;
 
-function build(folder: string, version: string): string {
-  const words = ["--import", "tsx", "runtime/packaging/debian.ts", "--quick", "--version", version, "--folder", folder];
-  execFileSync(process.execPath, words, { cwd: ROOT, stdio: ["ignore", "ignore", "inherit"] });
+function build(directory: string, version: string): string {
+  const args = [
+    "--import",
+    "tsx",
+    "runtime/packaging/debian.ts",
+    "--quick",
+    "--version",
+    version,
+    "--folder",
+    directory,
+  ];
+  execFileSync(process.execPath, args, { cwd: ROOT, stdio: ["ignore", "ignore", "inherit"] });
   const architecture = execFileSync("dpkg", ["--print-architecture"], { encoding: "utf8" }).trim();
-  return join(folder, `systole_${version}_${architecture}.deb`);
+  return join(directory, `systole_${version}_${architecture}.deb`);
 }
 
 /** n1 gets the package; the others run the local build. */
 async function begin(t: TestContext) {
   const machines = new SystemdMachines(({ name }) => (name === "n1" ? undefined : UNIT));
-  const field = await Field.create(t, { networks: true, machines: machines.command });
+  const field = await ProcessCluster.create(t, { networks: true, machines: machines.command });
   t.after(() => machines.remove());
   for (const node of field.nodes) field.start(node);
   const [one, two, three] = field.nodes;
   assert.ok(one && two && three);
-  const run = (program: string, ...words: string[]) => machines.run(one, program, ...words);
+  const run = (program: string, ...args: string[]) => machines.run(one, program, ...args);
   return { field, one, two, three, run };
 }
 
-function cluster(field: Field, home: FieldNode): string {
+function cluster(field: ProcessCluster, home: ClusterNode): string {
   const fencing = `<primitive id="power" class="stonith" type="systole:dummy"><instance_attributes id="power-i">${pairs("power", { directory: field.directory })}</instance_attributes></primitive>`;
   const constraints = `<rsc_location id="home" rsc="app" node="${home.name}" score="50"/>`;
   return configuration(field, { fencing, resources: dummy("app"), constraints });
@@ -109,8 +118,8 @@ test("lintian finds no error", { skip: dpkgMissing() ?? lintianMissing ?? false 
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   // Only a package made with --quick is not compressed.
   const quick = "uses-no-compression-for-control-tarball,uses-no-compression-for-data-tarball";
-  const words = ["--allow-root", "--fail-on", "error", "--suppress-tags", quick, build(directory, "0.1.0")];
-  const { status, stdout, stderr } = spawnSync("lintian", words, { encoding: "utf8" });
+  const args = ["--allow-root", "--fail-on", "error", "--suppress-tags", quick, build(directory, "0.1.0")];
+  const { status, stdout, stderr } = spawnSync("lintian", args, { encoding: "utf8" });
   assert.equal(status, 0, stdout + stderr);
 });
 

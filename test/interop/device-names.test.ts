@@ -17,7 +17,7 @@ import { FakePdu } from "../../runtime/testing/devices/pdu.ts";
 import { FakeRedfish } from "../../runtime/testing/devices/redfish.ts";
 import type { ByteDevice, HttpDevice } from "../../runtime/testing/devices/serve.ts";
 import { reasonOf } from "./fence-bench.ts";
-import { inOwnNetwork } from "./own-network.ts";
+import { inPrivateNetwork } from "./own-network.ts";
 
 /** The devices listen on only one of the name's addresses. */
 const [ADDRESS, NAME] = ["192.0.2.7", "device.example.org"];
@@ -41,7 +41,7 @@ async function serveHttps(device: HttpDevice, port: number, tls: ServerOptions):
   await once(server.listen(port, ADDRESS).unref(), "listening");
 }
 
-inOwnNetwork("fence devices by host name", { file: import.meta.url, hosts }, () => {
+inPrivateNetwork("fence devices by host name", { file: import.meta.url, hosts }, () => {
   const directory = mkdtempSync(join(tmpdir(), "systole-names-"));
   const ignore = () => undefined;
   const host = createPluginHost({

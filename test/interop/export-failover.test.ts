@@ -87,18 +87,18 @@ async function pacemakerWith(t: TestContext, agents: Agents, constraints: string
   const resources = Object.entries(agents).map(([name, parameters]) => resource(name, parameters));
   const all = `<configuration><resources><primitive id="power" class="stonith" type="fence_lab"/>${resources.join("")}</resources><constraints>${constraints}</constraints></configuration>`;
   on("n1", `cibadmin --modify --xml-text '${all}'`);
-  const calm = (node: string) => until(node, "crm_resource --wait --timeout 10s && echo calm", /calm/);
+  const settle = (node: string) => until(node, "crm_resource --wait --timeout 10s && echo calm", /calm/);
   const runs = async (node: string, role = ""): Promise<void> => {
     for (const name of Object.keys(agents))
       await until(node, `crm_resource --locate --resource ${name}`, new RegExp(`on: ${node}${role}$`, "m"));
     // Pending operations are listed too.
-    await calm(node);
+    await settle(node);
   };
   const failed = async (node: string): Promise<void> => {
     for (const name of Object.keys(agents))
       await until(node, "cibadmin --query --scope status", new RegExp(`fail-count-${name}#monitor`));
   };
-  return { lab, begin, calm, on, until, runs, failed };
+  return { lab, begin, calm: settle, on, until, runs, failed };
 }
 
 test("every bundled agent is covered", () => {
@@ -131,13 +131,13 @@ test("replicas restart, are promoted with the data when the primary's node dies,
   skip,
 }, async (t) => {
   const ban = `<rsc_location id="ban" rsc-pattern="-c$" role="Promoted" node="n2" score="-INFINITY"/>`;
-  const { lab, begin, calm, on, until, runs, failed } = await pacemakerWith(t, PROMOTABLE, ban, DATABASE);
+  const { lab, begin, calm: settle, on, until, runs, failed } = await pacemakerWith(t, PROMOTABLE, ban, DATABASE);
   const sql = (text: string): string => `psql -XAtq -U postgres -c '${text}'`;
   const copied = async (value: number): Promise<void> => {
     on("n1", `redis-cli set kept ${value}; ${sql(`create table kept${value} as select ${value}`)}`);
     await until("n2", "redis-cli get kept", new RegExp(`^${value}$`));
     await until("n2", sql(`table kept${value}`), new RegExp(`^${value}$`));
-    await calm("n2");
+    await settle("n2");
   };
   await runs("n1", " (Promoted|Master)");
   await copied(1);

@@ -33,21 +33,21 @@ function isRight(line: string): boolean {
 }
 
 describe("an exported fence device", () => {
-  const folder = mkdtempSync(join(tmpdir(), "systole-export-"));
-  const path = (name: string) => join(folder, "agents", name);
+  const directory = mkdtempSync(join(tmpdir(), "systole-export-"));
+  const path = (name: string) => join(directory, "agents", name);
 
   before(() => {
     for (const { device, name } of AGENTS) {
-      const words = [SYSTOLE, "export", "fence", device, join(folder, "agents"), "--as", name];
-      const { status, stderr } = spawnSync(process.execPath, words, { encoding: "utf8" });
+      const args = [SYSTOLE, "export", "fence", device, join(directory, "agents"), "--as", name];
+      const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
       assert.equal(status, 0, stderr);
     }
   });
-  after(() => rmSync(folder, { recursive: true, force: true }));
+  after(() => rmSync(directory, { recursive: true, force: true }));
 
   const simulators = { ipmi_sim: "openipmi", snmpd: "snmpd", python3: "python3", openssl: "openssl" };
   describe("does what the original does", { concurrency: true, skip: missing(simulators) }, () => {
-    const programs = join(folder, "programs");
+    const programs = join(directory, "programs");
     before(() => {
       mkdirSync(programs);
       const seen = new Set<string>();
@@ -60,7 +60,7 @@ describe("an exported fence device", () => {
     });
     for (const { name, variable, table, rows } of AGENTS) {
       test(`${name}, in ${rows} situations`, async () => {
-        const env = { PATH: programs, LAB_DIR: join(folder, table), [variable]: path(name) };
+        const env = { PATH: programs, LAB_DIR: join(directory, table), [variable]: path(name) };
         mkdirSync(env.LAB_DIR);
         const { stdout } = await run(CHECK, [table], { env }).catch((error: { readonly stdout: string }) => error);
         const lines = stdout.split("\n").filter((line) => /^(ok|FAIL) /.test(line));
@@ -74,15 +74,15 @@ describe("an exported fence device", () => {
   });
 
   test("takes its own parameters when it replaces no agent", () => {
-    const words = [SYSTOLE, "export", "fence", "dummy", join(folder, "agents")];
-    assert.equal(spawnSync(process.execPath, words).status, 0);
+    const args = [SYSTOLE, "export", "fence", "dummy", join(directory, "agents")];
+    assert.equal(spawnSync(process.execPath, args).status, 0);
     const ask = (input: string) =>
-      spawnSync(path("fence_dummy"), { encoding: "utf8", input: `directory=${folder}\n${input}` });
+      spawnSync(path("fence_dummy"), { encoding: "utf8", input: `directory=${directory}\n${input}` });
     assert.equal(ask("action=off\nport=n2\nnodename=n2\nother=1\n").status, 0);
     assert.deepEqual([ask("action=status\nplug=n2\n").status, ask("action=status\nplug=n3\n").status], [2, 0]);
     assert.match(ask("action=off\n").stderr, /plug is missing/);
     assert.match(ask("action=dance\nplug=n2\n").stderr, /Unsupported action "dance"/);
-    const again = spawnSync(process.execPath, words, { encoding: "utf8" });
+    const again = spawnSync(process.execPath, args, { encoding: "utf8" });
     assert.match(again.stderr, /exists.*--overwrite/);
   });
 
@@ -98,9 +98,9 @@ describe("an exported fence device", () => {
     process.getuid?.() === 0 ? missing({ stonith_admin: "pacemaker" }) : "root, to put it where Pacemaker looks";
   test("is found and validated by Pacemaker", { skip }, () => {
     const place = "/usr/sbin/fence_ipmilan";
-    const inPlace = (...words: readonly string[]) => {
+    const inPlace = (...args: readonly string[]) => {
       const script = `mount --bind "$0" ${place} && exec stonith_admin "$@"`;
-      return spawnSync("unshare", ["--mount", "sh", "-c", script, path("fence_ipmilan"), ...words], {
+      return spawnSync("unshare", ["--mount", "sh", "-c", script, path("fence_ipmilan"), ...args], {
         encoding: "utf8",
       });
     };

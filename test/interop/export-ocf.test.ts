@@ -13,15 +13,15 @@ import { LAB, missing } from "./fence-bench.ts";
 
 const SLEEP = { program: "/bin/sleep", arguments: "300" } as const;
 const OWN = fileURLToPath(new URL("../../plugins/agents", import.meta.url));
-const TELLS_THE_TIME = `import { defineResourceAgent, Type } from "systole/sdk";
+const TIME_REPORTING_AGENT = `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "clock", summary: "Tells the time that is left", parameters: Type.Object({}), permissions: {},
   monitor: async ({ remainingMs }) => ({ failed: "left: " + remainingMs() }), async start() {}, async stop() {},
 });`;
 
 describe("an exported agent", () => {
-  const folder = mkdtempSync(join(tmpdir(), "systole-ocf-"));
-  const agents = join(folder, "resource.d/systole");
+  const directory = mkdtempSync(join(tmpdir(), "systole-ocf-"));
+  const agents = join(directory, "resource.d/systole");
   const names = readdirSync(OWN).flatMap((entry) => (entry === "shared" ? [] : entry.replace(/\.ts$/, "")));
   before(() => {
     for (const name of names) {
@@ -31,9 +31,9 @@ describe("an exported agent", () => {
       assert.equal(status, 0, stderr);
     }
     // ocf-tester reads the metadata as the user nobody.
-    chmodSync(folder, 0o755);
+    chmodSync(directory, 0o755);
   });
-  after(() => rmSync(folder, { recursive: true, force: true }));
+  after(() => rmSync(directory, { recursive: true, force: true }));
 
   test("of each kind describes itself", () => {
     for (const name of names) {
@@ -44,14 +44,18 @@ describe("an exported agent", () => {
   });
 
   test("counts Node.js startup against its timeout", () => {
-    writeFileSync(join(folder, "clock.ts"), TELLS_THE_TIME);
-    const exported = spawnSync(process.execPath, [PROGRAM, "export", "ocf", join(folder, "clock.ts"), folder]);
+    writeFileSync(join(directory, "clock.ts"), TIME_REPORTING_AGENT);
+    const exported = spawnSync(process.execPath, [PROGRAM, "export", "ocf", join(directory, "clock.ts"), directory]);
     assert.equal(exported.status, 0, String(exported.stderr));
-    const slow = join(folder, "slow.cjs");
+    const slow = join(directory, "slow.cjs");
     writeFileSync(slow, "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2000);");
-    const given = { HA_VARLIB: folder, OCF_RESKEY_CRM_meta_timeout: `${WAIT_MS}`, NODE_OPTIONS: `--require ${slow}` };
+    const given = {
+      HA_VARLIB: directory,
+      OCF_RESKEY_CRM_meta_timeout: `${WAIT_MS}`,
+      NODE_OPTIONS: `--require ${slow}`,
+    };
     const env = { ...process.env, ...given };
-    const { stderr } = spawnSync(join(folder, "clock"), ["monitor"], { env, encoding: "utf8" });
+    const { stderr } = spawnSync(join(directory, "clock"), ["monitor"], { env, encoding: "utf8" });
     assert.ok(Number(/left: (\d+)/.exec(stderr)?.[1]) <= WAIT_MS - 2_000, stderr);
   });
 
@@ -60,11 +64,11 @@ describe("an exported agent", () => {
       ? missing({ corosync: "corosync", pacemakerd: "pacemaker", ip: "iproute2" })
       : "root, to make network namespaces";
   test("runs under Pacemaker: it fails over, and its clone is promoted", { skip }, async (t) => {
-    const env = { ...process.env, LAB_DIR: join(folder, "cluster") };
-    const run = (words: readonly string[]) => spawnSync(join(LAB, "real-cluster"), words, { env, encoding: "utf8" });
-    const lab = (...words: readonly string[]): string => {
-      const { status, stdout, stderr } = run(words);
-      assert.equal(status, 0, `${words.join(" ")}: ${stderr}${stdout}`);
+    const env = { ...process.env, LAB_DIR: join(directory, "cluster") };
+    const run = (args: readonly string[]) => spawnSync(join(LAB, "real-cluster"), args, { env, encoding: "utf8" });
+    const lab = (...args: readonly string[]): string => {
+      const { status, stdout, stderr } = run(args);
+      assert.equal(status, 0, `${args.join(" ")}: ${stderr}${stdout}`);
       return stdout;
     };
     const status = (): string => run(["exec", "n1", "crm_mon", "-1", "-r"]).stdout;
@@ -73,9 +77,9 @@ describe("an exported agent", () => {
     t.after(() => lab("down"));
     lab("up", "2");
     for (const node of ["n1", "n2"])
-      lab("exec", node, "mount", "--bind", join(folder, "resource.d"), "/usr/lib/ocf/resource.d");
+      lab("exec", node, "mount", "--bind", join(directory, "resource.d"), "/usr/lib/ocf/resource.d");
     await until("both nodes are there", (text) => text.includes("Online: [ n1 n2 ]"));
-    const change = (...words: readonly string[]): string => lab("exec", "n1", "cibadmin", "--create", ...words);
+    const change = (...args: readonly string[]): string => lab("exec", "n1", "cibadmin", "--create", ...args);
     lab("exec", "n1", "crm_attribute", "--type", "crm_config", "--name", "stonith-enabled", "--update", "false");
     const monitor = (id: string, role = "") =>
       `<op id="${id}-op${role}" name="monitor" interval="${role === "" ? 2 : 3}s" timeout="20s"${role}/>`;

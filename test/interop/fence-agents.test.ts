@@ -8,7 +8,7 @@ import { describeFenceAgent } from "../../runtime/plugin-host/catalogue/describe
 import { checkUse } from "../../runtime/plugin-host/catalogue/use-check.ts";
 import { InstalledFenceAgents } from "../../runtime/plugin-host/classes/installed-fence-agents.ts";
 import { pairs } from "../process/field.ts";
-import { inOwnNetwork } from "./own-network.ts";
+import { inPrivateNetwork } from "./own-network.ts";
 
 const DIRECTORY = "/usr/sbin";
 /** These cannot report whether a node is off. */
@@ -25,7 +25,7 @@ async function codes(type: string, parameters: Readonly<Record<string, string>>)
   return (await checkUse(parseXml(xml), async () => "no plugin", undefined, lookup)).map(({ code }) => code);
 }
 
-inOwnNetwork("all installed fence agents have their metadata", { file: import.meta.url, skip }, () => {
+inPrivateNetwork("all installed fence agents have their metadata", { file: import.meta.url, skip }, () => {
   for (const type of readdirSync(DIRECTORY).filter((name) => name.startsWith("fence_"))) {
     test(type, async () => {
       const [described] = await describeFenceAgent(type, lookup);

@@ -40,7 +40,7 @@ export async function freePort(protocol: "udp" | "tcp"): Promise<number> {
 }
 
 /** One simulator, and one node that uses it. */
-export class FenceBench {
+export class FenceHarness {
   readonly folder = mkdtempSync(join(tmpdir(), "systole-fence-"));
   readonly #simulator: string;
   readonly #host = createPluginHost({
@@ -63,10 +63,10 @@ export class FenceBench {
   }
 
   /** Runs a simulator command and returns its output. */
-  device(command: string, ...words: readonly string[]): string {
+  device(command: string, ...args: readonly string[]): string {
     const env = { ...process.env, LAB_DIR: this.folder };
-    const { status, stdout, stderr } = spawnSync(this.#simulator, [command, ...words], { encoding: "utf8", env });
-    assert.equal(status, 0, `${command} ${words.join(" ")}: ${stderr}`);
+    const { status, stdout, stderr } = spawnSync(this.#simulator, [command, ...args], { encoding: "utf8", env });
+    assert.equal(status, 0, `${command} ${args.join(" ")}: ${stderr}`);
     return stdout.trim();
   }
 

@@ -6,11 +6,11 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { reportAttribute } from "../../runtime/model/records/resource-report.ts";
-import { AgentsAtWork, missing } from "./agent-at-work.ts";
-import { Scene } from "./filesystem-scene.ts";
-import { type Parameters, type Resource, SITUATIONS } from "./filesystem-situations.ts";
+import { AgentHarness, missing } from "./agent-at-work.ts";
+import { FilesystemFixture } from "./filesystem-scene.ts";
+import { type Parameters, type Resource, SCENARIOS } from "./filesystem-situations.ts";
 import { agentsMissing } from "./ocf-field.ts";
-import { inOwnMounts } from "./own-mounts.ts";
+import { inPrivateMounts } from "./own-mounts.ts";
 
 const PROGRAMS = {
   "mkfs.ext4": "e2fsprogs",
@@ -23,8 +23,8 @@ const PROGRAMS = {
 };
 const CALL_MS = 30_000;
 
-function ours(agents: AgentsAtWork, scene: Scene, { directory = "data", ...rest }: Parameters): Resource {
-  const resource = agents.resource("filesystem", { ...rest, directory: scene.path(directory) }, directory);
+function ours(agents: AgentHarness, fixture: FilesystemFixture, { directory = "data", ...rest }: Parameters): Resource {
+  const resource = agents.resource("filesystem", { ...rest, directory: fixture.path(directory) }, directory);
   const succeeds = async (verb: "start" | "stop", timeoutMs = CALL_MS): Promise<boolean> => {
     const { outcome, reason } = await resource.call(verb, { timeoutMs });
     agents.said.push(`${verb}: ${outcome} ${reason ?? ""}`);
@@ -43,21 +43,24 @@ function ours(agents: AgentsAtWork, scene: Scene, { directory = "data", ...rest 
   };
 }
 
-function debians(scene: Scene, { device, directory = "data", type = "", options = "" }: Parameters): Resource {
+function debians(
+  fixture: FilesystemFixture,
+  { device, directory = "data", type = "", options = "" }: Parameters,
+): Resource {
   const call = async (verb: string, timeoutMs = CALL_MS): Promise<number | null> => {
     const env = {
       PATH: process.env["PATH"],
       OCF_ROOT: "/usr/lib/ocf",
       OCF_RESOURCE_INSTANCE: directory,
       OCF_RESKEY_device: device,
-      OCF_RESKEY_directory: scene.path(directory),
+      OCF_RESKEY_directory: fixture.path(directory),
       OCF_RESKEY_fstype: type,
       OCF_RESKEY_options: options,
       // It derives the number of its attempts from this, one a second.
       OCF_RESKEY_CRM_meta_timeout: "2000",
     };
-    const words = ["-s", "KILL", `${timeoutMs / 1_000}`, "/usr/lib/ocf/resource.d/heartbeat/Filesystem", verb];
-    const child = spawn("timeout", words, { env, cwd: "/", stdio: "ignore" });
+    const args = ["-s", "KILL", `${timeoutMs / 1_000}`, "/usr/lib/ocf/resource.d/heartbeat/Filesystem", verb];
+    const child = spawn("timeout", args, { env, cwd: "/", stdio: "ignore" });
     await once(child, "exit");
     return child.exitCode;
   };
@@ -73,23 +76,23 @@ function debians(scene: Scene, { device, directory = "data", type = "", options 
 
 function defineTests(): void {
   const page = readFileSync(new URL("../../docs/agents/filesystem.md", import.meta.url), "utf8");
-  for (const { name, play, expected, debian } of SITUATIONS) {
+  for (const { name, play, expected, debian } of SCENARIOS) {
     test(`${name}: filesystem`, async (t) => {
-      const [scene, agents] = [new Scene(), new AgentsAtWork()];
-      t.after(() => agents.close().finally(() => scene.close()));
-      const observed = await play(scene, (parameters) => ours(agents, scene, parameters));
+      const [fixture, agents] = [new FilesystemFixture(), new AgentHarness()];
+      t.after(() => agents.close().finally(() => fixture.close()));
+      const observed = await play(fixture, (parameters) => ours(agents, fixture, parameters));
       assert.deepEqual(observed, expected, `${JSON.stringify(observed)}\n${agents.said.join("\n")}`);
     });
     test(`${name}: Debian's Filesystem`, async (t) => {
-      const scene = new Scene();
-      t.after(() => scene.close());
-      assert.deepEqual(await play(scene, (parameters) => debians(scene, parameters)), { ...expected, ...debian });
+      const fixture = new FilesystemFixture();
+      t.after(() => fixture.close());
+      assert.deepEqual(await play(fixture, (parameters) => debians(fixture, parameters)), { ...expected, ...debian });
       assert.equal(page.includes(`| ${name} |`), debian !== undefined, "the page lists the differences, and no others");
     });
   }
 }
 
-inOwnMounts(
+inPrivateMounts(
   "filesystem and Debian's Filesystem in the same situations",
   import.meta.url,
   defineTests,

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { missing } from "./agent-at-work.ts";
-import { Scene } from "./filesystem-scene.ts";
-import { inOwnMounts } from "./own-mounts.ts";
+import { FilesystemFixture } from "./filesystem-scene.ts";
+import { inPrivateMounts } from "./own-mounts.ts";
 import { recipeCluster, recipesMissing } from "./recipe.ts";
 
 const skip =
@@ -14,11 +14,17 @@ const skip =
 
 function defineTests(): void {
   test("the recipe of filesystem", async (t) => {
-    const scene = new Scene();
+    const fixture = new FilesystemFixture();
     // The link that udev would make, in a private layer over /dev.
-    scene.sh(`mkdir dev work; mount -t overlay -o lowerdir=/dev,upperdir=dev,workdir=work overlay /dev
-      mkdir -p /dev/disk/by-label; ln -sf ${scene.disk("site")} /dev/disk/by-label/site`);
-    const { field, follow, sh, attempt, powerOff } = await recipeCluster(t).finally(() => t.after(() => scene.close()));
+    fixture.sh(`mkdir dev work; mount -t overlay -o lowerdir=/dev,upperdir=dev,workdir=work overlay /dev
+      mkdir -p /dev/disk/by-label; ln -sf ${fixture.disk("site")} /dev/disk/by-label/site`);
+    const {
+      field: cluster,
+      follow,
+      sh,
+      attempt,
+      powerOff,
+    } = await recipeCluster(t).finally(() => t.after(() => fixture.close()));
     const served = async (text: string): Promise<void> =>
       assert.equal(
         await eventually(() => sh("client", "curl -fsS --max-time 2 http://192.0.2.10/page"), "the page"),
@@ -26,18 +32,18 @@ function defineTests(): void {
       );
 
     await follow("docs/agents/filesystem.md");
-    const first = field.node(await field.runs(field.node("n1"), "site"));
+    const first = cluster.node(await cluster.runs(cluster.node("n1"), "site"));
     await sh(first, "echo one > /srv/site/page");
     await served("one");
 
-    const second = field.node(first.name === "n2" ? "n3" : "n2");
+    const second = cluster.node(first.name === "n2" ? "n3" : "n2");
     await sh(first, `systole resource move site-disk ${second.name} --wait`);
     await served("one");
     assert.notEqual((await attempt(first, "mountpoint /srv/site")).code, 0);
     await sh(second, "echo two > /srv/site/page; sync /srv/site/page");
 
     await powerOff(second);
-    await field.runs(first, "site", (on) => on !== second.name);
+    await cluster.runs(first, "site", (on) => on !== second.name);
     await served("two");
 
     const clone =
@@ -49,4 +55,4 @@ function defineTests(): void {
   });
 }
 
-inOwnMounts("the recipe of filesystem, in namespaces of its own", import.meta.url, defineTests, skip);
+inPrivateMounts("the recipe of filesystem, in namespaces of its own", import.meta.url, defineTests, skip);

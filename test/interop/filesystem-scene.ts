@@ -11,7 +11,7 @@ const SIZES = { ext4: "16M", btrfs: "128M", xfs: "320M" } as const;
 const O_PATH = 0o10000000;
 
 /** A scratch directory on tmpfs, and everything created in it. */
-export class Scene {
+export class FilesystemFixture {
   readonly #root = mkdtempSync(join(tmpdir(), "systole-scene-"));
   readonly #children: ChildProcess[] = [];
   readonly #loops: string[] = [];
@@ -78,14 +78,14 @@ print("ready", flush=True); time.sleep(1000)`;
     const server = openSync("/dev/fuse", "r+");
     this.#descriptors.push(server);
     const options = "fd=3,rootmode=40000,user_id=0,group_id=0";
-    const words = ["-i", "-c", "-t", "fuse.silent", "-o", options, "server:/export", this.path(name)];
-    execFileSync("mount", words, { stdio: ["ignore", "ignore", "inherit", server] });
+    const args = ["-i", "-c", "-t", "fuse.silent", "-o", options, "server:/export", this.path(name)];
+    execFileSync("mount", args, { stdio: ["ignore", "ignore", "inherit", server] });
     const script = `import os, sys, time; os.open(sys.argv[1], ${O_PATH}); print("ready", flush=True); time.sleep(1000)`;
     return await this.#start(["python3", "-c", script, this.path(name)]);
   }
 
-  async #start([program = "", ...words]: readonly string[]): Promise<() => boolean> {
-    const child = spawn(program, words, { cwd: "/", stdio: ["ignore", "pipe", "inherit"] });
+  async #start([program = "", ...args]: readonly string[]): Promise<() => boolean> {
+    const child = spawn(program, args, { cwd: "/", stdio: ["ignore", "pipe", "inherit"] });
     this.#children.push(child);
     await once(child.stdout, "data", { signal: AbortSignal.timeout(30_000) });
     // The state in /proc is current even before the `exit` event has arrived.

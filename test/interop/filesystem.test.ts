@@ -8,8 +8,8 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { AgentsAtWork } from "./agent-at-work.ts";
-import { inOwnMounts } from "./own-mounts.ts";
+import { AgentHarness } from "./agent-at-work.ts";
+import { inPrivateMounts } from "./own-mounts.ts";
 
 function run(program: string, ...args: readonly string[]): string {
   const { status, stdout, stderr } = spawnSync(program, args, { encoding: "utf8" });
@@ -30,18 +30,18 @@ async function occupant(directory: string, script: string): Promise<ChildProcess
   return child;
 }
 
-inOwnMounts("filesystem, in a mount namespace of its own", import.meta.url, () => {
+inPrivateMounts("filesystem, in a mount namespace of its own", import.meta.url, () => {
   describe("filesystem with the real mount", () => {
     let folder = "";
     let image = "";
-    let agents: AgentsAtWork;
+    let agents: AgentHarness;
 
     before(() => {
       folder = mkdtempSync(join(tmpdir(), "systole-mounts-"));
       image = join(folder, "disk.img");
       run("truncate", "--size", "16M", image);
       run("mkfs.ext4", "-q", image);
-      agents = new AgentsAtWork();
+      agents = new AgentHarness();
     });
     after(async () => {
       await agents?.close();
@@ -117,8 +117,11 @@ inOwnMounts("filesystem, in a mount namespace of its own", import.meta.url, () =
         [null, "SIGKILL"],
       ]);
       assert.ok(!isMounted(directory));
-      const told = agents.said.filter((line) => line.includes(directory)).join("\n");
-      assert.match(told, new RegExp(`Sent SIGTERM.*\\b${polite.pid} \\(sh\\)[\\s\\S]*Killed.*\\b${deaf.pid} \\(sh\\)`));
+      const logged = agents.said.filter((line) => line.includes(directory)).join("\n");
+      assert.match(
+        logged,
+        new RegExp(`Sent SIGTERM.*\\b${polite.pid} \\(sh\\)[\\s\\S]*Killed.*\\b${deaf.pid} \\(sh\\)`),
+      );
     });
 
     test("a stop waits until a container has released the disk", async () => {

@@ -27,40 +27,40 @@ export function heartbeatMissing(): string | false {
 
 /** One cluster, removed when the test ends. */
 export class HeartbeatLab {
-  readonly #folder = mkdtempSync(join(tmpdir(), "systole-heartbeat-"));
-  readonly #env = { ...process.env, LAB_DIR: join(this.#folder, "lab") };
+  readonly #directory = mkdtempSync(join(tmpdir(), "systole-heartbeat-"));
+  readonly #env = { ...process.env, LAB_DIR: join(this.#directory, "lab") };
   readonly #ours: readonly Ours[];
   readonly #children = new Map<Ours, ChildProcess>();
 
   /** Starts the daemons. The remaining arguments are passed to the lab. */
-  constructor(t: TestContext, daemons: number, ours: readonly Ours[], ...words: readonly string[]) {
+  constructor(t: TestContext, daemons: number, ours: readonly Ours[], ...args: readonly string[]) {
     this.#ours = ours;
     t.after(() => {
       this.run("down");
-      rmSync(this.#folder, { recursive: true, force: true });
+      rmSync(this.#directory, { recursive: true, force: true });
     });
-    createKeyFile(join(this.#folder, "cluster.key"));
-    this.run("up", `${daemons}`, "--peers", ours.map((name) => `${name}=${ADDRESSES[name]}`).join(), ...words);
+    createKeyFile(join(this.#directory, "cluster.key"));
+    this.run("up", `${daemons}`, "--peers", ours.map((name) => `${name}=${ADDRESSES[name]}`).join(), ...args);
   }
 
-  run(...words: readonly string[]): string {
-    const { status, stdout, stderr } = spawnSync(join(LAB, "real-heartbeat"), words, {
+  run(...args: readonly string[]): string {
+    const { status, stdout, stderr } = spawnSync(join(LAB, "real-heartbeat"), args, {
       env: this.#env,
       encoding: "utf8",
     });
-    assert.equal(status, 0, `${words.join(" ")}: ${stderr}${stdout}`);
+    assert.equal(status, 0, `${args.join(" ")}: ${stderr}${stdout}`);
     return stdout;
   }
 
   /** Starts a node of Systole with n1's files, as an administrator copies them. */
   start(name: Ours, authkeys = readFileSync(this.#file("n1", "authkeys"), "utf8")): void {
-    const folder = join(this.#folder, name);
-    mkdirSync(folder, { recursive: true });
+    const directory = join(this.#directory, name);
+    mkdirSync(directory, { recursive: true });
     // With ucast, n1's file names all nodes but n1.
     const haCf = readFileSync(this.#file("n1", "ha.cf"), "utf8");
     const more = haCf.includes("ucast") ? "ucast eth0 10.78.0.1\n" : "";
-    writeFileSync(join(folder, "ha.cf"), `${haCf}\n${more}`);
-    writeFileSync(join(folder, "authkeys"), authkeys, { mode: 0o600 });
+    writeFileSync(join(directory, "ha.cf"), `${haCf}\n${more}`);
+    writeFileSync(join(directory, "authkeys"), authkeys, { mode: 0o600 });
     const nodes = this.#ours.map((one, index) => ({
       id: index + 1,
       name: one,
@@ -70,16 +70,19 @@ export class HeartbeatLab {
       cluster: "interop",
       node: name,
       nodes,
-      keyFile: join(this.#folder, "cluster.key"),
-      stateDirectory: join(folder, "state"),
-      socket: join(folder, "control.sock"),
+      keyFile: join(this.#directory, "cluster.key"),
+      stateDirectory: join(directory, "state"),
+      socket: join(directory, "control.sock"),
       log: { level: "debug" },
-      transport: { name: "heartbeat", parameters: { haCf: join(folder, "ha.cf"), authkeys: join(folder, "authkeys") } },
+      transport: {
+        name: "heartbeat",
+        parameters: { haCf: join(directory, "ha.cf"), authkeys: join(directory, "authkeys") },
+      },
     };
-    writeFileSync(join(folder, "node.json"), JSON.stringify(config));
-    const log = openSync(join(folder, "log"), "a");
-    const words = ["exec", name, process.execPath, PROGRAM, "node", join(folder, "node.json")];
-    const child = spawn(join(LAB, "real-heartbeat"), words, { env: this.#env, stdio: ["ignore", log, log] });
+    writeFileSync(join(directory, "node.json"), JSON.stringify(config));
+    const log = openSync(join(directory, "log"), "a");
+    const args = ["exec", name, process.execPath, PROGRAM, "node", join(directory, "node.json")];
+    const child = spawn(join(LAB, "real-heartbeat"), args, { env: this.#env, stdio: ["ignore", log, log] });
     closeSync(log);
     this.#children.set(name, child);
   }
@@ -95,8 +98,8 @@ export class HeartbeatLab {
 
   /** The log of a Systole node or a daemon. */
   log(name: string): string {
-    const file = join(this.#folder, name, "log");
-    const daemonLog = join(this.#folder, "lab", name, "log", "ha-log");
+    const file = join(this.#directory, name, "log");
+    const daemonLog = join(this.#directory, "lab", name, "log", "ha-log");
     return [file, daemonLog]
       .filter((one) => existsSync(one))
       .map((one) => readFileSync(one, "utf8"))
@@ -121,11 +124,11 @@ export class HeartbeatLab {
 
   /** Command prefix that runs a program in a node's network namespace. */
   enter(node: string): readonly string[] {
-    return enterMachine(join(this.#folder, "lab", node, "pid"));
+    return enterMachine(join(this.#directory, "lab", node, "pid"));
   }
 
   #file(node: string, name: string): string {
-    return join(this.#folder, "lab", node, "ha.d", name);
+    return join(this.#directory, "lab", node, "ha.d", name);
   }
 
   /** Restarts a daemon so that it drops a fraction of the packets that it sends and receives, using Heartbeat's own test hook. */

@@ -7,9 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { AgentsAtWork, missing } from "./agent-at-work.ts";
-import { inOwnNetwork } from "./own-network.ts";
-import { ocfAgentMissing, type Parameters, type Situation, sideBySide } from "./side-by-side.ts";
+import { AgentHarness, missing } from "./agent-at-work.ts";
+import { inPrivateNetwork } from "./own-network.ts";
+import { ocfAgentMissing, type Parameters, type Scenario, sideBySide } from "./side-by-side.ts";
 
 const V4 = { address: "192.0.2.10/24", device: "eth0" };
 const V6 = { address: "2001:db8::10/64", device: "eth0" };
@@ -35,7 +35,7 @@ function reset(): void {
 END`);
 }
 
-function heard(family: "arp" | "ip6"): number {
+function announcementCount(family: "arp" | "ip6"): number {
   return Number(/packets (\d+)/.exec(sh(`ip netns exec neighbour nft list table ${family} heard`))?.[1]);
 }
 
@@ -50,14 +50,14 @@ function translate({ address = "", device = "" }: Parameters): Parameters {
 
 const FIXED = "192.0.2.1/24 2001:db8::1/64";
 
-function lifeCycle(parameters: Parameters, family: "arp" | "ip6"): Situation {
+function lifeCycle(parameters: Parameters, family: "arp" | "ip6"): Scenario {
   return {
     async play({ resource }) {
       const vip = resource(parameters);
       const started = [await vip("monitor"), await vip("start"), await vip("start"), await vip("monitor")];
-      await eventually(() => heard(family) >= 3, "three announcements", {
+      await eventually(() => announcementCount(family) >= 3, "three announcements", {
         timeoutMs: 20_000,
-        state: () => heard(family),
+        state: () => announcementCount(family),
       });
       return [...started, await vip("stop"), await vip("stop"), await vip("monitor"), addresses()];
     },
@@ -65,7 +65,7 @@ function lifeCycle(parameters: Parameters, family: "arp" | "ip6"): Situation {
   };
 }
 
-const SITUATIONS: Readonly<Record<string, Situation>> = {
+const SITUATIONS: Readonly<Record<string, Scenario>> = {
   "An IPv4 address comes, is announced several times, and goes": lifeCycle(V4, "arp"),
   "An IPv6 address comes, is announced several times, and goes": lifeCycle(V6, "ip6"),
   "Somebody has removed the address": {
@@ -160,7 +160,7 @@ function withOnlyIp(t: TestContext) {
   const path = mkdtempSync(join(tmpdir(), "systole-path-"));
   const install = (program: string) => symlinkSync(sh(`command -v ${program}`), join(path, program));
   install("ip");
-  const agents = new AgentsAtWork(path);
+  const agents = new AgentHarness(path);
   t.after(async () => {
     await agents.close();
     rmSync(path, { recursive: true });
@@ -171,7 +171,7 @@ function withOnlyIp(t: TestContext) {
 
 const skip = ocfAgentMissing("IPaddr2") || missing({ arping: "iputils-arping", sysctl: "procps", nft: "nftables" });
 
-inOwnNetwork("ip-address beside IPaddr2", { file: import.meta.url, skip }, () => {
+inPrivateNetwork("ip-address beside IPaddr2", { file: import.meta.url, skip }, () => {
   sh("mount -t sysfs sysfs /sys; mount -t tmpfs run /run; ip netns add neighbour");
   sideBySide({ ours: "ip-address", theirs: "IPaddr2", translate, reset }, SITUATIONS);
 
@@ -186,9 +186,12 @@ inOwnNetwork("ip-address beside IPaddr2", { file: import.meta.url, skip }, () =>
       await vip.does("start");
       assert.equal(await vip.state(), "running");
       assert.match(report() ?? "", new RegExp(`degraded.*${program} is not installed`));
-      assert.equal(heard(family), 0);
+      assert.equal(announcementCount(family), 0);
       install(program);
-      await eventually(async () => (await vip.state()) === "running" && heard(family) > 0, "an announcement");
+      await eventually(
+        async () => (await vip.state()) === "running" && announcementCount(family) > 0,
+        "an announcement",
+      );
       assert.equal(report(), undefined);
     });
   }
@@ -200,9 +203,9 @@ inOwnNetwork("ip-address beside IPaddr2", { file: import.meta.url, skip }, () =>
     t.after(() => sh("ip address del 192.0.2.10/32 dev lo"));
     const vip = agents.resource("ip-address", V4);
     const monitors = async (count: number): Promise<number> => {
-      const before = heard("arp");
+      const before = announcementCount("arp");
       for (let done = 0; done < count; done += 1) assert.equal(await vip.state(), "running");
-      return heard("arp") - before;
+      return announcementCount("arp") - before;
     };
     await vip.does("start");
     assert.ok((await monitors(4)) >= 2);

@@ -5,8 +5,8 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { type TestContext, test } from "node:test";
-import { AgentsAtWork, missing } from "./agent-at-work.ts";
-import { inOwnNetwork } from "./own-network.ts";
+import { AgentHarness, missing } from "./agent-at-work.ts";
+import { inPrivateNetwork } from "./own-network.ts";
 
 const PROBE = { intervalMs: 0 };
 
@@ -32,7 +32,7 @@ function reset(own = "192.0.2.1/24"): void {
 
 /** Runs the agent in a separate process. */
 function node(t: TestContext) {
-  const agents = new AgentsAtWork();
+  const agents = new AgentHarness();
   t.after(() => agents.close());
   return (id: string, address: string, source = "true") => ({
     ...agents.resource("ip-address", { address, device: "eth0", source }, id),
@@ -42,7 +42,7 @@ function node(t: TestContext) {
 
 const skip = missing({ arping: "iputils-arping", sysctl: "procps", ss: "iproute2" });
 
-inOwnNetwork("ip-address and the node's routes", { file: import.meta.url, skip }, () => {
+inPrivateNetwork("ip-address and the node's routes", { file: import.meta.url, skip }, () => {
   sh("mount -t sysfs sysfs /sys");
 
   for (const [name, own, prefix, isApart] of [

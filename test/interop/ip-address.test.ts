@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { AgentsAtWork } from "./agent-at-work.ts";
+import { AgentHarness } from "./agent-at-work.ts";
 
 const HERE = `systole-ip-${process.pid}-a`;
 const THERE = `systole-ip-${process.pid}-b`;
@@ -36,21 +36,21 @@ function ip(...args: readonly string[]): string {
 
 /** A directory of wrappers that run the programs in this node's namespace. */
 function programsInside(): string {
-  const folder = mkdtempSync(join(tmpdir(), "systole-ip-"));
+  const directory = mkdtempSync(join(tmpdir(), "systole-ip-"));
   const path = (program: string) => spawnSync("which", [program], { encoding: "utf8" }).stdout.trim();
   for (const program of ["ip", "arping", "sysctl"]) {
     const text = `#!/bin/sh\nexec ${path("ip")} netns exec ${HERE} ${path(program)} "$@"\n`;
-    writeFileSync(join(folder, program), text);
-    chmodSync(join(folder, program), 0o755);
+    writeFileSync(join(directory, program), text);
+    chmodSync(join(directory, program), 0o755);
   }
-  return folder;
+  return directory;
 }
 
 const lacking = missing();
 
 describe("ip-address with the real ip", { skip: lacking === undefined ? false : `missing: ${lacking}` }, () => {
-  let folder = "";
-  let agents: AgentsAtWork;
+  let directory = "";
+  let agents: AgentHarness;
 
   before(async () => {
     for (const namespace of [HERE, THERE]) ip("netns", "add", namespace);
@@ -64,17 +64,17 @@ describe("ip-address with the real ip", { skip: lacking === undefined ? false : 
     }
     ip("-n", THERE, "address", "add", "2001:db8::2/64", "dev", DEVICE, "nodad");
     await linkSettles();
-    folder = programsInside();
-    agents = new AgentsAtWork(`${folder}:${process.env["PATH"]}`);
+    directory = programsInside();
+    agents = new AgentHarness(`${directory}:${process.env["PATH"]}`);
   });
   after(async () => {
     await agents?.close();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
     for (const namespace of [HERE, THERE]) if (existsSync(`/run/netns/${namespace}`)) ip("netns", "del", namespace);
   });
 
   /** Gives the neighbour a stale entry for the address, which `perform` must correct. */
-  const teaches = async (address: string, perform: () => Promise<void>): Promise<void> => {
+  const assertAnnounces = async (address: string, perform: () => Promise<void>): Promise<void> => {
     ip("-n", THERE, "neigh", "replace", address, "lladdr", WRONG_PLACE, "dev", DEVICE, "nud", "stale");
     await perform();
     const mac = /link\/ether (\S+)/.exec(ip("-n", HERE, "link", "show", DEVICE))?.[1];
@@ -89,7 +89,7 @@ describe("ip-address with the real ip", { skip: lacking === undefined ? false : 
     test(`${address} comes, is known to a neighbour, and goes`, async () => {
       const resource = agents.resource("ip-address", { address, prefix, device: DEVICE }, `ip-${prefix}`);
       assert.equal(await resource.state(), "stopped");
-      await teaches(address, async () => await resource.does("start"));
+      await assertAnnounces(address, async () => await resource.does("start"));
       await resource.does("start");
       assert.equal(await resource.state(), "running");
       await resource.does("stop");
@@ -151,13 +151,13 @@ describe("ip-address with the real ip", { skip: lacking === undefined ? false : 
     ip("-n", THERE, "link", "set", DEVICE, "down");
     ip("-n", THERE, "link", "set", DEVICE, "up");
     await linkSettles();
-    const looks = async () => assert.equal(await resource.state(), "running");
-    await teaches("192.0.2.70", async () => await teaches("2001:db8::70", looks));
+    const assertRunning = async () => assert.equal(await resource.state(), "running");
+    await assertAnnounces("192.0.2.70", async () => await assertAnnounces("2001:db8::70", assertRunning));
     assert.deepEqual(
       agents.said.filter((line) => line.includes("Announcing")),
       [`info Announcing ${address} again on ${DEVICE}: the link was lost meanwhile.`],
     );
-    await looks();
+    await assertRunning();
     await resource.does("stop");
   });
 

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { DeviceOutcome } from "../../runtime/services/calls.ts";
-import { ADDRESS, FenceBench, freePort, missing, reasonOf } from "./fence-bench.ts";
+import { ADDRESS, FenceHarness, freePort, missing, reasonOf } from "./fence-bench.ts";
 
 const ENGINES = [
   { engine: "openipmi", needs: { ipmi_sim: "openipmi" }, suites: ["auto", "3"] },
@@ -13,25 +13,25 @@ const ENGINES = [
 
 for (const { engine, needs, suites } of ENGINES) {
   describe(`ipmi with a BMC of ${engine}`, { skip: missing(needs) }, () => {
-    const bench = new FenceBench("bmc-sim");
+    const harness = new FenceHarness("bmc-sim");
     let port = 0;
     const account = () => ({ port: `${port}`, username: "admin", password: "secret" });
-    const call = async (wanted: Parameters<FenceBench["call"]>[0], changes = {}): Promise<DeviceOutcome> =>
-      await bench.call(wanted, "systole:ipmi", { addresses: ADDRESS, ...account(), ...changes });
+    const call = async (wanted: Parameters<FenceHarness["call"]>[0], changes = {}): Promise<DeviceOutcome> =>
+      await harness.call(wanted, "systole:ipmi", { addresses: ADDRESS, ...account(), ...changes });
     const fails = async (message: RegExp, changes = {}): Promise<void> =>
       assert.match(reasonOf(await call("power", { answerTimeout: "50ms", ...changes })), message);
 
     before(async () => {
       port = await freePort("udp");
-      bench.device("start", "--engine", engine, "--port", `${port}`);
+      harness.device("start", "--engine", engine, "--port", `${port}`);
     });
-    after(() => bench.close());
+    after(() => harness.close());
 
     test("reads and switches power with each supported cipher suite", async () => {
       for (const cipherSuite of suites) {
         for (const want of ["off", "off", "on", "on"] as const) {
           assert.deepEqual(await call(want, { cipherSuite }), { outcome: "done" }, `${want} with suite ${cipherSuite}`);
-          assert.equal(bench.device("power"), want);
+          assert.equal(harness.device("power"), want);
           assert.deepEqual(await call("power", { cipherSuite }), { outcome: "power", power: want });
         }
       }
@@ -45,10 +45,10 @@ for (const { engine, needs, suites } of ENGINES) {
     });
 
     test("a switch that does nothing leaves the power on", async () => {
-      bench.device("fault", "ignore");
+      harness.device("fault", "ignore");
       await call("off");
       assert.deepEqual(await call("power"), { outcome: "power", power: "on" });
-      bench.device("fault", "none");
+      harness.device("fault", "none");
     });
 
     const withoutAgent = missing({ fence_ipmilan: "fence-agents", ipmitool: "ipmitool" });
@@ -56,31 +56,31 @@ for (const { engine, needs, suites } of ENGINES) {
       const { port: ipport, ...user } = account();
       const parameters = { ip: ADDRESS, ipport, ...user, lanplus: "1", cipher: "3", power_wait: "0" };
       for (const want of ["off", "on"] as const) {
-        assert.deepEqual(await bench.call(want, "fence_ipmilan", parameters), { outcome: "done" });
-        assert.equal(bench.device("power"), want);
-        assert.deepEqual(await bench.call("power", "fence_ipmilan", parameters), { outcome: "power", power: want });
+        assert.deepEqual(await harness.call(want, "fence_ipmilan", parameters), { outcome: "done" });
+        assert.equal(harness.device("power"), want);
+        assert.deepEqual(await harness.call("power", "fence_ipmilan", parameters), { outcome: "power", power: want });
       }
-      assert.deepEqual(await bench.call("check", "fence_ipmilan", parameters), { outcome: "done" });
-      const refused = await bench.call("power", "fence_ipmilan", { ...parameters, password: "hush" });
+      assert.deepEqual(await harness.call("check", "fence_ipmilan", parameters), { outcome: "done" });
+      const refused = await harness.call("power", "fence_ipmilan", { ...parameters, password: "hush" });
       assert.match(reasonOf(refused), /^fence_ipmilan failed at "status" with exit code 1: /);
     });
 
     if (engine === "py") {
       test("a lossy network only adds delay", async () => {
         for (const fault of ["drop:2", "drop:3", "dup", "delay:30"]) {
-          bench.device("fault", fault);
+          harness.device("fault", fault);
           for (const want of ["off", "on"] as const) {
             assert.deepEqual(
               await call(want, { answerTimeout: "100ms" }),
               { outcome: "done" },
               `${want} with ${fault}`,
             );
-            assert.equal(bench.device("power"), want, fault);
+            assert.equal(harness.device("power"), want, fault);
           }
         }
-        bench.device("fault", "deaf");
+        harness.device("fault", "deaf");
         await fails(/does not answer/);
-        bench.device("fault", "none");
+        harness.device("fault", "none");
       });
     }
   });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
-import { configuration, Field } from "../process/field.ts";
+import { configuration, ProcessCluster } from "../process/field.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 import { ADDRESSES, HeartbeatLab, heartbeatMissing } from "./heartbeat-lab.ts";
 
@@ -12,32 +12,32 @@ const LEAST_BYTES = 2 ** 20;
 const ATTRIBUTES = 350;
 const ATTRIBUTE_BYTES = 750;
 
-async function carryLargeConfiguration(field: Field): Promise<void> {
-  const [first, second, third] = field.nodes;
+async function carryLargeConfiguration(cluster: ProcessCluster): Promise<void> {
+  const [first, second, third] = cluster.nodes;
   assert.ok(first && second && third);
   const large = Object.fromEntries(
     Array.from({ length: ATTRIBUTES }, (_, at) => [`a${at}`, randomBytes(ATTRIBUTE_BYTES).toString("base64")]),
   );
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
-  await field.give(first, configuration(field, { attributes: () => large }));
-  await field.runs(first, "app");
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  await cluster.give(first, configuration(cluster, { attributes: () => large }));
+  await cluster.runs(first, "app");
 
-  const since = field.watch.events.length;
-  await field.systole(third, "stop");
-  assert.equal(await field.ended(third), 0);
-  await field.together(first, second);
+  const since = cluster.watch.events.length;
+  await cluster.systole(third, "stop");
+  assert.equal(await cluster.ended(third), 0);
+  await cluster.together(first, second);
   const changed = { ...large, a0: "another" };
-  await field.give(first, configuration(field, { attributes: () => changed }));
-  field.start(third);
-  await field.together(...field.nodes);
+  await cluster.give(first, configuration(cluster, { attributes: () => changed }));
+  cluster.start(third);
+  await cluster.together(...cluster.nodes);
 
-  const said = await Promise.all(field.nodes.map((node) => field.systole(node, "cib", "query")));
-  for (const { out } of said) {
+  const output = await Promise.all(cluster.nodes.map((node) => cluster.systole(node, "cib", "query")));
+  for (const { out } of output) {
     assert.ok(out.length > LEAST_BYTES, `${out.length} bytes`);
-    assert.equal(out.split('value="another"').length - 1, field.nodes.length);
+    assert.equal(out.split('value="another"').length - 1, cluster.nodes.length);
   }
-  assert.ok(!field.watch.events.slice(since).some(({ code }) => code === "fenced"), "nobody seemed to be lost");
+  assert.ok(!cluster.watch.events.slice(since).some(({ code }) => code === "fenced"), "nobody seemed to be lost");
 }
 
 test("1 MB over corosync", { skip: corosyncMissing() }, async (t) => {
@@ -45,7 +45,7 @@ test("1 MB over corosync", { skip: corosyncMissing() }, async (t) => {
   t.after(() => lab.remove());
   const config = { transport: { name: "corosync" }, detectionTimeoutMs: 10_000, mainSilenceMs: 30_000 };
   await carryLargeConfiguration(
-    await Field.create(t, { config, machines: (node, command) => [...lab.enter(node.name), ...command] }),
+    await ProcessCluster.create(t, { config, machines: (node, command) => [...lab.enter(node.name), ...command] }),
   );
 });
 
@@ -57,11 +57,11 @@ test("1 MB over heartbeat, beside a real daemon", { skip: heartbeatMissing() }, 
     links: [{ address, port: 694 }],
   }));
   const transport = { name: "heartbeat", parameters: lab.files("n1") };
-  const field = await Field.create(t, {
+  const cluster = await ProcessCluster.create(t, {
     prefix: "ts",
     machines: (node, command) => [...lab.enter(node.name), ...command],
     config: { nodes: links, transport, detectionTimeoutMs: 5_000, mainSilenceMs: 30_000 },
   });
-  await carryLargeConfiguration(field);
+  await carryLargeConfiguration(cluster);
   lab.sees("n1", "ts1", "active");
 });

@@ -9,11 +9,11 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { Field } from "../process/field.ts";
+import { ProcessCluster } from "../process/field.ts";
 import { listen, scratchDirectory, selfSigned } from "../process/standard/sandboxed.ts";
 import { missing } from "./agent-at-work.ts";
 import { agentName, LIBRARY_AGENTS, writeLibraryAgent } from "./library-agents.ts";
-import { inOwnNetwork } from "./own-network.ts";
+import { inPrivateNetwork } from "./own-network.ts";
 
 const POSTGRESQL = "/usr/lib/postgresql";
 const skip = existsSync(POSTGRESQL)
@@ -99,33 +99,35 @@ async function services(t: TestContext): Promise<Readonly<Record<string, Service
   };
 }
 
-inOwnNetwork("npm libraries in a cluster", { file: import.meta.url, skip }, () => {
+inPrivateNetwork("npm libraries in a cluster", { file: import.meta.url, skip }, () => {
   test("each agent starts, monitors and stops its service, on one node and then on another", async (t) => {
     const all = await services(t);
-    const field = await Field.create(t, { config: { mainSilenceMs: 60_000, sandbox: { requireSandbox: true } } });
-    const [first, second] = [field.node("n1"), field.node("n2")];
-    const systole = async (...words: string[]) => {
-      const { code, out, err } = await field.systole(first, ...words);
-      assert.equal(code, 0, `${words.slice(0, 3).join(" ")}: ${out}${err}\n${field.log(first, 5)}`);
+    const cluster = await ProcessCluster.create(t, {
+      config: { mainSilenceMs: 60_000, sandbox: { requireSandbox: true } },
+    });
+    const [first, second] = [cluster.node("n1"), cluster.node("n2")];
+    const systole = async (...args: string[]) => {
+      const { code, out, err } = await cluster.systole(first, ...args);
+      assert.equal(code, 0, `${args.slice(0, 3).join(" ")}: ${out}${err}\n${cluster.log(first, 5)}`);
     };
-    for (const node of field.nodes) field.start(node);
-    await field.together(...field.nodes);
+    for (const node of cluster.nodes) cluster.start(node);
+    await cluster.together(...cluster.nodes);
     await systole("property", "set", "stonith-enabled", "false", "--yes");
     for (const [library, agent] of Object.entries(LIBRARY_AGENTS)) {
       await t.test(library, async () => {
         const [name, service] = [agentName(library), all[library]];
-        await systole("plugin", "add", writeLibraryAgent(library, agent, field.directory), "--yes");
+        await systole("plugin", "add", writeLibraryAgent(library, agent, cluster.directory), "--yes");
         const parameters = service?.parameters ?? ["target=none"];
         await systole("resource", "create", name, name, ...parameters.flatMap((pair) => ["--param", pair]));
-        const target = (await field.runs(first, name)) === second.name ? first : second;
+        const target = (await cluster.runs(first, name)) === second.name ? first : second;
         assert.notEqual(service?.isOn(), false);
         await systole("resource", "move", name, target.name, "--yes");
-        await field.runs(first, name, (on) => on === target.name);
+        await cluster.runs(first, name, (on) => on === target.name);
         await systole("resource", "stop", name, "--yes", "--wait");
         assert.notEqual(service?.isOn(), true);
       });
     }
-    const troubles = field.watch.events.filter(
+    const troubles = cluster.watch.events.filter(
       ({ severity, code }) => severity === "error" || code === "permission-denied",
     );
     assert.deepEqual(troubles, []);

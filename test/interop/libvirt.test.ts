@@ -36,7 +36,7 @@ function machineAfter(...history: string[]) {
     }
     assert.fail(`virsh ${command} did not end, ${ATTEMPTS} times`);
   };
-  const world = createFakeWorld({ commands: { virsh: (words) => run(words.slice(3).join(" ")) } });
+  const world = createFakeWorld({ commands: { virsh: (args) => run(args.slice(3).join(" ")) } });
   return { ctx: world.context({ uri: URI }), run };
 }
 

@@ -5,11 +5,11 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { Field } from "../process/field.ts";
+import type { ProcessCluster } from "../process/field.ts";
 import { LINKS } from "../process/networks.ts";
 import { missing } from "./agent-at-work.ts";
 import { agentsMissing, begin, first, inside, perNode, promotable, promoted } from "./ocf-field.ts";
-import { answers } from "./replicated.ts";
+import { pollUntil } from "./replicated.ts";
 
 const skip =
   agentsMissing("heartbeat/mariadb") || missing({ mariadbd: "mariadb-server", mariadb: "mariadb-client", bc: "bc" });
@@ -22,14 +22,14 @@ CREATE DATABASE shop; CREATE TABLE shop.colours (name VARCHAR(20) PRIMARY KEY);
 SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos;`;
 
 /** Creates one database and copies it to each node, as an administrator would. Its first changes are in the binary log, where the agent compares positions. */
-function makeDatabases(field: Field): (node: string) => string {
-  chmodSync(field.directory, 0o711);
-  const home = join(field.directory, "mariadb");
-  const folder = (node: string): string => join(home, node);
+function makeDatabases(cluster: ProcessCluster): (node: string) => string {
+  chmodSync(cluster.directory, 0o711);
+  const home = join(cluster.directory, "mariadb");
+  const directory = (node: string): string => join(home, node);
   mkdirSync(home);
-  for (const { id, name } of field.nodes) {
+  for (const { id, name } of cluster.nodes) {
     const small = "innodb_buffer_pool_size=16M\ninnodb_log_file_size=8M\nperformance_schema=off\nskip_name_resolve";
-    writeFileSync(join(home, `${name}.cnf`), `[mysqld]\nserver_id=${id}\nlog_bin=${folder(name)}/log\n${small}\n`);
+    writeFileSync(join(home, `${name}.cnf`), `[mysqld]\nserver_id=${id}\nlog_bin=${directory(name)}/log\n${small}\n`);
   }
   const server = `mariadbd --defaults-file=${home}/n1.cnf --user=mysql --datadir=${home}/n1 --socket=${home}/s --skip-networking`;
   const script = `set -e
@@ -40,7 +40,7 @@ until mariadb-admin --no-defaults --socket=${home}/s ping; do kill -0 $server; s
 mariadb --no-defaults --socket=${home}/s --user=root
 mariadb-admin --no-defaults --socket=${home}/s --user=root shutdown
 wait $server
-for node in ${field.nodes
+for node in ${cluster.nodes
     .slice(1)
     .map(({ name }) => name)
     .join(
@@ -48,19 +48,19 @@ for node in ${field.nodes
     )}; do cp -a ${home}/n1 ${home}/$node; sed -i "s,${home}/n1/,${home}/$node/," ${home}/$node/log.index; done`;
   const made = spawnSync("sh", ["-c", script], { input: FIRST_ROWS, encoding: "utf8", timeout: 60_000 });
   assert.equal(made.status, 0, `${made.stdout}${made.stderr}`);
-  return folder;
+  return directory;
 }
 
-function databases(field: Field): string {
-  const folder = makeDatabases(field);
-  const own = perNode(field, "sql", (node) => ({
+function databases(cluster: ProcessCluster): string {
+  const directory = makeDatabases(cluster);
+  const own = perNode(cluster, "sql", (node) => ({
     binary: "/usr/sbin/mariadbd",
-    config: `${folder(node)}.cnf`,
-    datadir: folder(node),
-    log: `${folder(node)}.log`,
-    pid: `${folder(node)}/pid`,
-    socket: `${folder(node)}/socket`,
-    node_list: field.nodes.map(({ name }) => name).join(" "),
+    config: `${directory(node)}.cnf`,
+    datadir: directory(node),
+    log: `${directory(node)}.log`,
+    pid: `${directory(node)}/pid`,
+    socket: `${directory(node)}/socket`,
+    node_list: cluster.nodes.map(({ name }) => name).join(" "),
     replication_user: USER.name,
     replication_passwd: USER.password,
   }));
@@ -71,51 +71,51 @@ function databases(field: Field): string {
 }
 
 /** Connects or disconnects all links of a node at once. */
-function plug(field: Field, node: string, plugged: boolean): void {
-  for (const link of LINKS.keys()) field.networks?.cable(field.node(node).id, link, plugged);
+function plug(cluster: ProcessCluster, node: string, plugged: boolean): void {
+  for (const link of LINKS.keys()) cluster.networks?.cable(cluster.node(node).id, link, plugged);
 }
 
 test("MariaDB finds its primary, fails over with its rows, and the old primary comes back as a replica", {
   skip,
 }, async (t) => {
   const address = ({ id }: { readonly id: number }): string => `${LINKS[0]}${id}`;
-  const field = await begin(t, databases, { attributes: (node) => ({ sql_mysql_master_IP: address(node) }) });
-  const ask = (node: string, text: string): string =>
+  const cluster = await begin(t, databases, { attributes: (node) => ({ sql_mysql_master_IP: address(node) }) });
+  const query = (node: string, text: string): string =>
     inside(
-      field,
+      cluster,
       node,
-      ...["mariadb", "--no-defaults", "-h", address(field.node(node)), "-u", USER.name, `-p${USER.password}`],
+      ...["mariadb", "--no-defaults", "-h", address(cluster.node(node)), "-u", USER.name, `-p${USER.password}`],
       ...["--connect-timeout=3", "-BNe", text],
     ).trim();
   const rows = "SELECT GROUP_CONCAT(name ORDER BY name) FROM shop.colours";
 
-  const before = await promoted(field, first(field), "sql");
-  assert.equal(ask(before, "INSERT INTO shop.colours VALUES ('blue'); SELECT ROW_COUNT()"), "1");
-  const copies = field.nodes.filter(({ name }) => name !== before).map(({ name }) => name);
-  for (const name of copies) await answers(`the row on ${name}`, () => ask(name, rows), "blue");
+  const before = await promoted(cluster, first(cluster), "sql");
+  assert.equal(query(before, "INSERT INTO shop.colours VALUES ('blue'); SELECT ROW_COUNT()"), "1");
+  const copies = cluster.nodes.filter(({ name }) => name !== before).map(({ name }) => name);
+  for (const name of copies) await pollUntil(`the row on ${name}`, () => query(name, rows), "blue");
 
   // A powered-off machine does not respond. A server that is only killed resets connections, which the agent treats as a failure of the replica.
-  plug(field, before, false);
-  await field.powerOff(field.node(before));
-  assert.equal(ask(before, rows), "", "the database has died with its node");
-  const after = await promoted(field, first(field, before), "sql", (on) => on !== before);
-  assert.equal(ask(after, "INSERT INTO shop.colours VALUES ('red'); SELECT ROW_COUNT()"), "1");
+  plug(cluster, before, false);
+  await cluster.powerOff(cluster.node(before));
+  assert.equal(query(before, rows), "", "the database has died with its node");
+  const after = await promoted(cluster, first(cluster, before), "sql", (on) => on !== before);
+  assert.equal(query(after, "INSERT INTO shop.colours VALUES ('red'); SELECT ROW_COUNT()"), "1");
   const [other = ""] = copies.filter((name) => name !== after);
-  await answers(`both rows on ${other}`, () => ask(other, rows), "blue,red");
+  await pollUntil(`both rows on ${other}`, () => query(other, rows), "blue,red");
 
-  plug(field, before, true);
-  field.start(field.node(before));
-  await field.together(...field.nodes);
-  await answers("both rows on the old primary", () => ask(before, rows), "blue,red");
-  assert.equal(await promoted(field, first(field), "sql"), after, "the old primary does not take it back");
-  assert.equal(ask(before, "SELECT @@read_only"), "1");
+  plug(cluster, before, true);
+  cluster.start(cluster.node(before));
+  await cluster.together(...cluster.nodes);
+  await pollUntil("both rows on the old primary", () => query(before, rows), "blue,red");
+  assert.equal(await promoted(cluster, first(cluster), "sql"), after, "the old primary does not take it back");
+  assert.equal(query(before, "SELECT @@read_only"), "1");
 
   // In a switchover, the primary first lets its replicas catch up.
-  assert.equal((await field.systole(first(field), "standby", after)).code, 0);
-  const last = await promoted(field, first(field), "sql", (on) => on !== after);
-  assert.equal(ask(last, "INSERT INTO shop.colours VALUES ('green'); SELECT ROW_COUNT()"), "1");
-  const [copy = ""] = field.nodes.map(({ name }) => name).filter((name) => name !== after && name !== last);
-  await answers(`all rows on ${copy}`, () => ask(copy, rows), "blue,green,red");
-  const failed = field.status(first(field))?.failedOperations.filter(({ operation }) => operation !== "monitor");
+  assert.equal((await cluster.systole(first(cluster), "standby", after)).code, 0);
+  const last = await promoted(cluster, first(cluster), "sql", (on) => on !== after);
+  assert.equal(query(last, "INSERT INTO shop.colours VALUES ('green'); SELECT ROW_COUNT()"), "1");
+  const [copy = ""] = cluster.nodes.map(({ name }) => name).filter((name) => name !== after && name !== last);
+  await pollUntil(`all rows on ${copy}`, () => query(copy, rows), "blue,green,red");
+  const failed = cluster.status(first(cluster))?.failedOperations.filter(({ operation }) => operation !== "monitor");
   assert.deepEqual(failed, []);
 });

@@ -20,19 +20,19 @@ const skip =
     : "root, to make network namespaces";
 
 test("a Pacemaker service keeps running while Systole takes over", { skip }, async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "systole-move-"));
-  const env = { ...process.env, LAB_DIR: join(folder, "cluster"), NO_COLOR: "1" };
-  const run = (...words: readonly string[]) => spawnSync(join(LAB, "real-cluster"), words, { env, encoding: "utf8" });
-  const on = (node: string, ...words: readonly string[]): string => {
-    const { status, stdout, stderr } = run("exec", node, ...words);
-    assert.equal(status, 0, `${words.join(" ")}: ${stderr}${stdout}`);
+  const directory = mkdtempSync(join(tmpdir(), "systole-move-"));
+  const env = { ...process.env, LAB_DIR: join(directory, "cluster"), NO_COLOR: "1" };
+  const run = (...args: readonly string[]) => spawnSync(join(LAB, "real-cluster"), args, { env, encoding: "utf8" });
+  const on = (node: string, ...args: readonly string[]): string => {
+    const { status, stdout, stderr } = run("exec", node, ...args);
+    assert.equal(status, 0, `${args.join(" ")}: ${stderr}${stdout}`);
     return stdout;
   };
   const systole = [process.execPath, PROGRAM] as const;
   const until = (what: string, isSo: () => boolean) => eventually(isSo, what);
   t.after(() => {
     assert.equal(run("down").status, 0);
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   assert.equal(run("up", `${NODES.length}`, "--token", "2000").status, 0);
@@ -43,23 +43,23 @@ test("a Pacemaker service keeps running while Systole takes over", { skip }, asy
   await until("the service runs", () => service().join("") !== "");
   const before = service();
 
-  const cib = join(folder, "cib.xml");
+  const cib = join(directory, "cib.xml");
   writeFileSync(cib, on("n1", "cibadmin", "--query"));
   const maintenance = ["crm_attribute", "--name", "maintenance-mode", "--update", "true"];
   on("n1", ...maintenance);
   on("n1", "env", `CIB_file=${cib}`, ...maintenance);
-  const configOf = (node: string) => join(folder, node, "node.json");
+  const configOf = (node: string) => join(directory, node, "node.json");
   for (const node of NODES) {
-    mkdirSync(join(folder, node));
+    mkdirSync(join(directory, node));
     on(node, ...systole, "import", "/etc/corosync/corosync.conf", "--out", configOf(node));
     const config = JSON.parse(readFileSync(configOf(node), "utf8"));
     assert.deepEqual([config.node, config.detectionTimeoutMs, config.quorum], [node, 2000, { twoNode: true }]);
     // The nodes share this machine's file system, so each has its own directory.
-    const own = { stateDirectory: join(folder, node, "state"), log: { file: join(folder, node, "log") } };
+    const own = { stateDirectory: join(directory, node, "state"), log: { file: join(directory, node, "log") } };
     writeFileSync(configOf(node), JSON.stringify({ ...config, ...own }));
   }
-  on("n1", ...systole, "key", "new", join(folder, "n1/cluster.key"));
-  copyFileSync(join(folder, "n1/cluster.key"), join(folder, "n2/cluster.key"));
+  on("n1", ...systole, "key", "new", join(directory, "n1/cluster.key"));
+  copyFileSync(join(directory, "n1/cluster.key"), join(directory, "n2/cluster.key"));
   for (const node of NODES) {
     on(node, ...systole, "node", "--check", configOf(node));
     spawn(join(LAB, "real-cluster"), ["exec", node, ...systole, "node", configOf(node)], { env, stdio: "ignore" });
@@ -67,7 +67,7 @@ test("a Pacemaker service keeps running while Systole takes over", { skip }, asy
   const status = () => run("exec", "n1", ...systole, "status").stdout;
   await until("Systole runs beside Pacemaker", () => /n2 +online/.test(status()));
   assert.match(
-    readFileSync(join(folder, "n1/log"), "utf8"),
+    readFileSync(join(directory, "n1/log"), "utf8"),
     /Pacemaker \(process \d+\) runs services on this machine, too/,
   );
   const early = run("exec", "n1", ...systole, "cib", "apply", cib);

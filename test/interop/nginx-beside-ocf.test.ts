@@ -7,9 +7,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { AgentsAtWork, missing } from "./agent-at-work.ts";
-import { inOwnNetwork } from "./own-network.ts";
-import { ocfAgentMissing, type Situation, type Stage, sideBySide } from "./side-by-side.ts";
+import { AgentHarness, missing } from "./agent-at-work.ts";
+import { inPrivateNetwork } from "./own-network.ts";
+import { type Harness, ocfAgentMissing, type Scenario, sideBySide } from "./side-by-side.ts";
 
 const URL = "http://127.0.0.1:8080/";
 
@@ -47,11 +47,11 @@ async function foreignServer(t: TestContext, program: string, ...args: readonly 
   await eventually(() => answer() !== "", `${program} answers`);
 }
 
-function web({ resource, directory }: Stage, server = "return 200 one;") {
+function web({ resource, directory }: Harness, server = "return 200 one;") {
   return resource({ configuration: configure(directory, server) });
 }
 
-const SITUATIONS: Readonly<Record<string, Situation>> = {
+const SITUATIONS: Readonly<Record<string, Scenario>> = {
   "It starts, reloads and stops": {
     async play(stage) {
       const nginx = web(stage);
@@ -134,15 +134,15 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
 
 const skip = ocfAgentMissing("nginx") || missing({ nginx: "nginx-light", haproxy: "haproxy", curl: "curl" });
 
-inOwnNetwork("nginx beside its OCF agent", { file: import.meta.url, skip }, () => {
+inPrivateNetwork("nginx beside its OCF agent", { file: import.meta.url, skip }, () => {
   execFileSync("sh", ["-ec", "mount -t tmpfs run /run; mount -t tmpfs log /var/log/nginx"]);
   sideBySide(
     { ours: "nginx", theirs: "nginx", translate: ({ configuration = "" }) => ({ configfile: configuration }) },
     SITUATIONS,
   );
 
-  const bundled = (t: TestContext): AgentsAtWork => {
-    const agents = new AgentsAtWork();
+  const bundled = (t: TestContext): AgentHarness => {
+    const agents = new AgentHarness();
     t.after(() => agents.close());
     return agents;
   };

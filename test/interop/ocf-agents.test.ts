@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { type Field, processesOf } from "../process/field.ts";
+import { type ProcessCluster, processesOf } from "../process/field.ts";
 import { LINKS } from "../process/networks.ts";
 import { agentsMissing, begin, first, inside, perNode, primitive, promotable, promoted } from "./ocf-field.ts";
 
@@ -19,123 +19,124 @@ function missing(program: string): string | false {
 
 describe("OCF agents", { skip }, () => {
   test("a Dummy runs on one node, and after the node's death on another", async (t) => {
-    const state = (field: Field, node: string): string => join(field.directory, `${node}.state`);
-    const field = await begin(t, (of) =>
+    const state = (cluster: ProcessCluster, node: string): string => join(cluster.directory, `${node}.state`);
+    const cluster = await begin(t, (of) =>
       primitive(
         "app",
         "heartbeat:Dummy",
         perNode(of, "app", (node) => ({ state: state(of, node) })),
       ),
     );
-    const before = await field.runs(first(field), "app");
-    const marked = field.nodes.filter(({ name }) => existsSync(state(field, name))).map(({ name }) => name);
+    const before = await cluster.runs(first(cluster), "app");
+    const marked = cluster.nodes.filter(({ name }) => existsSync(state(cluster, name))).map(({ name }) => name);
     assert.deepEqual(marked, [before]);
-    await field.powerOff(field.node(before));
-    const after = await field.runs(first(field, before), "app", (on) => on !== before);
-    assert.ok(existsSync(state(field, after)));
+    await cluster.powerOff(cluster.node(before));
+    const after = await cluster.runs(first(cluster, before), "app", (on) => on !== before);
+    assert.ok(existsSync(state(cluster, after)));
   });
 
   test("Stateful is promoted by its scores, and another instance after its node's death", async (t) => {
-    const field = await begin(t, (of) =>
+    const cluster = await begin(t, (of) =>
       promotable(
         "db",
         "pacemaker:Stateful",
         perNode(of, "db", (node) => ({ state: `${join(of.directory, node)}.state` })),
       ),
     );
-    const before = await promoted(field, first(field), "db");
-    await field.powerOff(field.node(before));
-    await promoted(field, first(field, before), "db", (on) => on !== before);
+    const before = await promoted(cluster, first(cluster), "db");
+    await cluster.powerOff(cluster.node(before));
+    await promoted(cluster, first(cluster, before), "db", (on) => on !== before);
   });
 
   test("a group of Filesystem, IPaddr2, IPsrcaddr and nginx moves, and its service outlives the node's process", {
     skip: missing("nginx"),
   }, async (t) => {
-    const field = await begin(t, webGroup);
-    const before = await field.runs(first(field), "files");
-    const ask = (node: string) => inside(field, node, "curl", "-s", "--max-time", "5", `http://${SERVICE_ADDRESS}/`);
-    const other = first(field, before);
-    assert.equal(ask(other.name), `from ${before}`);
-    assert.match(inside(field, before, "ip", "route"), new RegExp(`src ${SERVICE_ADDRESS}`));
-    const master = () => readFileSync(join(field.node(before).directory, "nginx.pid"), "utf8");
+    const cluster = await begin(t, webGroup);
+    const before = await cluster.runs(first(cluster), "files");
+    const query = (node: string) =>
+      inside(cluster, node, "curl", "-s", "--max-time", "5", `http://${SERVICE_ADDRESS}/`);
+    const other = first(cluster, before);
+    assert.equal(query(other.name), `from ${before}`);
+    assert.match(inside(cluster, before, "ip", "route"), new RegExp(`src ${SERVICE_ADDRESS}`));
+    const master = () => readFileSync(join(cluster.node(before).directory, "nginx.pid"), "utf8");
     const service = master();
     // In maintenance, resources outlive the node's process, and its next incarnation finds them running.
-    assert.equal((await field.systole(other, "maintenance", "on")).code, 0);
-    field.signal(field.node(before), "SIGTERM");
-    await field.ended(field.node(before));
-    assert.equal(ask(other.name), `from ${before}`);
-    field.start(field.node(before));
-    await field.together(...field.nodes);
-    assert.equal((await field.systole(other, "maintenance", "off")).code, 0);
-    await field.runs(other, "files", (on) => on === before);
+    assert.equal((await cluster.systole(other, "maintenance", "on")).code, 0);
+    cluster.signal(cluster.node(before), "SIGTERM");
+    await cluster.ended(cluster.node(before));
+    assert.equal(query(other.name), `from ${before}`);
+    cluster.start(cluster.node(before));
+    await cluster.together(...cluster.nodes);
+    assert.equal((await cluster.systole(other, "maintenance", "off")).code, 0);
+    await cluster.runs(other, "files", (on) => on === before);
     assert.equal(master(), service);
     // All these processes carry the node's mark, so the fence device finds them.
-    await field.powerOff(field.node(before));
-    const after = await field.runs(other, "files", (on) => on !== before);
-    assert.equal(ask(other.name), `from ${after}`);
-    assert.deepEqual(await processesOf(field, field.node(before), "nginx"), []);
+    await cluster.powerOff(cluster.node(before));
+    const after = await cluster.runs(other, "files", (on) => on !== before);
+    assert.equal(query(other.name), `from ${after}`);
+    assert.deepEqual(await processesOf(cluster, cluster.node(before), "nginx"), []);
   });
 
   test("redis replicates, and its replica is promoted when the primary's node dies", {
     skip: missing("redis-server"),
   }, async (t) => {
-    const field = await begin(t, redis);
+    const cluster = await begin(t, redis);
     // Redis changes its user and overwrites its environment, so nothing else finds it where this test may not set other processes' limits.
-    const end = (of: Field, node: string): string => inside(of, node, "redis-cli", "shutdown", "nosave");
+    const end = (of: ProcessCluster, node: string): string => inside(of, node, "redis-cli", "shutdown", "nosave");
     try {
-      const before = await promoted(field, first(field), "store");
-      const ask = (node: string, ...words: readonly string[]) => inside(field, node, "redis-cli", ...words).trim();
-      assert.equal(ask(before, "set", "colour", "red"), "OK");
-      const copies = field.nodes.filter(({ name }) => name !== before).map(({ name }) => name);
-      await field.until(
+      const before = await promoted(cluster, first(cluster), "store");
+      const query = (node: string, ...words: readonly string[]) => inside(cluster, node, "redis-cli", ...words).trim();
+      assert.equal(query(before, "set", "colour", "red"), "OK");
+      const copies = cluster.nodes.filter(({ name }) => name !== before).map(({ name }) => name);
+      await cluster.until(
         "the copies have it",
-        () => copies.every((name) => ask(name, "get", "colour") === "red") || undefined,
+        () => copies.every((name) => query(name, "get", "colour") === "red") || undefined,
       );
-      await field.powerOff(field.node(before));
-      end(field, before);
-      const after = await promoted(field, first(field, before), "store", (on) => on !== before);
-      assert.equal(ask(after, "get", "colour"), "red");
-      assert.equal(ask(after, "set", "colour", "blue"), "OK");
+      await cluster.powerOff(cluster.node(before));
+      end(cluster, before);
+      const after = await promoted(cluster, first(cluster, before), "store", (on) => on !== before);
+      assert.equal(query(after, "get", "colour"), "red");
+      assert.equal(query(after, "set", "colour", "blue"), "OK");
       const [other = ""] = copies.filter((name) => name !== after);
-      await field.until("the last copy follows", () => ask(other, "get", "colour") === "blue" || undefined);
+      await cluster.until("the last copy follows", () => query(other, "get", "colour") === "blue" || undefined);
     } finally {
-      for (const { name } of field.nodes) end(field, name);
+      for (const { name } of cluster.nodes) end(cluster, name);
     }
   });
 
   test("PostgreSQL replicates to a hot standby, which takes over", {
-    skip: missing(join(postgresFolder(), "initdb")),
+    skip: missing(join(postgresDirectory(), "initdb")),
   }, async (t) => {
     const constraints = `<rsc_colocation id="with" rsc="address" with-rsc="sql-clone" with-rsc-role="Promoted" score="INFINITY"/>
 <rsc_order id="after" first="sql-clone" first-action="promote" then="address" then-action="start" symmetrical="false"/>`;
-    const field = await begin(t, postgres, { constraints });
-    const before = await promoted(field, first(field), "sql");
-    const ask = (node: string, text: string) =>
-      inside(field, node, "psql", "-h", LINKS[0] + field.node(node).id, "-U", "postgres", "-Atc", text).trim();
-    await field.runs(first(field), "address", (on) => on === before);
-    assert.equal(ask(before, "create table colours (name text)"), "CREATE TABLE");
-    assert.equal(ask(before, "insert into colours values ('red')"), "INSERT 0 1");
-    const others = field.nodes.filter(({ name }) => name !== before).map(({ name }) => name);
-    const colour = (name: string) => ask(name, "select name from colours");
-    await field.until("the standbys have it", () => others.every((name) => colour(name) === "red") || undefined);
+    const cluster = await begin(t, postgres, { constraints });
+    const before = await promoted(cluster, first(cluster), "sql");
+    const query = (node: string, text: string) =>
+      inside(cluster, node, "psql", "-h", LINKS[0] + cluster.node(node).id, "-U", "postgres", "-Atc", text).trim();
+    await cluster.runs(first(cluster), "address", (on) => on === before);
+    assert.equal(query(before, "create table colours (name text)"), "CREATE TABLE");
+    assert.equal(query(before, "insert into colours values ('red')"), "INSERT 0 1");
+    const others = cluster.nodes.filter(({ name }) => name !== before).map(({ name }) => name);
+    const colour = (name: string) => query(name, "select name from colours");
+    await cluster.until("the standbys have it", () => others.every((name) => colour(name) === "red") || undefined);
     // The agent promotes no standby that was still catching up.
-    await field.until("the standbys stream", () => {
-      const nodes = field.status(first(field))?.nodes.filter(({ name }) => others.includes(name));
+    await cluster.until("the standbys stream", () => {
+      const nodes = cluster.status(first(cluster))?.nodes.filter(({ name }) => others.includes(name));
       return nodes?.every(({ attributes }) => attributes["sql-data-status"] === "STREAMING|ASYNC") || undefined;
     });
-    await field.powerOff(field.node(before));
+    await cluster.powerOff(cluster.node(before));
     assert.equal(colour(before), "", "the database has died with its node");
-    const after = await promoted(field, first(field, before), "sql", (on) => on !== before);
-    assert.equal(ask(after, "update colours set name = 'blue'"), "UPDATE 1");
+    const after = await promoted(cluster, first(cluster, before), "sql", (on) => on !== before);
+    assert.equal(query(after, "update colours set name = 'blue'"), "UPDATE 1");
   });
 });
 
-function webGroup(field: Field): string {
-  const directory = join(field.directory, "www");
+function webGroup(cluster: ProcessCluster): string {
+  const directory = join(cluster.directory, "www");
   mkdirSync(directory);
-  const config = (node: string): string => join(field.directory, `${node}.conf`);
-  for (const { name } of field.nodes) {
-    const own = join(field.directory, name);
+  const config = (node: string): string => join(cluster.directory, `${node}.conf`);
+  for (const { name } of cluster.nodes) {
+    const own = join(cluster.directory, name);
     writeFileSync(
       config(name),
       `pid ${own}/nginx.pid; error_log ${own}/nginx.log; events {} http { access_log off; server { listen ${SERVICE_ADDRESS}:80; location / { return 200 "from ${name}"; } } }\n`,
@@ -151,7 +152,7 @@ function webGroup(field: Field): string {
     primitive(
       "web",
       "heartbeat:nginx",
-      perNode(field, "web", (node) => ({ configfile: config(node) })),
+      perNode(cluster, "web", (node) => ({ configfile: config(node) })),
     ),
     // Comes last: each incarnation has a private mount namespace here, so the next one has to mount it again.
     primitive("files", "heartbeat:Filesystem", { device: "tmpfs", directory, fstype: "tmpfs" }),
@@ -159,33 +160,36 @@ function webGroup(field: Field): string {
   return `<group id="site">${members.join("")}</group>`;
 }
 
-function redis(field: Field): string {
-  chmodSync(field.directory, 0o711);
+function redis(cluster: ProcessCluster): string {
+  chmodSync(cluster.directory, 0o711);
   const user = spawnSync("id", ["-u", "redis"], { encoding: "utf8" }).stdout.trim();
-  const folder = (node: string): string => join(field.directory, `redis-${node}`);
-  for (const { name } of field.nodes) {
-    mkdirSync(folder(name));
-    chownSync(folder(name), Number(user), 0);
+  const directory = (node: string): string => join(cluster.directory, `redis-${node}`);
+  for (const { name } of cluster.nodes) {
+    mkdirSync(directory(name));
+    chownSync(directory(name), Number(user), 0);
     writeFileSync(
-      join(folder(name), "redis.conf"),
-      `bind 0.0.0.0\nprotected-mode no\ndir ${folder(name)}\nrepl-diskless-sync-delay 0\n`,
+      join(directory(name), "redis.conf"),
+      `bind 0.0.0.0\nprotected-mode no\ndir ${directory(name)}\nrepl-diskless-sync-delay 0\n`,
     );
   }
-  const own = perNode(field, "store", (node) => ({ config: join(folder(node), "redis.conf"), rundir: folder(node) }));
+  const own = perNode(cluster, "store", (node) => ({
+    config: join(directory(node), "redis.conf"),
+    rundir: directory(node),
+  }));
   return promotable("store", "heartbeat:redis", own, { notify: "true" });
 }
 
 /** Debian has a directory for each version. */
-function postgresFolder(): string {
+function postgresDirectory(): string {
   const versions = existsSync("/usr/lib/postgresql") ? readdirSync("/usr/lib/postgresql") : [];
   return `/usr/lib/postgresql/${versions.sort((a, b) => Number(b) - Number(a))[0]}/bin`;
 }
 
 /** Creates one empty database and copies it to each node, as an administrator would. */
-function postgres(field: Field): string {
-  const programs = postgresFolder();
-  chmodSync(field.directory, 0o711);
-  const home = join(field.directory, "postgres");
+function postgres(cluster: ProcessCluster): string {
+  const programs = postgresDirectory();
+  chmodSync(cluster.directory, 0o711);
+  const home = join(cluster.directory, "postgres");
   mkdirSync(home);
   const as = (command: string): void => {
     const { status, stderr } = spawnSync("su", ["postgres", "-s", "/bin/sh", "-c", command], {
@@ -208,7 +212,7 @@ function postgres(field: Field): string {
     join(home, "n1/pg_hba.conf"),
     "local all all trust\nhost all all 0.0.0.0/0 trust\nhost replication all 0.0.0.0/0 trust\n",
   );
-  for (const { name } of [...field.nodes].reverse()) {
+  for (const { name } of [...cluster.nodes].reverse()) {
     if (name !== "n1") as(`cp -a ${home}/n1 ${home}/${name}`);
     as(`mkdir ${home}/${name}-tmp ${home}/${name}-socket`);
     as(`echo "unix_socket_directories = '${home}/${name}-socket'" >> ${home}/${name}/postgresql.conf`);
@@ -217,11 +221,11 @@ function postgres(field: Field): string {
     pgctl: `${programs}/pg_ctl`,
     psql: `${programs}/psql`,
     rep_mode: "async",
-    node_list: field.nodes.map(({ name }) => name).join(" "),
+    node_list: cluster.nodes.map(({ name }) => name).join(" "),
     master_ip: SERVICE_ADDRESS,
     restore_command: "false",
   };
-  const own = perNode(field, "sql", (node) => ({
+  const own = perNode(cluster, "sql", (node) => ({
     ...common,
     pgdata: join(home, node),
     config: join(home, node, "postgresql.conf"),

@@ -4,20 +4,20 @@ import assert from "node:assert/strict";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type Field, processesOf } from "../process/field.ts";
+import { type ProcessCluster, processesOf } from "../process/field.ts";
 import { LINKS } from "../process/networks.ts";
 import { missing } from "./agent-at-work.ts";
 import { agentsMissing, begin, first, inside, perNode, primitive } from "./ocf-field.ts";
-import { answers } from "./replicated.ts";
+import { pollUntil } from "./replicated.ts";
 
 const ADDRESS = `${LINKS[0]}100`;
 const MODULES = ["mpm_event", "authz_core", "status"];
 
-function site(field: Field): string {
-  chmodSync(field.directory, 0o711);
-  const folder = (node: string): string => join(field.directory, `web-${node}`);
-  for (const { name } of field.nodes) {
-    const own = folder(name);
+function site(cluster: ProcessCluster): string {
+  chmodSync(cluster.directory, 0o711);
+  const directory = (node: string): string => join(cluster.directory, `web-${node}`);
+  for (const { name } of cluster.nodes) {
+    const own = directory(name);
     mkdirSync(own);
     writeFileSync(join(own, "index.html"), `from ${name}`);
     const modules = MODULES.map((module) => `LoadModule ${module}_module /usr/lib/apache2/modules/mod_${module}.so`);
@@ -27,7 +27,7 @@ function site(field: Field): string {
     ];
     writeFileSync(join(own, "apache.conf"), `${[...modules, ...lines].join("\n")}\n`);
   }
-  const files = perNode(field, "web", (node) => ({ configfile: join(folder(node), "apache.conf") }));
+  const files = perNode(cluster, "web", (node) => ({ configfile: join(directory(node), "apache.conf") }));
   const address = primitive("address", "heartbeat:IPaddr2", { ip: ADDRESS, cidr_netmask: "24", nic: "link0" });
   return `<group id="site">${address}${primitive("web", "heartbeat:apache", files)}</group>`;
 }
@@ -35,18 +35,18 @@ function site(field: Field): string {
 test("Apache restarts after a crash, and fails over when its node dies", {
   skip: agentsMissing("heartbeat/apache", "heartbeat/IPaddr2") || missing({ apache2: "apache2-bin", curl: "curl" }),
 }, async (t) => {
-  const field = await begin(t, site);
-  const one = await field.runs(first(field), "web");
-  const other = first(field, one);
-  const ask = () => inside(field, other.name, "curl", "-s", "--max-time", "5", `http://${ADDRESS}/index.html`);
-  assert.equal(ask(), `from ${one}`);
+  const cluster = await begin(t, site);
+  const one = await cluster.runs(first(cluster), "web");
+  const other = first(cluster, one);
+  const fetchPage = () => inside(cluster, other.name, "curl", "-s", "--max-time", "5", `http://${ADDRESS}/index.html`);
+  assert.equal(fetchPage(), `from ${one}`);
 
-  const since = field.watch.events.length;
-  for (const pid of await processesOf(field, field.node(one), "apache2")) process.kill(pid, "SIGKILL");
-  await field.event("the monitor sees it", since, { code: "monitor-failed", resource: "web" });
-  await answers("the page after a restart", ask, `from ${one}`);
+  const since = cluster.watch.events.length;
+  for (const pid of await processesOf(cluster, cluster.node(one), "apache2")) process.kill(pid, "SIGKILL");
+  await cluster.event("the monitor sees it", since, { code: "monitor-failed", resource: "web" });
+  await pollUntil("the page after a restart", fetchPage, `from ${one}`);
 
-  await field.powerOff(field.node(one));
-  const two = await field.runs(other, "web", (on) => on !== one);
-  assert.equal(ask(), `from ${two}`);
+  await cluster.powerOff(cluster.node(one));
+  const two = await cluster.runs(other, "web", (on) => on !== one);
+  assert.equal(fetchPage(), `from ${two}`);
 });

@@ -5,11 +5,11 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { allowed, type Field } from "../process/field.ts";
+import { allowed, type ProcessCluster } from "../process/field.ts";
 import { LINKS } from "../process/networks.ts";
 import { missing } from "./agent-at-work.ts";
-import { agentsMissing, begin, etcOf, first, inside, perNode, primitive, processFolder } from "./ocf-field.ts";
-import { answers } from "./replicated.ts";
+import { agentsMissing, begin, etcOf, first, inside, perNode, primitive, procDirectory } from "./ocf-field.ts";
+import { pollUntil } from "./replicated.ts";
 
 const CLIENTS = `${LINKS[0]}0/24`;
 
@@ -27,19 +27,19 @@ function attach(t: TestContext, image: string): string {
 }
 
 /** A disk with one page, exported to clients. Each node has its own export list at the usual path. */
-function nfsServer(t: TestContext, field: Field): string {
-  const [image, pages] = [join(field.directory, "disk.img"), join(field.directory, "pages")];
+function nfsServer(t: TestContext, cluster: ProcessCluster): string {
+  const [image, pages] = [join(cluster.directory, "disk.img"), join(cluster.directory, "pages")];
   mkdirSync(join(pages, "data"), { recursive: true });
   writeFileSync(join(pages, "data/page"), "written before");
   run("truncate", "--size", "16M", image);
   run("mkfs.ext4", "-q", "-d", pages, image);
-  const lists = (node: string): string => join(field.directory, `nfs-${node}`);
-  for (const { name } of field.nodes) {
+  const lists = (node: string): string => join(cluster.directory, `nfs-${node}`);
+  for (const { name } of cluster.nodes) {
     mkdirSync(lists(name));
     for (const list of ["etab", "rmtab"]) writeFileSync(join(lists(name), list), "");
   }
   t.after(() => rmSync("/run/resource-agents/exports", { force: true }));
-  const directory = join(field.directory, "disk");
+  const directory = join(cluster.directory, "disk");
   const disk = { device: attach(t, image), directory, fstype: "ext4", options: "noatime,data=journal" };
   // Level 20 writes a file to the disk and reads it.
   const level = `<instance_attributes id="disk-level"><nvpair id="disk-l" name="OCF_CHECK_LEVEL" value="20"/></instance_attributes>`;
@@ -53,7 +53,7 @@ function nfsServer(t: TestContext, field: Field): string {
     primitive(
       "lists",
       "heartbeat:Filesystem",
-      perNode(field, "lists", (node) => ({
+      perNode(cluster, "lists", (node) => ({
         device: lists(node),
         directory: "/var/lib/nfs",
         fstype: "none",
@@ -75,48 +75,49 @@ test("a disk moves with its mount options and its exports: on request, and when 
     agentsMissing("heartbeat/Filesystem", "heartbeat/exportfs") ||
     missing({ "mkfs.ext4": "e2fsprogs", exportfs: "nfs-kernel-server" }),
 }, async (t) => {
-  const field = await begin(t, (of) => nfsServer(t, of));
-  const disk = join(field.directory, "disk");
+  const cluster = await begin(t, (of) => nfsServer(t, of));
+  const disk = join(cluster.directory, "disk");
   const seen = async (node: string, path: string): Promise<string> =>
-    readFileSync(join(await processFolder(field, node), path), "utf8");
+    readFileSync(join(await procDirectory(cluster, node), path), "utf8");
   const isHere = async (node: string): Promise<void> => {
     assert.match(await seen(node, "mounts"), new RegExp(` ${disk} ext4 rw,noatime,.*data=journal`));
     assert.match(await seen(node, "root/var/lib/nfs/etab"), new RegExp(`^${disk}/data\\t${CLIENTS}\\(rw,.*fsid=1,`));
   };
 
-  const one = await field.runs(first(field), "exports");
+  const one = await cluster.runs(first(cluster), "exports");
   await isHere(one);
-  const ofOne = join(await processFolder(field, one), "root", disk);
+  const ofOne = join(await procDirectory(cluster, one), "root", disk);
   assert.equal(readFileSync(join(ofOne, "data/page"), "utf8"), "written before");
-  await answers("a monitor writes", () => `${existsSync(join(ofOne, ".Filesystem_status"))}`, "true");
+  await pollUntil("a monitor writes", () => `${existsSync(join(ofOne, ".Filesystem_status"))}`, "true");
   writeFileSync(join(ofOne, "data/page"), "written later");
-  assert.equal((await field.systole(first(field), "standby", one)).code, 0);
+  assert.equal((await cluster.systole(first(cluster), "standby", one)).code, 0);
 
-  const two = await field.runs(first(field), "exports", (on) => on !== one);
+  const two = await cluster.runs(first(cluster), "exports", (on) => on !== one);
   await isHere(two);
   assert.equal(existsSync(join(ofOne, "data")), false, "unmounted where it was");
 
-  await field.powerOff(field.node(two));
-  const three = await field.runs(field.node(one), "exports", (on) => on !== two);
+  await cluster.powerOff(cluster.node(two));
+  const three = await cluster.runs(cluster.node(one), "exports", (on) => on !== two);
   await isHere(three);
   assert.equal(await seen(three, `root${disk}/data/page`), "written later");
-  assert.deepEqual(field.status(field.node(one))?.failedOperations, []);
+  assert.deepEqual(cluster.status(cluster.node(one))?.failedOperations, []);
 });
 
 /** A volume group for one node, whose LVM sees this disk and no other. */
-function volumeGroup(t: TestContext, field: Field, name: string): string {
-  const image = join(field.directory, "disk.img");
+function volumeGroup(t: TestContext, cluster: ProcessCluster, name: string): string {
+  const image = join(cluster.directory, "disk.img");
   run("truncate", "--size", "64M", image);
   const device = attach(t, image);
-  const node = first(field);
-  const settings = join(etcOf(field, node), "lvm");
+  const node = first(cluster);
+  const settings = join(etcOf(cluster, node), "lvm");
   mkdirSync(settings);
   writeFileSync(
     join(settings, "lvm.conf"),
     `devices { global_filter = [ "a|^${device}$|", "r|.*|" ] use_devicesfile = 0 }\nglobal { system_id_source = "lvmlocal" }\n`,
   );
   writeFileSync(join(settings, "lvmlocal.conf"), `local { system_id = "${node.name}" }\n`);
-  const lvm = (...words: readonly string[]): string => run("env", ...(field.networks?.enter(node.id) ?? []), ...words);
+  const lvm = (...words: readonly string[]): string =>
+    run("env", ...(cluster.networks?.enter(node.id) ?? []), ...words);
   lvm("vgcreate", name, device);
   // LVM records each disk that it has seen.
   const disk = lvm("pvs", "--noheadings", "-o", "pv_uuid", device).replaceAll("-", "");
@@ -128,25 +129,25 @@ test("LVM-activate reports what is missing, and activates a volume", {
   skip: agentsMissing("heartbeat/LVM-activate") || missing({ vgcreate: "lvm2", dmsetup: "dmsetup" }),
 }, async (t) => {
   const name = `systole_${process.pid}`;
-  const field = await begin(t, (of) => volumeGroup(t, of, name), { nodes: 1 });
-  const node = first(field);
-  const failures = () => field.status(node)?.failedOperations;
-  await field.until("it has refused to start", () => (failures()?.length ?? 0) > 0 || undefined);
+  const cluster = await begin(t, (of) => volumeGroup(t, of, name), { nodes: 1 });
+  const node = first(cluster);
+  const failures = () => cluster.status(node)?.failedOperations;
+  await cluster.until("it has refused to start", () => (failures()?.length ?? 0) > 0 || undefined);
   assert.match(
-    (await field.systole(node, "status")).out,
+    (await cluster.systole(node, "status")).out,
     /Volume group \[systole_\d+\] doesn't contain any logical volume/,
   );
   if (!allowed("dmsetup", "version")) {
     t.skip("not on this kernel: without the device mapper there are no volumes");
     return;
   }
-  const lvm = (...words: readonly string[]): string => inside(field, node.name, ...words).trim();
+  const lvm = (...words: readonly string[]): string => inside(cluster, node.name, ...words).trim();
   t.after(() => lvm("vgremove", "--force", "--force", name));
   assert.match(lvm("lvcreate", "--activate", "n", "--zero", "n", "--name", "data", "--size", "16M", name), /created/);
-  assert.equal((await field.systole(node, "resource", "cleanup", "volume")).code, 0);
-  await field.runs(node, "volume");
+  assert.equal((await cluster.systole(node, "resource", "cleanup", "volume")).code, 0);
+  await cluster.runs(node, "volume");
   const isActive = () => lvm("lvs", "--noheadings", "-o", "lv_active", name);
   assert.equal(isActive(), "active");
-  assert.equal((await field.systole(node, "resource", "stop", "volume")).code, 0);
-  await answers("it is deactivated", isActive, "");
+  assert.equal((await cluster.systole(node, "resource", "stop", "volume")).code, 0);
+  await pollUntil("it is deactivated", isActive, "");
 });

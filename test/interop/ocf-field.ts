@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { given } from "../../runtime/kernel/objects.ts";
-import { configuration, Field, type FieldNode, pairs, processesOf } from "../process/field.ts";
+import { type ClusterNode, configuration, ProcessCluster, pairs, processesOf } from "../process/field.ts";
 import { LINKS, networksMissing } from "../process/networks.ts";
 
 const AGENTS = "/usr/lib/ocf/resource.d";
@@ -21,8 +21,8 @@ export function agentsMissing(...agents: readonly string[]): string | false {
 export type Values = Readonly<Record<string, string>>;
 
 /** Selects parameters per node by a rule. All nodes share one machine, so each needs its own files. */
-export function perNode(field: Field, id: string, values: (node: string) => Values): string {
-  return field.nodes
+export function perNode(cluster: ProcessCluster, id: string, values: (node: string) => Values): string {
+  return cluster.nodes
     .map(({ name }) => {
       const own = `${id}-${name}`;
       const rule = `<rule id="${own}-rule" score="0"><expression id="${own}-is" attribute="#uname" operation="eq" value="${name}"/></rule>`;
@@ -52,73 +52,77 @@ export function promotable(id: string, agent: string, values: Values | string, m
 }
 
 /** Configuration of a test cluster other than its resources. */
-export interface Besides {
+export interface OcfClusterOptions {
   readonly nodes?: number;
   readonly constraints?: string;
   /** Permanent attributes of each node. */
-  readonly attributes?: (node: FieldNode) => Values;
+  readonly attributes?: (node: ClusterNode) => Values;
 }
 
 /** Starts nodes with these resources and waits for one view. The resources' prerequisites are created before any node starts. */
 export async function begin(
   t: TestContext,
-  resources: (field: Field) => string,
-  besides: Besides = {},
-): Promise<Field> {
+  resources: (cluster: ProcessCluster) => string,
+  besides: OcfClusterOptions = {},
+): Promise<ProcessCluster> {
   const { nodes, ...wanted } = besides;
   // Databases load the machine heavily. A node that is a second late must not be fenced.
-  const field = await Field.create(t, { networks: true, config: { detectionTimeoutMs: 3000 }, ...given({ nodes }) });
-  nameNodes(t, field);
-  const elements = resources(field);
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
-  await field.give(first(field), configuration(field, { resources: elements, ...wanted }));
-  return field;
+  const cluster = await ProcessCluster.create(t, {
+    networks: true,
+    config: { detectionTimeoutMs: 3000 },
+    ...given({ nodes }),
+  });
+  nameNodes(t, cluster);
+  const elements = resources(cluster);
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  await cluster.give(first(cluster), configuration(cluster, { resources: elements, ...wanted }));
+  return cluster;
 }
 
 /** A directory whose files override /etc for the node. It is removed when the test ends. */
-export function etcOf(field: Field, { id }: FieldNode): string {
-  return join("/etc/netns", field.networks?.enter(id).at(-1) ?? "");
+export function etcOf(cluster: ProcessCluster, { id }: ClusterNode): string {
+  return join("/etc/netns", cluster.networks?.enter(id).at(-1) ?? "");
 }
 
 /** The /proc directory of the node's process. `mounts` and `root` show the node's private mounts and its view of the files. */
-export async function processFolder(field: Field, node: string): Promise<string> {
-  const [pid] = await processesOf(field, field.node(node), field.node(node).configPath);
+export async function procDirectory(cluster: ProcessCluster, node: string): Promise<string> {
+  const [pid] = await processesOf(cluster, cluster.node(node), cluster.node(node).configPath);
   return `/proc/${pid}`;
 }
 
 /** Gives each namespace a hosts file, because databases address their primary by node name. */
-function nameNodes(t: TestContext, field: Field): void {
-  const hosts = field.nodes.map(({ id, name }) => `${LINKS[0]}${id} ${name}\n`).join("");
-  for (const node of field.nodes) {
-    const folder = etcOf(field, node);
-    mkdirSync(folder, { recursive: true });
-    t.after(() => rmSync(folder, { recursive: true, force: true }));
-    writeFileSync(join(folder, "hosts"), `127.0.0.1 localhost\n${hosts}`);
+function nameNodes(t: TestContext, cluster: ProcessCluster): void {
+  const hosts = cluster.nodes.map(({ id, name }) => `${LINKS[0]}${id} ${name}\n`).join("");
+  for (const node of cluster.nodes) {
+    const directory = etcOf(cluster, node);
+    mkdirSync(directory, { recursive: true });
+    t.after(() => rmSync(directory, { recursive: true, force: true }));
+    writeFileSync(join(directory, "hosts"), `127.0.0.1 localhost\n${hosts}`);
   }
 }
 
-export function first(field: Field, without?: string): FieldNode {
-  const found = field.nodes.find(({ name }) => name !== without);
+export function first(cluster: ProcessCluster, without?: string): ClusterNode {
+  const found = cluster.nodes.find(({ name }) => name !== without);
   assert.ok(found);
   return found;
 }
 
 /** Runs a program in a node's network namespace and returns its output. */
-export function inside(field: Field, node: string, ...words: readonly string[]): string {
-  const [program = "", ...rest] = [...(field.networks?.enter(field.node(node).id) ?? []), ...words];
+export function inside(cluster: ProcessCluster, node: string, ...words: readonly string[]): string {
+  const [program = "", ...rest] = [...(cluster.networks?.enter(cluster.node(node).id) ?? []), ...words];
   return spawnSync(program, rest, { encoding: "utf8", timeout: 10_000 }).stdout;
 }
 
 /** The location of a primitive's promoted instance according to `node`, once the cluster is idle. */
 export async function promoted(
-  field: Field,
-  node: FieldNode,
+  cluster: ProcessCluster,
+  node: ClusterNode,
   id: string,
   wanted: (on: string) => boolean = () => true,
 ): Promise<string> {
-  return await field.until(`${id} is promoted, says ${node.name}`, () => {
-    const status = field.status(node);
+  return await cluster.until(`${id} is promoted, says ${node.name}`, () => {
+    const status = cluster.status(node);
     const found = status?.resources.flatMap(({ members }) => members).find((member) => member.id === id);
     const on = found?.activities.find(({ role, pending }) => role === "Promoted" && pending === undefined)?.node;
     return on !== undefined && wanted(on) && status?.transition === undefined ? on : undefined;

@@ -10,7 +10,7 @@ import { after, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { PROGRAM } from "../process/field.ts";
 import { missing } from "./agent-at-work.ts";
-import { ownMountsMissing } from "./own-mounts.ts";
+import { privateMountsMissing } from "./own-mounts.ts";
 
 const OWN = fileURLToPath(new URL("../../plugins/agents", import.meta.url));
 const TIME_MS = 240_000;
@@ -24,12 +24,12 @@ interface Tried {
   readonly before?: string;
 }
 
-function triedIn(folder: string): Readonly<Record<string, Tried>> {
+function triedIn(directory: string): Readonly<Record<string, Tried>> {
   const file = (name: string, text: string): string => {
-    writeFileSync(join(folder, name), text);
-    return join(folder, name);
+    writeFileSync(join(directory, name), text);
+    return join(directory, name);
   };
-  const web = `pid ${folder}/nginx.pid; error_log ${folder}/nginx.log; events {}
+  const web = `pid ${directory}/nginx.pid; error_log ${directory}/nginx.log; events {}
 http { access_log off; server { listen 127.0.0.1:80; } }`;
   const balancer = `defaults\n mode http\n timeout client 5s\n timeout server 5s\n timeout connect 5s\nfrontend f\n bind 127.0.0.1:81\n`;
   const binaries = `$(ls -d /usr/lib/postgresql/*/bin | tail -1)`;
@@ -40,38 +40,38 @@ http { access_log off; server { listen 127.0.0.1:80; } }`;
     process: { ...network, parameters: { program: "/bin/sleep", arguments: "300" } },
     nginx: { program: "nginx", debian: "nginx-light", parameters: { configuration: file("nginx.conf", web) } },
     haproxy: { program: "haproxy", debian: "haproxy", parameters: { configuration: file("haproxy.cfg", balancer) } },
-    filesystem: { ...network, parameters: { device: "tmpfs", directory: join(folder, "mounted"), type: "tmpfs" } },
+    filesystem: { ...network, parameters: { device: "tmpfs", directory: join(directory, "mounted"), type: "tmpfs" } },
     "ip-address": { ...network, parameters: { address: "192.0.2.10/24 2001:db8::1/64", device: "v0" } },
     "http-check": {
       program: "python3",
       debian: "python3",
       parameters: { url: "http://127.0.0.1:82/" },
-      before: `cd ${folder} && { python3 -m http.server 82 --bind 127.0.0.1 >server.log 2>&1 & } && curl -s --retry 50 --retry-connrefused --retry-delay 1 -o server.html http://127.0.0.1:82/`,
+      before: `cd ${directory} && { python3 -m http.server 82 --bind 127.0.0.1 >server.log 2>&1 & } && curl -s --retry 50 --retry-connrefused --retry-delay 1 -o server.html http://127.0.0.1:82/`,
     },
     ping: { program: "ping", debian: "iputils-ping", parameters: { hosts: "127.0.0.1" } },
     redis: {
       program: "redis-server",
       debian: "redis-server",
       parameters: {
-        configuration: file("redis.conf", `bind 127.0.0.1\ndir ${folder}\nsave ""\n`),
+        configuration: file("redis.conf", `bind 127.0.0.1\ndir ${directory}\nsave ""\n`),
         user: "root",
       },
     },
     postgresql: {
       program: "pg_ctlcluster",
       debian: "postgresql",
-      parameters: { dataDirectory: join(folder, "database/data"), addresses: `${hostname()}=127.0.0.1` },
-      before: `install -d -o postgres ${folder}/database && setpriv --reuid postgres --clear-groups ${binaries}/initdb -D ${folder}/database/data -A trust >${folder}/initdb.log`,
+      parameters: { dataDirectory: join(directory, "database/data"), addresses: `${hostname()}=127.0.0.1` },
+      before: `install -d -o postgres ${directory}/database && setpriv --reuid postgres --clear-groups ${binaries}/initdb -D ${directory}/database/data -A trust >${directory}/initdb.log`,
     },
   };
 }
 
 describe("each bundled agent, exported, passes ocf-tester", () => {
-  const folder = mkdtempSync(join(tmpdir(), "systole-tester-"));
+  const directory = mkdtempSync(join(tmpdir(), "systole-tester-"));
   // ocf-tester reads the metadata as the user nobody.
-  chmodSync(folder, 0o755);
-  after(() => rmSync(folder, { recursive: true, force: true }));
-  const tried = triedIn(folder);
+  chmodSync(directory, 0o755);
+  after(() => rmSync(directory, { recursive: true, force: true }));
+  const tried = triedIn(directory);
 
   test("every bundled agent is covered", () => {
     const names = readdirSync(OWN).flatMap((entry) => (entry === "shared" ? [] : entry.replace(/\.ts$/, "")));
@@ -79,19 +79,19 @@ describe("each bundled agent, exported, passes ocf-tester", () => {
   });
 
   for (const [name, { program, debian, parameters, before }] of Object.entries(tried)) {
-    const skip = missing({ "ocf-tester": "resource-agents", [program]: debian }) || (ownMountsMissing() ?? false);
+    const skip = missing({ "ocf-tester": "resource-agents", [program]: debian }) || (privateMountsMissing() ?? false);
     test(name, { skip }, () => {
-      const exported = spawnSync(process.execPath, [PROGRAM, "export", "ocf", name, folder], { encoding: "utf8" });
+      const exported = spawnSync(process.execPath, [PROGRAM, "export", "ocf", name, directory], { encoding: "utf8" });
       assert.equal(exported.status, 0, exported.stderr);
       const given = Object.entries(parameters).flatMap(([key, value]) => ["-o", `${key}=${value}`]);
-      const words = ["-n", `t-${name}`, ...given, join(folder, name)];
+      const args = ["-n", `t-${name}`, ...given, join(directory, name)];
       const script = `${[NETWORK, ...(before === undefined ? [] : [before])].join(" && ")} && ocf-tester "$@"`;
       // Processes started in the namespace die with it.
       const spaces = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
-      const { status, stdout, stderr } = spawnSync("unshare", [...spaces, "sh", "-c", script, "sh", ...words], {
+      const { status, stdout, stderr } = spawnSync("unshare", [...spaces, "sh", "-c", script, "sh", ...args], {
         encoding: "utf8",
         timeout: TIME_MS,
-        env: { ...process.env, HA_VARLIB: join(folder, "state") },
+        env: { ...process.env, HA_VARLIB: join(directory, "state") },
       });
       assert.equal(status, 0, `${stdout}${stderr}`);
       assert.match(stdout, /passed all tests/);

@@ -4,21 +4,21 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { configuration, Field, pairs } from "../process/field.ts";
+import { configuration, ProcessCluster, pairs } from "../process/field.ts";
 import { agentsMissing, first, primitive } from "./ocf-field.ts";
-import { answers } from "./replicated.ts";
+import { pollUntil } from "./replicated.ts";
 
 /** An operation. If a trace directory is given, only this operation is traced. */
-function operation(id: string, name: string, interval: string, folder?: string): string {
+function operation(id: string, name: string, interval: string, directory?: string): string {
   const own = `${id}-${name}`;
-  const trace = folder === undefined ? "" : pairs(`${own}-t`, { trace_ra: "1", trace_dir: folder });
+  const trace = directory === undefined ? "" : pairs(`${own}-t`, { trace_ra: "1", trace_dir: directory });
   const set = trace && `<instance_attributes id="${own}-i">${trace}</instance_attributes>`;
   return `<op id="${own}" name="${name}" interval="${interval}" timeout="30s">${set}</op>`;
 }
 
 /** The operations that have traces in DIRECTORY/TYPE/RESOURCE.OPERATION.TIME. */
-function operations(folder: string): string[] {
-  const traces = join(folder, "Dummy");
+function operations(directory: string): string[] {
+  const traces = join(directory, "Dummy");
   const names = existsSync(traces) ? readdirSync(traces) : [];
   return [...new Set(names.map((name) => name.split(".").slice(0, 2).join(".")))].sort();
 }
@@ -26,27 +26,27 @@ function operations(folder: string): string[] {
 test("an agent is traced as a whole, or in one operation, also while its service runs", {
   skip: agentsMissing("heartbeat/Dummy"),
 }, async (t) => {
-  const field = await Field.create(t, { nodes: 1 });
-  const node = first(field);
-  field.start(node);
-  await field.together(node);
-  const [whole, one, later] = ["whole", "one", "later"].map((name) => join(field.directory, name));
+  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const node = first(cluster);
+  cluster.start(node);
+  await cluster.together(node);
+  const [whole, one, later] = ["whole", "one", "later"].map((name) => join(cluster.directory, name));
   assert.ok(whole && one && later);
-  const state = (id: string) => ({ state: join(field.directory, `${id}.state`) });
+  const state = (id: string) => ({ state: join(cluster.directory, `${id}.state`) });
   const apply = async (monitors?: string): Promise<void> => {
     const some = operation("some", "start", "0", one) + operation("some", "monitor", "500ms", monitors);
     const all = { ...state("all"), trace_ra: "1", trace_dir: whole };
     const resources =
       primitive("all", "heartbeat:Dummy", all) + primitive("some", "heartbeat:Dummy", state("some"), some);
-    const file = join(field.directory, "cib.xml");
-    writeFileSync(file, `<cib>${configuration(field, { resources })}</cib>`);
-    const { code, out, err } = await field.systole(node, "cib", "apply", file);
+    const file = join(cluster.directory, "cib.xml");
+    writeFileSync(file, `<cib>${configuration(cluster, { resources })}</cib>`);
+    const { code, out, err } = await cluster.systole(node, "cib", "apply", file);
     assert.equal(code, 0, out + err);
     assert.doesNotMatch(out + err, /trace_|warning/i);
   };
   await apply();
-  await field.runs(node, "all");
-  await field.runs(node, "some");
+  await cluster.runs(node, "all");
+  await cluster.runs(node, "some");
   assert.deepEqual(operations(whole), ["all.monitor", "all.start"]);
   assert.deepEqual(operations(one), ["some.start"]);
   const [trace = ""] = readdirSync(join(one, "Dummy"));
@@ -54,7 +54,7 @@ test("an agent is traced as a whole, or in one operation, also while its service
 
   const { ino, ctimeMs } = statSync(state("some").state);
   await apply(later);
-  await answers("the monitor is traced", () => operations(later).join(), "some.monitor");
+  await pollUntil("the monitor is traced", () => operations(later).join(), "some.monitor");
   const { ino: inoNow, ctimeMs: ctimeMsNow } = statSync(state("some").state);
   assert.deepEqual([inoNow, ctimeMsNow], [ino, ctimeMs], "nothing was started again for it");
 });

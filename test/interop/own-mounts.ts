@@ -11,21 +11,21 @@ const NAMESPACES = ["--mount", "--propagation", "private", "--net", "--pid", "--
 const TIME_MS = 480_000;
 
 /** The reason why such namespaces are unavailable, or undefined. */
-export function ownMountsMissing(): string | undefined {
+export function privateMountsMissing(): string | undefined {
   const tried = spawnSync("unshare", [...NAMESPACES, "mount", "-t", "tmpfs", "tmpfs", "/mnt"], { stdio: "ignore" });
   return tried.status === 0 ? undefined : "missing: the right to make a mount namespace, and to mount in it (root)";
 }
 
 /** Runs the tests in a child process inside the namespaces, reported here as one test. `file`: `import.meta.url`. */
-export function inOwnMounts(name: string, file: string, define: () => void, skip: string | false = false): void {
+export function inPrivateMounts(name: string, file: string, define: () => void, skip: string | false = false): void {
   if (process.env[INSIDE] === "1") {
     define();
     return;
   }
-  test(name, { skip: ownMountsMissing() ?? skip }, () => {
+  test(name, { skip: privateMountsMissing() ?? skip }, () => {
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-    const words = [...NAMESPACES, process.execPath, "--import", "tsx", fileURLToPath(file)];
-    const { status, stdout, stderr } = spawnSync("unshare", words, {
+    const args = [...NAMESPACES, process.execPath, "--import", "tsx", fileURLToPath(file)];
+    const { status, stdout, stderr } = spawnSync("unshare", args, {
       encoding: "utf8",
       timeout: TIME_MS,
       killSignal: "SIGKILL",

@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 const INSIDE = "SYSTOLE_TEST_OWN_NETWORK";
 const TIMEOUT_MS = 900_000;
 
-export interface OwnNetwork {
+export interface PrivateNetworkOptions {
   /** `import.meta.url` of the test file. */
   readonly file: string;
   /** Host names by address. The addresses are put on the loopback interface. */
@@ -21,7 +21,11 @@ export interface OwnNetwork {
 }
 
 /** Runs the tests in a child process, reported here as one test. */
-export function inOwnNetwork(name: string, { file, hosts = {}, skip = false }: OwnNetwork, define: () => void): void {
+export function inPrivateNetwork(
+  name: string,
+  { file, hosts = {}, skip = false }: PrivateNetworkOptions,
+  define: () => void,
+): void {
   if (process.env[INSIDE] === "1") {
     setUp(hosts);
     define();
@@ -30,9 +34,9 @@ export function inOwnNetwork(name: string, { file, hosts = {}, skip = false }: O
   const mayUnshare = spawnSync("unshare", ["--net", "--mount", "ip", "link", "set", "lo", "up"]).status === 0;
   test(name, { skip: mayUnshare ? skip : "missing: the right to make namespaces (root), and iproute2" }, () => {
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-    const words = ["--net", "--mount", process.execPath, "--import", "tsx", fileURLToPath(file)];
+    const args = ["--net", "--mount", process.execPath, "--import", "tsx", fileURLToPath(file)];
     const options = { encoding: "utf8", timeout: TIMEOUT_MS, env: { ...env, [INSIDE]: "1" } } as const;
-    const { status, stdout, stderr } = spawnSync("unshare", words, options);
+    const { status, stdout, stderr } = spawnSync("unshare", args, options);
     assert.equal(status, 0, `${stdout}${stderr}`);
   });
 }

@@ -9,8 +9,8 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 
 const ROOT = join(import.meta.dirname, "../..");
-const folder = mkdtempSync(join(tmpdir(), "systole-package-"));
-const here = join(folder, "here");
+const directory = mkdtempSync(join(tmpdir(), "systole-package-"));
+const here = join(directory, "here");
 const QUIET = ["--prefer-offline", "--no-audit", "--no-fund"];
 /** `npm test` sets many variables that a separate installation must not see. */
 const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(npm_|NODE_|INIT_CWD)/.test(name)));
@@ -20,18 +20,18 @@ interface Ran {
   readonly out: string;
 }
 
-function run(cwd: string, program: string, ...words: readonly string[]): Promise<Ran> {
+function run(cwd: string, program: string, ...args: readonly string[]): Promise<Ran> {
   return new Promise((resolve) => {
     const options = { cwd, env, timeout: 300_000, maxBuffer: 64 * 1024 * 1024 };
-    execFile(program, words, options, (error, out, err) =>
+    execFile(program, args, options, (error, out, err) =>
       resolve({ code: error === null ? 0 : 1, out: `${out}${err}` }),
     );
   });
 }
 
-async function done(cwd: string, program: string, ...words: readonly string[]): Promise<string> {
-  const { code, out } = await run(cwd, program, ...words);
-  assert.equal(code, 0, `${program} ${words.join(" ")}: ${out}`);
+async function done(cwd: string, program: string, ...args: readonly string[]): Promise<string> {
+  const { code, out } = await run(cwd, program, ...args);
+  assert.equal(code, 0, `${program} ${args.join(" ")}: ${out}`);
   return out;
 }
 
@@ -44,14 +44,14 @@ try {
 
 before(async () => {
   if (skip !== false) return;
-  await done(ROOT, "npm", "pack", "--pack-destination", folder);
-  const [tarball] = readdirSync(folder).filter((name) => name.endsWith(".tgz"));
+  await done(ROOT, "npm", "pack", "--pack-destination", directory);
+  const [tarball] = readdirSync(directory).filter((name) => name.endsWith(".tgz"));
   assert.ok(tarball);
   mkdirSync(here);
   writeFileSync(join(here, "package.json"), '{ "name": "here", "type": "module" }\n');
   await done(here, "npm", "install", `../${tarball}`, "typescript@5.9.3", "@types/node@20", ...QUIET);
 });
-after(() => rmSync(folder, { recursive: true, force: true }));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 test("the package contains the runtime, but no tests or sources", { skip }, () => {
   const files = readdirSync(join(here, "node_modules/systole"), { recursive: true, encoding: "utf8" });
@@ -97,7 +97,9 @@ test("a cluster scenario runs, with its types, and a plugin's rules are checked"
   assert.match(await done(project, "npx", "systole", "conform", "my-agent.ts"), /my-agent keeps all \d+ rules\./);
 });
 
-test("a new plugin project is created in the working directory, and its test passes without a registry", { skip }, async () => {
+test("a new plugin project is created in the working directory, and its test passes without a registry", {
+  skip,
+}, async () => {
   mkdirSync(join(here, "work"));
   await done(join(here, "work"), "npx", "systole", "new", "resource-agent", "lamp-post");
   const project = join(here, "work/lamp-post");
@@ -110,7 +112,7 @@ test("a project installs elsewhere from its own files, and takes a new copy of S
   const project = join(here, "traveller");
   await done(project, "npm", "install", ...QUIET);
   assert.doesNotMatch(readFileSync(join(project, "package-lock.json"), "utf8"), /"link": true|"\.\.\//);
-  const copy = join(folder, "copy");
+  const copy = join(directory, "copy");
   cpSync(project, copy, { recursive: true, filter: (path) => path !== join(project, "node_modules") });
   await done(copy, "npm", "ci", ...QUIET);
   await done(copy, "npm", "run", "types");
@@ -123,7 +125,7 @@ test("a project installs elsewhere from its own files, and takes a new copy of S
 });
 
 test("a git URL installs the same, in a project and globally", { skip }, async () => {
-  const elsewhere = join(folder, "elsewhere");
+  const elsewhere = join(directory, "elsewhere");
   mkdirSync(elsewhere);
   writeFileSync(join(elsewhere, "package.json"), '{ "name": "elsewhere" }\n');
   await done(elsewhere, "npm", "install", `git+file://${ROOT}`, ...QUIET);
@@ -131,9 +133,9 @@ test("a git URL installs the same, in a project and globally", { skip }, async (
   const packed = readdirSync(join(here, "node_modules/systole")).sort();
   assert.deepEqual(readdirSync(join(elsewhere, "node_modules/systole")).sort(), packed);
 
-  const prefix = join(folder, "global");
-  await done(folder, "npm", "install", "--global", "--prefix", prefix, `git+file://${ROOT}`, ...QUIET);
+  const prefix = join(directory, "global");
+  await done(directory, "npm", "install", "--global", "--prefix", prefix, `git+file://${ROOT}`, ...QUIET);
   assert.deepEqual(readdirSync(join(prefix, "lib/node_modules/systole")).sort(), packed);
   // This needs esbuild, a dependency that is not bundled.
-  await done(folder, join(prefix, "bin/systole"), "plugin", "describe", join(here, "work/lamp-post"));
+  await done(directory, join(prefix, "bin/systole"), "plugin", "describe", join(here, "work/lamp-post"));
 });

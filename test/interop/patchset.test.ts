@@ -22,9 +22,9 @@ const LATER_TEXT = CIB_TEXT.replace('epoch="7"', 'epoch="8"')
   .replace(/(<primitive id="power"[^>]*>)\n(<primitive id="web".*)/, "$2\n$1");
 
 test("a patchset of ours, applied by crm_diff, leads to the same CIB", { skip }, async () => {
-  const folder = mkdtempSync(join(tmpdir(), "systole-patch-"));
+  const directory = mkdtempSync(join(tmpdir(), "systole-patch-"));
   try {
-    const [before, after, patch] = ["before.xml", "after.xml", "patch.xml"].map((name) => join(folder, name));
+    const [before, after, patch] = ["before.xml", "after.xml", "patch.xml"].map((name) => join(directory, name));
     assert.ok(before !== undefined && after !== undefined && patch !== undefined);
     writeFileSync(before, CIB_TEXT);
     writeFileSync(after, LATER_TEXT);
@@ -35,6 +35,6 @@ test("a patchset of ours, applied by crm_diff, leads to the same CIB", { skip },
     assert.equal(ran.status, 0, ran.stderr);
     assert.deepEqual(diffElements(parseXml(ran.stdout), parseXml(LATER_TEXT)), []);
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { DeviceOutcome } from "../../runtime/services/calls.ts";
-import { ADDRESS, FenceBench, freePort, missing, reasonOf } from "./fence-bench.ts";
+import { ADDRESS, FenceHarness, freePort, missing, reasonOf } from "./fence-bench.ts";
 
 const MODELS = ["apc", "eaton", "raritan"] as const;
 const PASSWORDS = { password: "authsecret", privacyPassword: "privsecret" };
@@ -24,21 +24,21 @@ const READINGS = {
 for (const model of MODELS) {
   const skip = missing({ snmpd: "snmpd", python3: "python3" });
   describe(`pdu with a power switch of ${model}`, { skip }, () => {
-    const bench = new FenceBench("pdu-sim");
+    const harness = new FenceHarness("pdu-sim");
     let port = 0;
     const call = async (
-      wanted: Parameters<FenceBench["call"]>[0],
+      wanted: Parameters<FenceHarness["call"]>[0],
       target: string,
       login: Readonly<Record<string, string>> = LOGINS["version 1"],
     ): Promise<DeviceOutcome> =>
-      await bench.call(wanted, "systole:pdu", { address: ADDRESS, port: `${port}`, ...login }, target);
-    const outlets = () => [1, 2, 3, 4].map((outlet) => bench.device("outlet", `${outlet}`)).join(" ");
+      await harness.call(wanted, "systole:pdu", { address: ADDRESS, port: `${port}`, ...login }, target);
+    const outlets = () => [1, 2, 3, 4].map((outlet) => harness.device("outlet", `${outlet}`)).join(" ");
 
     before(async () => {
       port = await freePort("udp");
-      bench.device("start", "--model", model, "--port", `${port}`, "--outlets", "4");
+      harness.device("start", "--model", model, "--port", `${port}`, "--outlets", "4");
     });
-    after(() => bench.close());
+    after(() => harness.close());
 
     test("reads and switches the right outlet, with each login", async () => {
       for (const [name, login] of Object.entries(LOGINS)) {
@@ -79,13 +79,13 @@ for (const model of MODELS) {
         [{ password: "short" }, /at least 8 characters/],
       ] as const)
         assert.match(reasonOf(await call("off", "3", { ...user, ...login })), message);
-      bench.device("fault", "fail");
+      harness.device("fault", "fail");
       assert.match(reasonOf(await call("off", "3")), /refuses to switch outlet 3|did not switch outlet 3/);
       assert.equal(outlets(), "on on on on");
-      bench.device("fault", "ignore");
+      harness.device("fault", "ignore");
       await call("off", "3");
       assert.deepEqual(await call("power", "3"), READINGS.on);
-      bench.device("fault", "none");
+      harness.device("fault", "none");
     });
 
     if (model !== "eaton") {

@@ -41,8 +41,8 @@ test("crm_verify, crm_simulate and crm_attribute preserve the lock", { skip }, (
   }
   const file = join(directory, "cib.xml");
   writeFileSync(file, formatXml(cib));
-  const run = (tool: string, ...words: readonly string[]): string => {
-    const { status, stdout, stderr } = spawnSync(tool, words, {
+  const run = (tool: string, ...args: readonly string[]): string => {
+    const { status, stdout, stderr } = spawnSync(tool, args, {
       encoding: "utf8",
       env: { ...process.env, CIB_file: file },
     });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import type { FieldNode } from "../process/field.ts";
+import type { ClusterNode } from "../process/field.ts";
 import { missing } from "./agent-at-work.ts";
 import { recipeCluster, recipesMissing } from "./recipe.ts";
 import { promotedOn } from "./replicated.ts";
@@ -18,19 +18,19 @@ const WAL = "/srv/disk/wal";
 test("a copy keeps tablespaces and linked WAL in their places, and a server started by hand is noticed", {
   skip,
 }, async (t) => {
-  const { field, follow, sh, attempt } = await recipeCluster(t, 2, { quorum: { twoNode: true } });
-  const [one, two] = [field.node("n1"), field.node("n2")];
-  const sql = (node: FieldNode, text: string) => sh(node, `runuser -u postgres -- psql -XAtqc "${text}"`);
+  const { field: cluster, follow, sh, attempt } = await recipeCluster(t, 2, { quorum: { twoNode: true } });
+  const [one, two] = [cluster.node("n1"), cluster.node("n2")];
+  const sql = (node: ClusterNode, text: string) => sh(node, `runuser -u postgres -- psql -XAtqc "${text}"`);
   const shows = (pattern: RegExp) =>
     eventually(async () => assert.match(await sh(one, "systole status"), pattern) ?? true, `status shows ${pattern}`);
-  const hasRows = async (node: FieldNode) => {
-    await promotedOn(field, one, 2);
+  const hasRows = async (node: ClusterNode) => {
+    await promotedOn(cluster, one, 2);
     await eventually(async () => (await sql(node, "SELECT count(*) FROM scans")) === "100", `rows on ${node.name}`);
   };
   const whileStopped = (script: string) => sh(two, `systole standby n2 --wait; ${script}; systole online n2`);
   await follow("docs/agents/postgresql.md");
-  await promotedOn(field, one, 2);
-  for (const node of field.nodes) await sh(node, `install -d -o postgres /srv/disk ${SPACE}`);
+  await promotedOn(cluster, one, 2);
+  for (const node of cluster.nodes) await sh(node, `install -d -o postgres /srv/disk ${SPACE}`);
   await sql(one, `CREATE TABLESPACE space LOCATION '${SPACE}'`);
   await sql(one, "CREATE TABLE scans TABLESPACE space AS SELECT generate_series(1, 100)");
   await hasRows(two);
@@ -60,13 +60,13 @@ test("a copy keeps tablespaces and linked WAL in their places, and a server star
   assert.equal(await sh(two, `readlink ${DATA}/pg_wal`), WAL);
 
   // The documented way to lower a setting. Until the primary has run with it, no standby can.
-  const connections = (node: FieldNode) => sql(node, "SHOW max_connections");
-  for (const node of field.nodes) await sh(node, `echo max_connections = 50 >> ${SETTINGS}`);
+  const connections = (node: ClusterNode) => sql(node, "SHOW max_connections");
+  for (const node of cluster.nodes) await sh(node, `echo max_connections = 50 >> ${SETTINGS}`);
   await whileStopped("true");
   await hasRows(two);
   assert.equal(await connections(two), "100");
 
-  const restartByHand = async (node: FieldNode) => {
+  const restartByHand = async (node: ClusterNode) => {
     await sh(node, `runuser -u postgres -- ${BINARIES}/pg_ctl -D ${DATA} stop`);
     await sh(node, "pg_ctlcluster --skip-systemctl-redirect 15 main start >/dev/null 2>&1");
     return await sh(node, `head -1 ${DATA}/postmaster.pid`);
@@ -78,6 +78,6 @@ test("a copy keeps tablespaces and linked WAL in their places, and a server star
   await sh(one, "systole maintenance off --yes");
   for (const [node, pid] of strays)
     await eventually(async () => (await attempt(node, `test -e /proc/${pid}/cwd`)).code !== 0, "the server's end");
-  for (const node of field.nodes) await hasRows(node);
-  for (const node of field.nodes) await eventually(async () => (await connections(node)) === "50", "the lower limit");
+  for (const node of cluster.nodes) await hasRows(node);
+  for (const node of cluster.nodes) await eventually(async () => (await connections(node)) === "50", "the lower limit");
 });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import type { FieldNode } from "../process/field.ts";
+import type { ClusterNode } from "../process/field.ts";
 import { missing } from "./agent-at-work.ts";
 import { recipeCluster, recipesMissing } from "./recipe.ts";
 import { promotedOn } from "./replicated.ts";
@@ -15,19 +15,19 @@ const CUT = `nft 'add table ip cut; add chain ip cut in { type filter hook input
 test("the recipe of postgresql, a re-created standby, a refused switchover and an accepted loss", {
   skip,
 }, async (t) => {
-  const { field, follow, sh, attempt, powerOff } = await recipeCluster(t);
-  const [one, two, three] = [field.node("n1"), field.node("n2"), field.node("n3")];
+  const { field: cluster, follow, sh, attempt, powerOff } = await recipeCluster(t);
+  const [one, two, three] = [cluster.node("n1"), cluster.node("n2"), cluster.node("n3")];
   const sql = (text: string) =>
     sh("client", `PGPASSWORD=my-password psql -XAtq 'host=192.0.2.10 user=postgres connect_timeout=9' -c "${text}"`);
-  const shows = (node: FieldNode, pattern: RegExp) =>
+  const shows = (node: ClusterNode, pattern: RegExp) =>
     eventually(async () => pattern.test(await sh(node, "systole status")), `status shows ${pattern}`);
   await follow("docs/agents/postgresql.md");
-  await promotedOn(field, two, 3);
+  await promotedOn(cluster, two, 3);
   await sql("CREATE TABLE patients AS SELECT 1 AS id");
 
   // A changed parameter restarts every instance, also the one that is demoted first.
   await sh(one, "systole resource update db --param killAfter=40s --yes --wait");
-  await promotedOn(field, two, 3);
+  await promotedOn(cluster, two, 3);
   await sh(one, `systole resource move db-clone n1 --promoted --yes; systole resource clear db-clone --yes`);
   await eventually(() => sql("SELECT 1"), "the database after the restart");
 
@@ -39,11 +39,11 @@ test("the recipe of postgresql, a re-created standby, a refused switchover and a
   await sh(one, "systole online n3");
   await shows(one, /resource reinit db --node n3/);
   await sh(one, "systole resource reinit db --node n3 --yes");
-  await promotedOn(field, two, 3);
+  await promotedOn(cluster, two, 3);
   await sh(three, `test -f ${DATA}.kept-*/mine`);
 
   await sh(one, "systole resource move db-clone n2 --promoted --yes; systole resource clear db-clone --yes");
-  assert.equal((await promotedOn(field, one, 3)).name, "n2");
+  assert.equal((await promotedOn(cluster, one, 3)).name, "n2");
   await eventually(() => sql("INSERT INTO patients VALUES (2)").then(() => true), "a write after the switchover");
   const lastId = `runuser -u postgres -- psql -XAtc 'SELECT max(id) FROM patients'`;
   await eventually(async () => (await sh(three, lastId)) === "2", "that write on n3");

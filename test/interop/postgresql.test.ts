@@ -8,28 +8,28 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { configuration, Field, type FieldNode, PROGRAM } from "../process/field.ts";
+import { type ClusterNode, configuration, PROGRAM, ProcessCluster } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
 import { releaseMissing, unpackRelease } from "./release.ts";
-import { answers, clientOn, promotable, promotedOn } from "./replicated.ts";
+import { clientOn, pollUntil, promotable, promotedOn } from "./replicated.ts";
 
 const BINARIES = "/usr/lib/postgresql/15/bin";
 
-function asPostgres(...words: readonly string[]): void {
+function asPostgres(...args: readonly string[]): void {
   const { status, stdout, stderr } = spawnSync(
     "setpriv",
-    ["--reuid=postgres", "--regid=postgres", "--init-groups", ...words],
+    ["--reuid=postgres", "--regid=postgres", "--init-groups", ...args],
     {
       encoding: "utf8",
       cwd: "/",
     },
   );
-  assert.equal(status, 0, `${words.join(" ")}: ${stdout}${stderr}`);
+  assert.equal(status, 0, `${args.join(" ")}: ${stdout}${stderr}`);
 }
 
 /** Creates a node's directories and files in Debian's layout, with the configuration apart from the data. */
-function prepare(folder: string, { name }: FieldNode): Readonly<Record<string, string>> {
-  const own = join(folder, name);
+function prepare(directory: string, { name }: ClusterNode): Readonly<Record<string, string>> {
+  const own = join(directory, name);
   mkdirSync(own);
   chmodSync(own, 0o777);
   writeFileSync(
@@ -50,38 +50,38 @@ const skip = networksMissing() ?? missing ?? false;
 const count = "SELECT count(*) FROM patients";
 
 /** Three nodes of that program; n1 is the primary, and all have 1,000 rows. */
-async function replicating(t: TestContext, program: (field: Field) => string) {
-  const field = await Field.create(t, { networks: true });
-  const folder = mkdtempSync(join(tmpdir(), "systole-postgresql-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
-  chmodSync(folder, 0o755);
-  const own = Object.fromEntries(field.nodes.map((node) => [node.name, prepare(folder, node)]));
-  const [one, two, three] = field.nodes;
+async function replicating(t: TestContext, program: (cluster: ProcessCluster) => string) {
+  const cluster = await ProcessCluster.create(t, { networks: true });
+  const directory = mkdtempSync(join(tmpdir(), "systole-postgresql-"));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  chmodSync(directory, 0o755);
+  const own = Object.fromEntries(cluster.nodes.map((node) => [node.name, prepare(directory, node)]));
+  const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
   asPostgres(`${BINARIES}/initdb`, "--no-sync", "-A", "trust", "-D", own["n1"]?.["dataDirectory"] ?? "");
-  const first = program(field);
-  for (const node of field.nodes) field.start(node, {}, first);
-  await field.together(one, two, three);
-  const addresses = field.nodes.map(({ id, name }) => `${name}=10.99.1.${id}`).join(" ");
-  await field.give(two, configuration(field, { resources: promotable("postgresql", { addresses }, own) }));
+  const first = program(cluster);
+  for (const node of cluster.nodes) cluster.start(node, {}, first);
+  await cluster.together(one, two, three);
+  const addresses = cluster.nodes.map(({ id, name }) => `${name}=10.99.1.${id}`).join(" ");
+  await cluster.give(two, configuration(cluster, { resources: promotable("postgresql", { addresses }, own) }));
 
-  const sql = (node: FieldNode, text: string) =>
-    clientOn(field, node, `${BINARIES}/psql`, "-XAtq", "-h", `10.99.1.${node.id}`, "-U", "postgres", "-c", text);
-  assert.equal((await promotedOn(field, two, 3)).name, "n1", "the only one with a database");
+  const sql = (node: ClusterNode, text: string) =>
+    clientOn(cluster, node, `${BINARIES}/psql`, "-XAtq", "-h", `10.99.1.${node.id}`, "-U", "postgres", "-c", text);
+  assert.equal((await promotedOn(cluster, two, 3)).name, "n1", "the only one with a database");
   assert.equal(sql(one, "CREATE TABLE patients AS SELECT generate_series(1, 1000) AS id"), "");
-  for (const node of field.nodes) await answers(`the rows on ${node.name}`, () => sql(node, count), "1000");
+  for (const node of cluster.nodes) await pollUntil(`the rows on ${node.name}`, () => sql(node, count), "1000");
 
-  return { field, one, two, three, own, sql, first };
+  return { field: cluster, one, two, three, own, sql, first };
 }
 
 test("PostgreSQL fails over with its data, and the old primary is rewound", { skip }, async (t) => {
-  const { field, one, two, three, own, sql } = await replicating(t, () => PROGRAM);
-  await field.powerOff(one);
-  const second = await promotedOn(field, two, 2, (on) => on !== "n1");
+  const { field: cluster, one, two, three, own, sql } = await replicating(t, () => PROGRAM);
+  await cluster.powerOff(one);
+  const second = await promotedOn(cluster, two, 2, (on) => on !== "n1");
   assert.equal(sql(second, "INSERT INTO patients VALUES (1001)"), "");
   assert.equal(sql(second, count), "1001");
   const other = second === two ? three : two;
-  await answers(`the rows on ${other.name}`, () => sql(other, count), "1001");
+  await pollUntil(`the rows on ${other.name}`, () => sql(other, count), "1001");
 
   // A write on the old primary that was never replicated.
   const { dataDirectory = "", configuration: file = "" } = own["n1"] ?? {};
@@ -89,42 +89,42 @@ test("PostgreSQL fails over with its data, and the old primary is rewound", { sk
   rmSync(join(dataDirectory, "postmaster.pid"), { force: true });
   const alone = [`${BINARIES}/postgres`, "--single", "-D", dataDirectory, "-c", `config_file=${file}`, "postgres"];
   asPostgres("sh", "-c", `echo "INSERT INTO patients SELECT generate_series(5001, 9000)" | ${alone.join(" ")}`);
-  field.start(one);
-  await field.together(one, two, three);
-  await promotedOn(field, two, 3);
-  await answers("the rows on the old primary", () => sql(one, count), "1001");
-  const repairs = field.log(one, 10_000).match(/Copying all data|rewound to the history of the primary/g);
+  cluster.start(one);
+  await cluster.together(one, two, three);
+  await promotedOn(cluster, two, 3);
+  await pollUntil("the rows on the old primary", () => sql(one, count), "1001");
+  const repairs = cluster.log(one, 10_000).match(/Copying all data|rewound to the history of the primary/g);
   assert.deepEqual(repairs, ["rewound to the history of the primary"]);
 
-  assert.equal((await field.systole(two, "standby", second.name)).code, 0);
-  const third = await promotedOn(field, two, 2, (on) => on !== second.name);
+  assert.equal((await cluster.systole(two, "standby", second.name)).code, 0);
+  const third = await promotedOn(cluster, two, 2, (on) => on !== second.name);
   assert.equal(sql(third, count), "1001");
 });
 
 test("PostgreSQL is upgraded from 5ee2072 without a restart, and fails over between the releases", {
   skip: skip || releaseMissing,
 }, async (t) => {
-  const { field, one, two, three, own, sql, first } = await replicating(t, unpackRelease);
-  const postmaster = ({ name }: FieldNode) =>
+  const { field: cluster, one, two, three, own, sql, first } = await replicating(t, unpackRelease);
+  const postmaster = ({ name }: ClusterNode) =>
     readFileSync(join(own[name]?.["dataDirectory"] ?? "", "postmaster.pid"), "utf8").split("\n")[0];
-  const upgrade = async (node: FieldNode) => {
+  const upgrade = async (node: ClusterNode) => {
     const before = postmaster(node);
-    assert.equal((await field.systole(node, "stop", "--keep-services")).code, 0);
-    await field.ended(node);
-    field.start(node);
-    await field.together(one, two, three);
-    await promotedOn(field, node, 3);
+    assert.equal((await cluster.systole(node, "stop", "--keep-services")).code, 0);
+    await cluster.ended(node);
+    cluster.start(node);
+    await cluster.together(one, two, three);
+    await promotedOn(cluster, node, 3);
     assert.equal(postmaster(node), before);
   };
   let rows = 1_000;
-  const write = async (primary: FieldNode, nodes: readonly FieldNode[]) => {
+  const write = async (primary: ClusterNode, nodes: readonly ClusterNode[]) => {
     rows += 1;
     assert.equal(sql(primary, `INSERT INTO patients VALUES (${rows})`), "");
-    for (const node of nodes) await answers(`the rows on ${node.name}`, () => sql(node, count), `${rows}`);
+    for (const node of nodes) await pollUntil(`the rows on ${node.name}`, () => sql(node, count), `${rows}`);
   };
-  const prefer = async (node: FieldNode) => {
-    assert.equal((await field.systole(two, "resource", "clear", "db-everywhere", "--yes")).code, 0);
-    const { code, err } = await field.systole(
+  const prefer = async (node: ClusterNode) => {
+    assert.equal((await cluster.systole(two, "resource", "clear", "db-everywhere", "--yes")).code, 0);
+    const { code, err } = await cluster.systole(
       two,
       "resource",
       "move",
@@ -134,20 +134,20 @@ test("PostgreSQL is upgraded from 5ee2072 without a restart, and fails over betw
       "--yes",
     );
     assert.equal(code, 0, err);
-    await write(await promotedOn(field, two, 3, (on) => on === node.name), field.nodes);
+    await write(await promotedOn(cluster, two, 3, (on) => on === node.name), cluster.nodes);
   };
 
   await upgrade(two);
-  await field.powerOff(one);
-  await write(await promotedOn(field, two, 2, (on) => on !== "n1"), [two, three]);
-  field.start(one, {}, first);
-  await field.together(one, two, three);
-  await promotedOn(field, two, 3);
+  await cluster.powerOff(one);
+  await write(await promotedOn(cluster, two, 2, (on) => on !== "n1"), [two, three]);
+  cluster.start(one, {}, first);
+  await cluster.together(one, two, three);
+  await promotedOn(cluster, two, 3);
   for (const node of [two, three, two]) await prefer(node);
 
   // A coordinator of 5ee2072 does not guard the record. The primary writes it again, and the term does not fall.
-  assert.equal(field.status(two)?.coordinator, "n3");
-  const query = async () => (await field.systole(two, "cib", "query")).out;
+  assert.equal(cluster.status(two)?.coordinator, "n3");
+  const query = async () => (await cluster.systole(two, "cib", "query")).out;
   const termIn = (cib: string) => /term&quot;:(\d+)/.exec(cib)?.[1];
   const term = termIn(await query());
   await eventually(async () => {
@@ -156,11 +156,11 @@ test("PostgreSQL is upgraded from 5ee2072 without a restart, and fails over betw
     return spawnSync(process.execPath, [first, "cib", "apply", "-", "--yes"], { input, env }).status === 0;
   }, "a configuration without the record");
   assert.equal(await eventually(async () => termIn(await query()), "the record"), term);
-  await promotedOn(field, two, 3);
+  await promotedOn(cluster, two, 3);
   await prefer(three);
 
   await upgrade(three);
   await upgrade(one);
-  await field.powerOff(three);
-  await write(await promotedOn(field, two, 2, (on) => on !== "n3"), [one, two]);
+  await cluster.powerOff(three);
+  await write(await promotedOn(cluster, two, 2, (on) => on !== "n3"), [one, two]);
 });

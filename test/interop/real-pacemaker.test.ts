@@ -20,30 +20,38 @@ const skip =
     : "root, to make network namespaces";
 
 test("Pacemaker reboots a node, and fences a dead one, through an exported device", { skip }, async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "systole-pacemaker-"));
-  const env = { ...process.env, LAB_DIR: join(folder, "cluster") };
-  const run = (words: readonly string[]) => spawnSync(join(LAB, "real-cluster"), words, { env, encoding: "utf8" });
+  const directory = mkdtempSync(join(tmpdir(), "systole-pacemaker-"));
+  const env = { ...process.env, LAB_DIR: join(directory, "cluster") };
+  const run = (args: readonly string[]) => spawnSync(join(LAB, "real-cluster"), args, { env, encoding: "utf8" });
   /** Nothing responds while the cluster starts. */
   const status = (): string => run(["exec", "n1", "crm_mon", "-1"]).stdout;
-  const lab = (...words: readonly string[]): string => {
-    const { status: code, stdout, stderr } = run(words);
-    assert.equal(code, 0, `${words.join(" ")}: ${stderr}${stdout}`);
+  const lab = (...args: readonly string[]): string => {
+    const { status: code, stdout, stderr } = run(args);
+    assert.equal(code, 0, `${args.join(" ")}: ${stderr}${stdout}`);
     return stdout;
   };
-  const on = (node: string, ...words: readonly string[]): string => lab("exec", node, ...words);
-  const bmc = (node: string, ...words: readonly string[]): string =>
-    on(node, "env", `LAB_DIR=${join(folder, node)}`, join(LAB, "bmc-sim"), ...words).trim();
+  const on = (node: string, ...args: readonly string[]): string => lab("exec", node, ...args);
+  const bmc = (node: string, ...args: readonly string[]): string =>
+    on(node, "env", `LAB_DIR=${join(directory, node)}`, join(LAB, "bmc-sim"), ...args).trim();
   const until = (what: string, isSo: () => boolean) => eventually(isSo, what, { state: status });
   t.after(() => {
     lab("down");
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
-  const exported = spawnSync(process.execPath, [PROGRAM, "export", "fence", "ipmi", folder, "--as", "fence_ipmilan"]);
+  const exported = spawnSync(process.execPath, [
+    PROGRAM,
+    "export",
+    "fence",
+    "ipmi",
+    directory,
+    "--as",
+    "fence_ipmilan",
+  ]);
   assert.equal(exported.status, 0, String(exported.stderr));
   lab("up", "3");
   for (const node of CALLERS) {
-    on(node, "cp", join(folder, "fence_ipmilan"), "/usr/sbin/fence_ipmilan");
+    on(node, "cp", join(directory, "fence_ipmilan"), "/usr/sbin/fence_ipmilan");
     bmc(node, "start", "n3", "--engine", "py", "--port", PORT);
   }
   await until("all nodes are there", () => status().includes("Online: [ n1 n2 n3 ]"));

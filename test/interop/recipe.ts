@@ -16,12 +16,12 @@ import { text } from "node:stream/consumers";
 import { readPage } from "../docs/pages.ts";
 import {
   allowed,
+  type ClusterNode,
+  type CommandResult,
   configuration,
-  Field,
-  type FieldNode,
-  type FieldOptions,
   PROGRAM,
-  type Said,
+  ProcessCluster,
+  type ProcessClusterOptions,
   WAIT_MS,
 } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
@@ -49,25 +49,25 @@ export function recipesMissing(): string | false {
 
 /** A running cluster with a fence device and no other resource. */
 export interface RecipeCluster {
-  readonly field: Field;
+  readonly field: ProcessCluster;
   /** Runs the recipe of a page, such as docs/agents/nginx.md. Every command must succeed. `adapt` may change each block. */
   follow(page: string, adapt?: (script: string) => string): Promise<void>;
   /** Runs a shell script as root on a node, or on the client (192.0.2.254). */
-  attempt(where: FieldNode | "client", script: string): Promise<Said>;
+  attempt(where: ClusterNode | "client", script: string): Promise<CommandResult>;
   /** The same, but it must succeed. Resolves with its output. */
-  sh(where: FieldNode | "client", script: string): Promise<string>;
+  sh(where: ClusterNode | "client", script: string): Promise<string>;
   /** Command prefix that runs a program on a node or on the client. */
-  enter(where: FieldNode | "client"): readonly string[];
+  enter(where: ClusterNode | "client"): readonly string[];
   /** Cuts a node's power: its processes die, and its eth0 stops responding. */
-  powerOff(node: FieldNode): Promise<void>;
+  powerOff(node: ClusterNode): Promise<void>;
 }
 
 /** Starts the cluster, which is removed when the test ends. `install` runs before the nodes start, and returns their program. */
 export async function recipeCluster(
   t: Scope,
   nodes = 3,
-  config: FieldOptions["config"] = {},
-  install = (_field: Field) => PROGRAM,
+  config: ProcessClusterOptions["config"] = {},
+  install = (_field: ProcessCluster) => PROGRAM,
 ): Promise<RecipeCluster> {
   const cluster = await recipeMachines(t, nodes, config);
   const { field } = cluster;
@@ -79,21 +79,25 @@ export async function recipeCluster(
 }
 
 /** The machines and their network, without a running node. */
-export async function recipeMachines(t: Scope, nodes = 3, config: FieldOptions["config"] = {}): Promise<RecipeCluster> {
-  const entries = new Map<FieldNode | "client", readonly string[]>();
+export async function recipeMachines(
+  t: Scope,
+  nodes = 3,
+  config: ProcessClusterOptions["config"] = {},
+): Promise<RecipeCluster> {
+  const entries = new Map<ClusterNode | "client", readonly string[]>();
   const enter: RecipeCluster["enter"] = (where) => entries.get(where) ?? [];
-  const machines = (node: FieldNode, command: readonly string[]) => [...enter(node), ...command];
-  const field = await Field.create(t, { nodes, networks: true, machines, config });
-  entries.set("client", ["ip", "netns", "exec", addServiceNetwork(field)]);
-  for (const node of field.nodes) entries.set(node, await startMachine(t, field, node));
-  const path = `${writePrograms(field)}:${process.env["PATH"]}`;
+  const machines = (node: ClusterNode, command: readonly string[]) => [...enter(node), ...command];
+  const cluster = await ProcessCluster.create(t, { nodes, networks: true, machines, config });
+  entries.set("client", ["ip", "netns", "exec", addServiceNetwork(cluster)]);
+  for (const node of cluster.nodes) entries.set(node, await startMachine(t, cluster, node));
+  const path = `${writePrograms(cluster)}:${process.env["PATH"]}`;
 
   const attempt: RecipeCluster["attempt"] = async (where, script) => {
     const [program = "", ...words] = enter(where);
     const socket = where === "client" ? {} : { SYSTOLE_SOCKET: where.socketPath };
     const child = spawn(program, [...words, "bash", "-euo", "pipefail", "-c", script], {
       stdio: ["ignore", "pipe", "pipe"],
-      env: { PATH: path, HOME: field.directory, NO_COLOR: "1", ...socket },
+      env: { PATH: path, HOME: cluster.directory, NO_COLOR: "1", ...socket },
       timeout: WAIT_MS,
     });
     const [out, err] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
@@ -108,20 +112,20 @@ export async function recipeMachines(t: Scope, nodes = 3, config: FieldOptions["
     const blocks = readPage(page).blocks.filter(({ note }) => RECIPE_NOTE.test(note?.value ?? ""));
     assert.ok(blocks.length > 0, `${page} has no recipe`);
     for (const block of blocks) {
-      const where = block.note?.value.includes("every") ? field.nodes : field.nodes.slice(0, 1);
+      const where = block.note?.value.includes("every") ? cluster.nodes : cluster.nodes.slice(0, 1);
       for (const node of where) await sh(node, adapt(block.text));
     }
   };
-  const powerOff = async (node: FieldNode): Promise<void> => {
+  const powerOff = async (node: ClusterNode): Promise<void> => {
     await sh("client", `ip link set lan${node.id} down`);
-    await field.powerOff(node);
+    await cluster.powerOff(node);
   };
-  return { field, follow, attempt, sh, enter, powerOff };
+  return { field: cluster, follow, attempt, sh, enter, powerOff };
 }
 
 /** Gives each node its eth0. Returns the namespace of the switch, which is also the client. */
-function addServiceNetwork(field: Field): string {
-  const namespaceOf = (id: number): string => field.networks?.enter(id).at(-1) ?? "";
+function addServiceNetwork(cluster: ProcessCluster): string {
+  const namespaceOf = (id: number): string => cluster.networks?.enter(id).at(-1) ?? "";
   const hub = namespaceOf(1).replace(/-n1$/, "-hub");
   const ip = (namespace: string, ...lines: readonly string[]) =>
     execFileSync("ip", ["-n", namespace, "-batch", "-"], { input: lines.join("\n") });
@@ -131,7 +135,7 @@ function addServiceNetwork(field: Field): string {
     `link set ${device} up`,
   ];
   ip(hub, "link add name lan address 02:00:00:00:00:fe type bridge", ...configure("lan", 254));
-  for (const { id } of field.nodes) {
+  for (const { id } of cluster.nodes) {
     ip(hub, `link add lan${id} type veth peer name eth0 netns ${namespaceOf(id)}`, `link set lan${id} master lan up`);
     ip(namespaceOf(id), ...configure("eth0", id));
   }
@@ -139,10 +143,10 @@ function addServiceNetwork(field: Field): string {
 }
 
 /** Starts a process that holds the node's namespaces until the test ends. Returns the command prefix that enters them. */
-async function startMachine(t: Scope, field: Field, node: FieldNode): Promise<readonly string[]> {
+async function startMachine(t: Scope, cluster: ProcessCluster, node: ClusterNode): Promise<readonly string[]> {
   const layers = join(node.directory, "layers");
   mkdirSync(layers);
-  const [program = "", ...enter] = field.networks?.enter(node.id) ?? [];
+  const [program = "", ...enter] = cluster.networks?.enter(node.id) ?? [];
   const script = `${PRIVATE_DIRECTORIES}\necho ready\nexec cat`;
   const holder = spawn(program, [...enter, "unshare", "--mount", "sh", "-ec", script, "sh", layers], {
     stdio: ["pipe", "pipe", "inherit"],
@@ -152,8 +156,8 @@ async function startMachine(t: Scope, field: Field, node: FieldNode): Promise<re
   return ["nsenter", "--target", String(holder.pid), "--mount", "--net", "--wd=/", "--"];
 }
 
-function writePrograms(field: Field): string {
-  const directory = join(field.directory, "bin");
+function writePrograms(cluster: ProcessCluster): string {
+  const directory = join(cluster.directory, "bin");
   mkdirSync(directory);
   const programs = { systole: `exec "${process.execPath}" "${PROGRAM}" "$@"`, "apt-get": "", systemctl: "" };
   for (const [name, body] of Object.entries(programs))

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import type { FieldNode } from "../process/field.ts";
+import type { ClusterNode } from "../process/field.ts";
 import { missing } from "./agent-at-work.ts";
 import { type RecipeCluster, recipeCluster, recipesMissing } from "./recipe.ts";
 
@@ -19,11 +19,11 @@ async function clientSucceeds({ sh }: RecipeCluster, script: string): Promise<st
 }
 
 /** Cuts the power of the node that runs the resource, and waits for the failover. */
-async function failOver({ field, powerOff }: RecipeCluster, resource: string): Promise<FieldNode> {
-  const victim = field.node(await field.runs(field.node("n1"), resource));
+async function failOver({ field: cluster, powerOff }: RecipeCluster, resource: string): Promise<ClusterNode> {
+  const victim = cluster.node(await cluster.runs(cluster.node("n1"), resource));
   await powerOff(victim);
-  const witness = field.node(victim.name === "n1" ? "n2" : "n1");
-  return field.node(await field.runs(witness, resource, (on) => on !== victim.name));
+  const witness = cluster.node(victim.name === "n1" ? "n2" : "n1");
+  return cluster.node(await cluster.runs(witness, resource, (on) => on !== victim.name));
 }
 
 test("the recipe of ip-address", { skip }, async (t) => {
@@ -45,10 +45,10 @@ test("the recipe of nginx", { skip }, async (t) => {
 });
 
 test("a typo in nginx.conf leaves the site up, and is reported until a reload succeeds", { skip }, async (t) => {
-  const { field, follow, sh, attempt } = await recipeCluster(t, 1);
-  const node = field.node("n1");
+  const { field: cluster, follow, sh, attempt } = await recipeCluster(t, 1);
+  const node = cluster.node("n1");
   const count = (code: RegExp) =>
-    field.watch.events.filter((one) => one.resource === "web" && code.test(one.code)).length;
+    cluster.watch.events.filter((one) => one.resource === "web" && code.test(one.code)).length;
   const isShown = async () => (await sh(node, "systole status")).replace(/^Recent$.*/ms, "").includes("oops");
   await follow("docs/agents/nginx.md");
   const pid = await sh(node, "cat /run/nginx.pid");
@@ -61,7 +61,7 @@ test("a typo in nginx.conf leaves the site up, and is reported until a reload su
 
   // A probe finds the service with parameters that it has not applied; an unrelated change is not blamed.
   await sh(node, "systole resource cleanup web; systole resource update web --meta priority=1 --wait");
-  await field.runs(node, "web");
+  await cluster.runs(node, "web");
   await sh("client", GET);
   await eventually(isShown, "status still shows it");
 

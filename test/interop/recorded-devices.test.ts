@@ -90,7 +90,7 @@ forEachRecording("redfish", async (text) => {
 });
 
 /** The MasterSwitch table, which the driver does not read, serves as the oracle. 1 is on. */
-const JUDGE = "1.3.6.1.4.1.318.1.1.4.4.2.1.3.";
+const ORACLE_OID = "1.3.6.1.4.1.318.1.1.4.4.2.1.3.";
 const RPDU = "1.3.6.1.4.1.318.1.1.12.";
 const INTEGER = "2";
 const NO_SUCH_NAME = 2;
@@ -103,10 +103,11 @@ function recordedAgent(rows: readonly (readonly string[])[]) {
     const [, , request] = parts(readFirst(bytes)?.content);
     const [id, , , variables] = parts(request?.content);
     const [name] = parts(parts(variables?.content)[0]?.content);
-    const asked = name && readOid(name);
-    assert.ok(id !== undefined && asked !== undefined);
-    const isWanted = (oid: string) => (request?.tag === Kind.Next ? collator.compare(oid, asked) > 0 : oid === asked);
-    const [oid = asked, type, value] = rows.find(([one = ""]) => isWanted(one)) ?? [];
+    const requested = name && readOid(name);
+    assert.ok(id !== undefined && requested !== undefined);
+    const isWanted = (oid: string) =>
+      request?.tag === Kind.Next ? collator.compare(oid, requested) > 0 : oid === requested;
+    const [oid = requested, type, value] = rows.find(([one = ""]) => isWanted(one)) ?? [];
     const variable = item(
       Tag.Sequence,
       oidItem(oid),
@@ -123,7 +124,7 @@ forEachRecording("snmp", async (text, file) => {
     .trim()
     .split("\n")
     .map((line) => line.split("|"));
-  const outlets = rows.filter(([oid]) => oid?.startsWith(JUDGE));
+  const outlets = rows.filter(([oid]) => oid?.startsWith(ORACLE_OID));
   assert.ok(outlets.length > 0);
   // Without rPDU the driver reads rPDU2, which in the AP7902B contradicts all its other tables.
   const withoutRpdu = file.includes("7902b") ? [] : [rows.filter(([oid]) => !oid?.startsWith(RPDU))];
@@ -138,6 +139,6 @@ forEachRecording("snmp", async (text, file) => {
       answerTimeout: 1_000,
     } as const);
     for (const [oid = "", , state] of outlets)
-      assert.equal(await pdu.spec.power(oid.slice(JUDGE.length), ctx), state === "1" ? "on" : "off", oid);
+      assert.equal(await pdu.spec.power(oid.slice(ORACLE_OID.length), ctx), state === "1" ? "on" : "off", oid);
   }
 });

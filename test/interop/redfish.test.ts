@@ -4,32 +4,32 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { after, before, describe, test } from "node:test";
 import type { DeviceOutcome } from "../../runtime/services/calls.ts";
-import { ADDRESS, FenceBench, freePort, missing, reasonOf } from "./fence-bench.ts";
+import { ADDRESS, FenceHarness, freePort, missing, reasonOf } from "./fence-bench.ts";
 
 describe("redfish with a third-party BMC", { skip: missing({ python3: "python3", openssl: "openssl" }) }, () => {
-  const bench = new FenceBench("redfish-sim");
+  const harness = new FenceHarness("redfish-sim");
   let port = 0;
   let certificate = "";
 
-  const call = async (wanted: Parameters<FenceBench["call"]>[0], changes = {}): Promise<DeviceOutcome> => {
+  const call = async (wanted: Parameters<FenceHarness["call"]>[0], changes = {}): Promise<DeviceOutcome> => {
     const fingerprints = new X509Certificate(certificate).fingerprint256;
     const account = { port: `${port}`, username: "admin", password: "secret" };
-    return await bench.call(wanted, "systole:redfish", { addresses: ADDRESS, ...account, fingerprints, ...changes });
+    return await harness.call(wanted, "systole:redfish", { addresses: ADDRESS, ...account, fingerprints, ...changes });
   };
 
   before(async () => {
     port = await freePort("tcp");
-    bench.device("start", "--port", `${port}`);
-    certificate = bench.certificate();
+    harness.device("start", "--port", `${port}`);
+    certificate = harness.certificate();
   });
-  after(() => bench.close());
+  after(() => harness.close());
 
   test("reads and switches power, even if the BMC refuses a redundant reset", async () => {
     for (const fault of ["none", "conflict"]) {
-      bench.device("fault", fault);
+      harness.device("fault", fault);
       for (const want of ["off", "off", "on", "on"] as const) {
         assert.deepEqual(await call(want), { outcome: "done" }, `${want} with ${fault}`);
-        assert.equal(bench.device("power"), want);
+        assert.equal(harness.device("power"), want);
         assert.deepEqual(await call("power"), { outcome: "power", power: want });
       }
     }
@@ -50,13 +50,13 @@ describe("redfish with a third-party BMC", { skip: missing({ python3: "python3",
       ["badjson", /no Redfish/],
       ["close", /cannot be reached/],
     ] as const) {
-      bench.device("fault", fault);
+      harness.device("fault", fault);
       assert.match(reasonOf(await call("off")), message, fault);
-      assert.equal(bench.device("power"), "on", fault);
+      assert.equal(harness.device("power"), "on", fault);
     }
-    bench.device("fault", "ignore");
+    harness.device("fault", "ignore");
     await call("off");
     assert.deepEqual(await call("power"), { outcome: "power", power: "on" });
-    bench.device("fault", "none");
+    harness.device("fault", "none");
   });
 });

@@ -5,10 +5,10 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { configuration, Field, type FieldNode } from "../process/field.ts";
+import { type ClusterNode, configuration, ProcessCluster } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
 import { missing } from "./agent-at-work.ts";
-import { answers, clientOn, promotable, promotedOn } from "./replicated.ts";
+import { clientOn, pollUntil, promotable, promotedOn } from "./replicated.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");
 const ARCHIVE = join(PROJECT, "../shared/compat/build-5ee2072.tar.gz");
@@ -17,8 +17,8 @@ const skip =
   (networksMissing() ?? missing({ "redis-server": "redis-server", "redis-cli": "redis-tools" }));
 
 test("running servers are adopted, and fail over between the releases in both directions", { skip }, async (t) => {
-  const field = await Field.create(t, { networks: true, losesNodes: true });
-  const directory = join(field.directory, "earlier");
+  const cluster = await ProcessCluster.create(t, { networks: true, losesNodes: true });
+  const directory = join(cluster.directory, "earlier");
   mkdirSync(directory);
   execFileSync("tar", ["-xzf", ARCHIVE, "-C", directory]);
   symlinkSync(join(PROJECT, "node_modules"), join(directory, "node_modules"));
@@ -27,46 +27,46 @@ test("running servers are adopted, and fail over between the releases in both di
   const file = join(directory, "redis.conf");
   const diskless = 'save ""\nrepl-diskless-sync-delay 0\nrepl-diskless-load swapdb';
   writeFileSync(file, `protected-mode no\ndir ${directory}\n${diskless}\n`);
-  for (const node of field.nodes) field.start(node, {}, earlier);
-  await field.together(...field.nodes);
-  const addresses = field.nodes.map(({ id, name }) => `${name}=10.99.1.${id}`).join(" ");
+  for (const node of cluster.nodes) cluster.start(node, {}, earlier);
+  await cluster.together(...cluster.nodes);
+  const addresses = cluster.nodes.map(({ id, name }) => `${name}=10.99.1.${id}`).join(" ");
   const resources = promotable("redis", { configuration: file, addresses, user: "root" });
-  await field.give(field.node("n1"), configuration(field, { resources }));
+  await cluster.give(cluster.node("n1"), configuration(cluster, { resources }));
 
-  const redis = (node: FieldNode, ...words: readonly string[]) => clientOn(field, node, "redis-cli", ...words);
+  const redis = (node: ClusterNode, ...words: readonly string[]) => clientOn(cluster, node, "redis-cli", ...words);
   let writes = 0;
-  const write = async (primary: FieldNode): Promise<void> => {
+  const write = async (primary: ClusterNode): Promise<void> => {
     writes += 1;
-    await answers("the primary", () => redis(primary, "ROLE")?.split("\n")[0], "master");
+    await pollUntil("the primary", () => redis(primary, "ROLE")?.split("\n")[0], "master");
     assert.equal(redis(primary, "INCR", "count"), `${writes}`);
-    for (const node of field.nodes) await answers(node.name, () => redis(node, "GET", "count"), `${writes}`);
+    for (const node of cluster.nodes) await pollUntil(node.name, () => redis(node, "GET", "count"), `${writes}`);
   };
-  const upgrade = async (node: FieldNode): Promise<void> => {
+  const upgrade = async (node: ClusterNode): Promise<void> => {
     const processId = () => /process_id:\d+/.exec(redis(node, "INFO", "server") ?? "")?.[0];
     const before = processId();
-    await field.systole(node, "stop", "--keep-services");
-    await field.ended(node);
-    field.start(node);
-    await field.together(...field.nodes);
-    await promotedOn(field, node, 3);
+    await cluster.systole(node, "stop", "--keep-services");
+    await cluster.ended(node);
+    cluster.start(node);
+    await cluster.together(...cluster.nodes);
+    await promotedOn(cluster, node, 3);
     assert.equal(processId(), before);
   };
   /** The lost node comes back with `program`. */
-  const failOver = async (primary: FieldNode, successor: FieldNode, program?: string): Promise<void> => {
-    await field.powerOff(primary);
-    assert.equal(await promotedOn(field, successor, 2, (on) => on !== primary.name), successor);
-    field.start(primary, {}, program);
-    await field.together(...field.nodes);
-    await promotedOn(field, successor, 3);
+  const failOver = async (primary: ClusterNode, successor: ClusterNode, program?: string): Promise<void> => {
+    await cluster.powerOff(primary);
+    assert.equal(await promotedOn(cluster, successor, 2, (on) => on !== primary.name), successor);
+    cluster.start(primary, {}, program);
+    await cluster.together(...cluster.nodes);
+    await promotedOn(cluster, successor, 3);
     await write(successor);
   };
 
-  const first = await promotedOn(field, field.node("n1"), 3);
-  const [second, third] = field.nodes.filter((node) => node !== first);
+  const first = await promotedOn(cluster, cluster.node("n1"), 3);
+  const [second, third] = cluster.nodes.filter((node) => node !== first);
   assert.ok(second && third);
-  const prefer = ({ name }: FieldNode, score: number) =>
+  const prefer = ({ name }: ClusterNode, score: number) =>
     `<rsc_location id="prefer-${name}" rsc="db-everywhere" role="Promoted" node="${name}" score="${score}"/>`;
-  await field.give(first, configuration(field, { resources, constraints: prefer(second, 60) + prefer(third, 50) }));
+  await cluster.give(first, configuration(cluster, { resources, constraints: prefer(second, 60) + prefer(third, 50) }));
   await write(first);
   await upgrade(second);
   await failOver(first, second, earlier);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import type { FieldNode } from "../process/field.ts";
+import type { ClusterNode } from "../process/field.ts";
 import { missing } from "./agent-at-work.ts";
 import { type RecipeCluster, recipeCluster, recipesMissing } from "./recipe.ts";
 
@@ -15,27 +15,27 @@ const CLI = "timeout 5 redis-cli -e --no-auth-warning -a my-password";
 const VIRTUAL_IP = "-h 192.0.2.10";
 
 /** `cli`: the client with its options. */
-function redisIn({ field, sh, attempt }: RecipeCluster, cli = CLI) {
-  const state = async () => (await attempt(field.node("n1"), "systole status")).out;
+function redisIn({ field: cluster, sh, attempt }: RecipeCluster, cli = CLI) {
+  const state = async () => (await attempt(cluster.node("n1"), "systole status")).out;
   const answers = (host: string, command: string, wanted: RegExp) =>
     eventually(async () => assert.match(await sh("client", `${cli} ${host} ${command}`), wanted) ?? true, command, {
       state,
     });
   /** Resolves with the primary, once all these nodes could take over. */
-  const settled = async (nodes: readonly FieldNode[] = field.nodes): Promise<FieldNode> => {
-    const [witness = field.node("n1")] = nodes;
-    const name = await field.until("a primary, and replicas in sync", () => {
-      const status = field.status(witness);
-      const scoreOf = (node: FieldNode) =>
+  const settled = async (nodes: readonly ClusterNode[] = cluster.nodes): Promise<ClusterNode> => {
+    const [witness = cluster.node("n1")] = nodes;
+    const name = await cluster.until("a primary, and replicas in sync", () => {
+      const status = cluster.status(witness);
+      const scoreOf = (node: ClusterNode) =>
         Number(status?.nodes.find(({ name }) => name === node.name)?.attributes["master-kv"]);
       const isReady = status?.transition === undefined && nodes.every((node) => scoreOf(node) >= 100);
       return isReady ? nodes.find((node) => scoreOf(node) === 1_000)?.name : undefined;
     });
-    await field.runs(witness, "kv-ip", (on) => on === name);
-    return field.node(name);
+    await cluster.runs(witness, "kv-ip", (on) => on === name);
+    return cluster.node(name);
   };
-  const others = (node: FieldNode) => field.nodes.filter((one) => one !== node);
-  const crash = (node: FieldNode) =>
+  const others = (node: ClusterNode) => cluster.nodes.filter((one) => one !== node);
+  const crash = (node: ClusterNode) =>
     sh(node, `kill -KILL $(${cli} INFO server | tr -d '\\r' | sed -n 's/^process_id://p')`);
   return { answers, settled, others, crash };
 }
@@ -95,7 +95,7 @@ test("with TLS, a renamed CONFIG and snapshots: existing data, a crash, and a fo
       `echo '${certificate}' >/etc/redis/tls.pem
       echo 'bind *\nrequirepass my-password\nmasterauth my-password\n${settings}' >>/etc/redis/redis.conf`,
     );
-  const createDatabase = (node: FieldNode, key: string) =>
+  const createDatabase = (node: ClusterNode, key: string) =>
     sh(
       node,
       `rm -f /var/lib/redis/dump.rdb; runuser -u redis -- redis-server /etc/redis/redis.conf

@@ -3,15 +3,15 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import type { Field } from "../process/field.ts";
+import type { ProcessCluster } from "../process/field.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");
 const ARCHIVE = join(PROJECT, "../shared/compat/build-5ee2072.tar.gz");
 export const releaseMissing = !existsSync(ARCHIVE) && `missing: ${ARCHIVE}`;
 
 /** Returns its program. */
-export function unpackRelease(field: Field): string {
-  const directory = join(field.directory, "earlier");
+export function unpackRelease(cluster: ProcessCluster): string {
+  const directory = join(cluster.directory, "earlier");
   mkdirSync(directory);
   execFileSync("tar", ["-xzf", ARCHIVE, "-C", directory]);
   symlinkSync(join(PROJECT, "node_modules"), join(directory, "node_modules"));

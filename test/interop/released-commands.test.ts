@@ -8,14 +8,21 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
-import { configuration, Field, type FieldNode, PROGRAM, type Said, WAIT_MS } from "../process/field.ts";
+import {
+  type ClusterNode,
+  type CommandResult,
+  configuration,
+  PROGRAM,
+  ProcessCluster,
+  WAIT_MS,
+} from "../process/field.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");
 const archiveOf = (release: string): string => join(PROJECT, `../shared/compat/build-${release}.tar.gz`);
 const needing = (release: string) => ({ skip: !existsSync(archiveOf(release)) && `missing: ${archiveOf(release)}` });
 
 /** Nodes of ebed24a mistake a busy machine for a slow disk, and exit. */
-const PATIENT = { detectionTimeoutMs: 6_000, mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
+const LONG_TIMEOUTS = { detectionTimeoutMs: 6_000, mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
 
 /** The commands of both releases that talk to a node, in an order in which each can succeed. */
 const COMMON = [
@@ -55,15 +62,15 @@ const SINCE_5EE2072 = [
   "report report.tar.gz",
 ];
 
-function unpack(field: Field, release: string): string {
-  const directory = join(field.directory, release);
+function unpack(cluster: ProcessCluster, release: string): string {
+  const directory = join(cluster.directory, release);
   mkdirSync(directory);
   execFileSync("tar", ["-xzf", archiveOf(release), "-C", directory]);
   symlinkSync(join(PROJECT, "node_modules"), join(directory, "node_modules"));
   return join(directory, "dist/systole.mjs");
 }
 
-function run(program: string, node: FieldNode, line: string): Promise<Said> {
+function run(program: string, node: ClusterNode, line: string): Promise<CommandResult> {
   const options = { cwd: node.directory, env: { ...process.env, SYSTOLE_SOCKET: node.socketPath }, timeout: WAIT_MS };
   return new Promise((resolve) => {
     const child = execFile(process.execPath, [program, ...line.split(" ")], options, (_, out, err) =>
@@ -72,7 +79,7 @@ function run(program: string, node: FieldNode, line: string): Promise<Said> {
   });
 }
 
-async function allSucceed(program: string, node: FieldNode, lines: readonly string[]): Promise<void> {
+async function allSucceed(program: string, node: ClusterNode, lines: readonly string[]): Promise<void> {
   for (const line of lines) {
     const { code, out, err } = await run(program, node, line);
     assert.equal(code, 0, `systole ${line}: ${out}${err}`);
@@ -80,24 +87,28 @@ async function allSucceed(program: string, node: FieldNode, lines: readonly stri
 }
 
 /** A cluster of one node of that build, with a running resource and an installed OCF agent. */
-async function startedNode(field: Field, program: string, release: string): Promise<FieldNode> {
-  const node = field.node("n1");
+async function startedNode(cluster: ProcessCluster, program: string, release: string): Promise<ClusterNode> {
+  const node = cluster.node("n1");
   if (program === PROGRAM || release !== "ebed24a") {
-    mkdirSync(join(field.directory, "agents/trial"), { recursive: true });
+    mkdirSync(join(cluster.directory, "agents/trial"), { recursive: true });
     const agent = `#!/bin/sh\necho '<resource-agent name="agent"><version>1.0</version></resource-agent>'\n`;
-    writeFileSync(join(field.directory, "agents/trial/agent"), agent, { mode: 0o755 });
-    field.configure(node, { agentFolders: [join(field.directory, "agents")] });
+    writeFileSync(join(cluster.directory, "agents/trial/agent"), agent, { mode: 0o755 });
+    cluster.configure(node, { agentFolders: [join(cluster.directory, "agents")] });
   }
-  field.start(node, {}, program);
-  await field.together(node);
-  await field.give(node, configuration(field));
-  await field.runs(node, "app");
-  writeFileSync(join(node.directory, "edited.xml"), configuration(field, { options: { "batch-limit": "9" } }));
+  cluster.start(node, {}, program);
+  await cluster.together(node);
+  await cluster.give(node, configuration(cluster));
+  await cluster.runs(node, "app");
+  writeFileSync(join(node.directory, "edited.xml"), configuration(cluster, { options: { "batch-limit": "9" } }));
   return node;
 }
 
 /** Sends a request as a client that declares no feature level. */
-async function askPlainly(node: FieldNode, method: string, params: object = {}): Promise<Record<string, unknown>> {
+async function requestWithoutLevel(
+  node: ClusterNode,
+  method: string,
+  params: object = {},
+): Promise<Record<string, unknown>> {
   const socket = connect(node.socketPath);
   const lines = createInterface({ input: socket });
   await once(lines, "line");
@@ -111,29 +122,29 @@ for (const release of ["ebed24a", "5ee2072"]) {
   const lines = release === "ebed24a" ? COMMON : [...COMMON, ...SINCE_5EE2072];
 
   test(`the commands of ${release} work against a node of this release`, needing(release), async (t) => {
-    const field = await Field.create(t, { nodes: 1, config: PATIENT });
-    const [old, node] = [unpack(field, release), await startedNode(field, PROGRAM, release)];
+    const cluster = await ProcessCluster.create(t, { nodes: 1, config: LONG_TIMEOUTS });
+    const [old, node] = [unpack(cluster, release), await startedNode(cluster, PROGRAM, release)];
     await allSucceed(old, node, lines);
     assert.match((await run(old, node, "resource why app --json")).out, /"placements":\[\{"resource":"app"/);
     // Its exit code depends on the state of this machine.
     if (release !== "ebed24a") assert.ok("findings" in JSON.parse((await run(old, node, "doctor --json")).out));
-    const status = await askPlainly(node, "status");
+    const status = await requestWithoutLevel(node, "status");
     assert.ok("fencingProblems" in status && "changedAt" in status, "a program keeps the members of 5ee2072");
     await allSucceed(old, node, ["stop"]);
-    assert.equal(await field.ended(node), 0);
+    assert.equal(await cluster.ended(node), 0);
   });
 
   test(`the commands of this release work against a node of ${release}`, needing(release), async (t) => {
-    const field = await Field.create(t, { nodes: 1, config: PATIENT });
-    const node = await startedNode(field, unpack(field, release), release);
+    const cluster = await ProcessCluster.create(t, { nodes: 1, config: LONG_TIMEOUTS });
+    const node = await startedNode(cluster, unpack(cluster, release), release);
     await allSucceed(PROGRAM, node, lines);
-    if (release === "ebed24a") await refusesWhatItCannotDo(field, node);
+    if (release === "ebed24a") await refusesWhatItCannotDo(cluster, node);
     await allSucceed(PROGRAM, node, ["stop"]);
   });
 }
 
-async function refusesWhatItCannotDo(field: Field, node: FieldNode): Promise<void> {
-  const configured = async () => (await field.client(node).call("cib-query", { section: "configuration" })).element;
+async function refusesWhatItCannotDo(cluster: ProcessCluster, node: ClusterNode): Promise<void> {
+  const configured = async () => (await cluster.client(node).call("cib-query", { section: "configuration" })).element;
   const before = await configured();
   const tooNew = ["events", "fencing", "report r.tar.gz", "key change", "cluster stop --yes", "stop --keep-services"];
   for (const line of tooNew) assert.match((await run(PROGRAM, node, `${line} --json`)).out, /"node-too-old"/, line);

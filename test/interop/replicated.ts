@@ -3,7 +3,7 @@
 import { spawnSync } from "node:child_process";
 import type { ResourceStatus } from "../../runtime/model/status/schema.ts";
 import { eventually } from "../eventually.ts";
-import { type Field, type FieldNode, pairs } from "../process/field.ts";
+import { type ClusterNode, type ProcessCluster, pairs } from "../process/field.ts";
 
 type Values = Readonly<Record<string, string>>;
 
@@ -32,13 +32,13 @@ function activities(resources: readonly ResourceStatus[]): ResourceStatus["activ
 
 /** Waits until the service is promoted on a matching node, runs on `count` nodes, and the cluster is idle. */
 export async function promotedOn(
-  field: Field,
-  witness: FieldNode,
+  cluster: ProcessCluster,
+  witness: ClusterNode,
   count: number,
   wanted: (node: string) => boolean = () => true,
-): Promise<FieldNode> {
-  const name = await field.until(`db is promoted, and runs on ${count} nodes`, () => {
-    const status = field.status(witness);
+): Promise<ClusterNode> {
+  const name = await cluster.until(`db is promoted, and runs on ${count} nodes`, () => {
+    const status = cluster.status(witness);
     if (status === undefined || status.transition !== undefined) return undefined;
     const active = activities(status.resources).filter(
       ({ role, pending, failed }) => role !== "Stopped" && pending === undefined && !failed,
@@ -50,17 +50,17 @@ export async function promotedOn(
       ? promoted
       : undefined;
   });
-  return field.node(name);
+  return cluster.node(name);
 }
 
 /** Runs a client program in a node's network namespace. Returns its output, or undefined if it failed. */
-export function clientOn(field: Field, node: FieldNode, ...words: readonly string[]): string | undefined {
-  const [command = "", ...enter] = field.networks?.enter(node.id) ?? [];
+export function clientOn(cluster: ProcessCluster, node: ClusterNode, ...words: readonly string[]): string | undefined {
+  const [command = "", ...enter] = cluster.networks?.enter(node.id) ?? [];
   const { status, stdout } = spawnSync(command, [...enter, ...words], { encoding: "utf8", timeout: 20_000 });
   return status === 0 ? stdout.trim() : undefined;
 }
 
 /** Polls until the result matches, because replication lags. */
-export async function answers(what: string, ask: () => string | undefined, wanted: string): Promise<void> {
-  await eventually(() => ask() === wanted, `${what} is ${wanted}`, { state: ask });
+export async function pollUntil(what: string, query: () => string | undefined, wanted: string): Promise<void> {
+  await eventually(() => query() === wanted, `${what} is ${wanted}`, { state: query });
 }

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import type { FieldNode } from "../process/field.ts";
+import type { ClusterNode } from "../process/field.ts";
 import { missing } from "./agent-at-work.ts";
 import { recipeCluster, recipesMissing } from "./recipe.ts";
 import { promotedOn } from "./replicated.ts";
@@ -13,74 +13,74 @@ const skip = recipesMissing() || missing({ arping: "iputils-arping" });
 test("PostgreSQL loses no commit when two primaries in a row lose power with WAL that they have not sent", {
   skip: skip || missing({ pg_ctlcluster: "postgresql" }),
 }, async (t) => {
-  const { field, follow, sh, powerOff } = await recipeCluster(t);
-  const [one, two] = [field.node("n1"), field.node("n2")];
+  const { field: cluster, follow, sh, powerOff } = await recipeCluster(t);
+  const [one, two] = [cluster.node("n1"), cluster.node("n2")];
   const sql = (text: string) =>
     sh("client", `PGPASSWORD=my-password psql -XAtq 'host=192.0.2.10 user=postgres connect_timeout=9' -c "${text}"`);
   const commit = (id: number) => eventually(() => sql(`INSERT INTO patients VALUES (${id})`), `commit ${id}`);
-  const crash = async (node: FieldNode) => {
+  const crash = async (node: ClusterNode) => {
     await sh("client", `ip link set lan${node.id} down`);
     const unsent = "SET synchronous_commit = local; INSERT INTO patients SELECT 0 FROM generate_series(1, 5000)";
     await sh(node, `runuser -u postgres -- psql -Xqc '${unsent}'`);
     await powerOff(node);
   };
-  const powerOn = async (node: FieldNode) => {
+  const powerOn = async (node: ClusterNode) => {
     // No reboot has emptied /run, and the dead server may still be a zombie.
     await sh(node, "rm -f /run/postgresql/.s.* /var/lib/postgresql/15/main/postmaster.pid");
     await sh(node, "ip address flush dev eth0 to 192.0.2.10/32");
     await sh("client", `ip link set lan${node.id} up`);
-    field.start(node);
+    cluster.start(node);
   };
   await follow("docs/agents/postgresql.md");
-  await promotedOn(field, two, 3);
+  await promotedOn(cluster, two, 3);
   await sql("CREATE TABLE patients AS SELECT 1 AS id");
 
   await crash(one);
   await commit(2);
-  const second = field.node(await field.runs(two, "db-ip", (on) => on !== "n1"));
+  const second = cluster.node(await cluster.runs(two, "db-ip", (on) => on !== "n1"));
   await crash(second);
   await powerOn(one);
   await commit(3);
   await powerOn(second);
-  await promotedOn(field, one, 3);
+  await promotedOn(cluster, one, 3);
   const ids = `runuser -u postgres -- psql -XAtc 'SELECT array_agg(DISTINCT id) FROM patients'`;
-  for (const node of field.nodes)
+  for (const node of cluster.nodes)
     await eventually(async () => assert.equal(await sh(node, ids), "{1,2,3}") ?? true, `the commits on ${node.name}`);
 });
 
 test("Redis keeps its keys when the server is killed just after a switchover to it, and restarts empty", {
   skip: skip || missing({ "redis-server": "redis-server", "redis-cli": "redis-tools" }),
 }, async (t) => {
-  const { field, follow, sh } = await recipeCluster(t);
+  const { field: cluster, follow, sh } = await recipeCluster(t);
   const cli = "timeout 5 redis-cli -e --no-auth-warning -a my-password";
   const set = (key: string) => eventually(() => sh("client", `${cli} -h 192.0.2.10 SET ${key} kept`), key);
-  const hasKey = (node: FieldNode, key: string) =>
+  const hasKey = (node: ClusterNode, key: string) =>
     eventually(async () => (await sh(node, `${cli} GET ${key}`)) === "kept", `${key} on ${node.name}`);
   await follow("docs/agents/redis.md");
   await set("before");
-  for (const node of field.nodes) await hasKey(node, "before");
-  const first = await field.runs(field.node("n1"), "kv-ip");
-  const second = field.node(first === "n1" ? "n2" : "n1");
+  for (const node of cluster.nodes) await hasKey(node, "before");
+  const first = await cluster.runs(cluster.node("n1"), "kv-ip");
+  const second = cluster.node(first === "n1" ? "n2" : "n1");
   const move = `systole resource move kv-clone ${second.name} --promoted --yes`;
   await eventually(() => sh(second, move), "a switchover, once its target is in sync");
   const pid = `$(${cli} INFO server | tr -d '\\r' | sed -n 's/^process_id://p')`;
   await sh(second, `kill -KILL ${pid}; rm -rf /var/lib/redis/*; systole resource clear kv-clone --yes`);
   await set("after");
-  for (const node of field.nodes) for (const key of ["after", "before"]) await hasKey(node, key);
+  for (const node of cluster.nodes) for (const key of ["after", "before"]) await hasKey(node, key);
 });
 
 test("Redis fails over on two nodes although the fence takes longer than the lag limit", {
   skip: skip || missing({ "redis-server": "redis-server", "redis-cli": "redis-tools" }),
 }, async (t) => {
-  const { field, follow, sh, powerOff } = await recipeCluster(t, 2, { quorum: { twoNode: true } });
+  const { field: cluster, follow, sh, powerOff } = await recipeCluster(t, 2, { quorum: { twoNode: true } });
   const cli = "timeout 5 redis-cli -e --no-auth-warning -a my-password -h 192.0.2.10";
-  const one = field.node("n1");
+  const one = cluster.node("n1");
   await follow("docs/agents/redis.md");
   await sh(one, "systole resource update power --param pcmk_delay_base=25s --yes --wait");
   await eventually(() => sh("client", `${cli} SET before kept`), "a write");
   await eventually(async () => /replicas in sync 1/.test(await sh(one, "systole status")), "a replica in sync");
-  const primary = field.node(await field.runs(one, "kv-ip"));
-  for (const node of field.nodes)
+  const primary = cluster.node(await cluster.runs(one, "kv-ip"));
+  for (const node of cluster.nodes)
     await eventually(async () => (await sh(node, `${cli.replace(/ -h .*/, "")} GET before`)) === "kept", "the key");
   await powerOff(primary);
   await eventually(async () => (await sh("client", `${cli} GET before`)) === "kept", "the failover");

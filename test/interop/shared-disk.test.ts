@@ -7,15 +7,15 @@ import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { configuration, dummy, Field, pairs } from "../process/field.ts";
+import { configuration, dummy, ProcessCluster, pairs } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
-import { FakeWatchdog, promised } from "../process/watchdog-fake.ts";
+import { FakeWatchdog, waitForWatchdogs } from "../process/watchdog-fake.ts";
 
 const SIZE = 1_048_576;
 
-function run(program: string, ...words: readonly string[]): string {
-  const { status, stdout, stderr } = spawnSync(program, words, { encoding: "utf8" });
-  assert.equal(status, 0, `${program} ${words.join(" ")}: ${stderr}`);
+function run(program: string, ...args: readonly string[]): string {
+  const { status, stdout, stderr } = spawnSync(program, args, { encoding: "utf8" });
+  assert.equal(status, 0, `${program} ${args.join(" ")}: ${stderr}`);
   return stdout;
 }
 
@@ -28,14 +28,14 @@ function missing(): string | false {
 
 /** A loop device that lasts until the test ends. */
 function makeDisk(t: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), "systole-disk-"));
-  const file = join(folder, "disk");
+  const directory = mkdtempSync(join(tmpdir(), "systole-disk-"));
+  const file = join(directory, "disk");
   writeFileSync(file, "");
   truncateSync(file, SIZE);
   const device = run("losetup", "--find", "--show", file).trim();
   t.after(() => {
     spawnSync("losetup", ["--detach", device]);
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
   run("sbd", "-d", device, "create");
   return device;
@@ -45,37 +45,37 @@ test("sbd resets one of two nodes and its service fails over; sbd reads what Sys
   skip: missing(),
 }, async (t) => {
   const disk = makeDisk(t);
-  const field = await Field.create(t, {
+  const cluster = await ProcessCluster.create(t, {
     nodes: 2,
     losesNodes: true,
     machines: true,
     networks: true,
     config: { quorum: { twoNode: true } },
   });
-  const watchdogs = new Map(field.nodes.map((node) => [node.name, new FakeWatchdog(field, node)]));
+  const watchdogs = new Map(cluster.nodes.map((node) => [node.name, new FakeWatchdog(cluster, node)]));
   t.after(() => {
     for (const watchdog of watchdogs.values()) watchdog.close();
   });
-  const [first, second] = field.nodes;
+  const [first, second] = cluster.nodes;
   assert.ok(first && second);
-  for (const node of field.nodes) {
-    field.configure(node, watchdogs.get(node.name)?.config);
-    field.start(node);
+  for (const node of cluster.nodes) {
+    cluster.configure(node, watchdogs.get(node.name)?.config);
+    cluster.start(node);
   }
-  await field.together(first, second);
+  await cluster.together(first, second);
   const parameters = `<instance_attributes id="wd-parameters">${pairs("wd", { disk })}</instance_attributes>`;
   const fencing = `<primitive id="wd" class="stonith" type="systole:watchdog">${parameters}</primitive>`;
   const constraints = `<rsc_location id="prefer" rsc="app" node="${second.name}" score="50"/>`;
-  await field.give(first, configuration(field, { fencing, constraints, resources: dummy("app") }));
-  await field.runs(first, "app", (on) => on === second.name);
+  await cluster.give(first, configuration(cluster, { fencing, constraints, resources: dummy("app") }));
+  await cluster.runs(first, "app", (on) => on === second.name);
   const slots = () => run("sbd", "-d", disk, "list");
-  await field.until("both nodes have a slot", () =>
+  await cluster.until("both nodes have a slot", () =>
     /\tn1\tclear/.test(slots()) && /\tn2\tclear/.test(slots()) ? true : undefined,
   );
-  await promised(field);
+  await waitForWatchdogs(cluster);
 
   run("sbd", "-d", disk, "message", second.name, "reset");
-  await field.runs(first, "app", (on) => on === first.name);
+  await cluster.runs(first, "app", (on) => on === first.name);
   assert.notEqual(watchdogs.get(second.name)?.resetMs, undefined);
   assert.equal(watchdogs.get(first.name)?.resetMs, undefined);
   assert.match(slots(), /\tn2\treset\tn1/);

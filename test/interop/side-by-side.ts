@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { exitStatusOf } from "../../runtime/services/executor/ocf.ts";
 import { readPage } from "../docs/pages.ts";
-import { AgentsAtWork } from "./agent-at-work.ts";
+import { AgentHarness } from "./agent-at-work.ts";
 
 const OCF_AGENTS = "/usr/lib/ocf/resource.d/heartbeat";
 
@@ -18,16 +18,16 @@ export type Parameters = Readonly<Record<string, string>>;
 export type Resource = (verb: "start" | "stop" | "monitor" | "reload") => Promise<string>;
 
 /** The harness passed to a scenario. */
-export interface Stage {
+export interface Harness {
   /** The parameters are those of the bundled agent. */
   readonly resource: (parameters: Parameters, id?: string) => Resource;
   readonly directory: string;
   readonly t: TestContext;
 }
 
-export interface Situation {
+export interface Scenario {
   /** Resolves with what was observed. */
-  readonly play: (stage: Stage) => Promise<readonly unknown[]>;
+  readonly play: (stage: Harness) => Promise<readonly unknown[]>;
   readonly ours: readonly unknown[];
   /** Absent if the result is the same. Otherwise the page has a table row that begins with the scenario's name. */
   readonly theirs?: readonly unknown[];
@@ -45,25 +45,25 @@ export function ocfAgentMissing(name: string): string | false {
   return existsSync(join(OCF_AGENTS, name)) ? false : `missing: ocf:heartbeat:${name} (Debian: resource-agents)`;
 }
 
-function wordOf(rc: number | null): string {
+function formatExitCode(rc: number | null): string {
   if (rc === 0) return "ok";
   return rc === 7 ? "stopped" : "error";
 }
 
-function bundled(t: TestContext, pair: Pair): Stage["resource"] {
-  const agents = new AgentsAtWork();
+function bundled(t: TestContext, pair: Pair): Harness["resource"] {
+  const agents = new AgentHarness();
   t.after(() => agents.close());
   return (parameters, id = "resource") => {
     const { call } = agents.resource(pair.ours, parameters, id);
     return async (verb) => {
-      const word = wordOf(exitStatusOf(await call(verb), false).rc);
+      const status = formatExitCode(exitStatusOf(await call(verb), false).rc);
       // The host responds the same way to a stop of something that it never started.
-      return verb === "stop" && word === "stopped" ? "ok" : word;
+      return verb === "stop" && status === "stopped" ? "ok" : status;
     };
   };
 }
 
-function ocf(directory: string, pair: Pair): Stage["resource"] {
+function ocf(directory: string, pair: Pair): Harness["resource"] {
   return (parameters, id = "resource") => {
     const keys = Object.entries(pair.translate(parameters)).map(([name, value]) => [`OCF_RESKEY_${name}`, value]);
     const env = {
@@ -74,14 +74,16 @@ function ocf(directory: string, pair: Pair): Stage["resource"] {
       ...Object.fromEntries(keys),
     };
     return async (verb) =>
-      wordOf(spawnSync(join(OCF_AGENTS, pair.theirs), [verb], { env, stdio: "ignore", timeout: 60_000 }).status);
+      formatExitCode(
+        spawnSync(join(OCF_AGENTS, pair.theirs), [verb], { env, stdio: "ignore", timeout: 60_000 }).status,
+      );
   };
 }
 
 /** Defines two tests for each scenario. */
-export function sideBySide(pair: Pair, situations: Readonly<Record<string, Situation>>): void {
+export function sideBySide(pair: Pair, scenarios: Readonly<Record<string, Scenario>>): void {
   const page = readPage(`docs/agents/${pair.ours}.md`);
-  for (const [name, { play, ours, theirs }] of Object.entries(situations)) {
+  for (const [name, { play, ours, theirs }] of Object.entries(scenarios)) {
     for (const agent of [pair.ours, `ocf:heartbeat:${pair.theirs}`]) {
       test(`${name}: ${agent}`, async (t) => {
         const directory = mkdtempSync(join(tmpdir(), "systole-side-"));

@@ -24,10 +24,10 @@ const OPTIONS = [
 
 for (const options of OPTIONS) {
   test(`simulate ${options}`.trimEnd(), { skip }, async () => {
-    const words = ["-x", CIB, ...options.split(" ").filter((word) => word !== "")];
-    const reference = spawnSync("crm_simulate", words, { encoding: "utf8" });
+    const args = ["-x", CIB, ...options.split(" ").filter((word) => word !== "")];
+    const reference = spawnSync("crm_simulate", args, { encoding: "utf8" });
     assert.equal(reference.status, 0, reference.stderr);
-    const { code, out } = await systole(["simulate", ...words]);
+    const { code, out } = await systole(["simulate", ...args]);
     assert.equal(out, reference.stdout);
     assert.equal(code, 0);
   });

@@ -5,20 +5,21 @@ import { existsSync } from "node:fs";
 import { test } from "node:test";
 import { FenceAgents } from "../../runtime/plugin-host/classes/fence-agents.ts";
 
-const FOLDER = "/usr/sbin";
+const DIRECTORY = "/usr/sbin";
 const AGENTS = { fence_scsi: true, fence_mpath: true, fence_brocade: true, fence_sanbox2: true, fence_ipmilan: false };
 
-const agents = new FenceAgents([FOLDER], "n1");
+const agents = new FenceAgents([DIRECTORY], "n1");
 const { signal } = new AbortController();
 
 for (const [type, cutsOff] of Object.entries(AGENTS)) {
-  const skip = !existsSync(`${FOLDER}/${type}`) && `${type} is not installed (Debian: package fence-agents)`;
+  const skip = !existsSync(`${DIRECTORY}/${type}`) && `${type} is not installed (Debian: package fence-agents)`;
   test(`${type} ${cutsOff ? "cuts nodes off from their storage" : "switches power"}`, { skip }, async () => {
     assert.equal(await agents.cutsOff(type, { signal, childEnvironment: {} }), cutsOff);
   });
 }
 
-const noKdump = !existsSync(`${FOLDER}/fence_kdump`) && "fence_kdump is not installed (Debian: package fence-agents)";
+const noKdump =
+  !existsSync(`${DIRECTORY}/fence_kdump`) && "fence_kdump is not installed (Debian: package fence-agents)";
 test("fence_kdump cannot confirm a fence, so it is refused", { skip: noKdump }, async () => {
   await assert.rejects(agents.cutsOff("fence_kdump", { signal, childEnvironment: {} }), /no action on or status/);
 });

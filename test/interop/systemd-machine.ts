@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, symlinkSyn
 import { basename, join } from "node:path";
 import { ROOT } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
-import type { FieldNode } from "../process/field.ts";
+import type { ClusterNode } from "../process/field.ts";
 
 const SYSTEMD = "/lib/systemd/systemd";
 /** Targets that systemd itself requires. */
@@ -75,16 +75,16 @@ export function systemdMissing(): string | undefined {
 /** The machines of one cluster. */
 export class SystemdMachines {
   readonly #cgroups = new Map<string, string>();
-  readonly #unitOf: (node: FieldNode) => string | undefined;
+  readonly #unitOf: (node: ClusterNode) => string | undefined;
 
   /** `unitOf`: the text of a node's unit. Where there is none, a package that the test installs has to bring it. */
-  constructor(unitOf: (node: FieldNode) => string | undefined = () => UNIT) {
+  constructor(unitOf: (node: ClusterNode) => string | undefined = () => UNIT) {
     this.#unitOf = unitOf;
   }
 
   /** For the `machines` option of a test cluster. */
-  readonly command = (node: FieldNode, command: readonly string[]): readonly string[] => {
-    const own = this.#folder(node);
+  readonly command = (node: ClusterNode, command: readonly string[]): readonly string[] => {
+    const own = this.#directory(node);
     const path = join(cgroups() ?? "", `systole-${process.pid}-${node.name}`);
     mkdirSync(path, { recursive: true });
     this.#cgroups.set(node.name, path);
@@ -93,7 +93,7 @@ export class SystemdMachines {
     for (const target of TARGETS) this.unit(node, `${target}.target`, "[Unit]\nDefaultDependencies=no\n");
     const unit = this.#unitOf(node);
     if (unit === undefined) {
-      this.unit(node, "systole.service.d/test.conf", `[Service]\n${surroundings(node)}\n`);
+      this.unit(node, "systole.service.d/test.conf", `[Service]\n${testSettings(node)}\n`);
       symlinkSync("/usr/lib/systemd/system/systole.service", join(own, "units", "systole.service"));
     } else {
       this.unit(node, "systole.service", nodeUnit(unit, node, command));
@@ -122,14 +122,14 @@ export class SystemdMachines {
   };
 
   /** Writes a unit of that machine, or a drop-in. Before the machine starts, or with `daemon-reload` afterwards. */
-  unit(node: FieldNode, name: string, text: string): void {
-    const path = join(this.#folder(node), "units", name);
+  unit(node: ClusterNode, name: string, text: string): void {
+    const path = join(this.#directory(node), "units", name);
     mkdirSync(join(path, ".."), { recursive: true });
     writeFileSync(path, text);
   }
 
   /** Runs a program on the machine and returns its output. */
-  run(node: FieldNode, program: string, ...words: readonly string[]): string {
+  run(node: ClusterNode, program: string, ...words: readonly string[]): string {
     const [first = ""] = readFileSync(
       join(this.#cgroups.get(node.name) ?? "", "init.scope", "cgroup.procs"),
       "utf8",
@@ -146,7 +146,7 @@ export class SystemdMachines {
     }
   }
 
-  #folder(node: FieldNode): string {
+  #directory(node: ClusterNode): string {
     return join(node.directory, "machine");
   }
 }
@@ -155,12 +155,12 @@ export class SystemdMachines {
 export const UNIT = readFileSync(join(ROOT, "runtime/packaging/systole.service"), "utf8");
 
 /** A unit with this node's command. */
-function nodeUnit(text: string, node: FieldNode, command: readonly string[]): string {
-  return text.replace(/^ExecStart=.*$/m, `ExecStart=${command.join(" ")}\n${surroundings(node)}`);
+function nodeUnit(text: string, node: ClusterNode, command: readonly string[]): string {
+  return text.replace(/^ExecStart=.*$/m, `ExecStart=${command.join(" ")}\n${testSettings(node)}`);
 }
 
 /** Unit settings for the log path and for the mark that identifies the node's processes. */
-function surroundings({ logPath }: FieldNode): string {
+function testSettings({ logPath }: ClusterNode): string {
   const output = `StandardOutput=append:${logPath}\nStandardError=append:${logPath}`;
   return `${output}\nPassEnvironment=SYSTOLE_POWER_DOMAIN TMPDIR PATH`;
 }

@@ -2,7 +2,13 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { configuration, Field, type FieldNode, type FieldOptions, processesOf } from "../process/field.ts";
+import {
+  type ClusterNode,
+  configuration,
+  ProcessCluster,
+  type ProcessClusterOptions,
+  processesOf,
+} from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
 import { SystemdMachines, systemdMissing, UNIT } from "./systemd-machine.ts";
 
@@ -31,55 +37,59 @@ CPUSchedulingPriority=10
 WantedBy=multi-user.target
 `;
 
-async function begin(t: TestContext, machines: SystemdMachines, options: FieldOptions = {}): Promise<Field> {
-  const field = await Field.create(t, { networks: true, machines: machines.command, ...options });
+async function begin(
+  t: TestContext,
+  machines: SystemdMachines,
+  options: ProcessClusterOptions = {},
+): Promise<ProcessCluster> {
+  const cluster = await ProcessCluster.create(t, { networks: true, machines: machines.command, ...options });
   t.after(() => machines.remove());
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
-  return field;
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  return cluster;
 }
 
 test("systemd receives a node's readiness and status", { skip }, async (t) => {
   const machines = new SystemdMachines((node) =>
     node.name === "n3" ? EARLIER_UNIT.replace("KillMode=process\n", "") : UNIT,
   );
-  const field = await begin(t, machines);
-  const [one, , three] = field.nodes;
+  const cluster = await begin(t, machines);
+  const [one, , three] = cluster.nodes;
   assert.ok(one && three);
-  const show = (node: FieldNode, property: string) =>
+  const show = (node: ClusterNode, property: string) =>
     machines.run(node, "systemctl", "show", "--value", `--property=${property}`, "systole");
-  const says = (node: FieldNode, status: string) =>
-    field.until(`systemd says of ${node.name}: ${status}`, () =>
+  const waitForStatus = (node: ClusterNode, status: string) =>
+    cluster.until(`systemd says of ${node.name}: ${status}`, () =>
       show(node, "StatusText") === status ? true : undefined,
     );
 
-  await says(one, "member, 3 of 3 nodes, quorum");
+  await waitForStatus(one, "member, 3 of 3 nodes, quorum");
   assert.equal(show(one, "ActiveState"), "active");
   assert.deepEqual([show(three, "ActiveState"), show(three, "StatusText")], ["active", ""]);
   machines.run(one, "systemctl", "reload", "systole");
-  assert.match(field.log(one), /SIGHUP: the log file/);
-  await says(one, "member, 3 of 3 nodes, quorum");
+  assert.match(cluster.log(one), /SIGHUP: the log file/);
+  await waitForStatus(one, "member, 3 of 3 nodes, quorum");
   assert.equal(show(one, "ActiveState"), "active");
 
-  const { out } = await field.systole(one, "doctor", "--json");
+  const { out } = await cluster.systole(one, "doctor", "--json");
   assert.match(out, /"node":"n3","topic":"limits","text":"The unit systole.service has KillMode=control-group/);
   assert.match(out, /"node":"n3","topic":"limits","text":"[^"]*After=remote-fs.target corosync.service/);
   assert.doesNotMatch(out, /"node":"n[12]","topic":"limits"/);
 
   machines.run(three, "systemctl", "stop", "systole");
-  await says(one, "member, 2 of 3 nodes, quorum");
+  await waitForStatus(one, "member, 2 of 3 nodes, quorum");
   machines.run(one, "systemctl", "stop", "systole");
   assert.deepEqual([show(one, "ActiveState"), show(one, "Result")], ["inactive", "success"]);
 });
 
 test("systemd restarts a hung node, and its services keep running", { skip }, async (t) => {
   const machines = new SystemdMachines(() => UNIT.replace(/^WatchdogSec=.*$/m, "WatchdogSec=1"));
-  const field = await begin(t, machines, { nodes: 1, config: { detectionTimeoutMs: 800 } });
-  const [one] = field.nodes;
+  const cluster = await begin(t, machines, { nodes: 1, config: { detectionTimeoutMs: 800 } });
+  const [one] = cluster.nodes;
   assert.ok(one);
-  await field.give(one, configuration(field, { options: { "stonith-enabled": "false" }, fencing: "" }));
-  await field.runs(one, "app");
-  const [service] = await processesOf(field, one, "sleep");
+  await cluster.give(one, configuration(cluster, { options: { "stonith-enabled": "false" }, fencing: "" }));
+  await cluster.runs(one, "app");
+  const [service] = await processesOf(cluster, one, "sleep");
   assert.ok(service);
   const show = (property: string) =>
     machines.run(one, "systemctl", "show", "--value", `--property=${property}`, "systole");
@@ -88,8 +98,8 @@ test("systemd restarts a hung node, and its services keep running", { skip }, as
   assert.equal(show("WatchdogUSec"), "7.600000s");
 
   machines.run(one, "kill", "-STOP", show("MainPID"));
-  await field.until("systemd starts the node again", () => (show("NRestarts") === "1" ? true : undefined));
-  await field.together(one);
-  await field.runs(one, "app");
-  assert.deepEqual(await processesOf(field, one, "sleep"), [service], "the same process");
+  await cluster.until("systemd starts the node again", () => (show("NRestarts") === "1" ? true : undefined));
+  await cluster.together(one);
+  await cluster.runs(one, "app");
+  assert.deepEqual(await processesOf(cluster, one, "sleep"), [service], "the same process");
 });

@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { configuration, Field, pairs } from "../process/field.ts";
+import { configuration, ProcessCluster, pairs } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
 import { SystemdMachines, systemdMissing } from "./systemd-machine.ts";
 
@@ -35,14 +35,14 @@ const byAgent = (id: string, unit = `${id}.service`) => agent(id, "systemd-unit"
 /** One machine, whose `share` is to be mounted on `data` as a network file system. */
 async function begin(t: TestContext) {
   const machines = new SystemdMachines();
-  const field = await Field.create(t, { nodes: 1, networks: true, machines: machines.command });
+  const cluster = await ProcessCluster.create(t, { nodes: 1, networks: true, machines: machines.command });
   t.after(() => machines.remove());
-  const node = field.node("n1");
+  const node = cluster.node("n1");
   const [share, data] = [join(node.directory, "share"), join(node.directory, "data")];
-  for (const folder of [share, data]) mkdirSync(folder, { recursive: true });
+  for (const directory of [share, data]) mkdirSync(directory, { recursive: true });
   const systemctl = (...words: readonly string[]) => machines.run(node, "systemctl", ...words);
   return {
-    field,
+    field: cluster,
     node,
     machines,
     share,
@@ -54,17 +54,20 @@ async function begin(t: TestContext) {
       `[Unit]\n${orders}\n[Service]\nExecStart=/bin/sleep infinity\nExecStop=/bin/sh -c 'sleep 1; systemctl list-units --state=active --plain >${data}/%N'\n`,
     async start(units: Readonly<Record<string, string>>, members: string, last: string): Promise<void> {
       for (const [name, text] of Object.entries({ ...TARGETS, ...units })) machines.unit(node, name, text);
-      field.start(node);
-      await field.together(node);
+      cluster.start(node);
+      await cluster.together(node);
       const resources = `<group id="site">${members}</group>`;
-      await field.give(node, configuration(field, { options: { "stonith-enabled": "false" }, fencing: "", resources }));
-      await field.runs(node, last);
+      await cluster.give(
+        node,
+        configuration(cluster, { options: { "stonith-enabled": "false" }, fencing: "", resources }),
+      );
+      await cluster.runs(node, last);
     },
     async shutDown(): Promise<void> {
       systemctl("start", "--job-mode=replace-irreversibly", "off.target");
       assert.deepEqual(readdirSync(data), [], "nothing has landed below the mount point");
       assert.doesNotMatch(readFileSync(join(node.directory, "machine/console"), "utf8"), /ordering cycle/);
-      assert.doesNotMatch(field.log(node), /"code":"\w+-failed"/);
+      assert.doesNotMatch(cluster.log(node), /"code":"\w+-failed"/);
     },
   };
 }
@@ -86,8 +89,10 @@ test("the cluster stops units in its order, before network file systems and what
     assert.ok(readFileSync(join(share, "db"), "utf8").includes(needed), needed);
 });
 
-test("an ordering that would create a cycle is omitted with a warning; doctor finds a later one", { skip }, async (t) => {
-  const { start, shutDown, service, disk, share, field, node, machines, systemctl } = await begin(t);
+test("an ordering that would create a cycle is omitted with a warning; doctor finds a later one", {
+  skip,
+}, async (t) => {
+  const { start, shutDown, service, disk, share, field: cluster, node, machines, systemctl } = await begin(t);
   const units = {
     "first.service": service(),
     "direct.service": service("After=systole.service"),
@@ -96,9 +101,9 @@ test("an ordering that would create a cycle is omitted with a warning; doctor fi
   };
   await start(units, disk + byClass("first") + byClass("direct") + byAgent("indirect"), "indirect");
   for (const chain of ["direct.service after systole.service", "indirect.service after helper.service after systole"])
-    await eventually(() => field.log(node).includes(`ordering cycle: ${chain}`), chain);
+    await eventually(() => cluster.log(node).includes(`ordering cycle: ${chain}`), chain);
 
-  const findings = async () => (await field.systole(node, "doctor", "--json")).out;
+  const findings = async () => (await cluster.systole(node, "doctor", "--json")).out;
   assert.doesNotMatch(await findings(), /"limits"/);
   const reorder = (text: string) => {
     machines.unit(node, "first.service.d/late.conf", text);
@@ -125,9 +130,9 @@ test("the stop of a unit that systemd would stop after the node does not wait fo
 });
 
 test("a unit that keeps running without the node keeps its network file system", { skip }, async (t) => {
-  const { start, shutDown, service, disk, share, field, node } = await begin(t);
+  const { start, shutDown, service, disk, share, field: cluster, node } = await begin(t);
   await start({ "db.service": service() }, disk + byClass("db"), "db");
-  const { code, err } = await field.systole(node, "maintenance", "on", "--yes");
+  const { code, err } = await cluster.systole(node, "maintenance", "on", "--yes");
   assert.equal(code, 0, err);
   await shutDown();
   assert.deepEqual(readdirSync(share), ["db"]);

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { configuration, Field, type FieldNode, pairs } from "../process/field.ts";
+import { type ClusterNode, configuration, ProcessCluster, pairs } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
 import { SystemdMachines, systemdMissing } from "./systemd-machine.ts";
 
@@ -29,39 +29,43 @@ const agent = (id: string, name: string, { stop = "60s", meta = "" } = {}) =>
 /** Three machines with these units, and the cluster's nodes in them. */
 async function begin(
   t: TestContext,
-  units: (node: FieldNode) => Readonly<Record<string, string>>,
+  units: (node: ClusterNode) => Readonly<Record<string, string>>,
   resources: string,
   constraints = "",
-): Promise<{ readonly field: Field; readonly machines: SystemdMachines; readonly witness: FieldNode }> {
+): Promise<{ readonly field: ProcessCluster; readonly machines: SystemdMachines; readonly witness: ClusterNode }> {
   const machines = new SystemdMachines();
-  const field = await Field.create(t, { networks: true, machines: machines.command });
+  const cluster = await ProcessCluster.create(t, { networks: true, machines: machines.command });
   t.after(() => machines.remove());
-  for (const node of field.nodes) {
+  for (const node of cluster.nodes) {
     for (const [name, text] of Object.entries(units(node))) machines.unit(node, name, text);
-    field.start(node);
+    cluster.start(node);
   }
-  await field.together(...field.nodes);
-  const [, , witness] = field.nodes;
+  await cluster.together(...cluster.nodes);
+  const [, , witness] = cluster.nodes;
   assert.ok(witness);
-  const fencing = `<primitive id="power" class="stonith" type="systole:dummy"><instance_attributes id="power-i">${pairs("power", { directory: field.directory })}</instance_attributes></primitive>`;
-  await field.give(witness, configuration(field, { fencing, resources, constraints }));
-  return { field, machines, witness };
+  const fencing = `<primitive id="power" class="stonith" type="systole:dummy"><instance_attributes id="power-i">${pairs("power", { directory: cluster.directory })}</instance_attributes></primitive>`;
+  await cluster.give(witness, configuration(cluster, { fencing, resources, constraints }));
+  return { field: cluster, machines, witness };
 }
 
 test("systemd units are monitored, restarted, moved, and stopped in the cluster's order", { skip }, async (t) => {
-  const service = (node: FieldNode, more = "") =>
+  const service = (node: ClusterNode, more = "") =>
     `[Service]\nExecStart=/bin/sleep infinity\nRestart=always\nExecStop=/bin/sh -c 'systemctl is-active db.service >> ${node.directory}/%p-ends'\n${more}`;
-  const { field, machines, witness } = await begin(
+  const {
+    field: cluster,
+    machines,
+    witness,
+  } = await begin(
     t,
     (node) => ({ "db.service": service(node), "app@.service": service(node) }),
     `<group id="shop">${unit("db")}${agent("app", "app@one.service")}</group>`,
     `<rsc_location id="first" rsc="shop" node="n1" score="50"/>`,
   );
-  const [one, two] = field.nodes;
+  const [one, two] = cluster.nodes;
   assert.ok(one && two);
-  const stateOn = (node: FieldNode, name: string) =>
+  const stateOn = (node: ClusterNode, name: string) =>
     machines.run(node, "systemctl", "show", "--value", "--property=ActiveState,NRestarts", name).replace(/\s+/g, " ");
-  await field.runs(witness, "app", (on) => on === "n1");
+  await cluster.runs(witness, "app", (on) => on === "n1");
   for (const name of ["db", "app@one"])
     assert.deepEqual([stateOn(one, name), stateOn(two, name)], ["0 active", "0 inactive"], name);
 
@@ -69,23 +73,23 @@ test("systemd units are monitored, restarted, moved, and stopped in the cluster'
     ["db", "db"],
     ["app", "app@one"],
   ] as const) {
-    const since = field.watch.events.length;
+    const since = cluster.watch.events.length;
     machines.run(one, "systemctl", "kill", "--signal=SIGKILL", name);
-    await field.event(`${id} again`, since, ({ code, resource }) => code === "start-done" && resource === id);
-    await field.runs(witness, "app", (on) => on === "n1");
+    await cluster.event(`${id} again`, since, ({ code, resource }) => code === "start-done" && resource === id);
+    await cluster.runs(witness, "app", (on) => on === "n1");
     assert.equal(stateOn(one, name), "0 active", "the cluster has restarted it, and systemd has not");
   }
 
-  await field.powerOff(one);
-  await field.runs(witness, "app", (on) => on !== "n1");
-  field.start(one);
-  await field.together(...field.nodes);
-  await field.runs(witness, "app", (on) => on === "n1");
+  await cluster.powerOff(one);
+  await cluster.runs(witness, "app", (on) => on !== "n1");
+  cluster.start(one);
+  await cluster.together(...cluster.nodes);
+  await cluster.runs(witness, "app", (on) => on === "n1");
 
   // As at the start of a shutdown, systemd tries to stop everything at once.
-  const since = field.watch.events.length;
+  const since = cluster.watch.events.length;
   machines.run(one, "systemctl", "start", "--job-mode=replace-irreversibly", "shutdown.target");
-  await field.runs(witness, "app", (on) => on !== "n1");
+  await cluster.runs(witness, "app", (on) => on !== "n1");
   const ends = (name: string) =>
     readFileSync(join(one.directory, `${name}-ends`), "utf8")
       .trim()
@@ -93,7 +97,7 @@ test("systemd units are monitored, restarted, moved, and stopped in the cluster'
       .at(-1);
   assert.equal(ends("app"), "active", "db ran until app had stopped");
   assert.deepEqual(
-    field.watch.events.slice(since).filter(({ code }) => /fail|fence/.test(code)),
+    cluster.watch.events.slice(since).filter(({ code }) => /fail|fence/.test(code)),
     [],
   );
 });
@@ -109,8 +113,8 @@ const REFUSED = [
 test("systemd's refusals are explained; a slow start is awaited, and a hung stop is killed", {
   skip,
 }, async (t) => {
-  const ready = (node: FieldNode) => join(node.directory, "ready");
-  const units = (node: FieldNode) => ({
+  const ready = (node: ClusterNode) => join(node.directory, "ready");
+  const units = (node: ClusterNode) => ({
     ...Object.fromEntries(
       REFUSED.flatMap(([name, text]) =>
         text === undefined ? [] : ["a", "c"].map((kind) => [`${kind}-${name}.service`, text]),
@@ -123,39 +127,43 @@ test("systemd's refusals are explained; a slow start is awaited, and a hung stop
     const [byClass, byAgent] = [`c-${name}`, `a-${name}`];
     return unit(byClass, once(byClass)) + agent(byAgent, `${byAgent}.service`, { meta: once(byAgent) });
   });
-  const { field, machines, witness } = await begin(
+  const {
+    field: cluster,
+    machines,
+    witness,
+  } = await begin(
     ...([t, units, `${refused.join("")}${unit("slow")}${agent("deaf", "deaf.service", { stop: "30s" })}`] as const),
     `<rsc_location id="home" rsc="slow" node="n1" score="50"/><rsc_location id="deafs" rsc="deaf" node="n2" score="50"/>`,
   );
   // Its slow stop runs concurrently with the rest of the test.
-  const deaf = field.node("n2");
-  await field.event("deaf runs", 0, ({ code, resource }) => code === "start-done" && resource === "deaf");
+  const deaf = cluster.node("n2");
+  await cluster.event("deaf runs", 0, ({ code, resource }) => code === "start-done" && resource === "deaf");
   machines.unit(deaf, "deaf.service", "");
-  const since = field.watch.events.length;
-  const stopped = field.systole(witness, "resource", "stop", "deaf");
+  const since = cluster.watch.events.length;
+  const stopped = cluster.systole(witness, "resource", "stop", "deaf");
 
   for (const [name, , byClass, byAgent] of REFUSED) {
-    const told = (id: string, words: RegExp) =>
-      field.event(`${id} says why`, 0, ({ resource, text }) => resource === id && words.test(text));
-    await Promise.all([told(`c-${name}`, byClass), told(`a-${name}`, byAgent)]);
+    const waitForMessage = (id: string, pattern: RegExp) =>
+      cluster.event(`${id} says why`, 0, ({ resource, text }) => resource === id && pattern.test(text));
+    await Promise.all([waitForMessage(`c-${name}`, byClass), waitForMessage(`a-${name}`, byAgent)]);
   }
 
-  await field.event("slow starts", 0, ({ code, resource }) => code === "start" && resource === "slow");
+  await cluster.event("slow starts", 0, ({ code, resource }) => code === "start" && resource === "slow");
   assert.equal(
-    machines.run(field.node("n1"), "systemctl", "show", "--value", "--property=ActiveState", "slow"),
+    machines.run(cluster.node("n1"), "systemctl", "show", "--value", "--property=ActiveState", "slow"),
     "activating",
   );
-  assert.ok(!field.watch.events.some(({ code, resource }) => code === "start-done" && resource === "slow"));
-  for (const node of field.nodes) writeFileSync(ready(node), "");
-  await field.runs(witness, "slow", (on) => on === "n1");
+  assert.ok(!cluster.watch.events.some(({ code, resource }) => code === "start-done" && resource === "slow"));
+  for (const node of cluster.nodes) writeFileSync(ready(node), "");
+  await cluster.runs(witness, "slow", (on) => on === "n1");
 
   const { code, err } = await stopped;
   assert.equal(code, 0, err);
-  await field.event("deaf has stopped", since, ({ code, resource }) => code === "stop-done" && resource === "deaf");
+  await cluster.event("deaf has stopped", since, ({ code, resource }) => code === "stop-done" && resource === "deaf");
   const state = machines.run(deaf, "systemctl", "show", "--value", "--property=ActiveState", "deaf");
   assert.equal(state, "inactive", "also when its file is gone");
   assert.deepEqual(
-    field.watch.events.slice(since).filter(({ code }) => /fence/.test(code)),
+    cluster.watch.events.slice(since).filter(({ code }) => /fence/.test(code)),
     [],
   );
 });

@@ -46,12 +46,12 @@ test("each format matches date(1)", () => {
   ] as const) {
     for (const moment of MOMENTS) {
       const epochMs = Date.parse(`${moment}Z`) + 123;
-      const said = execFileSync("date", ["-d", `@${epochMs / 1000}`, `+${FORMATS.join("\n")}`], {
+      const output = execFileSync("date", ["-d", `@${epochMs / 1000}`, `+${FORMATS.join("\n")}`], {
         encoding: "utf8",
         env: { ...process.env, TZ: zone, LC_ALL: "C" },
       });
       const own = FORMATS.map((format) => formatTimestamp(format, epochMs, minutes));
-      assert.deepEqual(own, said.slice(0, -1).split("\n"), `${moment} ${zone}`);
+      assert.deepEqual(own, output.slice(0, -1).split("\n"), `${moment} ${zone}`);
     }
   }
 });

@@ -23,11 +23,11 @@ const skip =
 const POWER_OFF = /netfn 00 cmd 02 data 00/;
 
 /** The simulator listens only on loopback, so every machine gets its own copy of each BMC. Returns a function that reads a BMC's logs. */
-async function startBmcs(t: TestContext, { field, sh }: RecipeCluster): Promise<(node: string) => string> {
+async function startBmcs(t: TestContext, { field: cluster, sh }: RecipeCluster): Promise<(node: string) => string> {
   const directory = mkdtempSync(join(tmpdir(), "systole-tutorial-"));
   const simulator = join(LAB, "bmc-sim");
-  const copies = field.nodes.flatMap((host) =>
-    field.nodes.map((target) => ({ host, target, name: `${target.name}-on-${host.name}` })),
+  const copies = cluster.nodes.flatMap((host) =>
+    cluster.nodes.map((target) => ({ host, target, name: `${target.name}-on-${host.name}` })),
   );
   t.after(() => {
     for (const { name } of copies)
@@ -54,12 +54,12 @@ function adapt(script: string, token: string): string {
 }
 
 /** Runs a script with the host name of that machine and the default control socket. */
-function runOn({ field, sh }: RecipeCluster, machine: string, script: string): Promise<string> {
+function runOn({ field: cluster, sh }: RecipeCluster, machine: string, script: string): Promise<string> {
   if (machine === "client") return sh("client", script);
-  const node = field.node(machine);
+  const node = cluster.node(machine);
   const quoted = `'${`hostname ${machine}\n${script}`.replaceAll("'", `'\\''`)}'`;
   // The variable lets the harness find and kill the node when the test ends.
-  const environment = `env -u SYSTOLE_SOCKET SYSTOLE_POWER_DOMAIN=${field.directory}/${machine}`;
+  const environment = `env -u SYSTOLE_SOCKET SYSTOLE_POWER_DOMAIN=${cluster.directory}/${machine}`;
   return sh(node, `${environment} unshare --uts bash -euo pipefail -c ${quoted}`);
 }
 

@@ -11,9 +11,9 @@ import { eventually } from "../eventually.ts";
 const INSIDE = "SYSTOLE_TEST_OWN_NETWORK";
 const GROUP = { address: "239.66.7.8", device: "ha0" };
 
-function ip(...words: readonly string[]): void {
-  const { status, stderr } = spawnSync("ip", words, { encoding: "utf8" });
-  assert.equal(status, 0, `ip ${words.join(" ")}: ${stderr}`);
+function ip(...args: readonly string[]): void {
+  const { status, stderr } = spawnSync("ip", args, { encoding: "utf8" });
+  assert.equal(status, 0, `ip ${args.join(" ")}: ${stderr}`);
 }
 
 function makeInterface(address: string): void {
@@ -27,18 +27,18 @@ if (process.env[INSIDE] === "1") {
     const closing = new AbortController();
     t.after(() => closing.abort());
     const udp = grantedUdp({ check: () => undefined }, closing.signal, () => undefined);
-    const heard = new Set<string>();
+    const received = new Set<string>();
     makeInterface("192.0.2.1/24");
     const receiver = await udp.bind({ address: "0.0.0.0", port: 0, groups: [GROUP] }, (bytes) =>
-      heard.add(new TextDecoder().decode(bytes)),
+      received.add(new TextDecoder().decode(bytes)),
     );
     const sender = await udp.bind({ address: "0.0.0.0", port: 0, device: GROUP.device }, () => undefined);
     const bothArrive = async (): Promise<void> => {
-      heard.clear();
+      received.clear();
       await eventually(() => {
         sender.send(new TextEncoder().encode("group"), GROUP.address, receiver.port);
         sender.send(new TextEncoder().encode("everyone"), "255.255.255.255", receiver.port);
-        assert.equal(heard.size, 2, `received: ${[...heard].join()}`);
+        assert.equal(received.size, 2, `received: ${[...received].join()}`);
         return true;
       }, "multicast and broadcast arrive");
     };
@@ -54,8 +54,8 @@ if (process.env[INSIDE] === "1") {
   const skip = isAllowed ? false : "missing: the right to make a network namespace (root), and the program ip";
   test("broadcast and multicast survive the re-creation of a network interface", { skip }, () => {
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-    const words = ["--net", process.execPath, "--import", "tsx", fileURLToPath(import.meta.url)];
-    const { status, stdout, stderr } = spawnSync("unshare", words, {
+    const args = ["--net", process.execPath, "--import", "tsx", fileURLToPath(import.meta.url)];
+    const { status, stdout, stderr } = spawnSync("unshare", args, {
       encoding: "utf8",
       env: { ...env, [INSIDE]: "1" },
     });

@@ -7,10 +7,10 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { allowed, configuration, Field, pairs } from "../process/field.ts";
+import { allowed, configuration, ProcessCluster, pairs } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
 import { missing } from "./agent-at-work.ts";
-import { answers, clientOn } from "./replicated.ts";
+import { clientOn, pollUntil } from "./replicated.ts";
 
 const OUTSIDE = "10.99.1.254";
 const SITE = "10.99.1.100";
@@ -23,8 +23,8 @@ function run(program: string, ...args: readonly string[]): string {
 }
 
 /** A disk image with one page, which all nodes can reach. */
-function makeDisk(folder: string): string {
-  const [pages, image] = [join(folder, "pages"), join(folder, "disk.img")];
+function makeDisk(directory: string): string {
+  const [pages, image] = [join(directory, "pages"), join(directory, "disk.img")];
   mkdirSync(pages);
   writeFileSync(join(pages, "index.html"), "the page on the disk");
   run("truncate", "--size", "16M", image);
@@ -32,14 +32,14 @@ function makeDisk(folder: string): string {
   return image;
 }
 
-function writeConfigurations(folder: string, version: string): void {
+function writeConfigurations(directory: string, version: string): void {
   writeFileSync(
-    join(folder, "nginx.conf"),
-    `user root; pid ${folder}/nginx.pid; error_log ${folder}/nginx.log; events {}
-http { access_log off; server { listen ${SITE}:8080; root ${folder}/site; location /version { return 200 ${version}; } } }`,
+    join(directory, "nginx.conf"),
+    `user root; pid ${directory}/nginx.pid; error_log ${directory}/nginx.log; events {}
+http { access_log off; server { listen ${SITE}:8080; root ${directory}/site; location /version { return 200 ${version}; } } }`,
   );
   writeFileSync(
-    join(folder, "haproxy.cfg"),
+    join(directory, "haproxy.cfg"),
     `defaults
   mode http
   timeout connect 5s
@@ -60,12 +60,16 @@ function primitive(id: string, type: string, values: Readonly<Record<string, str
   return `<primitive id="${id}" class="ocf" provider="systole" type="${type}">${meta}<instance_attributes id="${id}-i">${pairs(id, values)}</instance_attributes><operations>${operation}</operations></primitive>`;
 }
 
-function resources(folder: string, disk: string, revision: string): string {
+function resources(directory: string, disk: string, revision: string): string {
   const site = [
-    primitive("disk", "filesystem", { device: disk, directory: join(folder, "site"), options: "loop" }),
+    primitive("disk", "filesystem", { device: disk, directory: join(directory, "site"), options: "loop" }),
     primitive("address", "ip-address", { address: `${SITE}/24 ${SITE_6}/64`, device: "link0" }),
-    primitive("pages", "nginx", { configuration: join(folder, "nginx.conf"), url: `http://${SITE}:8080/`, revision }),
-    primitive("balancer", "haproxy", { configuration: join(folder, "haproxy.cfg"), url: `http://${SITE}/` }),
+    primitive("pages", "nginx", {
+      configuration: join(directory, "nginx.conf"),
+      url: `http://${SITE}:8080/`,
+      revision,
+    }),
+    primitive("balancer", "haproxy", { configuration: join(directory, "haproxy.cfg"), url: `http://${SITE}/` }),
   ];
   const once = `<meta_attributes id="uplink-m">${pairs("uplink-m", { "migration-threshold": "1" })}</meta_attributes>`;
   const uplink = primitive("uplink", "http-check", { url: `http://${OUTSIDE}:8000/`, timeout: "2s", tries: "2" }, once);
@@ -77,8 +81,8 @@ const CONSTRAINTS = `<rsc_location id="site-on-n1" rsc="site" node="n1" score="5
 <rsc_location id="site-connected" rsc="site"><rule id="site-rule" score="-INFINITY" boolean-op="or"><expression id="site-e1" attribute="pingd" operation="not_defined"/><expression id="site-e2" attribute="pingd" operation="lt" value="1" type="number"/></rule></rsc_location>`;
 
 /** Sets up the external network: an address on the first link's switch, and a web server for http-check. */
-function outside(t: TestContext, field: Field): readonly string[] {
-  const [, , , node = ""] = field.networks?.enter(1) ?? [];
+function outside(t: TestContext, cluster: ProcessCluster): readonly string[] {
+  const [, , , node = ""] = cluster.networks?.enter(1) ?? [];
   const enter = ["netns", "exec", node.replace(/-n1$/, "-hub")];
   run("ip", ...enter, "ip", "address", "add", `${OUTSIDE}/24`, "dev", "br0");
   run("ip", ...enter, "ip", "address", "add", "2001:db8::fe/64", "dev", "br0", "nodad");
@@ -102,57 +106,57 @@ const lacking = () =>
 test("a web site moves with its disk and address when its node loses the network, or power", {
   skip: lacking(),
 }, async (t) => {
-  const field = await Field.create(t, { networks: true, losesNodes: true });
-  const folder = mkdtempSync(join(tmpdir(), "systole-site-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
-  const [one, two, three] = field.nodes;
+  const cluster = await ProcessCluster.create(t, { networks: true, losesNodes: true });
+  const directory = mkdtempSync(join(tmpdir(), "systole-site-"));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
-  const enter = outside(t, field);
-  const ask = (page = "", host = SITE) =>
+  const enter = outside(t, cluster);
+  const fetchPage = (page = "", host = SITE) =>
     spawnSync("ip", [...enter, "curl", "-sS", "--max-time", "2", `http://${host}/${page}`], { encoding: "utf8" })
       .stdout;
   const read = async (when: string) => {
     for (const host of [SITE, `[${SITE_6}]`])
-      await answers(`the page of ${host} ${when}`, () => ask("", host), "the page on the disk");
+      await pollUntil(`the page of ${host} ${when}`, () => fetchPage("", host), "the page on the disk");
   };
-  writeConfigurations(folder, "one");
-  for (const node of field.nodes) field.start(node);
-  await field.together(one, two, three);
-  const disk = makeDisk(folder);
+  writeConfigurations(directory, "one");
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(one, two, three);
+  const disk = makeDisk(directory);
   const wanted = (revision: string) =>
-    configuration(field, { resources: resources(folder, disk, revision), constraints: CONSTRAINTS });
-  await field.give(two, wanted("1"));
-  await field.runs(two, "balancer", (on) => on === "n1");
-  await field.runs(two, "uplink", (on) => on === "n1");
+    configuration(cluster, { resources: resources(directory, disk, revision), constraints: CONSTRAINTS });
+  await cluster.give(two, wanted("1"));
+  await cluster.runs(two, "balancer", (on) => on === "n1");
+  await cluster.runs(two, "uplink", (on) => on === "n1");
   await read("at first");
 
-  writeConfigurations(folder, "two");
-  const before = field.watch.events.length;
-  await field.give(two, wanted("2"));
-  await field.event(
+  writeConfigurations(directory, "two");
+  const before = cluster.watch.events.length;
+  await cluster.give(two, wanted("2"));
+  await cluster.event(
     "nginx is reloaded",
     before,
     ({ code, resource, node }) => /^reload(-agent)?-done$/.test(code) && resource === "pages" && node === "n1",
   );
-  await answers("the new configuration", () => ask("version"), "two");
-  assert.ok(!field.watch.events.slice(before).some(({ code }) => code === "stop"), "nothing was stopped for it");
+  await pollUntil("the new configuration", () => fetchPage("version"), "two");
+  assert.ok(!cluster.watch.events.slice(before).some(({ code }) => code === "stop"), "nothing was stopped for it");
 
   // A monitor that starts no program sees it, too.
-  const since = field.watch.events.length;
-  clientOn(field, one, "ip", "address", "del", `${SITE}/24`, "dev", "link0");
-  await field.event("the lost address is noticed", since, { code: "monitor-failed" });
+  const since = cluster.watch.events.length;
+  clientOn(cluster, one, "ip", "address", "del", `${SITE}/24`, "dev", "link0");
+  await cluster.event("the lost address is noticed", since, { code: "monitor-failed" });
   await read("once the address is back");
-  await field.runs(two, "balancer", (on) => on === "n1");
+  await cluster.runs(two, "balancer", (on) => on === "n1");
 
-  field.networks?.cable(1, 0, false);
-  const second = await field.runs(two, "balancer", (on) => on !== "n1");
-  await field.runs(two, "uplink", (on) => on !== "n1");
+  cluster.networks?.cable(1, 0, false);
+  const second = await cluster.runs(two, "balancer", (on) => on !== "n1");
+  await cluster.runs(two, "uplink", (on) => on !== "n1");
   await read("on another node");
 
-  field.networks?.cable(1, 0, true);
-  const victim = field.node(second);
+  cluster.networks?.cable(1, 0, true);
+  const victim = cluster.node(second);
   const witness = victim === two ? three : two;
-  await field.powerOff(victim);
-  await field.runs(witness, "balancer", (on) => on !== second);
+  await cluster.powerOff(victim);
+  await cluster.runs(witness, "balancer", (on) => on !== second);
   await read("after a loss of power");
 });

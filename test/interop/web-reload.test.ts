@@ -6,8 +6,8 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { AgentsAtWork, missing } from "./agent-at-work.ts";
-import { inOwnNetwork } from "./own-network.ts";
+import { AgentHarness, missing } from "./agent-at-work.ts";
+import { inPrivateNetwork } from "./own-network.ts";
 
 /** HAProxy expands it, and the agent does not: such a port shows only after the signal. */
 const HIDDEN_PORT = '"$OTHER_PORT"';
@@ -27,8 +27,8 @@ ${ports.map((port) => `  bind 127.0.0.1:${port}`).join("\n")}
 };
 
 function answer(port = 8080): string {
-  const words = ["-s", "--noproxy", "*", "--max-time", "20", `http://127.0.0.1:${port}/`];
-  return spawnSync("curl", words, { encoding: "utf8" }).stdout;
+  const args = ["-s", "--noproxy", "*", "--max-time", "20", `http://127.0.0.1:${port}/`];
+  return spawnSync("curl", args, { encoding: "utf8" }).stdout;
 }
 
 /** Starts another server on port 8081. It runs until the test ends or the returned function is called. */
@@ -51,7 +51,7 @@ async function holder(t: TestContext, kind: "node" | "haproxy"): Promise<() => P
 
 /** A server that answers "one" at port 8080. */
 async function running(t: TestContext, name: keyof typeof CONFIGURATIONS) {
-  const agents = new AgentsAtWork();
+  const agents = new AgentHarness();
   t.after(() => agents.close());
   const configuration = `/run/${name}.conf`;
   const server = agents.resource(name, { configuration, url: "http://127.0.0.1:8080/" });
@@ -71,7 +71,7 @@ async function running(t: TestContext, name: keyof typeof CONFIGURATIONS) {
 
 const skip = missing({ nginx: "nginx-light", haproxy: "haproxy", curl: "curl", ss: "iproute2" });
 
-inOwnNetwork("reloads that cannot work", { file: import.meta.url, skip }, () => {
+inPrivateNetwork("reloads that cannot work", { file: import.meta.url, skip }, () => {
   execFileSync("sh", ["-ec", "mount -t tmpfs run /run; mount -t tmpfs log /var/log/nginx"]);
 
   for (const [name, other] of [

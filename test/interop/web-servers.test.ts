@@ -9,22 +9,22 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { AgentsAtWork, missing } from "./agent-at-work.ts";
+import { AgentHarness, missing } from "./agent-at-work.ts";
 import { freePort } from "./fence-bench.ts";
 
 /** Sends one request over a new connection. */
-async function ask(port: number): Promise<string> {
-  const asked = request({ host: "127.0.0.1", port, agent: false }).end();
-  const [response] = await once(asked, "response");
+async function fetchPage(port: number): Promise<string> {
+  const pending = request({ host: "127.0.0.1", port, agent: false }).end();
+  const [response] = await once(pending, "response");
   let text = "";
   for await (const bytes of response) text += String(bytes);
   return `${response.statusCode} ${text}`;
 }
 
-type Configure = (port: number, answer: string, folder: string) => string;
+type Configure = (port: number, answer: string, directory: string) => string;
 
 const SERVERS: Readonly<Record<string, Configure>> = {
-  nginx: (port, answer, folder) => `pid ${folder}/nginx.pid; error_log ${folder}/error.log; events {}
+  nginx: (port, answer, directory) => `pid ${directory}/nginx.pid; error_log ${directory}/error.log; events {}
 http { access_log off; server { listen 127.0.0.1:${port}; location / { return 200 "${answer}"; } } }`,
   haproxy: (port, answer) => `global
   daemon
@@ -42,53 +42,53 @@ frontend all
 const skip = missing({ nginx: "nginx-light", haproxy: "haproxy" });
 
 describe("web servers under their agents", { skip }, () => {
-  let folder = "";
-  let agents: AgentsAtWork;
+  let directory = "";
+  let agents: AgentHarness;
   before(() => {
-    folder = mkdtempSync(join(tmpdir(), "systole-web-"));
-    agents = new AgentsAtWork();
+    directory = mkdtempSync(join(tmpdir(), "systole-web-"));
+    agents = new AgentHarness();
   });
   after(async () => {
     await agents?.close();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   for (const [name, configure] of Object.entries(SERVERS)) {
     test(`${name} takes a new configuration without losing a request`, async () => {
       const port = await freePort("tcp");
-      const configuration = join(folder, `${name}.conf`);
+      const configuration = join(directory, `${name}.conf`);
       const url = `http://127.0.0.1:${port}/`;
       const resource = agents.resource(name, { configuration, url });
       const check = agents.resource("http-check", { url, text: "two" }, `check-${name}`);
-      writeFileSync(configuration, configure(port, "one", folder));
+      writeFileSync(configuration, configure(port, "one", directory));
       assert.equal(await resource.state(), "stopped");
       await resource.does("start");
       await resource.does("start");
       assert.equal(await resource.state(), "running");
-      assert.equal(await ask(port), "200 one");
+      assert.equal(await fetchPage(port), "200 one");
       const early = await check.call("start", { timeoutMs: 4_000 });
       assert.match(
         early.reason ?? "",
         /did not answer as wanted in time\. Last problem: .* does not have "two" in it: "one"/,
       );
 
-      writeFileSync(configuration, configure(port, "two", folder));
+      writeFileSync(configuration, configure(port, "two", directory));
       const reloaded = resource.does("reload");
       // Every one of these is answered, by the old workers or by the new ones.
       const answers: string[] = [];
-      while (answers.filter((answer) => answer === "200 two").length < 20) answers.push(await ask(port));
+      while (answers.filter((answer) => answer === "200 two").length < 20) answers.push(await fetchPage(port));
       await reloaded;
       for (let more = 0; more < 20; more += 1)
-        assert.equal(await ask(port), "200 two", "no old worker answers any more");
+        assert.equal(await fetchPage(port), "200 two", "no old worker answers any more");
       assert.deepEqual(new Set(answers.filter((answer) => answer !== "200 one")), new Set(["200 two"]));
       await check.does("start");
       assert.equal(await check.state(), "running");
 
-      const other = join(folder, `${name}-other.conf`);
-      writeFileSync(other, configure(port, "three", folder));
+      const other = join(directory, `${name}-other.conf`);
+      writeFileSync(other, configure(port, "three", directory));
       const moved = agents.resource(name, { configuration: other, url });
       await moved.does("reload");
-      assert.equal(await ask(port), "200 three", "another file is taken by a restart");
+      assert.equal(await fetchPage(port), "200 three", "another file is taken by a restart");
       await resource.does("reload");
 
       writeFileSync(configuration, "no configuration");
@@ -98,7 +98,7 @@ describe("web servers under their agents", { skip }, () => {
         refused.reason ?? "",
         /refuses its configuration on this node.*no configuration|unknown keyword|unexpected/,
       );
-      assert.equal(await ask(port), "200 two");
+      assert.equal(await fetchPage(port), "200 two");
       assert.equal(await resource.state(), "running");
       await resource.does("stop");
       assert.equal(await resource.state(), "stopped");
@@ -112,8 +112,8 @@ describe("web servers under their agents", { skip }, () => {
       await once(taken, "listening");
       const address = taken.address();
       assert.ok(typeof address === "object" && address !== null);
-      const configuration = join(folder, `${name}-taken.conf`);
-      writeFileSync(configuration, configure(address.port, "one", folder));
+      const configuration = join(directory, `${name}-taken.conf`);
+      writeFileSync(configuration, configure(address.port, "one", directory));
       const url = `http://127.0.0.1:${address.port}/`;
       const resource = agents.resource(name, { configuration, url }, `${name}-taken`);
       taken.on("connection", (socket) => socket.destroy());
@@ -130,7 +130,7 @@ describe("web servers under their agents", { skip }, () => {
     await resource.does("start");
     assert.equal(agents.attributes.get("pingd"), "30");
     // Exceeds the rate limit for attribute changes, which does not count unchanged values.
-    for (let look = 0; look < 25; look += 1) assert.equal(await resource.state(), "running");
+    for (let poll = 0; poll < 25; poll += 1) assert.equal(await resource.state(), "running");
     await resource.does("stop");
     assert.equal(agents.attributes.has("pingd"), false);
   });

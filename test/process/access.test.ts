@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { Field, type FieldNode, PROGRAM, pairs, type Said } from "./field.ts";
+import { type ClusterNode, type CommandResult, PROGRAM, ProcessCluster, pairs } from "./field.ts";
 
 /** IDs that no user or group of this machine has. */
 const [LOOK, CHANGE, ANN] = [54_321, 54_322, 54_001];
@@ -15,7 +15,7 @@ const canBeOthers = spawnSync("setpriv", ["--reuid", `${ANN}`, "--clear-groups",
 const skip = canBeOthers ? false : "missing: the right to run programs as other users (root)";
 
 /** Runs a command as a user who is in these groups only. */
-function as(groups: readonly number[], node: FieldNode, ...words: readonly string[]): Said {
+function as(groups: readonly number[], node: ClusterNode, ...words: readonly string[]): CommandResult {
   const who = ["--reuid", `${ANN}`, "--regid", `${ANN}`];
   const member = groups.length === 0 ? ["--clear-groups"] : ["--groups", groups.join()];
   const command = [...who, ...member, process.execPath, PROGRAM, ...words];
@@ -26,21 +26,21 @@ function as(groups: readonly number[], node: FieldNode, ...words: readonly strin
 
 async function begin(
   t: TestContext,
-): Promise<{ readonly field: Field; readonly node: FieldNode; readonly audit: string }> {
-  const field = await Field.create(t, { nodes: 1 });
-  const [node] = field.nodes;
+): Promise<{ readonly field: ProcessCluster; readonly node: ClusterNode; readonly audit: string }> {
+  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const [node] = cluster.nodes;
   assert.ok(node);
   // Otherwise no user can reach the socket.
-  for (const folder of [field.directory, node.directory]) chmodSync(folder, 0o711);
+  for (const directory of [cluster.directory, node.directory]) chmodSync(directory, 0o711);
   const audit = join(node.directory, "audit.log");
-  field.configure(node, { access: { look: `${LOOK}`, change: `${CHANGE}` }, audit });
-  field.start(node);
-  await field.together(node);
+  cluster.configure(node, { access: { look: `${LOOK}`, change: `${CHANGE}` }, audit });
+  cluster.start(node);
+  await cluster.together(node);
   const fencing = `<primitive id="power" class="stonith" type="systole:http">
     <instance_attributes id="power-i">${pairs("power", { offUrl: "http://127.0.0.1:9/off", password: PASSWORD })}</instance_attributes></primitive>`;
   const resources = `<configuration><crm_config/><nodes/><resources>${fencing}</resources><constraints/></configuration>`;
-  await field.give(node, resources);
-  return { field, node, audit };
+  await cluster.give(node, resources);
+  return { field: cluster, node, audit };
 }
 
 interface AuditLine {
@@ -60,7 +60,7 @@ function linesOf(audit: string): AuditLine[] {
 }
 
 test("system groups grant read-only or write access", { skip }, async (t) => {
-  const { field, node, audit } = await begin(t);
+  const { field: cluster, node, audit } = await begin(t);
   assert.equal(statSync(node.socketPath).mode & 0o007, 0, "others cannot connect");
 
   const stranger = as([], node, "status");
@@ -88,7 +88,7 @@ test("system groups grant read-only or write access", { skip }, async (t) => {
   assert.equal(changed.code, 0, changed.err);
   assert.ok(as([CHANGE], node, "cib", "query").out.includes(PASSWORD));
   assert.match(as([LOOK], node, "cib", "history").out, /uid 54001@/);
-  await field.event("who did it", 0, ({ text }) => /^uid 54001@\S+ has changed the configuration: /.test(text));
+  await cluster.event("who did it", 0, ({ text }) => /^uid 54001@\S+ has changed the configuration: /.test(text));
 
   const calls = linesOf(audit).filter(({ uid, call }) => uid === ANN && call === "cib-change");
   assert.deepEqual(
@@ -100,21 +100,21 @@ test("system groups grant read-only or write access", { skip }, async (t) => {
 });
 
 test("a configuration without its secrets is not applied", { skip }, async (t) => {
-  const { field, node } = await begin(t);
+  const { field: cluster, node } = await begin(t);
   const file = join(node.directory, "cib.xml");
   const seen = as([LOOK], node, "cib", "query").out;
   writeFileSync(file, seen);
-  const { code, err } = await field.systole(node, "cib", "apply", file);
+  const { code, err } = await cluster.systole(node, "cib", "apply", file);
   assert.equal(code, 65);
   assert.match(err, /Nothing was changed: .* has "\*{6}" in the place of secrets/);
 });
 
 test("SIGHUP reopens a renamed audit log", { skip }, async (t) => {
-  const { field, node, audit } = await begin(t);
+  const { field: cluster, node, audit } = await begin(t);
   renameSync(audit, `${audit}.1`);
-  const { pid } = field.client(node).hello;
+  const { pid } = cluster.client(node).hello;
   process.kill(pid, "SIGHUP");
-  await field.until("a new audit", () => statSync(audit, { throwIfNoEntry: false }));
+  await cluster.until("a new audit", () => statSync(audit, { throwIfNoEntry: false }));
   as([LOOK], node, "events");
-  await field.until("a line in it", () => linesOf(audit).find(({ call }) => call === "events"));
+  await cluster.until("a line in it", () => linesOf(audit).find(({ call }) => call === "events"));
 });

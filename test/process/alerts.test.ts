@@ -12,7 +12,7 @@ import type { Alert } from "systole/sdk";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { eventually } from "../eventually.ts";
-import { configuration, dummy, Field, type FieldNode, pairs, processesOf } from "./field.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster, pairs, processesOf } from "./field.ts";
 
 const KEY = "a key for signatures";
 
@@ -86,38 +86,38 @@ function bare(id: string, path: string, meta: Readonly<Record<string, string>> =
   return `<alert id="${id}" path="${path}"><meta_attributes id="${id}-m">${pairs(`${id}-m`, meta)}</meta_attributes>${ALL}</alert>`;
 }
 
-async function command(field: Field, node: FieldNode, ...words: readonly string[]): Promise<string> {
-  const said = await field.systole(node, ...words);
-  assert.equal(said.code, 0, `systole ${words.join(" ")}: ${said.err}`);
-  return said.out;
+async function command(cluster: ProcessCluster, node: ClusterNode, ...args: readonly string[]): Promise<string> {
+  const output = await cluster.systole(node, ...args);
+  assert.equal(output.code, 0, `systole ${args.join(" ")}: ${output.err}`);
+  return output.out;
 }
 
 /** Starts nodes in one view, failing sinks, and a program that logs its alerts. */
 async function begin(t: TestContext, nodes: number) {
-  const field = await Field.create(t, {
+  const cluster = await ProcessCluster.create(t, {
     nodes,
     losesNodes: true,
     config: { plugins: ["../stuck.ts", "../throws.ts"], alertFolders: ["../programs"] },
   });
-  writeFileSync(join(field.directory, "stuck.ts"), sink("stuck", "await new Promise(() => {});"));
-  writeFileSync(join(field.directory, "throws.ts"), sink("throws", 'throw new Error("not today");'));
-  chmodSync(field.directory, 0o755);
-  mkdirSync(join(field.directory, "programs"));
-  mkdirSync(join(field.directory, "heard"));
-  chmodSync(join(field.directory, "heard"), 0o777);
-  const program = join(field.directory, "programs", "alert.sh");
+  writeFileSync(join(cluster.directory, "stuck.ts"), sink("stuck", "await new Promise(() => {});"));
+  writeFileSync(join(cluster.directory, "throws.ts"), sink("throws", 'throw new Error("not today");'));
+  chmodSync(cluster.directory, 0o755);
+  mkdirSync(join(cluster.directory, "programs"));
+  mkdirSync(join(cluster.directory, "heard"));
+  chmodSync(join(cluster.directory, "heard"), 0o777);
+  const program = join(cluster.directory, "programs", "alert.sh");
   writeFileSync(
     program,
     `#!/bin/sh\necho "$CRM_alert_kind $CRM_alert_node $CRM_alert_desc" >> "$CRM_alert_recipient"\n`,
   );
   chmodSync(program, 0o755);
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
-  return { field, program, heard: join(field.directory, "heard", "log") };
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  return { field: cluster, program, heard: join(cluster.directory, "heard", "log") };
 }
 
-function withAlerts(field: Field, alerts: string): string {
-  return configuration(field, { resources: dummy("app", "300ms") }).replace(
+function withAlerts(cluster: ProcessCluster, alerts: string): string {
+  return configuration(cluster, { resources: dummy("app", "300ms") }).replace(
     "</configuration>",
     `<alerts>${alerts}</alerts></configuration>`,
   );
@@ -126,8 +126,8 @@ function withAlerts(field: Field, alerts: string): string {
 test("three nodes send alerts for a start, a failure, an attribute, a fence and membership, despite failing recipients", async (t) => {
   const receiver = new Receiver(t);
   await receiver.start();
-  const { field, program, heard } = await begin(t, 3);
-  const [one] = field.nodes;
+  const { field: cluster, program, heard } = await begin(t, 3);
+  const [one] = cluster.nodes;
   assert.ok(one);
   const url = `http://127.0.0.1:${receiver.port}`;
   const recipients = `<recipient id="first" value="${url}/first"/><recipient id="second" value="${url}/second"/>`;
@@ -143,16 +143,16 @@ test("three nodes send alerts for a start, a failure, an attribute, a fence and 
     bare("unknown", "systole:nobody"),
     `<alert id="program" path="${program}">${ALL}<recipient id="file" value="${heard}"/></alert>`,
   ];
-  await field.give(one, withAlerts(field, alerts.join("")));
+  await cluster.give(one, withAlerts(cluster, alerts.join("")));
 
-  const home = field.node(await field.runs(one, "app"));
+  const home = cluster.node(await cluster.runs(one, "app"));
   const start = await receiver.alert(
     "/first",
     "the start",
     (alert) => alert.kind === "resource" && alert.operation === "start" && alert.resource === "app",
   );
   assert.equal(start.sender, home.name, "who ran it tells of it");
-  const [pid] = await processesOf(field, home, "sleep infinity");
+  const [pid] = await processesOf(cluster, home, "sleep infinity");
   process.kill(pid ?? 0, "SIGKILL");
   await receiver.alert(
     "/first",
@@ -160,8 +160,8 @@ test("three nodes send alerts for a start, a failure, an attribute, a fence and 
     (alert) => alert.kind === "resource" && alert.operation === "monitor" && !alert.ok && alert.rc === 7,
   );
 
-  await command(field, one, "attribute", "set", "n2", "note", "x");
-  const { coordinator = "" } = field.status(one) ?? {};
+  await command(cluster, one, "attribute", "set", "n2", "note", "x");
+  const { coordinator = "" } = cluster.status(one) ?? {};
   const attribute = await receiver.alert(
     "/first",
     "the attribute",
@@ -169,8 +169,8 @@ test("three nodes send alerts for a start, a failure, an attribute, a fence and 
   );
   assert.equal(attribute.sender, coordinator);
 
-  const victim = field.nodes.find(({ name }) => name !== coordinator && name !== home.name) ?? home;
-  field.signal(victim, "SIGKILL");
+  const victim = cluster.nodes.find(({ name }) => name !== coordinator && name !== home.name) ?? home;
+  cluster.signal(victim, "SIGKILL");
   const lost = await receiver.alert("/first", "the loss", (alert) => alert.kind === "node" && alert.state === "lost");
   assert.ok(
     lost.kind === "node" && lost.node === victim.name && lost.primary && lost.cause === "silent",
@@ -178,8 +178,8 @@ test("three nodes send alerts for a start, a failure, an attribute, a fence and 
   );
   const fence = await receiver.alert("/first", "the fence", (alert) => alert.kind === "fencing");
   assert.ok(fence.kind === "fencing" && fence.node === victim.name && fence.ok && fence.device === "power");
-  await field.runs(one.name === victim.name ? field.node(coordinator) : one, "app");
-  field.start(victim);
+  await cluster.runs(one.name === victim.name ? cluster.node(coordinator) : one, "app");
+  cluster.start(victim);
   await receiver.alert(
     "/first",
     "the return",
@@ -189,7 +189,7 @@ test("three nodes send alerts for a start, a failure, an attribute, a fence and 
   const keys = receiver.at("/first").map((alert) => `${alert.kind} ${alert.text}`);
   const once = ["node", "fencing", "attribute"].map((kind) => keys.filter((key) => key.startsWith(kind)));
   for (const list of once) assert.equal(new Set(list).size, list.length, `each is told once: ${list.join("; ")}`);
-  for (const { name } of field.nodes) {
+  for (const { name } of cluster.nodes) {
     const sequences = receiver
       .at("/first")
       .filter(({ sender }) => sender === name)
@@ -206,8 +206,8 @@ test("three nodes send alerts for a start, a failure, an attribute, a fence and 
     "the return",
     (alert) => alert.kind === "node" && alert.state === "member" && alert.node === victim.name,
   );
-  const recipientsTold = new Set(receiver.at("/second").map(({ recipient }) => recipient));
-  assert.deepEqual(recipientsTold, new Set([`${url}/second`]));
+  const notifiedRecipients = new Set(receiver.at("/second").map(({ recipient }) => recipient));
+  assert.deepEqual(notifiedRecipients, new Set([`${url}/second`]));
   assert.deepEqual(receiver.wrong, []);
 
   const lines = readFileSync(heard, "utf8");
@@ -221,7 +221,7 @@ test("three nodes send alerts for a start, a failure, an attribute, a fence and 
   );
   assert.match(lines, new RegExp(`^resource ${home.name} not running$`, "m"));
 
-  const status = (await command(field, field.node(coordinator), "status")).replace(/\s+/g, " ");
+  const status = (await command(cluster, cluster.node(coordinator), "status")).replace(/\s+/g, " ");
   for (const [id, reason] of [
     ["stuck \\(systole:stuck\\)", "stuck deliver \\(systole:stuck\\) did not end within 1000 ms"],
     ["throws \\(systole:throws\\)", "not today"],
@@ -234,20 +234,20 @@ test("three nodes send alerts for a start, a failure, an attribute, a fence and 
   await away.start();
   const late = await away.alert("/away", "the loss", (alert) => alert.kind === "node" && alert.state === "lost");
   assert.equal(late.sender, coordinator);
-  await field.event("away again", 0, ({ code, resource }) => code === "alert-works" && resource === "away");
+  await cluster.event("away again", 0, ({ code, resource }) => code === "alert-works" && resource === "away");
 });
 
 test("a stopping node reports its stopped resources before it leaves, and the others report its departure", async (t) => {
   const receiver = new Receiver(t);
   await receiver.start();
-  const { field } = await begin(t, 2);
-  const [one] = field.nodes;
+  const { field: cluster } = await begin(t, 2);
+  const [one] = cluster.nodes;
   assert.ok(one);
   const url = `http://127.0.0.1:${receiver.port}/ops`;
-  await field.give(one, withAlerts(field, webhook("ops", { url, key: KEY })));
+  await cluster.give(one, withAlerts(cluster, webhook("ops", { url, key: KEY })));
   const tested = `http://127.0.0.1:${receiver.port}/tested`;
   await command(
-    field,
+    cluster,
     one,
     "alert",
     "add",
@@ -260,12 +260,12 @@ test("a stopping node reports its stopped resources before it leaves, and the ot
     "--about",
     "fencing",
   );
-  assert.equal(await command(field, one, "alert", "test", "more"), `${tested} accepted the test from n1.\n`);
+  assert.equal(await command(cluster, one, "alert", "test", "more"), `${tested} accepted the test from n1.\n`);
   assert.match(receiver.at("/tested")[0]?.text ?? "", /^This is a test of alerts from n1/);
-  const home = field.node(await field.runs(one, "app"));
-  const other = field.nodes.find((node) => node !== home) ?? home;
-  await command(field, home, "stop");
-  assert.equal(await field.ended(home), 0);
+  const home = cluster.node(await cluster.runs(one, "app"));
+  const other = cluster.nodes.find((node) => node !== home) ?? home;
+  await command(cluster, home, "stop");
+  assert.equal(await cluster.ended(home), 0);
   const stop = await receiver.alert(
     "/ops",
     "the stop",
@@ -293,34 +293,34 @@ export default defineAlertSink({
 test("a locked sink is fetched by the other node, updated without a gap, and kept while in use", async (t) => {
   const receiver = new Receiver(t);
   await receiver.start();
-  const { field } = await begin(t, 2);
-  const [one, two] = field.nodes;
+  const { field: cluster } = await begin(t, 2);
+  const [one, two] = cluster.nodes;
   assert.ok(one && two);
-  writeFileSync(join(field.directory, "own.ts"), own("first"));
-  writeFileSync(join(field.directory, "next.ts"), own("second"));
-  await field.give(one, configuration(field, { resources: dummy("app", "300ms") }));
-  const home = field.node(await field.runs(one, "app"));
-  await command(field, one, "plugin", "add", "./own.ts", "--yes");
+  writeFileSync(join(cluster.directory, "own.ts"), own("first"));
+  writeFileSync(join(cluster.directory, "next.ts"), own("second"));
+  await cluster.give(one, configuration(cluster, { resources: dummy("app", "300ms") }));
+  const home = cluster.node(await cluster.runs(one, "app"));
+  await command(cluster, one, "plugin", "add", "./own.ts", "--yes");
   const recipient = `<recipient id="me" value="http://127.0.0.1:${receiver.port}/own"/>`;
   const alerts = parseXml(`<alerts><alert id="mine" path="systole:own">${ALL}${recipient}</alert></alerts>`);
-  await change(field.client(one), [{ edit: "put", parent: [{ name: "configuration" }], element: alerts }], "test");
+  await change(cluster.client(one), [{ edit: "put", parent: [{ name: "configuration" }], element: alerts }], "test");
   const other = home === one ? two : one;
-  await command(field, one, "resource", "move", "app", other.name);
+  await command(cluster, one, "resource", "move", "app", other.name);
   const start = await receiver.alert("/own", "the move", ({ text }) => text.startsWith("first: app runs on"));
   assert.equal(start.sender, other.name);
-  assert.match(await command(field, one, "plugin", "list"), /own +alert +first/);
-  const kept = await field.systole(one, "plugin", "remove", "own");
+  assert.match(await command(cluster, one, "plugin", "list"), /own +alert +first/);
+  const kept = await cluster.systole(one, "plugin", "remove", "own");
   assert.equal(kept.code, 1);
   assert.match(kept.err, /The alert own is used by mine/);
 
-  await command(field, one, "plugin", "update", "./next.ts", "--yes");
-  for (const node of field.nodes) {
+  await command(cluster, one, "plugin", "update", "./next.ts", "--yes");
+  for (const node of cluster.nodes) {
     await eventually(
-      async () => (await command(field, node, "plugin", "describe", "own", "--json")).includes('"summary":"second"'),
+      async () => (await command(cluster, node, "plugin", "describe", "own", "--json")).includes('"summary":"second"'),
       `${node.name} runs the second version`,
     );
   }
-  await command(field, two, "resource", "move", "app", home.name);
+  await command(cluster, two, "resource", "move", "app", home.name);
   const back = await receiver.alert("/own", "the way back", ({ text }) => text.startsWith("second: app runs on"));
   assert.equal(back.sender, home.name);
 });
@@ -328,16 +328,16 @@ test("a locked sink is fetched by the other node, updated without a gap, and kep
 test("with --failures-only, a failover sends the lost node and its fence, and nothing else", async (t) => {
   const receiver = new Receiver(t);
   await receiver.start();
-  const { field } = await begin(t, 3);
-  const [one] = field.nodes;
+  const { field: cluster } = await begin(t, 3);
+  const [one] = cluster.nodes;
   assert.ok(one);
   const to = (path: string) => ["webhook", "--to", `http://127.0.0.1:${receiver.port}${path}`, "--param", `key=${KEY}`];
-  await field.give(one, withAlerts(field, ""));
-  await command(field, one, "alert", "add", "pager", ...to("/pager"), "--failures-only");
-  await command(field, one, "alert", "add", "all", ...to("/all"));
-  assert.match(await command(field, one, "alert", "list"), /^pager .*failures only/m);
-  const home = field.node(await field.runs(one, "app"));
-  await field.powerOff(home);
+  await cluster.give(one, withAlerts(cluster, ""));
+  await command(cluster, one, "alert", "add", "pager", ...to("/pager"), "--failures-only");
+  await command(cluster, one, "alert", "add", "all", ...to("/all"));
+  assert.match(await command(cluster, one, "alert", "list"), /^pager .*failures only/m);
+  const home = cluster.node(await cluster.runs(one, "app"));
+  await cluster.powerOff(home);
   await receiver.alert("/pager", "the fence", ({ kind }) => kind === "fencing");
   const isMonitor = (alert: Alert) => alert.kind === "resource" && alert.resource === "app" && alert.intervalMs > 0;
   await receiver.alert("/all", "the end of the failover", (alert) => isMonitor(alert) && alert.sender !== home.name);

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Field, type FieldNode, PROGRAM } from "./field.ts";
+import { type ClusterNode, PROGRAM, ProcessCluster } from "./field.ts";
 import { LINKS, networksMissing } from "./networks.ts";
 
 /** The nodes communicate on the first link, and reach the arbiter on the second. */
@@ -16,8 +16,12 @@ const THIRD_PLACE = 3;
 const ARBITER_PORT = 7800;
 
 /** Runs `systole arbiter` in the third site's namespace until the test ends. */
-async function startArbiter(t: Parameters<typeof Field.create>[0], field: Field, directory: string): Promise<void> {
-  const [program = "", ...words] = [...(field.networks?.enter(THIRD_PLACE) ?? []), process.execPath, PROGRAM];
+async function startArbiter(
+  t: Parameters<typeof ProcessCluster.create>[0],
+  cluster: ProcessCluster,
+  directory: string,
+): Promise<void> {
+  const [program = "", ...words] = [...(cluster.networks?.enter(THIRD_PLACE) ?? []), process.execPath, PROGRAM];
   const listen = `${LINKS[1]}${THIRD_PLACE}:${ARBITER_PORT}`;
   const child: ChildProcess = spawn(program, [...words, "arbiter", "--listen", listen, "--dir", directory], {
     stdio: ["ignore", "pipe", "inherit"],
@@ -28,97 +32,97 @@ async function startArbiter(t: Parameters<typeof Field.create>[0], field: Field,
 }
 
 /** Starts two nodes that use the arbiter. */
-async function begin(t: Parameters<typeof Field.create>[0]) {
-  const field = await Field.create(t, { nodes: 3, networks: true, losesNodes: true });
-  const directory = join(field.directory, "arbiter");
-  await startArbiter(t, field, directory);
+async function begin(t: Parameters<typeof ProcessCluster.create>[0]) {
+  const cluster = await ProcessCluster.create(t, { nodes: 3, networks: true, losesNodes: true });
+  const directory = join(cluster.directory, "arbiter");
+  await startArbiter(t, cluster, directory);
   const token = readFileSync(join(directory, "token"), "utf8").trim();
   const url = `http://${LINKS[1]}${THIRD_PLACE}:${ARBITER_PORT}/registers/field`;
-  const pair = field.nodes.slice(0, 2);
+  const pair = cluster.nodes.slice(0, 2);
   const nodes = pair.map(({ id, name }) => {
-    return { id, name, links: [{ address: `${LINKS[NODES_LINK]}${id}`, port: field.port }] };
+    return { id, name, links: [{ address: `${LINKS[NODES_LINK]}${id}`, port: cluster.port }] };
   });
   for (const node of pair) {
-    field.configure(node, { nodes, quorum: { arbiter: { plugin: "http-register", parameters: { url, token } } } });
-    field.start(node);
+    cluster.configure(node, { nodes, quorum: { arbiter: { plugin: "http-register", parameters: { url, token } } } });
+    cluster.start(node);
   }
   const [one, two] = pair;
   assert.ok(one && two);
-  await field.together(one, two);
-  return { field, one, two, directory };
+  await cluster.together(one, two);
+  return { field: cluster, one, two, directory };
 }
 
-const standingOf = (field: Field, node: FieldNode) => field.status(node)?.quorum;
+const quorumOf = (cluster: ProcessCluster, node: ClusterNode) => cluster.status(node)?.quorum;
 
 test("one partition continues with the arbiter's vote, and the other never does without its changes", {
   skip: networksMissing() ?? false,
 }, async (t) => {
-  const { field, one, two, directory } = await begin(t);
-  const { networks } = field;
+  const { field: cluster, one, two, directory } = await begin(t);
+  const { networks } = cluster;
   assert.ok(networks);
-  await field.until("the arbiter has a vote", () => {
-    const said = [standingOf(field, one), standingOf(field, two)];
-    return said.every((quorum) => quorum?.arbiter?.votes === true && quorum.arbiter.reachable === true) || undefined;
+  await cluster.until("the arbiter has a vote", () => {
+    const states = [quorumOf(cluster, one), quorumOf(cluster, two)];
+    return states.every((quorum) => quorum?.arbiter?.votes === true && quorum.arbiter.reachable === true) || undefined;
   });
 
   networks.cable(one.id, NODES_LINK, false);
-  const [winner, loser] = await field.until("one half has quorum, and the other knows that it has none", () => {
+  const [winner, loser] = await cluster.until("one half has quorum, and the other knows that it has none", () => {
     const halves = [
       [one, two],
       [two, one],
     ] as const;
     return halves.find(
       ([with_, without]) =>
-        standingOf(field, with_)?.primary === true &&
-        standingOf(field, without)?.established === true &&
-        standingOf(field, without)?.quorate === false,
+        quorumOf(cluster, with_)?.primary === true &&
+        quorumOf(cluster, without)?.established === true &&
+        quorumOf(cluster, without)?.quorate === false,
     );
   });
-  const changed = await field.systole(winner, "property", "set", "batch-limit", "7");
+  const changed = await cluster.systole(winner, "property", "set", "batch-limit", "7");
   assert.equal(changed.code, 0, changed.err);
-  assert.match((await field.systole(winner, "status")).out, /The arbiter has a vote/);
-  const refused = await field.systole(loser, "property", "set", "batch-limit", "8");
+  assert.match((await cluster.systole(winner, "status")).out, /The arbiter has a vote/);
+  const refused = await cluster.systole(loser, "property", "set", "batch-limit", "8");
   assert.equal(refused.code, 1);
   const cause = new RegExp(`given its vote to another half since: ${winner.name} went on in primary view \\d+`);
   assert.match(refused.err, cause);
 
-  await field.powerOff(winner);
+  await cluster.powerOff(winner);
   networks.cable(one.id, NODES_LINK, true);
   // Longer than the backoff after a refusal by the arbiter.
   await new Promise((resolve) => setTimeout(resolve, 7_000));
-  const alone = await field.systole(loser, "status");
+  const alone = await cluster.systole(loser, "status");
   assert.match(alone.out, cause);
   assert.match(alone.out, /Bring one of these nodes back/);
-  assert.equal(standingOf(field, loser)?.quorate, false);
+  assert.equal(quorumOf(cluster, loser)?.quorate, false);
   const register = JSON.parse(JSON.parse(readFileSync(join(directory, "field.register"), "utf8")).text);
   assert.deepEqual(register.members, [winner.id]);
 
-  field.start(winner);
-  await field.together(one, two);
-  assert.equal((await field.systole(loser, "property", "get", "batch-limit")).out, "7\n");
+  cluster.start(winner);
+  await cluster.together(one, two);
+  assert.equal((await cluster.systole(loser, "property", "get", "batch-limit")).out, "7\n");
 });
 
 test("a refused node continues once the operator accepts the loss of the other node's changes", {
   skip: networksMissing() ?? false,
 }, async (t) => {
-  const { field, one, two } = await begin(t);
-  await field.until("the arbiter has a vote", () => standingOf(field, two)?.arbiter?.votes || undefined);
-  await field.powerOff(two);
-  await field.together(one);
-  const changed = await field.systole(one, "property", "set", "batch-limit", "7");
+  const { field: cluster, one, two } = await begin(t);
+  await cluster.until("the arbiter has a vote", () => quorumOf(cluster, two)?.arbiter?.votes || undefined);
+  await cluster.powerOff(two);
+  await cluster.together(one);
+  const changed = await cluster.systole(one, "property", "set", "batch-limit", "7");
   assert.equal(changed.code, 0, changed.err);
 
-  await field.powerOff(one);
-  field.start(two);
-  const refused = await field.until("it is refused", () => {
-    const quorum = standingOf(field, two);
+  await cluster.powerOff(one);
+  cluster.start(two);
+  const refused = await cluster.until("it is refused", () => {
+    const quorum = quorumOf(cluster, two);
     return quorum?.established === true && /n1 went on in primary view/.test(quorum.reason) ? quorum : undefined;
   });
   assert.equal(refused.quorate, false);
-  const taken = await field.systole(two, "cib", "recover", "--accept-loss");
+  const taken = await cluster.systole(two, "cib", "recover", "--accept-loss");
   assert.equal(taken.code, 0, taken.err);
-  await field.together(two);
-  field.start(one);
-  await field.together(one, two);
-  assert.notEqual((await field.systole(one, "property", "get", "batch-limit")).out, "7\n");
+  await cluster.together(two);
+  cluster.start(one);
+  await cluster.together(one, two);
+  assert.notEqual((await cluster.systole(one, "property", "get", "batch-limit")).out, "7\n");
 });

@@ -3,110 +3,110 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { begin, done, fences, services } from "./change-backend.ts";
-import { Field, type FieldNode } from "./field.ts";
+import { begin, fences, mustRun, services } from "./change-backend.ts";
+import { type ClusterNode, ProcessCluster } from "./field.ts";
 
 /** Networks that the test cluster does not otherwise use. */
 const NEW_NETWORKS = ["127.50.0.", "127.60.0."];
 
 /** The node's configuration for the new backend. */
-function configureNew(field: Field, node: FieldNode): void {
-  const links = (id: number) => NEW_NETWORKS.map((network) => ({ address: `${network}${id}`, port: field.port }));
-  field.configure(node, { nodes: field.nodes.map(({ id, name }) => ({ id, name, links: links(id) })) });
+function configureNew(cluster: ProcessCluster, node: ClusterNode): void {
+  const links = (id: number) => NEW_NETWORKS.map((network) => ({ address: `${network}${id}`, port: cluster.port }));
+  cluster.configure(node, { nodes: cluster.nodes.map(({ id, name }) => ({ id, name, links: links(id) })) });
 }
 
 /** Waits until the node reports that it is alone and has no quorum. */
-async function alone(field: Field, node: FieldNode): Promise<void> {
-  await field.until(`${node.name} is alone without quorum`, (reports) => {
-    const standing = reports.find((one) => one.node.name === node.name)?.report.standing;
-    return standing?.primary === false && standing.view.members.length === 1 ? true : undefined;
+async function alone(cluster: ProcessCluster, node: ClusterNode): Promise<void> {
+  await cluster.until(`${node.name} is alone without quorum`, (reports) => {
+    const quorumState = reports.find((one) => one.node.name === node.name)?.report.standing;
+    return quorumState?.primary === false && quorumState.view.members.length === 1 ? true : undefined;
   });
 }
 
 /** Stops every node. In maintenance, the services keep running. */
-async function stopAll(field: Field): Promise<void> {
-  for (const node of field.nodes) {
-    await done(field, node, "stop");
-    assert.equal(await field.ended(node), 0, field.log(node));
+async function stopAll(cluster: ProcessCluster): Promise<void> {
+  for (const node of cluster.nodes) {
+    await mustRun(cluster, node, "stop");
+    assert.equal(await cluster.ended(node), 0, cluster.log(node));
   }
 }
 
 test("a backend change interrupts no service, even if a node is forgotten or late", async (t) => {
-  const field = await Field.create(t);
-  const [one, two, three] = field.nodes;
+  const cluster = await ProcessCluster.create(t);
+  const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
-  const before = await begin(field);
-  const since = field.watch.events.length;
+  const before = await begin(cluster);
+  const since = cluster.watch.events.length;
 
-  await done(field, one, "maintenance", "on");
-  await stopAll(field);
-  assert.deepEqual(await services(field), before, "stopped nodes leave their services running");
+  await mustRun(cluster, one, "maintenance", "on");
+  await stopAll(cluster);
+  assert.deepEqual(await services(cluster), before, "stopped nodes leave their services running");
 
   // Only some are started, and one of them with the old file.
-  configureNew(field, one);
-  configureNew(field, three);
-  field.start(one);
-  field.start(two);
-  await alone(field, one);
-  await alone(field, two);
-  field.start(three);
-  await field.together(one, three);
-  assert.deepEqual(await services(field), before, "without all nodes, services run on");
+  configureNew(cluster, one);
+  configureNew(cluster, three);
+  cluster.start(one);
+  cluster.start(two);
+  await alone(cluster, one);
+  await alone(cluster, two);
+  cluster.start(three);
+  await cluster.together(one, three);
+  assert.deepEqual(await services(cluster), before, "without all nodes, services run on");
 
-  await done(field, two, "stop");
-  assert.equal(await field.ended(two), 0, field.log(two));
-  configureNew(field, two);
-  field.start(two);
-  await field.together(one, two, three);
-  await done(field, one, "maintenance", "off");
-  for (const { name } of field.nodes) await field.runs(one, `app-${name}`, (on) => on === name);
-  assert.deepEqual(await services(field), before, "the same processes run on");
-  assert.deepEqual(fences(field, since), []);
-  assert.match(await done(field, one, "status"), /app-n3/);
+  await mustRun(cluster, two, "stop");
+  assert.equal(await cluster.ended(two), 0, cluster.log(two));
+  configureNew(cluster, two);
+  cluster.start(two);
+  await cluster.together(one, two, three);
+  await mustRun(cluster, one, "maintenance", "off");
+  for (const { name } of cluster.nodes) await cluster.runs(one, `app-${name}`, (on) => on === name);
+  assert.deepEqual(await services(cluster), before, "the same processes run on");
+  assert.deepEqual(fences(cluster, since), []);
+  assert.match(await mustRun(cluster, one, "status"), /app-n3/);
 });
 
 test("of two nodes, one is forgotten: both wait, and neither fences the other", async (t) => {
-  const field = await Field.create(t, { nodes: 2, config: { quorum: { twoNode: true } } });
-  const [one, two] = field.nodes;
+  const cluster = await ProcessCluster.create(t, { nodes: 2, config: { quorum: { twoNode: true } } });
+  const [one, two] = cluster.nodes;
   assert.ok(one && two);
-  const before = await begin(field);
-  const since = field.watch.events.length;
-  await done(field, one, "maintenance", "on");
-  await stopAll(field);
-  configureNew(field, one);
-  for (const node of field.nodes) field.start(node);
-  await alone(field, one);
-  await alone(field, two);
-  await done(field, two, "stop");
-  assert.equal(await field.ended(two), 0, field.log(two));
-  configureNew(field, two);
-  field.start(two);
-  await field.together(one, two);
-  await done(field, one, "maintenance", "off");
-  for (const { name } of field.nodes) await field.runs(one, `app-${name}`, (on) => on === name);
-  assert.deepEqual(await services(field), before);
-  assert.deepEqual(fences(field, since), []);
+  const before = await begin(cluster);
+  const since = cluster.watch.events.length;
+  await mustRun(cluster, one, "maintenance", "on");
+  await stopAll(cluster);
+  configureNew(cluster, one);
+  for (const node of cluster.nodes) cluster.start(node);
+  await alone(cluster, one);
+  await alone(cluster, two);
+  await mustRun(cluster, two, "stop");
+  assert.equal(await cluster.ended(two), 0, cluster.log(two));
+  configureNew(cluster, two);
+  cluster.start(two);
+  await cluster.together(one, two);
+  await mustRun(cluster, one, "maintenance", "off");
+  for (const { name } of cluster.nodes) await cluster.runs(one, `app-${name}`, (on) => on === name);
+  assert.deepEqual(await services(cluster), before);
+  assert.deepEqual(fences(cluster, since), []);
 });
 
 test("a machine that dies during the change loses only its own services, which start elsewhere after maintenance", async (t) => {
-  const field = await Field.create(t, { losesNodes: true });
-  const [one, two, three] = field.nodes;
+  const cluster = await ProcessCluster.create(t, { losesNodes: true });
+  const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
-  const before = await begin(field);
-  await done(field, one, "maintenance", "on");
-  for (const node of field.nodes) {
-    await done(field, node, "stop");
-    assert.equal(await field.ended(node), 0, field.log(node));
-    configureNew(field, node);
+  const before = await begin(cluster);
+  await mustRun(cluster, one, "maintenance", "on");
+  for (const node of cluster.nodes) {
+    await mustRun(cluster, node, "stop");
+    assert.equal(await cluster.ended(node), 0, cluster.log(node));
+    configureNew(cluster, node);
   }
-  await field.powerOff(three);
-  field.start(one);
-  field.start(two);
-  await field.together(one, two);
-  assert.deepEqual((await services(field)).slice(0, 2), before.slice(0, 2));
-  await done(field, one, "maintenance", "off");
-  await field.runs(one, "app-n3", (on) => on !== "n3");
-  const after = await services(field);
+  await cluster.powerOff(three);
+  cluster.start(one);
+  cluster.start(two);
+  await cluster.together(one, two);
+  assert.deepEqual((await services(cluster)).slice(0, 2), before.slice(0, 2));
+  await mustRun(cluster, one, "maintenance", "off");
+  await cluster.runs(one, "app-n3", (on) => on !== "n3");
+  const after = await services(cluster);
   const survived = before.slice(0, 2).map((each) => each.split(": ")[1] ?? "");
   for (const [at, identity] of survived.entries())
     assert.ok(after[at]?.includes(identity), `${after[at]} has ${identity}`);

@@ -23,12 +23,12 @@ function chaos(...words: readonly string[]): Promise<{ readonly code: unknown; r
 
 test("seconds of random faults on real nodes", { skip, concurrency: true }, async (t) => {
   const honest = t.test("three nodes survive them", async () => {
-    const { code, said } = await chaos("--minutes", "0.2", "--seed", "5");
-    assert.equal(code, 0, said);
-    assert.match(said, /[1-9]\d* faults, [1-9]\d* acknowledged changes, .*; nothing found/);
+    const { code, said: output } = await chaos("--minutes", "0.2", "--seed", "5");
+    assert.equal(code, 0, output);
+    assert.match(output, /[1-9]\d* faults, [1-9]\d* acknowledged changes, .*; nothing found/);
   });
   const lying = t.test("a fence device that falsely reports off is detected", async () => {
-    const { code, said } = await chaos(
+    const { code, said: output } = await chaos(
       "--minutes",
       "0.2",
       "--seed",
@@ -37,12 +37,12 @@ test("seconds of random faults on real nodes", { skip, concurrency: true }, asyn
       "freeze-machine",
       "--lying-fence",
     );
-    assert.equal(code, 1, said);
-    assert.match(said, /FOUND: \w+ starts on n\d while its process elsewhere still lives/);
-    const folder = /are in (\/\S+systole-chaos-\w+)/.exec(said)?.[1] ?? "";
-    assert.match(readFileSync(`${folder}/story.txt`, "utf8"), /power n\d wants n\d off/);
-    assert.ok(existsSync(`${folder}/n1/store/state`));
-    rmSync(folder, { recursive: true });
+    assert.equal(code, 1, output);
+    assert.match(output, /FOUND: \w+ starts on n\d while its process elsewhere still lives/);
+    const directory = /are in (\/\S+systole-chaos-\w+)/.exec(output)?.[1] ?? "";
+    assert.match(readFileSync(`${directory}/story.txt`, "utf8"), /power n\d wants n\d off/);
+    assert.ok(existsSync(`${directory}/n1/store/state`));
+    rmSync(directory, { recursive: true });
   });
   await Promise.all([honest, lying]);
 });

@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { loadConfig } from "../../runtime/node/config/config.ts";
 import { findProcesses, signalProcess } from "../../runtime/os/processes/find.ts";
 import { eventually } from "../eventually.ts";
-import { PROGRAM, type Said } from "./field.ts";
+import { type CommandResult, PROGRAM } from "./field.ts";
 import { LINKS, makeNetworks, networksMissing } from "./networks.ts";
 
 const MARKER = "SYSTOLE_POWER_DOMAIN";
@@ -28,17 +28,17 @@ function machines(t: TestContext, count: number) {
     rmSync(directory, { recursive: true, force: true });
   });
   const folder = (id: number) => join(directory, `n${id}`);
-  const invocation = (id: number, words: readonly string[]) => {
-    const [command = "", ...rest] = [...networks.enter(id), process.execPath, PROGRAM, ...words];
+  const invocation = (id: number, args: readonly string[]) => {
+    const [command = "", ...rest] = [...networks.enter(id), process.execPath, PROGRAM, ...args];
     const env = { ...process.env, [MARKER]: directory, SYSTOLE_SOCKET: join(folder(id), "control.sock") };
     return { command, rest, env };
   };
-  const background = (id: number, ...words: readonly string[]): void => {
-    const { command, rest, env } = invocation(id, words);
+  const background = (id: number, ...args: readonly string[]): void => {
+    const { command, rest, env } = invocation(id, args);
     spawn(command, rest, { env, stdio: "ignore" }).unref();
   };
-  const run = async (id: number, ...words: readonly string[]): Promise<Said> => {
-    const { command, rest, env } = invocation(id, words);
+  const run = async (id: number, ...args: readonly string[]): Promise<CommandResult> => {
+    const { command, rest, env } = invocation(id, args);
     try {
       const { stdout, stderr } = await promisify(execFile)(command, rest, { env, timeout: 180_000 });
       return { code: 0, out: stdout, err: stderr };
@@ -47,9 +47,9 @@ function machines(t: TestContext, count: number) {
       return { code: Number(error.code), out: String(error.stdout), err: String(error.stderr) };
     }
   };
-  const does = async (id: number, ...words: readonly string[]): Promise<string> => {
-    const { code, out, err } = await run(id, ...words);
-    assert.equal(code, 0, `systole ${words.join(" ")}: ${out}${err}`);
+  const does = async (id: number, ...args: readonly string[]): Promise<string> => {
+    const { code, out, err } = await run(id, ...args);
+    assert.equal(code, 0, `systole ${args.join(" ")}: ${out}${err}`);
     return out;
   };
   const addresses = (id: number) => LINKS.flatMap((network) => ["--address", `${network}${id}`]);
@@ -60,7 +60,7 @@ function machines(t: TestContext, count: number) {
 const skip = networksMissing() ?? false;
 
 test("from empty directories to a running service", { skip }, async (t) => {
-  const { run, does, addresses, place, folder } = machines(t, 3);
+  const { run, does, addresses, place, folder: directory } = machines(t, 3);
   assert.match(
     (await run(1, "cluster", "init", "shop", ...place(1))).err,
     /several addresses: 10\.99\.1\.1, 10\.99\.2\.1/,
@@ -80,24 +80,27 @@ test("from empty directories to a running service", { skip }, async (t) => {
   await does(3, "property", "set", "stonith-enabled", "false");
   assert.match(await does(2, "resource", "create", "web", "dummy"), /runs on n\d now/);
   assert.match(await does(1, "status"), /quorum \(3 of 3 votes\)/);
-  const files = [1, 2, 3].map((id) => readFileSync(join(folder(id), "node.json"), "utf8"));
+  const files = [1, 2, 3].map((id) => readFileSync(join(directory(id), "node.json"), "utf8"));
   for (const [at, text] of files.entries())
     assert.equal(text.replace(`"node": "n${at + 1}"`, `"node": "n1"`), files[0]);
 
   // A new token revokes the previous one.
   await does(1, "cluster", "invite", "--for", "10min");
-  assert.notEqual((await run(3, "cluster", "join", token, "--dir", join(folder(3), "new"), ...addresses(3))).code, 0);
+  assert.notEqual(
+    (await run(3, "cluster", "join", token, "--dir", join(directory(3), "new"), ...addresses(3))).code,
+    0,
+  );
 
   const { token: short } = JSON.parse(await does(1, "cluster", "invite", "--for", "1s", "--json"));
   // A machine without its addresses is refused even while the token is valid.
-  const late = () => run(3, "cluster", "join", short, "--dir", join(folder(3), "late"), "--node", "late");
+  const late = () => run(3, "cluster", "join", short, "--dir", join(directory(3), "late"), "--node", "late");
   await eventually(async () => /the token has expired/.test((await late()).err), "the end of the token");
 });
 
 test("two nodes are set up by flags alone, one continues without the other, and a third joins as instructed", {
   skip,
 }, async (t) => {
-  const { run, does, background, addresses, place, folder } = machines(t, 3);
+  const { run, does, background, addresses, place, folder: directory } = machines(t, 3);
   const flags = ["--two-node", "--detection-timeout", "3s", "--set", "persistTimeoutMs=20000"];
   const metrics = ["--set", "metrics.address=10.99.2.1", "--set", "metrics.port=7406"];
   const began = await does(1, "cluster", "init", "shop", ...place(1), ...addresses(1), ...flags, ...metrics);
@@ -106,15 +109,15 @@ test("two nodes are set up by flags alone, one continues without the other, and 
   // An abandoned join does not use up the second place.
   await does(3, ...joining(3), "--no-start");
   await does(1, "member", "remove", "n3");
-  rmSync(folder(3), { recursive: true });
+  rmSync(directory(3), { recursive: true });
 
   assert.doesNotMatch(await does(2, ...joining(2)), /cannot go on/);
-  const second = loadConfig(join(folder(2), "node.json"));
+  const second = loadConfig(join(directory(2), "node.json"));
   assert.deepEqual(
     [second.quorum.twoNode, second.detectionTimeoutMs, second.persistTimeoutMs, second.metrics],
     [true, 3_000, 20_000, { address: "10.99.2.2", port: 7406 }],
   );
-  assert.doesNotMatch(readFileSync(join(folder(2), "node.log"), "utf8"), /accept-loss|fence confirm/);
+  assert.doesNotMatch(readFileSync(join(directory(2), "node.log"), "utf8"), /accept-loss|fence confirm/);
   assert.doesNotMatch((await run(2, "doctor")).out, /twoNode/);
   assert.match((await run(3, ...joining(3))).err, /quorum\.twoNode.*systole maintenance on/);
 
@@ -127,7 +130,7 @@ test("two nodes are set up by flags alone, one continues without the other, and 
   for (const id of [2, 1]) {
     await does(id, "stop");
     if (id === 2) await shows(1, /quorum \(1 of 2 votes\)/);
-    const file = join(folder(id), "node.json");
+    const file = join(directory(id), "node.json");
     writeFileSync(file, readFileSync(file, "utf8").replace(`"twoNode": true`, ""));
     background(id, "node", file);
     await shows(id, /quorum \(2 of 2 votes\)/);
@@ -138,14 +141,14 @@ test("two nodes are set up by flags alone, one continues without the other, and 
 });
 
 test("an arbiter is set up by flags alone, and an unknown one is refused", { skip }, async (t) => {
-  const { run, does, background, addresses, place, folder } = machines(t, 3);
+  const { run, does, background, addresses, place, folder: directory } = machines(t, 3);
   const init = ["cluster", "init", "shop", ...place(1), ...addresses(1)];
   assert.match((await run(1, ...init, "--set", "quorum.arbiter.plugin=http-registry")).err, /http-registry/);
   assert.match((await run(1, ...init, "--arbiter", "10.99.1.3:7800")).err, /quorum\.arbiter\.parameters/);
-  assert.equal(existsSync(folder(1)), false);
+  assert.equal(existsSync(directory(1)), false);
 
-  background(3, "arbiter", "--listen", "10.99.1.3:7800", "--dir", folder(3));
-  const tokenFile = join(folder(3), "token");
+  background(3, "arbiter", "--listen", "10.99.1.3:7800", "--dir", directory(3));
+  const tokenFile = join(directory(3), "token");
   await eventually(() => existsSync(tokenFile) && readFileSync(tokenFile).length > 0, "the arbiter's token");
   const began = await does(
     1,
@@ -162,24 +165,24 @@ test("an arbiter is set up by flags alone, and an unknown one is refused", { ski
 test("a two-node cluster shrinks to one while its service keeps running, and the removed machine can rejoin", {
   skip,
 }, async (t) => {
-  const { run, does, addresses, place, folder } = machines(t, 2);
+  const { run, does, addresses, place, folder: directory } = machines(t, 2);
   const began = await does(1, "cluster", "init", "shop", ...place(1), ...addresses(1));
   const join = ["cluster", "join", /systole cluster join (\S+)/.exec(began)?.[1] ?? "", ...place(2), ...addresses(2)];
   // Leftovers of an interrupted attempt are detected before the cluster is contacted.
-  mkdirSync(`${folder(2)}/state/cib`, { recursive: true });
+  mkdirSync(`${directory(2)}/state/cib`, { recursive: true });
   assert.match((await run(2, ...join)).err, /has left .*state\/cib here\. Nothing was changed/);
   assert.doesNotMatch(await does(1, "member", "list"), /n2/);
-  rmSync(folder(2), { recursive: true });
+  rmSync(directory(2), { recursive: true });
   await does(2, ...join);
   // Without twoNode or an arbiter, each check says what to set.
-  const saved = `${folder(1)}/cib.xml`;
+  const saved = `${directory(1)}/cib.xml`;
   writeFileSync(saved, (await does(1, "cib", "query")).replace(/<resources\s*\/>/, DUMMY));
-  for (const words of [
+  for (const args of [
     ["doctor"],
-    ["node", "--check", `${folder(1)}/node.json`],
+    ["node", "--check", `${directory(1)}/node.json`],
     ["cib", "apply", saved, "--force", "--dry-run"],
   ])
-    assert.match((await run(1, ...words)).out, /Nothing fails over.*twoNode/, words.join(" "));
+    assert.match((await run(1, ...args)).out, /Nothing fails over.*twoNode/, args.join(" "));
   await does(1, "property", "set", "stonith-enabled", "false");
   await does(1, "resource", "create", "web", "dummy");
 
@@ -191,6 +194,6 @@ test("a two-node cluster shrinks to one while its service keeps running, and the
   assert.match(await does(1, "status"), /quorum \(1 of 1 votes\)[\s\S]*web .*Started n1/);
   await does(1, "member", "remove", "n2");
   assert.match((await run(2, ...join)).err, /belongs to a cluster.* delete /);
-  rmSync(folder(2), { recursive: true });
+  rmSync(directory(2), { recursive: true });
   assert.match(await does(2, ...join), /which has 2 nodes here/);
 });

@@ -20,7 +20,7 @@ export const PROGRAM = fileURLToPath(new URL("../../runtime/cli/main.ts", import
 export const DEADLINE_MS = 180_000;
 
 /** Exit status and output of a process. */
-export interface Ended {
+export interface ExitResult {
   readonly code: number | null;
   readonly stderr: string;
 }
@@ -32,7 +32,7 @@ export class TestNode {
   readonly socket: string;
   readonly config: Record<string, unknown>;
   child: ChildProcess | undefined;
-  #ended: Promise<Ended> | undefined;
+  #ended: Promise<ExitResult> | undefined;
 
   constructor(name: string, directory: string, config: Record<string, unknown>) {
     this.name = name;
@@ -43,7 +43,7 @@ export class TestNode {
   }
 
   /** Starts the process. Resolves when it exits. */
-  start(changes: Record<string, unknown> = {}): Promise<Ended> {
+  start(changes: Record<string, unknown> = {}): Promise<ExitResult> {
     const file = join(this.directory, "node.json");
     writeFileSync(file, JSON.stringify({ ...this.config, ...changes }));
     const child = spawn(process.execPath, ["--import", "tsx", PROGRAM, "node", file], {

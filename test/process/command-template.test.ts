@@ -27,7 +27,7 @@ const skip = REDIS === "" && "missing: redis-server";
 /** OCF exit codes. */
 const [OK, FAILED, STOPPED] = [0, 1, 7];
 
-const lives = (pid: number): boolean => processFacts(pid)?.ended === false;
+const isAlive = (pid: number): boolean => processFacts(pid)?.ended === false;
 
 /** A directory whose `current` link points to a release with a copy of the server. */
 function deployment(t: TestContext) {
@@ -40,7 +40,7 @@ function deployment(t: TestContext) {
   symlinkSync("v1", path("current"));
   const pids: number[] = [];
   t.after(() => {
-    for (const pid of pids.filter(lives)) process.kill(pid, "SIGKILL");
+    for (const pid of pids.filter(isAlive)) process.kill(pid, "SIGKILL");
     rmSync(directory, { recursive: true, force: true });
   });
   const instance = (resource: string, program = path("current/server")) => {
@@ -89,7 +89,7 @@ test("a server whose files were replaced or removed is seen and stopped, and its
   one.expect("monitor", FAILED);
   rmSync(path("current"));
   one.expect("stop", OK);
-  assert.deepEqual([lives(pid), lives(sibling)], [false, true]);
+  assert.deepEqual([isAlive(pid), isAlive(sibling)], [false, true]);
 });
 
 test("a script can be the program, and what it leaves behind is stopped", { skip }, async (t) => {
@@ -99,10 +99,10 @@ test("a script can be the program, and what it leaves behind is stopped", { skip
   const pid = one.start();
   const script = Number(readFileSync(path("script.pid"), "utf8"));
   process.kill(script, "SIGKILL");
-  await eventually(() => !lives(script), "the end of the script");
+  await eventually(() => !isAlive(script), "the end of the script");
   one.expect("monitor", FAILED);
   one.expect("stop", OK);
-  assert.equal(lives(pid), false);
+  assert.equal(isAlive(pid), false);
 });
 
 test("a server that neither responds nor obeys SIGTERM has failed, and is killed", { skip }, (t) => {
@@ -116,7 +116,7 @@ test("a server that neither responds nor obeys SIGTERM has failed, and is killed
   process.kill(one.pid(), "SIGSTOP");
   one.expect("monitor", FAILED);
   one.expect("stop", OK);
-  assert.deepEqual(pids.filter(lives), []);
+  assert.deepEqual(pids.filter(isAlive), []);
 });
 
 /** Runs a command, adopts its orphans (PR_SET_CHILD_SUBREAPER), and reaps none of them until stdin is closed. */
@@ -135,7 +135,7 @@ test("a server that died is stopped, also as a zombie and without its program", 
   assert.equal(Number.parseInt(String(await once(parent.stdout, "data")), 10), OK);
   const pid = one.pid();
   process.kill(pid, "SIGKILL");
-  await eventually(() => !lives(pid), "the end of the server");
+  await eventually(() => !isAlive(pid), "the end of the server");
   rmSync(path("v1/server"));
   one.expect("monitor", STOPPED);
   one.expect("stop", OK);

@@ -9,9 +9,9 @@ import { test } from "node:test";
 import { ROOT } from "../docs/pages.ts";
 import { PROGRAM } from "./field.ts";
 
-function conform(...words: readonly string[]) {
+function conform(...args: readonly string[]) {
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-  const { status, stdout, stderr } = spawnSync(process.execPath, [PROGRAM, "conform", ...words], {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [PROGRAM, "conform", ...args], {
     cwd: ROOT,
     env,
     encoding: "utf8",
@@ -26,17 +26,17 @@ test("a correct plugin passes all rules, with parameters and fakes from the test
 });
 
 test("a directory stands for the plugin in it", (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "systole-conform-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const directory = mkdtempSync(join(tmpdir(), "systole-conform-"));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
   for (const [name, text] of [
     ["package.json", '{ "name": "example-device", "type": "module" }'],
     ["example-device.ts", readFileSync(join(ROOT, "templates/fence-device/example-device.ts"), "utf8")],
     ["example-device.test.ts", readFileSync(join(ROOT, "templates/fence-device/example-device.test.ts"), "utf8")],
   ] as const)
-    writeFileSync(join(folder, name), text);
-  const { out, err } = conform(folder);
+    writeFileSync(join(directory, name), text);
+  const { out, err } = conform(directory);
   assert.match(out, /^fence device example-device keeps all \d+ rules\.\n$/, err);
-  const empty = conform(join(folder, ".."));
+  const empty = conform(join(directory, ".."));
   assert.match(empty.err, /has no entry/);
 });
 
@@ -72,13 +72,13 @@ test("an endless loop is detected and terminated", () => {
 });
 
 test("a file that is not a plugin, and a plugin that needs fakes, get a clear message", () => {
-  for (const [file, said] of [
+  for (const [file, output] of [
     ["nowhere.ts", /There is no file \S+nowhere\.ts\./],
     ["test/conformance/planted/machine.ts", /does not export a plugin by default/],
     ["plugins/fence/dummy.ts", /dummy\.test\.ts with testFenceDevice\(plugin, \{ world \}\)/],
   ] as const) {
     const { status, err } = conform(file);
-    assert.match(err, said);
+    assert.match(err, output);
     assert.notEqual(status, 0);
   }
 });

@@ -18,11 +18,11 @@ import { PROGRAM, WAIT_MS } from "./field.ts";
 
 const REWRITE = process.env["SYSTOLE_GOLDEN_REWRITE"] === "1";
 /** These commands reflect earlier changes with a delay, so they are retried until their output matches. */
-const LOOKS = /^systole (status|explain|resource (why|list)|cib (query|history))\b/;
-const LOOK_AGAIN_MS = 20_000;
+const QUERY_COMMANDS = /^systole (status|explain|resource (why|list)|cib (query|history))\b/;
+const RETRY_MS = 20_000;
 const PAUSE_MS = 300;
 /** System directories are mapped below the page's directory. */
-const SYSTEM_FOLDERS = /(?<![\w.])\/(?=(?:etc|run|var\/lib)\/systole)/g;
+const SYSTEM_DIRECTORIES = /(?<![\w.])\/(?=(?:etc|run|var\/lib)\/systole)/g;
 
 /** Generated pages, whose examples test/process/examples.test.ts runs. */
 const ELSEWHERE = ["docs/commands.md"];
@@ -104,7 +104,7 @@ async function idle(): Promise<void> {
 async function run(folder: string, command: string): Promise<{ readonly code: number | null; readonly text: string }> {
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
   const socket = cluster.nodes[0]?.socketPath ?? "";
-  const child = spawn("bash", ["-euo", "pipefail", "-c", command.replace(SYSTEM_FOLDERS, `${folder}/`)], {
+  const child = spawn("bash", ["-euo", "pipefail", "-c", command.replace(SYSTEM_DIRECTORIES, `${folder}/`)], {
     cwd: folder,
     stdio: ["ignore", "pipe", "pipe"],
     detached: true,
@@ -162,7 +162,7 @@ class Numbers {
 
 /** Runs a command as written. Returns the output that the page should show. */
 async function follow(folder: string, place: string, { command, output }: Shown, numbers: Numbers): Promise<Shown> {
-  const deadline = performance.now() + (LOOKS.test(command) ? LOOK_AGAIN_MS : 0);
+  const deadline = performance.now() + (QUERY_COMMANDS.test(command) ? RETRY_MS : 0);
   for (;;) {
     const { code, text } = await run(folder, numbers.in(command));
     const printed = text.trimEnd() === "" ? [] : text.trimEnd().split("\n");
@@ -199,11 +199,11 @@ async function followPage(page: Page): Promise<void> {
   for (const block of page.blocks) {
     if (!prepared(folder, block) || !isCommand(block)) continue;
     await idle();
-    const told: Shown[] = [];
+    const actual: Shown[] = [];
     for (const shown of commandsOf(block)) {
-      told.push(await follow(folder, `${page.path}:${block.line}`, shown, numbers));
+      actual.push(await follow(folder, `${page.path}:${block.line}`, shown, numbers));
     }
-    const text = told.flatMap(({ command, output }) => [`$ ${command}`, ...output]).join("\n");
+    const text = actual.flatMap(({ command, output }) => [`$ ${command}`, ...output]).join("\n");
     if (block.language === "console") changed.push({ block, text });
   }
   if (!REWRITE) return;

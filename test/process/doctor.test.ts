@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { allowed, Field } from "./field.ts";
+import { allowed, ProcessCluster } from "./field.ts";
 import { networksMissing } from "./networks.ts";
 
 const skip = networksMissing() ?? (allowed("ping", "-V") ? false : "missing: ping (Debian: iputils-ping)");
@@ -14,13 +14,13 @@ interface Found {
 }
 
 test("problems are reported with the command that fixes them", { skip }, async (t) => {
-  const field = await Field.create(t, { networks: true, losesNodes: true });
-  const [one, two, three] = field.nodes;
+  const cluster = await ProcessCluster.create(t, { networks: true, losesNodes: true });
+  const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
-  const look = async () => {
-    const { code, out, err } = await field.systole(one, "doctor", "--json", "--config", one.configPath);
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  const runDoctor = async () => {
+    const { code, out, err } = await cluster.systole(one, "doctor", "--json", "--config", one.configPath);
     const found: Found = JSON.parse(out);
     assert.equal(code, found.ok ? 0 : 1, err);
     // This machine may be low on disk space, or deny real-time priority.
@@ -28,21 +28,21 @@ test("problems are reported with the command that fixes them", { skip }, async (
       .filter(({ topic, command }) => topic !== "space" && command !== "systole status")
       .map(({ node, topic, command }) => [node, topic, command].join(": "));
   };
-  assert.deepEqual(await look(), []);
+  assert.deepEqual(await runDoctor(), []);
 
-  const [program = "", ...enter] = field.networks?.enter(2) ?? [];
+  const [program = "", ...enter] = cluster.networks?.enter(2) ?? [];
   execFileSync(program, [...enter, "ip", "link", "set", "dev", "link1", "mtu", "1000"]);
-  field.signal(three, "SIGTERM");
-  assert.equal(await field.ended(three), 0);
-  await field.together(one, two);
-  assert.deepEqual(await look(), [
+  cluster.signal(three, "SIGTERM");
+  assert.equal(await cluster.ended(three), 0);
+  await cluster.together(one, two);
+  assert.deepEqual(await runDoctor(), [
     "n3: cluster: systemctl start systole",
     "n1: links: tracepath -n 10.99.2.2",
     "n2: links: ip link set dev link1 mtu 1500",
     "n2: links: ip link set dev link1 mtu 1500",
   ]);
 
-  field.signal(one, "SIGTERM");
-  assert.equal(await field.ended(one), 0);
-  assert.equal((await look())[0], "n1: cluster: systemctl start systole");
+  cluster.signal(one, "SIGTERM");
+  assert.equal(await cluster.ended(one), 0);
+  assert.equal((await runDoctor())[0], "n1: cluster: systemctl start systole");
 });

@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { readPluginLock } from "../../runtime/model/records/plugin-lock.ts";
 import { eventually } from "../eventually.ts";
-import { configuration, Field, type FieldNode } from "./field.ts";
+import { type ClusterNode, configuration, ProcessCluster } from "./field.ts";
 
 const lamp = (summary: string, name = "lamp"): string => `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
@@ -21,50 +21,50 @@ export default defineResourceAgent({
 });
 `;
 
-function drop(node: FieldNode, name: string, text: string): string {
+function drop(node: ClusterNode, name: string, text: string): string {
   const file = join(node.directory, "plugins.d", name);
   mkdirSync(dirname(file), { recursive: true, mode: 0o755 });
   writeFileSync(file, text, { mode: 0o644 });
   return file;
 }
 
-function operator(field: Field) {
-  const run = async (code: number, node: FieldNode, ...words: string[]): Promise<string> => {
-    const said = await field.systole(node, ...words);
-    assert.equal(said.code, code, `${words.join(" ")}: ${said.out}${said.err}`);
-    return said.out + said.err;
+function operator(cluster: ProcessCluster) {
+  const run = async (code: number, node: ClusterNode, ...args: string[]): Promise<string> => {
+    const output = await cluster.systole(node, ...args);
+    assert.equal(output.code, code, `${args.join(" ")}: ${output.out}${output.err}`);
+    return output.out + output.err;
   };
   /** The state of each drop-in, by the name of its file. */
-  const states = async (node: FieldNode): Promise<Record<string, string>> => {
-    const { dropIns } = await field.client(node).call("plugin-drop-ins", {}, { timeoutMs: 120_000 });
+  const states = async (node: ClusterNode): Promise<Record<string, string>> => {
+    const { dropIns } = await cluster.client(node).call("plugin-drop-ins", {}, { timeoutMs: 120_000 });
     return Object.fromEntries(dropIns.map(({ file, state }) => [file.replace(/^.*\//, ""), state]));
   };
-  const lock = async (node: FieldNode) =>
-    readPluginLock((await field.client(node).call("cib-query", {}, { timeoutMs: 60_000 })).element).plugins;
+  const lock = async (node: ClusterNode) =>
+    readPluginLock((await cluster.client(node).call("cib-query", {}, { timeoutMs: 60_000 })).element).plugins;
   return { run, states, lock };
 }
 
 test("a drop-in waits for approval, is updated only on request, and outlives its file", async (t) => {
-  const field = await Field.create(t, { nodes: 3 });
-  const [one, two, three] = field.nodes;
+  const cluster = await ProcessCluster.create(t, { nodes: 3 });
+  const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
-  const { run, states, lock } = operator(field);
-  const light = join(field.directory, "light");
+  const { run, states, lock } = operator(cluster);
+  const light = join(cluster.directory, "light");
 
   // Without quorum it is discovered, but cannot be approved.
-  field.start(one);
-  await eventually(() => field.status(one), "n1 answers");
+  cluster.start(one);
+  await eventually(() => cluster.status(one), "n1 answers");
   const file = drop(one, "lamp.ts", lamp("first"));
-  await eventually(() => field.status(one)?.plugins?.dropIns?.[0]?.state === "pending", "it is found by itself");
+  await eventually(() => cluster.status(one)?.plugins?.dropIns?.[0]?.state === "pending", "it is found by itself");
   assert.match(
-    (await field.systole(one, "status")).out,
+    (await cluster.systole(one, "status")).out,
     /lamp\.ts\) is waiting for approval:\s+systole plugin approve lamp/,
   );
   assert.match(await run(0, one, "plugin", "list"), /^lamp +resource-agent +drop-in: .*systole plugin approve lamp$/m);
-  assert.notEqual((await field.systole(one, "plugin", "approve", "lamp", "--yes")).code, 0);
+  assert.notEqual((await cluster.systole(one, "plugin", "approve", "lamp", "--yes")).code, 0);
 
-  for (const node of [two, three]) field.start(node);
-  await field.together(...field.nodes);
+  for (const node of [two, three]) cluster.start(node);
+  await cluster.together(...cluster.nodes);
   drop(two, "lamp.ts", lamp("first"));
   const parameters = `<instance_attributes id="p"><nvpair id="p-f" name="file" value="${light}"/></instance_attributes>`;
   const resources = `<primitive id="light" class="ocf" provider="systole" type="lamp">${parameters}</primitive>`;
@@ -74,15 +74,18 @@ test("a drop-in waits for approval, is updated only on request, and outlives its
         `<rsc_location id="not-${node}" rsc="light" node="${node}" score="-INFINITY" resource-discovery="never"/>`,
     )
     .join("");
-  await field.give(one, configuration(field, { resources, constraints }));
+  await cluster.give(one, configuration(cluster, { resources, constraints }));
   await run(1, one, "plugin", "approve", "lamp");
   assert.deepEqual([await lock(one), existsSync(light)], [[], false]);
 
   // Concurrently on each node that has the file, as a configuration management tool would.
   await Promise.all([one, two].map((node) => run(0, node, "plugin", "approve", "lamp", "--update", "--yes")));
-  await field.runs(one, "light");
+  await cluster.runs(one, "light");
   assert.deepEqual(await states(two), { "lamp.ts": "approved" });
-  await eventually(async () => (await field.systole(three, "plugin", "verify")).code === 0, "n3 has it without a file");
+  await eventually(
+    async () => (await cluster.systole(three, "plugin", "verify")).code === 0,
+    "n3 has it without a file",
+  );
   assert.equal(
     JSON.parse(await run(0, one, "plugin", "approve", "lamp", "--update", "--yes", "--json")).changed,
     false,
@@ -100,20 +103,20 @@ test("a drop-in waits for approval, is updated only on request, and outlives its
   rmSync(file);
   drop(two, "lamp.ts", lamp("third").slice(0, 200));
   assert.deepEqual([await states(one), await states(two)], [{}, { "lamp.ts": "refused" }]);
-  for (const node of field.nodes) await field.powerOff(node);
+  for (const node of cluster.nodes) await cluster.powerOff(node);
   rmSync(light);
-  for (const node of field.nodes) await field.ended(node).then(() => field.start(node));
+  for (const node of cluster.nodes) await cluster.ended(node).then(() => cluster.start(node));
   await eventually(() => existsSync(light), "the resource starts again", { timeoutMs: 180_000 });
   assert.equal(readFileSync(light, "utf8"), "second");
 });
 
 test("a drop-in that cannot be approved shows the reason, and editor leftovers are ignored", async (t) => {
-  const field = await Field.create(t, { nodes: 1 });
-  const [node] = field.nodes;
+  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const [node] = cluster.nodes;
   assert.ok(node);
-  const { run, states, lock } = operator(field);
-  field.start(node);
-  await field.together(node);
+  const { run, states, lock } = operator(cluster);
+  cluster.start(node);
+  await cluster.together(node);
   for (const name of [
     "a.ts~",
     ".a.ts.swp",
@@ -159,22 +162,22 @@ test("a drop-in that cannot be approved shows the reason, and editor leftovers a
 });
 
 test("a node that requires signatures offers a drop-in only with one beside it", async (t) => {
-  const field = await Field.create(t, { nodes: 1 });
-  const [node] = field.nodes;
+  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const [node] = cluster.nodes;
   assert.ok(node);
-  const { run, states } = operator(field);
+  const { run, states } = operator(cluster);
   const { privateKey, publicKey } = generateKeyPairSync("ed25519");
-  const [secret, trusted] = [join(field.directory, "key.pem"), join(field.directory, "key.pub.pem")];
+  const [secret, trusted] = [join(cluster.directory, "key.pem"), join(cluster.directory, "key.pub.pem")];
   writeFileSync(secret, privateKey.export({ type: "pkcs8", format: "pem" }));
   writeFileSync(trusted, publicKey.export({ type: "spki", format: "pem" }));
-  field.configure(node, { pluginSignatures: { policy: "require", keys: [trusted] } });
+  cluster.configure(node, { pluginSignatures: { policy: "require", keys: [trusted] } });
   const file = drop(node, "lamp.ts", lamp("signed"));
-  field.start(node);
-  await field.together(node);
+  cluster.start(node);
+  await cluster.together(node);
   assert.deepEqual(await states(node), { "lamp.ts": "refused" });
   await run(0, node, "plugin", "sign", file, "--key", secret, "--out", `${file}.sig`);
   await run(0, node, "plugin", "approve", "lamp", "--yes");
-  await eventually(async () => (await field.systole(node, "plugin", "verify")).code === 0, "it can run");
+  await eventually(async () => (await cluster.systole(node, "plugin", "verify")).code === 0, "it can run");
   drop(node, "lamp.ts", lamp("changed after it was signed"));
   assert.deepEqual(await states(node), { "lamp.ts": "refused" });
 });

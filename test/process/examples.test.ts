@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { allPages } from "../docs/pages.ts";
-import { configuration, dummy, Field } from "./field.ts";
+import { configuration, dummy, ProcessCluster } from "./field.ts";
 import { networksMissing } from "./networks.ts";
 
 /** Examples that would not terminate, or would write outside the test's directory. `demo` and `cluster` have their own tests. */
@@ -16,26 +16,26 @@ const USAGE = 64;
 const page = allPages().find(({ path }) => path === "docs/commands.md");
 
 test("every example in the help is a valid command line", { skip: networksMissing() ?? false }, async (t) => {
-  const field = await Field.create(t, { nodes: 1, networks: true });
-  const [node] = field.nodes;
+  const cluster = await ProcessCluster.create(t, { nodes: 1, networks: true });
+  const [node] = cluster.nodes;
   assert.ok(node);
-  field.start(node);
-  await field.together(node);
-  await field.give(node, configuration(field, { resources: dummy("web") }));
+  cluster.start(node);
+  await cluster.together(node);
+  await cluster.give(node, configuration(cluster, { resources: dummy("web") }));
   const examples = (page?.blocks ?? []).flatMap(({ language, text }) => (language === "sh" ? text.split("\n") : []));
   const usable = [...new Set(examples)].filter((example) => example.startsWith("systole ") && !NOT_HERE.test(example));
   assert.ok(usable.length > 150, usable.join("\n"));
   // Examples that stop the node run last.
   usable.sort((one, other) => Number(one.startsWith("systole stop")) - Number(other.startsWith("systole stop")));
   for (const example of usable) {
-    const words = example
+    const args = example
       .replace(/ [|>].*$/, "")
       .split(" ")
       .slice(1)
       .map((word) => word.replaceAll('"', ""));
-    const said = await field.systole(node, ...words);
-    const isAsked = /There is no terminal to ask/.test(said.err);
-    assert.ok(said.code !== USAGE || isAsked, `${example}\n${said.err}`);
-    assert.notEqual(said.code, null, `${example} did not end`);
+    const output = await cluster.systole(node, ...args);
+    const isAsked = /There is no terminal to ask/.test(output.err);
+    assert.ok(output.code !== USAGE || isAsked, `${example}\n${output.err}`);
+    assert.notEqual(output.code, null, `${example} did not end`);
   }
 });

@@ -43,7 +43,7 @@ const PERSIST_TIMEOUT_MS = 60_000;
 const POWER_MARKER = "SYSTOLE_POWER_DOMAIN";
 
 /** One node: its files and, while it runs, its process. */
-export interface FieldNode {
+export interface ClusterNode {
   readonly id: number;
   readonly name: string;
   readonly directory: string;
@@ -53,21 +53,21 @@ export interface FieldNode {
 }
 
 /** Output and exit code of a command. */
-export interface Said {
+export interface CommandResult {
   readonly code: number | null;
   readonly out: string;
   readonly err: string;
 }
 
 /** Returns the command that starts a node's machine; `command` runs the node itself. */
-export type Machines = (node: FieldNode, command: readonly string[]) => readonly string[];
+export type Machines = (node: ClusterNode, command: readonly string[]) => readonly string[];
 
 const OWN_PROCESSES: Machines = (_, command) => [
   ...["unshare", "--pid", "--fork", "--kill-child=SIGKILL", "--mount-proc"],
   ...command,
 ];
 
-export interface FieldOptions {
+export interface ProcessClusterOptions {
   readonly nodes?: number;
   /** Prefix of the node names, before the id. Defaults to "n". */
   readonly prefix?: string;
@@ -85,9 +85,9 @@ export interface FieldOptions {
 }
 
 /** The files, processes and networks of a test cluster. */
-export class Field {
+export class ProcessCluster {
   readonly directory: string;
-  readonly nodes: readonly FieldNode[];
+  readonly nodes: readonly ClusterNode[];
   readonly watch: ClusterWatch;
   readonly networks: Networks | undefined;
   readonly #children = new Map<string, ChildProcess>();
@@ -97,7 +97,7 @@ export class Field {
   readonly port: number;
   readonly #machines: Machines;
 
-  private constructor(directory: string, port: number, options: FieldOptions) {
+  private constructor(directory: string, port: number, options: ProcessClusterOptions) {
     this.directory = directory;
     this.port = port;
     const { machines = false } = options;
@@ -112,21 +112,24 @@ export class Field {
   }
 
   /** Creates directories, key, configurations and networks, which are removed when the test ends. Starts no node. */
-  static async create(t: { after(end: () => unknown): void }, options: FieldOptions = {}): Promise<Field> {
-    const field = new Field(mkdtempSync(join(tmpdir(), "systole-field-")), await freePort(), options);
-    t.after(() => field.#dispose());
-    return field;
+  static async create(
+    t: { after(end: () => unknown): void },
+    options: ProcessClusterOptions = {},
+  ): Promise<ProcessCluster> {
+    const cluster = new ProcessCluster(mkdtempSync(join(tmpdir(), "systole-field-")), await freePort(), options);
+    t.after(() => cluster.#dispose());
+    return cluster;
   }
 
   /** The node of that name. */
-  node(name: string): FieldNode {
+  node(name: string): ClusterNode {
     const node = this.nodes.find((one) => one.name === name);
     if (node === undefined) throw new Error(`no node ${name}`);
     return node;
   }
 
   /** Writes a node's configuration file, with overrides. */
-  configure(node: FieldNode, changes: Readonly<Record<string, unknown>> = {}): void {
+  configure(node: ClusterNode, changes: Readonly<Record<string, unknown>> = {}): void {
     const config = {
       node: node.name,
       nodes: this.nodes.map(({ id, name }) => ({ id, name, links: this.#links(id) })),
@@ -140,7 +143,7 @@ export class Field {
   }
 
   /** Starts the node's process with additional `environment` variables. `program` may be another build, also at a restart. */
-  start(node: FieldNode, environment: Readonly<Record<string, string>> = {}, program = PROGRAM): void {
+  start(node: ClusterNode, environment: Readonly<Record<string, string>> = {}, program = PROGRAM): void {
     const last = this.watch.reports().find((one) => one.node.id === node.id);
     const before = this.#children.get(node.name);
     const hasEnded = before !== undefined && (before.exitCode ?? before.signalCode) !== null;
@@ -160,24 +163,24 @@ export class Field {
   }
 
   /** Signals only the node's own process. Its children keep running. */
-  signal(node: FieldNode, signal: "SIGKILL" | "SIGSTOP" | "SIGCONT" | "SIGTERM" | "SIGINT"): void {
+  signal(node: ClusterNode, signal: "SIGKILL" | "SIGSTOP" | "SIGCONT" | "SIGTERM" | "SIGINT"): void {
     this.#children.get(node.name)?.kill(signal);
   }
 
   /** Stops all processes of the node, as on a hung machine. */
-  async freeze(node: FieldNode): Promise<void> {
+  async freeze(node: ClusterNode): Promise<void> {
     for (const identity of await this.#fed(node)) signalProcess(identity, "SIGSTOP");
   }
 
   /** Simulates a power cut: kills the node and everything that it started. */
-  async powerOff(node: FieldNode): Promise<void> {
+  async powerOff(node: ClusterNode): Promise<void> {
     for (let left = await this.#fed(node); left.length > 0; left = await this.#fed(node)) {
       for (const identity of left) signalProcess(identity, "SIGKILL");
     }
   }
 
   /** Resolves with the exit code or signal of the node's process. */
-  async ended(node: FieldNode, timeoutMs = WAIT_MS): Promise<number | string> {
+  async ended(node: ClusterNode, timeoutMs = WAIT_MS): Promise<number | string> {
     const child = this.#children.get(node.name);
     if (child === undefined) throw new Error(`${node.name} was not started`);
     if (child.exitCode === null && child.signalCode === null) {
@@ -189,7 +192,7 @@ export class Field {
   }
 
   /** Runs `systole` as an operator logged in on this node. */
-  async systole(node: FieldNode | undefined, ...words: readonly string[]): Promise<Said> {
+  async systole(node: ClusterNode | undefined, ...words: readonly string[]): Promise<CommandResult> {
     const enter = (node && this.networks?.enter(node.id)) ?? [];
     const [command = "", ...rest] = [...enter, process.execPath, PROGRAM, ...words];
     const child = spawn(command, rest, {
@@ -212,20 +215,20 @@ export class Field {
   }
 
   /** The connection to a responsive node. */
-  client(node: FieldNode): Connection {
+  client(node: ClusterNode): Connection {
     const client = this.watch.client(node.name);
     if (client === undefined) throw new Error(`${node.name} does not answer\n${this.log(node)}`);
     return client;
   }
 
   /** The node's latest status; undefined while it does not respond. */
-  status(node: FieldNode): ClusterStatus | undefined {
+  status(node: ClusterNode): ClusterStatus | undefined {
     const report = this.watch.reports().find((one) => one.node.name === node.name)?.report;
     return report === undefined ? undefined : statusOfReport(report);
   }
 
   /** Applies a configuration through a node. */
-  async give(node: FieldNode, configuration: string): Promise<void> {
+  async give(node: ClusterNode, configuration: string): Promise<void> {
     await change(this.client(node), [{ edit: "replace-configuration", element: parseXml(configuration) }], "test");
   }
 
@@ -251,14 +254,14 @@ export class Field {
   }
 
   /** Waits until exactly these nodes all report one established primary view. */
-  async together(...nodes: readonly FieldNode[]): Promise<void> {
+  async together(...nodes: readonly ClusterNode[]): Promise<void> {
     const wanted = nodes.map((node) => node.id).join();
     await this.until(`one view of ${nodes.map((node) => node.name).join(", ")}`, (reports) => {
-      const said = reports.filter(
+      const matching = reports.filter(
         ({ node, report }) =>
           nodes.some((one) => one.id === node.id) && report.node.incarnation !== this.#earlier.get(node.id),
       );
-      const agreed = said.filter(
+      const agreed = matching.filter(
         ({ report: { standing } }) =>
           standing?.established === true &&
           standing.primary &&
@@ -272,7 +275,7 @@ export class Field {
   }
 
   /** Waits until `node` reports the resource on a matching node and the cluster is idle. Resolves with its location. */
-  async runs(node: FieldNode, resource: string, wanted: (on: string) => boolean = () => true): Promise<string> {
+  async runs(node: ClusterNode, resource: string, wanted: (on: string) => boolean = () => true): Promise<string> {
     return await this.until(`${resource} runs, says ${node.name}`, (reports) => {
       const status = this.status(node);
       const on = status === undefined ? undefined : runsOn(status.resources, resource);
@@ -284,7 +287,7 @@ export class Field {
   }
 
   /** The last lines of a node's log. */
-  log(node: FieldNode, lines = 15): string {
+  log(node: ClusterNode, lines = 15): string {
     if (!existsSync(node.logPath)) return "(no log)";
     return readFileSync(node.logPath, "utf8").trimEnd().split("\n").slice(-lines).join("\n");
   }
@@ -300,7 +303,7 @@ export class Field {
     return networks.map((network) => ({ address: `${network}${id}`, port: this.port }));
   }
 
-  #fed(node: FieldNode): ReturnType<typeof findProcesses> {
+  #fed(node: ClusterNode): ReturnType<typeof findProcesses> {
     return findProcesses({ marker: `${POWER_MARKER}=${this.directory}/${node.name}` });
   }
 
@@ -316,7 +319,7 @@ export class Field {
 }
 
 /** A test that sets the detection timeout itself gets the product's defaults for the other timeouts. */
-function timesOf({ config, losesNodes = false }: FieldOptions): Readonly<Record<string, number>> {
+function timesOf({ config, losesNodes = false }: ProcessClusterOptions): Readonly<Record<string, number>> {
   if (config?.["detectionTimeoutMs"] !== undefined) return {};
   return {
     detectionTimeoutMs: losesNodes ? DETECTION_MS.short : DETECTION_MS.usual,
@@ -324,7 +327,7 @@ function timesOf({ config, losesNodes = false }: FieldOptions): Readonly<Record<
   };
 }
 
-function describeNode(directory: string, prefix: string, id: number): FieldNode {
+function describeNode(directory: string, prefix: string, id: number): ClusterNode {
   const name = `${prefix}${id}`;
   const own = join(directory, name);
   mkdirSync(own, { mode: 0o700 });
@@ -348,7 +351,7 @@ async function freePort(): Promise<number> {
 }
 
 /** Contents of a test configuration. Every member has a default. */
-export interface Wanted {
+export interface ConfigurationOptions {
   readonly options?: Readonly<Record<string, string>>;
   /** Elements for <resources> besides the fence device. */
   readonly resources?: string;
@@ -358,7 +361,7 @@ export interface Wanted {
   /** The fence device's element, or "" for none. */
   readonly fencing?: string;
   /** Permanent attributes of each node. */
-  readonly attributes?: (node: FieldNode) => Readonly<Record<string, string>>;
+  readonly attributes?: (node: ClusterNode) => Readonly<Record<string, string>>;
 }
 
 /** <nvpair> elements with ids that begin with `owner`. */
@@ -374,27 +377,27 @@ export function dummy(id: string, interval = "1s", inner = ""): string {
 }
 
 /** A <configuration> for this cluster. By default it has a fence device that really kills, and one dummy `app`. */
-export function configuration(field: Field, wanted: Wanted = {}): string {
-  const power = pairs("power", { marker: POWER_MARKER, value: `${field.directory}/{node}`, ...wanted.power });
+export function configuration(cluster: ProcessCluster, wanted: ConfigurationOptions = {}): string {
+  const power = pairs("power", { marker: POWER_MARKER, value: `${cluster.directory}/{node}`, ...wanted.power });
   const fencing =
     wanted.fencing ??
     `<primitive id="power" class="stonith" type="systole:process-power"><instance_attributes id="power-params">${power}</instance_attributes></primitive>`;
   const options = { "stonith-enabled": "true", "no-quorum-policy": "stop", ...wanted.options };
   return `<configuration><crm_config><cluster_property_set id="options">${pairs("options", options)}</cluster_property_set></crm_config>
-<nodes>${field.nodes.map((node) => nodeElement(node, wanted.attributes?.(node))).join("")}</nodes>
+<nodes>${cluster.nodes.map((node) => nodeElement(node, wanted.attributes?.(node))).join("")}</nodes>
 <resources>${fencing}${wanted.resources ?? dummy("app")}</resources>
 <constraints>${wanted.constraints ?? ""}</constraints></configuration>`;
 }
 
-function nodeElement({ id, name }: FieldNode, attributes?: Readonly<Record<string, string>>): string {
+function nodeElement({ id, name }: ClusterNode, attributes?: Readonly<Record<string, string>>): string {
   const own = `node-${name}`;
   const set = attributes && `<instance_attributes id="${own}">${pairs(own, attributes)}</instance_attributes>`;
   return `<node id="${id}" uname="${name}">${set ?? ""}</node>`;
 }
 
 /** The processes that carry this node's mark and whose command line contains the given text. */
-export async function processesOf(field: Field, node: FieldNode, words: string): Promise<number[]> {
-  const found = await findProcesses({ marker: `${POWER_MARKER}=${field.directory}/${node.name}` });
+export async function processesOf(cluster: ProcessCluster, node: ClusterNode, words: string): Promise<number[]> {
+  const found = await findProcesses({ marker: `${POWER_MARKER}=${cluster.directory}/${node.name}` });
   return found.map(({ pid }) => pid).filter((pid) => commandLine(pid).includes(words));
 }
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import { configuration, Field, processesOf } from "./field.ts";
+import { configuration, ProcessCluster, processesOf } from "./field.ts";
 
 /** Longer than the detection timeout and the main thread's silence limit. */
 const FROZEN_MS = 2_500;
@@ -18,20 +18,20 @@ function withDescendants(pid: number): number[] {
 }
 
 test("nodes that were all frozen and resumed continue undisturbed", async (t) => {
-  const field = await Field.create(t, { config: { detectionTimeoutMs: 800 } });
-  const [one] = field.nodes;
+  const cluster = await ProcessCluster.create(t, { config: { detectionTimeoutMs: 800 } });
+  const [one] = cluster.nodes;
   assert.ok(one);
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
-  await field.give(one, configuration(field));
-  const home = field.node(await field.runs(one, "app"));
-  const service = await processesOf(field, home, "sleep");
-  const before = (await field.systole(one, "status")).out;
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  await cluster.give(one, configuration(cluster));
+  const home = cluster.node(await cluster.runs(one, "app"));
+  const service = await processesOf(cluster, home, "sleep");
+  const before = (await cluster.systole(one, "status")).out;
 
-  const since = field.watch.events.length;
-  const nodes = await Promise.all(field.nodes.map((node) => processesOf(field, node, "systole.mjs node")));
+  const since = cluster.watch.events.length;
+  const nodes = await Promise.all(cluster.nodes.map((node) => processesOf(cluster, node, "systole.mjs node")));
   const all = [...new Set([...nodes.flat().flatMap(withDescendants), ...service])];
-  assert.ok(all.length > 2 * field.nodes.length, "nodes, plugins, service");
+  assert.ok(all.length > 2 * cluster.nodes.length, "nodes, plugins, service");
   const signal = (name: "SIGSTOP" | "SIGCONT"): void => {
     for (const pid of all) process.kill(pid, name);
   };
@@ -39,13 +39,13 @@ test("nodes that were all frozen and resumed continue undisturbed", async (t) =>
   await wait(FROZEN_MS);
   signal("SIGCONT");
 
-  const said = await field.systole(one, "property", "set", "batch-limit", "7");
-  assert.equal(said.code, 0, said.err);
-  await field.event("a node says that it stood still", since, (event) => event.code === "woke");
-  await field.together(...field.nodes);
-  await field.runs(one, "app", (on) => on === home.name);
-  const events = field.watch.events.slice(since).map(({ code, text }) => `${code}: ${text}`);
+  const output = await cluster.systole(one, "property", "set", "batch-limit", "7");
+  assert.equal(output.code, 0, output.err);
+  await cluster.event("a node says that it stood still", since, (event) => event.code === "woke");
+  await cluster.together(...cluster.nodes);
+  await cluster.runs(one, "app", (on) => on === home.name);
+  const events = cluster.watch.events.slice(since).map(({ code, text }) => `${code}: ${text}`);
   const disturbed = events.filter((event) => /^(view|slept|peer-silent|start|stop|monitor|fence)/.test(event));
   assert.deepEqual(disturbed, [], `before:\n${before}`);
-  assert.deepEqual(await processesOf(field, home, "sleep"), service);
+  assert.deepEqual(await processesOf(cluster, home, "sleep"), service);
 });

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { allowed, configuration, dummy, Field, type FieldNode } from "./field.ts";
+import { allowed, type ClusterNode, configuration, dummy, ProcessCluster } from "./field.ts";
 
 const body = (inner: string, options = ""): string =>
   `<configuration><crm_config>${options}</crm_config><nodes><node id="1" uname="n1"/></nodes><resources>${inner}</resources><constraints/></configuration>`;
@@ -59,24 +59,24 @@ const HOSTILE: readonly (readonly [string, string | Buffer, RegExp])[] = [
 ];
 
 test("hostile configurations are refused atomically with element, id and reason, and services keep running", async (t) => {
-  const field = await Field.create(t, { nodes: 1 });
-  const [node] = field.nodes;
+  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const [node] = cluster.nodes;
   assert.ok(node);
-  field.start(node);
-  await field.together(node);
-  await field.give(node, configuration(field));
-  await field.runs(node, "app");
-  const before = (await field.systole(node, "cib", "query")).out;
-  for (const [index, [what, content, words]] of HOSTILE.entries()) {
-    const file = join(field.directory, `bad-${index}.xml`);
+  cluster.start(node);
+  await cluster.together(node);
+  await cluster.give(node, configuration(cluster));
+  await cluster.runs(node, "app");
+  const before = (await cluster.systole(node, "cib", "query")).out;
+  for (const [index, [what, content, args]] of HOSTILE.entries()) {
+    const file = join(cluster.directory, `bad-${index}.xml`);
     writeFileSync(file, content);
-    const said = await field.systole(node, "cib", "apply", file);
-    assert.equal(said.code, 65, `${what}: ${said.out}${said.err}`);
-    assert.match(said.err, words, what);
+    const output = await cluster.systole(node, "cib", "apply", file);
+    assert.equal(output.code, 65, `${what}: ${output.out}${output.err}`);
+    assert.match(output.err, args, what);
   }
-  const after = (await field.systole(node, "cib", "query")).out;
+  const after = (await cluster.systole(node, "cib", "query")).out;
   assert.equal(after.slice(after.indexOf("<configuration")), before.slice(before.indexOf("<configuration")));
-  await field.runs(node, "app");
+  await cluster.runs(node, "app");
 });
 
 const mount = allowed("unshare", "--mount", "true") ? false : "a file system cannot be mounted here: needs root";
@@ -85,32 +85,32 @@ test("a full disk stops only that node, with a message; it does not restart on a
   skip: mount,
 }, async (t) => {
   const disk = mkdtempSync(join(tmpdir(), "systole-disk-"));
-  const field = await Field.create(t, { losesNodes: true });
+  const cluster = await ProcessCluster.create(t, { losesNodes: true });
   t.after(() => {
     spawnSync("umount", ["--lazy", disk]);
     rmSync(disk, { recursive: true });
   });
   assert.equal(spawnSync("mount", ["-t", "tmpfs", "-o", "size=256k,mode=0700", "tmpfs", disk]).status, 0);
-  const [one, two, three] = field.nodes;
+  const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
-  field.configure(three, { stateDirectory: join(disk, "state") });
-  for (const node of field.nodes) field.start(node);
-  await field.together(one, two, three);
+  cluster.configure(three, { stateDirectory: join(disk, "state") });
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(one, two, three);
   const prefer = `<rsc_location id="prefer" rsc="app" node="n1" score="50"/>`;
-  await field.give(one, configuration(field, { constraints: prefer }));
-  await field.runs(one, "app", (on) => on === "n1");
+  await cluster.give(one, configuration(cluster, { constraints: prefer }));
+  await cluster.runs(one, "app", (on) => on === "n1");
 
   assert.throws(() => writeFileSync(join(disk, "filler"), Buffer.alloc(1024 * 1024)), /ENOSPC/);
-  const large = await field.systole(one, "attribute", "set", "n1", "note", "x".repeat(60_000));
+  const large = await cluster.systole(one, "attribute", "set", "n1", "note", "x".repeat(60_000));
   assert.equal(large.code, 0, large.err);
-  assert.equal(await field.ended(three), 74);
+  assert.equal(await cluster.ended(three), 74);
   assert.match(
-    field.log(three),
+    cluster.log(three),
     /No space is left on the disk of .*cib\/log-.* this node stops\. Free some space, then start it again/,
   );
-  await field.together(one, two);
-  assert.equal(await field.runs(one, "app"), "n1");
-  const causes = await field.until("both survivors know of the fence", (reports) => {
+  await cluster.together(one, two);
+  assert.equal(await cluster.runs(one, "app"), "n1");
+  const causes = await cluster.until("both survivors know of the fence", (reports) => {
     const fences = reports
       .slice(0, 2)
       .map(({ report }) => report?.fencingHistory.find(({ target }) => target === "n3"));
@@ -118,21 +118,21 @@ test("a full disk stops only that node, with a message; it does not restart on a
   });
   assert.deepEqual(causes, ["disk-full", "disk-full"]);
 
-  field.start(three);
-  assert.equal(await field.ended(three), 74);
-  assert.match(lastLine(field, three), /^systole: The state directory .*ENOSPC.*Free some space there\.$/);
+  cluster.start(three);
+  assert.equal(await cluster.ended(three), 74);
+  assert.match(lastLine(cluster, three), /^systole: The state directory .*ENOSPC.*Free some space there\.$/);
   assert.equal(spawnSync("mount", ["-o", "remount,ro", disk]).status, 0);
-  field.start(three);
-  assert.equal(await field.ended(three), 74);
-  assert.match(lastLine(field, three), /^systole: The state directory .*mounted read-only: mount it for writing/);
+  cluster.start(three);
+  assert.equal(await cluster.ended(three), 74);
+  assert.match(lastLine(cluster, three), /^systole: The state directory .*mounted read-only: mount it for writing/);
   assert.equal(spawnSync("mount", ["-o", "remount,rw", disk]).status, 0);
   rmSync(join(disk, "filler"));
-  field.start(three);
-  await field.together(one, two, three);
+  cluster.start(three);
+  await cluster.together(one, two, three);
 });
 
-function lastLine(field: Field, node: FieldNode): string {
-  return field.log(node, 1);
+function lastLine(cluster: ProcessCluster, node: ClusterNode): string {
+  return cluster.log(node, 1);
 }
 
 /** Makes every sync of a node fail with this error code once the marker file exists. */
@@ -149,35 +149,35 @@ promises.open = async (...words) => {
   return handle;
 };`;
 
-for (const [code, words] of [
+for (const [code, args] of [
   ["EIO", /The disk failed at .*cib\/.*\(EIO\).*this node stops\. Check the disk, then start this node again/],
   ["EROFS", /mounted read-only, so changes cannot be stored\. Mount it writable/],
 ] as const) {
   test(`a disk that says ${code} under a running node takes it out in words; nothing is acknowledged that it has not`, async (t) => {
-    const field = await Field.create(t, { losesNodes: true });
-    const [one, two, three] = field.nodes;
+    const cluster = await ProcessCluster.create(t, { losesNodes: true });
+    const [one, two, three] = cluster.nodes;
     assert.ok(one && two && three);
-    const mark = join(field.directory, "fails");
-    const hook = join(field.directory, "failing-disk.mjs");
+    const mark = join(cluster.directory, "fails");
+    const hook = join(cluster.directory, "failing-disk.mjs");
     writeFileSync(hook, FAILING_DISK(code, mark));
-    for (const node of [one, two]) field.start(node);
-    field.start(three, { NODE_OPTIONS: `--import ${hook}` });
-    await field.together(one, two, three);
-    await field.give(one, configuration(field));
+    for (const node of [one, two]) cluster.start(node);
+    cluster.start(three, { NODE_OPTIONS: `--import ${hook}` });
+    await cluster.together(one, two, three);
+    await cluster.give(one, configuration(cluster));
 
     writeFileSync(mark, "now");
-    const said = await field.systole(three, "attribute", "set", "n1", "note", "x");
-    assert.notEqual(said.code, 0, "who asked the node with the bad disk does not hear that it is done");
-    assert.equal(await field.ended(three), 74);
-    assert.match(field.log(three), words);
-    await field.together(one, two);
-    const after = await field.systole(one, "attribute", "set", "n2", "note", "y");
+    const output = await cluster.systole(three, "attribute", "set", "n1", "note", "x");
+    assert.notEqual(output.code, 0, "who asked the node with the bad disk does not hear that it is done");
+    assert.equal(await cluster.ended(three), 74);
+    assert.match(cluster.log(three), args);
+    await cluster.together(one, two);
+    const after = await cluster.systole(one, "attribute", "set", "n2", "note", "y");
     assert.equal(after.code, 0, after.err);
-    const told = field.log(three, 1000).match(/so changes cannot be stored/g) ?? [];
-    assert.ok(told.length <= 3, "as an event, as the cause of the end, and as the last word; not again and again");
+    const warnings = cluster.log(three, 1000).match(/so changes cannot be stored/g) ?? [];
+    assert.ok(warnings.length <= 3, "as an event, as the cause of the end, and as the last word; not again and again");
 
     rmSync(mark);
-    field.start(three);
-    await field.together(one, two, three);
+    cluster.start(three);
+    await cluster.together(one, two, three);
   });
 }

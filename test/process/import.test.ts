@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Field } from "./field.ts";
+import { ProcessCluster } from "./field.ts";
 
 const AGENT = "/usr/lib/ocf/resource.d/heartbeat/IPaddr2";
 
@@ -20,33 +20,33 @@ function corosyncConf(count: number): string {
 test("nodes start from an imported corosync.conf, and accept the services of a haresources file", {
   skip: existsSync(AGENT) ? false : `missing: ${AGENT}`,
 }, async (t) => {
-  const field = await Field.create(t);
-  const source = join(field.directory, "corosync.conf");
-  writeFileSync(source, corosyncConf(field.nodes.length));
-  for (const node of field.nodes) {
+  const cluster = await ProcessCluster.create(t);
+  const source = join(cluster.directory, "corosync.conf");
+  writeFileSync(source, corosyncConf(cluster.nodes.length));
+  for (const node of cluster.nodes) {
     const out = join(node.directory, "imported.json");
-    const { code, err } = await field.systole(undefined, "import", source, "--node", node.name, "--out", out);
+    const { code, err } = await cluster.systole(undefined, "import", source, "--node", node.name, "--out", out);
     assert.equal(code, 0, err);
     const { nodes, keyFile, stateDirectory, ...imported } = JSON.parse(readFileSync(out, "utf8"));
     // Tests run in parallel, so each has its own port and directories.
-    const links = (each: { links: object[] }) => each.links.map((link) => ({ ...link, port: field.port }));
-    field.configure(node, {
+    const links = (each: { links: object[] }) => each.links.map((link) => ({ ...link, port: cluster.port }));
+    cluster.configure(node, {
       ...imported,
       nodes: nodes.map((each: { links: object[] }) => ({ ...each, links: links(each) })),
     });
-    field.start(node);
+    cluster.start(node);
   }
-  await field.together(...field.nodes);
-  const [one] = field.nodes;
+  await cluster.together(...cluster.nodes);
+  const [one] = cluster.nodes;
   assert.ok(one);
 
-  const services = join(field.directory, "haresources");
-  const cib = join(field.directory, "cib.xml");
+  const services = join(cluster.directory, "haresources");
+  const cib = join(cluster.directory, "cib.xml");
   writeFileSync(services, "n2 192.0.2.10/24/lo Filesystem::/dev/sdz1::/data::ext4 no-such-script\n");
-  assert.equal((await field.systole(undefined, "import", services, "--out", cib)).code, 0);
-  const applied = await field.systole(one, "cib", "apply", cib);
+  assert.equal((await cluster.systole(undefined, "import", services, "--out", cib)).code, 0);
+  const applied = await cluster.systole(one, "cib", "apply", cib);
   assert.equal(applied.code, 0, applied.err);
   // Without a fence device nothing starts, so nothing of this machine is touched.
-  const listed = await field.systole(one, "resource", "list");
+  const listed = await cluster.systole(one, "resource", "list");
   for (const id of ["address", "filesystem", "no-such-script"]) assert.match(listed.out, new RegExp(id));
 });

@@ -32,39 +32,39 @@ import agent from "./marker.ts";
 testResourceAgent(agent, { world: () => createFakeWorld({ commands: { touch: () => ({}) } }) });`;
 
 function project(files: Readonly<Record<string, string>>) {
-  const folder = mkdtempSync(join(base, "project-"));
+  const directory = mkdtempSync(join(base, "project-"));
   const all = { "package.json": '{ "name": "marker", "type": "module" }', "marker.test.ts": KIT_TEST, ...files };
   for (const [name, text] of Object.entries(all)) {
-    mkdirSync(dirname(join(folder, name)), { recursive: true });
-    writeFileSync(join(folder, name), text.replaceAll("TOUCHED", join(folder, "touched")));
+    mkdirSync(dirname(join(directory, name)), { recursive: true });
+    writeFileSync(join(directory, name), text.replaceAll("TOUCHED", join(directory, "touched")));
   }
-  mkdirSync(join(folder, "node_modules"), { recursive: true });
-  symlinkSync(ROOT, join(folder, "node_modules/systole"));
-  symlinkSync(join(ROOT, "node_modules/tsx"), join(folder, "node_modules/tsx"));
+  mkdirSync(join(directory, "node_modules"), { recursive: true });
+  symlinkSync(ROOT, join(directory, "node_modules/systole"));
+  symlinkSync(join(ROOT, "node_modules/tsx"), join(directory, "node_modules/tsx"));
   const node = (...args: readonly string[]) => {
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-    const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: folder, env, encoding: "utf8" });
+    const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: directory, env, encoding: "utf8" });
     return { status, said: stdout + stderr };
   };
   return {
     conform: (...options: readonly string[]) => node(PROGRAM, "conform", "marker.ts", ...options),
     test: (...options: readonly string[]) => node("--import", "tsx", ...options, "--test", "marker.test.ts"),
-    isTouched: () => existsSync(join(folder, "touched")),
+    isTouched: () => existsSync(join(directory, "touched")),
   };
 }
 
 test("a global that the sandbox lacks is a finding with its position", () => {
   const made = project({ "marker.ts": agent({ inStop: "new BroadcastChannel('stop').close()" }) });
-  for (const { status, said } of [made.conform(), made.test(...HOOK), made.test()]) {
-    assert.match(said, /BroadcastChannel is not defined.*\n\s*at: +marker\.ts:8:\d+/);
+  for (const { status, said: output } of [made.conform(), made.test(...HOOK), made.test()]) {
+    assert.match(output, /BroadcastChannel is not defined.*\n\s*at: +marker\.ts:8:\d+/);
     assert.equal(status, 1);
   }
 });
 
 test("a plugin that a node refuses fails with the node's message", () => {
   const outside = project({ "marker.ts": agent({ top: 'import "../outside.mjs";' }), "../outside.mjs": "" });
-  for (const { status, said } of [outside.conform(), outside.test(...HOOK), outside.test()]) {
-    assert.match(said, /outside\.mjs, which is outside of its directory/);
+  for (const { status, said: output } of [outside.conform(), outside.test(...HOOK), outside.test()]) {
+    assert.match(output, /outside\.mjs, which is outside of its directory/);
     assert.notEqual(status, 0);
   }
   assert.match(project({ "marker.ts": agent({ more: "memoryLimitMiB: 1" }) }).test().said, /memoryLimitMiB must be/);
@@ -73,7 +73,7 @@ test("a plugin that a node refuses fails with the node's message", () => {
 test("commands through the standard APIs reach the fakes, also without the hook", () => {
   const top = 'import { execFile } from "node:child_process"; import { promisify } from "node:util";';
   const made = project({ "marker.ts": agent({ top, inStop: 'await promisify(execFile)("touch", ["TOUCHED"])' }) });
-  for (const { status, said } of [made.conform(), made.test()]) assert.equal(status, 0, said);
+  for (const { status, said: output } of [made.conform(), made.test()]) assert.equal(status, 0, output);
   assert.equal(made.isTouched(), false);
 });
 
@@ -100,8 +100,8 @@ assert.deepEqual(sees(), ["undefined", false]);
 assert.throws(evaluates, EvalError);
 assert.deepEqual(mock, { agent, channel: BroadcastChannel });`,
   });
-  const { status, said } = made.test(...HOOK);
-  assert.equal(status, 0, said);
+  const { status, said: output } = made.test(...HOOK);
+  assert.equal(status, 0, output);
   assert.equal(made.isTouched(), false);
 });
 
@@ -120,6 +120,6 @@ test("a plugin that asks for full trust is checked only on request, with the glo
     "marker.ts": agent({ inStop: "new BroadcastChannel('stop').close()" }),
   });
   assert.equal(made.conform().status, 65);
-  const { status, said } = made.conform("--full-trust");
-  assert.equal(status, 0, said);
+  const { status, said: output } = made.conform("--full-trust");
+  assert.equal(status, 0, output);
 });

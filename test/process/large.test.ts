@@ -3,35 +3,35 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { configuration, dummy, Field, type FieldNode, pairs } from "./field.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster, pairs } from "./field.ts";
 
 test("a large cluster plans in its own thread, and fails over when its coordinator dies", async (t) => {
-  const field = await Field.create(t);
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
-  const victim = field.node(field.status(field.node("n1"))?.coordinator ?? "");
-  const other = field.nodes.find((node) => node !== victim) ?? assert.fail();
+  const cluster = await ProcessCluster.create(t);
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  const victim = cluster.node(cluster.status(cluster.node("n1"))?.coordinator ?? "");
+  const other = cluster.nodes.find((node) => node !== victim) ?? assert.fail();
   const stopped = (id: string) =>
     `<meta_attributes id="${id}-meta">${pairs(id, { "target-role": "Stopped" })}</meta_attributes>`;
   const resources =
     Array.from({ length: 400 }, (_, at) => dummy(`r${at}`, "10s", stopped(`r${at}`))).join("") + dummy("app");
   const constraints = `<rsc_location id="first" rsc="app" node="${victim.name}" score="100"/>`;
-  await field.give(
+  await cluster.give(
     victim,
-    configuration(field, { resources, constraints, options: { "enable-startup-probes": "false" } }),
+    configuration(cluster, { resources, constraints, options: { "enable-startup-probes": "false" } }),
   );
-  const plansAside = (node: FieldNode): boolean => {
-    const tasks = `/proc/${field.client(node).hello.pid}/task`;
+  const plansAside = (node: ClusterNode): boolean => {
+    const tasks = `/proc/${cluster.client(node).hello.pid}/task`;
     return readdirSync(tasks).some((thread) => readFileSync(`${tasks}/${thread}/comm`, "utf8") === "planner\n");
   };
-  assert.equal(await field.runs(other, "app"), victim.name);
+  assert.equal(await cluster.runs(other, "app"), victim.name);
   assert.ok(plansAside(victim));
 
-  field.signal(victim, "SIGKILL");
-  await field.runs(other, "app", (on) => on !== victim.name);
-  await field.event("the reason of the move", 0, ({ code, resource }) => code === "because" && resource === "app");
-  const heir = field.node(field.status(other)?.coordinator ?? "");
+  cluster.signal(victim, "SIGKILL");
+  await cluster.runs(other, "app", (on) => on !== victim.name);
+  await cluster.event("the reason of the move", 0, ({ code, resource }) => code === "because" && resource === "app");
+  const heir = cluster.node(cluster.status(other)?.coordinator ?? "");
   assert.ok(plansAside(heir));
-  field.signal(heir, "SIGTERM");
-  assert.equal(await field.ended(heir), 0);
+  cluster.signal(heir, "SIGTERM");
+  assert.equal(await cluster.ended(heir), 0);
 });

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { eventually } from "../eventually.ts";
-import { Field, type FieldNode, PROGRAM } from "./field.ts";
+import { type ClusterNode, PROGRAM, ProcessCluster } from "./field.ts";
 import { LINKS, networksMissing } from "./networks.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");
@@ -16,26 +16,26 @@ const RELEASES = join(PROJECT, "../shared/compat");
 const noNft = spawnSync("nft", ["--version"]).error !== undefined && "missing: the program nft (Debian: nftables)";
 const skip = networksMissing() ?? noNft;
 
-function runOn(field: Field, node: FieldNode, command: string, input = ""): void {
-  const [program = "", ...enter] = field.networks?.enter(node.id) ?? [];
+function runOn(cluster: ProcessCluster, node: ClusterNode, command: string, input = ""): void {
+  const [program = "", ...enter] = cluster.networks?.enter(node.id) ?? [];
   execFileSync(program, [...enter, ...command.split(" ")], { input });
 }
 
 /** Drops them before IP reassembly, and without an ICMP message. */
-function dropLargePackets(field: Field, node: FieldNode): void {
+function dropLargePackets(cluster: ProcessCluster, node: ClusterNode): void {
   const chain = "chain large { type filter hook prerouting priority -500; meta length > 1280 drop; }";
-  runOn(field, node, "nft -f -", `table inet mtu { ${chain}\n}\n`);
+  runOn(cluster, node, "nft -f -", `table inet mtu { ${chain}\n}\n`);
 }
 
 /** Each node makes an incompressible change of several kB, which must reach the others. */
-async function largeChangesArrive(field: Field): Promise<void> {
-  await field.together(...field.nodes);
-  for (const node of field.nodes) {
+async function largeChangesArrive(cluster: ProcessCluster): Promise<void> {
+  await cluster.together(...cluster.nodes);
+  for (const node of cluster.nodes) {
     const value = createHash("shake256", { outputLength: 4_000 }).update(node.name).digest("hex");
-    const { code, err } = await field.systole(node, "attribute", "set", node.name, "note", value);
+    const { code, err } = await cluster.systole(node, "attribute", "set", node.name, "note", value);
     assert.equal(code, 0, err);
-    for (const other of field.nodes) {
-      const hasIt = async () => JSON.stringify(await field.client(other).call("cib-query", {})).includes(value);
+    for (const other of cluster.nodes) {
+      const hasIt = async () => JSON.stringify(await cluster.client(other).call("cib-query", {})).includes(value);
       await eventually(hasIt, `${other.name} has the change of ${node.name}`);
     }
   }
@@ -44,50 +44,50 @@ async function largeChangesArrive(field: Field): Promise<void> {
 test("a node starts without the address of one link, shows the link as down, and uses it later", {
   skip,
 }, async (t) => {
-  const field = await Field.create(t, { networks: true, nodes: 2 });
-  const [one, two] = field.nodes;
+  const cluster = await ProcessCluster.create(t, { networks: true, nodes: 2 });
+  const [one, two] = cluster.nodes;
   assert.ok(one && two);
   const address = `${LINKS[0]}${two.id}`;
-  runOn(field, two, `ip address del ${address}/24 dev link0`);
-  for (const node of field.nodes) field.start(node);
-  await field.together(one, two);
+  runOn(cluster, two, `ip address del ${address}/24 dev link0`);
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(one, two);
   const isShownDown = async () =>
-    (await readStatus(field.client(two))).problems?.some((text) => text.includes(address));
+    (await readStatus(cluster.client(two))).problems?.some((text) => text.includes(address));
   assert.ok(await isShownDown());
-  runOn(field, two, `ip address add ${address}/24 dev link0`);
+  runOn(cluster, two, `ip address add ${address}/24 dev link0`);
   await eventually(async () => !(await isShownDown()), "the link is up");
-  field.networks?.cable(two.id, 1, false);
-  await largeChangesArrive(field);
+  cluster.networks?.cable(two.id, 1, false);
+  await largeChangesArrive(cluster);
 });
 
 test("udp works with a path MTU of 1,280, over IPv6, whose headers are the larger ones", { skip }, async (t) => {
-  const field = await Field.create(t, { networks: true, nodes: 2 });
-  const nodes = field.nodes.map(({ id, name }) => ({
+  const cluster = await ProcessCluster.create(t, { networks: true, nodes: 2 });
+  const nodes = cluster.nodes.map(({ id, name }) => ({
     id,
     name,
-    links: [{ address: `fd00::${id}`, port: field.port }],
+    links: [{ address: `fd00::${id}`, port: cluster.port }],
   }));
-  for (const node of field.nodes) {
-    runOn(field, node, `ip address add fd00::${node.id}/64 dev link0 nodad`);
-    dropLargePackets(field, node);
-    field.configure(node, { nodes });
-    field.start(node);
+  for (const node of cluster.nodes) {
+    runOn(cluster, node, `ip address add fd00::${node.id}/64 dev link0 nodad`);
+    dropLargePackets(cluster, node);
+    cluster.configure(node, { nodes });
+    cluster.start(node);
   }
-  await largeChangesArrive(field);
+  await largeChangesArrive(cluster);
 });
 
 test("heartbeat works with a path MTU of 1,280, with the longest names", { skip }, async (t) => {
-  const field = await Field.create(t, { networks: true, nodes: 2, prefix: "n".repeat(62) });
-  const files = { haCf: join(field.directory, "ha.cf"), authkeys: join(field.directory, "authkeys") };
-  const names = field.nodes.map(({ name }) => name).join(" ");
-  writeFileSync(files.haCf, `udpport ${field.port}\nbcast link0 link1\nnode ${names}\n`);
+  const cluster = await ProcessCluster.create(t, { networks: true, nodes: 2, prefix: "n".repeat(62) });
+  const files = { haCf: join(cluster.directory, "ha.cf"), authkeys: join(cluster.directory, "authkeys") };
+  const names = cluster.nodes.map(({ name }) => name).join(" ");
+  writeFileSync(files.haCf, `udpport ${cluster.port}\nbcast link0 link1\nnode ${names}\n`);
   writeFileSync(files.authkeys, "auth 1\n1 sha1 secret\n", { mode: 0o600 });
-  for (const node of field.nodes) {
-    dropLargePackets(field, node);
-    field.configure(node, { transport: { name: "heartbeat", parameters: files } });
-    field.start(node);
+  for (const node of cluster.nodes) {
+    dropLargePackets(cluster, node);
+    cluster.configure(node, { transport: { name: "heartbeat", parameters: files } });
+    cluster.start(node);
   }
-  await largeChangesArrive(field);
+  await largeChangesArrive(cluster);
 });
 
 const builds = existsSync(RELEASES) ? readdirSync(RELEASES).filter((name) => /^build-\w+\.tar\.gz$/.test(name)) : [];
@@ -96,11 +96,11 @@ test("nodes of earlier releases accept the smaller datagrams", {
   skip: skip || (builds.length === 0 && `missing: ${RELEASES}`),
 }, async (t) => {
   const config = { mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
-  const field = await Field.create(t, { networks: true, nodes: builds.length + 1, config });
-  for (const [index, node] of field.nodes.entries()) {
+  const cluster = await ProcessCluster.create(t, { networks: true, nodes: builds.length + 1, config });
+  for (const [index, node] of cluster.nodes.entries()) {
     // Their own datagrams of 1,400 bytes need IP fragments.
-    for (const link of LINKS.keys()) runOn(field, node, `ip link set dev link${link} mtu 1280`);
-    dropLargePackets(field, node);
+    for (const link of LINKS.keys()) runOn(cluster, node, `ip link set dev link${link} mtu 1280`);
+    dropLargePackets(cluster, node);
     const build = builds[index];
     const directory = join(node.directory, "release");
     if (build !== undefined) {
@@ -108,7 +108,7 @@ test("nodes of earlier releases accept the smaller datagrams", {
       execFileSync("tar", ["-xzf", join(RELEASES, build), "-C", directory]);
       symlinkSync(join(PROJECT, "node_modules"), join(directory, "node_modules"));
     }
-    field.start(node, {}, build === undefined ? PROGRAM : join(directory, "dist/systole.mjs"));
+    cluster.start(node, {}, build === undefined ? PROGRAM : join(directory, "dist/systole.mjs"));
   }
-  await largeChangesArrive(field);
+  await largeChangesArrive(cluster);
 });

@@ -47,10 +47,10 @@ test("three processes agree on a view, detect a killed node, and readmit a suspe
     (status.standing?.view.id.number ?? 0) >= (standing?.view.id.number ?? Number.NaN) &&
     status.heldSinceMs === undefined;
   await statusWhen(two, hasRejoined, "n2 is in the new view and no longer held");
-  const said = (await two.call("subscribe", { recent: 500 })).events;
+  const events = (await two.call("subscribe", { recent: 500 })).events;
   assert.ok(
-    said.some((event) => event.code === "slept"),
-    said.map((event) => event.text).join("\n"),
+    events.some((event) => event.code === "slept"),
+    events.map((event) => event.text).join("\n"),
   );
 });
 

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { configuration, Field, type FieldNode, pairs } from "./field.ts";
+import { type ClusterNode, configuration, ProcessCluster, pairs } from "./field.ts";
 
 /** $1: directory, $2: node, $3: memory contents. On a migration request it saves its memory and exits. */
 const MACHINE = `#!/bin/sh
@@ -81,24 +81,24 @@ interface Count {
 
 /** A virtual machine in a three-node cluster. */
 class Lab {
-  readonly field: Field;
-  readonly #folder: string;
+  readonly field: ProcessCluster;
+  readonly #directory: string;
   readonly #provider: string;
 
-  private constructor(field: Field, provider: string) {
-    this.field = field;
-    this.#folder = join(field.directory, "machine");
+  private constructor(cluster: ProcessCluster, provider: string) {
+    this.field = cluster;
+    this.#directory = join(cluster.directory, "machine");
     this.#provider = provider;
-    mkdirSync(this.#folder);
-    writeFileSync(join(this.#folder, "machine"), MACHINE);
-    writeFileSync(join(field.directory, "machine.ts"), PLUGIN);
-    mkdirSync(join(field.directory, "ocf", "own"), { recursive: true });
-    writeFileSync(join(field.directory, "ocf", "own", "machine"), SCRIPT, { mode: 0o755 });
+    mkdirSync(this.#directory);
+    writeFileSync(join(this.#directory, "machine"), MACHINE);
+    writeFileSync(join(cluster.directory, "machine.ts"), PLUGIN);
+    mkdirSync(join(cluster.directory, "ocf", "own"), { recursive: true });
+    writeFileSync(join(cluster.directory, "ocf", "own", "machine"), SCRIPT, { mode: 0o755 });
   }
 
   static async begin(t: TestContext, provider: string, losesNodes = false): Promise<Lab> {
     const config = provider === "systole" ? { plugins: ["../machine.ts"] } : { agentFolders: ["../ocf"] };
-    const lab = new Lab(await Field.create(t, { losesNodes, config }), provider);
+    const lab = new Lab(await ProcessCluster.create(t, { losesNodes, config }), provider);
     for (const node of lab.field.nodes) lab.field.start(node);
     await lab.field.together(...lab.field.nodes);
     await lab.prefer("n1");
@@ -111,14 +111,14 @@ class Lab {
     const operation = (verb: string, timeout: string) =>
       `<op id="vm-${verb}" name="${verb}" interval="0" timeout="${timeout}"/>`;
     const operations = `<op id="vm-monitor" name="monitor" interval="500ms" timeout="20s"/>${operation("migrate_to", patience)}${operation("migrate_from", patience)}`;
-    const parameters = `<instance_attributes id="vm-i">${pairs("vm", { directory: this.#folder })}</instance_attributes>`;
+    const parameters = `<instance_attributes id="vm-i">${pairs("vm", { directory: this.#directory })}</instance_attributes>`;
     const meta = `<meta_attributes id="vm-m">${pairs("vm-m", { "allow-migrate": "true" })}</meta_attributes>`;
     const resources = `<primitive id="vm" class="ocf" provider="${this.#provider}" type="machine">${meta}${parameters}<operations>${operations}</operations></primitive>`;
     const constraints = `<rsc_location id="where" rsc="vm" node="${name}" score="50"/>`;
     await this.field.give(this.#witness, configuration(this.field, { resources, constraints }));
   }
 
-  get #witness(): FieldNode {
+  get #witness(): ClusterNode {
     return this.field.node("n3");
   }
 
@@ -129,7 +129,7 @@ class Lab {
   }
 
   counted(): readonly Count[] {
-    const path = join(this.#folder, "counted");
+    const path = join(this.#directory, "counted");
     if (!existsSync(path)) return [];
     const lines = readFileSync(path, "utf8").split("\n").slice(0, -1);
     return lines.map((line) => {
@@ -139,7 +139,7 @@ class Lab {
   }
 
   misbehave(how: string, wanted: boolean): void {
-    const path = join(this.#folder, how);
+    const path = join(this.#directory, how);
     if (wanted) writeFileSync(path, "");
     else rmSync(path);
   }
@@ -198,26 +198,26 @@ for (const provider of ["systole", "own"]) {
 
 test("a node that dies during a migration is fenced before the machine is restarted", async (t) => {
   const lab = await Lab.begin(t, "systole", true);
-  const { field } = lab;
+  const { field: cluster } = lab;
   // First the source node, then the target.
   for (const [how, target, victim] of [
     ["hang-to", "n2", "n1"],
     ["hang-from", "n1", "n1"],
   ] as const) {
-    const [since, parts] = [field.watch.events.length, lab.story()];
+    const [since, parts] = [cluster.watch.events.length, lab.story()];
     lab.misbehave(how, true);
     await lab.prefer(target, "90s");
     const half = how === "hang-to" ? "migrate_to" : "migrate_from";
-    await field.event(`${half} begins`, since, ({ code, resource }) => code === half && resource === "vm");
-    await field.powerOff(field.node(victim));
-    await field.event("the fence", since, ({ code, node }) => code === "fenced" && node === victim);
+    await cluster.event(`${half} begins`, since, ({ code, resource }) => code === half && resource === "vm");
+    await cluster.powerOff(cluster.node(victim));
+    await cluster.event("the fence", since, ({ code, node }) => code === "fenced" && node === victim);
     lab.misbehave(how, false);
-    const home = await field.runs(field.node("n3"), "vm", (on) => on !== victim);
+    const home = await cluster.runs(cluster.node("n3"), "vm", (on) => on !== victim);
     await lab.runsOn(home);
     assert.equal(lab.story(), `${parts}, ${home}`, how);
     await lab.prefer(home);
-    field.start(field.node(victim));
-    await field.together(...field.nodes);
+    cluster.start(cluster.node(victim));
+    await cluster.together(...cluster.nodes);
     await lab.runsOn(home);
     assert.equal(lab.story(), `${parts}, ${home}`, "it stays where it is");
   }

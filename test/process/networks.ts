@@ -6,7 +6,7 @@ import { spawnSync } from "node:child_process";
 /** Each link is a separate subnet; a node's address ends in its id. */
 export const LINKS = ["10.99.1.", "10.99.2."] as const;
 
-let made = 0;
+let created = 0;
 
 /** The reason why networks cannot be created here, or undefined. */
 export function networksMissing(): string | undefined {
@@ -41,8 +41,8 @@ export interface Loss {
 
 /** Creates the networks for nodes 1 to `count`. */
 export function makeNetworks(count: number): Networks {
-  made += 1;
-  const prefix = `systole-${process.pid}-${made}`;
+  created += 1;
+  const prefix = `systole-${process.pid}-${created}`;
   const hub = `${prefix}-hub`;
   const spaces = [hub, ...Array.from({ length: count }, (_, index) => `${prefix}-n${index + 1}`)];
   const remove = (): void => {
@@ -96,11 +96,11 @@ function swallow(space: string, device: string, everything: boolean): void {
   else spawnSync("tc", ["-n", space, "qdisc", "del", "dev", device, "root"], { stdio: "ignore" });
 }
 
-function ip(...words: readonly string[]): void {
-  run("ip", words);
+function ip(...args: readonly string[]): void {
+  run("ip", args);
 }
 
-function run(program: string, words: readonly string[], input = ""): void {
-  const { status, stderr } = spawnSync(program, words, { encoding: "utf8", input });
-  if (status !== 0) throw new Error(`${program} ${words.join(" ")}: ${stderr}`);
+function run(program: string, args: readonly string[], input = ""): void {
+  const { status, stderr } = spawnSync(program, args, { encoding: "utf8", input });
+  if (status !== 0) throw new Error(`${program} ${args.join(" ")}: ${stderr}`);
 }

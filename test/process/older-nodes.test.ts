@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { Field } from "./field.ts";
+import { ProcessCluster } from "./field.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");
 const BUILD = join(PROJECT, "../shared/compat/build-5ee2072.tar.gz");
@@ -27,19 +27,19 @@ export default defineResourceAgent({
 const skip = existsSync(BUILD) ? false : `missing: ${BUILD}`;
 
 test("a plugin that uses newer members of ctx is refused until the older nodes are gone", { skip }, async (t) => {
-  const field = await Field.create(t, { nodes: 2 });
-  const [fresh, old] = field.nodes;
+  const cluster = await ProcessCluster.create(t, { nodes: 2 });
+  const [fresh, old] = cluster.nodes;
   assert.ok(fresh && old);
-  const earlier = join(field.directory, "earlier");
+  const earlier = join(cluster.directory, "earlier");
   mkdirSync(earlier);
   assert.equal(spawnSync("tar", ["-xzf", BUILD, "-C", earlier]).status, 0);
   symlinkSync(join(PROJECT, "node_modules"), join(earlier, "node_modules"));
-  field.start(fresh);
-  field.start(old, {}, join(earlier, "dist/systole.mjs"));
-  await field.together(fresh, old);
+  cluster.start(fresh);
+  cluster.start(old, {}, join(earlier, "dist/systole.mjs"));
+  await cluster.together(fresh, old);
   const install = async (verb: string, name: string, stop: string, ...flags: string[]) => {
-    writeFileSync(join(field.directory, `${name}.ts`), agent(name, stop));
-    return JSON.parse((await field.systole(fresh, "plugin", verb, `./${name}.ts`, "--yes", "--json", ...flags)).out);
+    writeFileSync(join(cluster.directory, `${name}.ts`), agent(name, stop));
+    return JSON.parse((await cluster.systole(fresh, "plugin", verb, `./${name}.ts`, "--yes", "--json", ...flags)).out);
   };
 
   for (const stop of [
@@ -53,18 +53,18 @@ test("a plugin that uses newer members of ctx is refused until the older nodes a
   const newer = 'async ({ fs }) => void (await fs.list("/none"))';
   assert.equal((await install("add", "plain", plain)).ok, true);
   assert.equal((await install("update", "plain", newer)).error?.code, "node-too-old");
-  assert.match((await field.systole(fresh, "dev", "./plain.ts", "--yes", "--json")).out, /node-too-old/);
+  assert.match((await cluster.systole(fresh, "dev", "./plain.ts", "--yes", "--json")).out, /node-too-old/);
   assert.equal((await install("add", "allowed", newer, "--allow-older-nodes")).ok, true);
 
   mkdirSync(join(fresh.directory, "plugins.d"));
   writeFileSync(join(fresh.directory, "plugins.d/dropped.ts"), agent("dropped", plain));
-  assert.equal((await field.systole(fresh, "plugin", "approve", "dropped", "--yes")).code, 0);
-  await eventually(async () => (await field.systole(old, "plugin", "verify", "dropped")).code === 0, "n2 can run it");
-  assert.equal((await field.systole(old, "plugin", "list")).code, 0);
+  assert.equal((await cluster.systole(fresh, "plugin", "approve", "dropped", "--yes")).code, 0);
+  await eventually(async () => (await cluster.systole(old, "plugin", "verify", "dropped")).code === 0, "n2 can run it");
+  assert.equal((await cluster.systole(old, "plugin", "list")).code, 0);
 
-  field.signal(old, "SIGTERM");
-  await field.ended(old);
-  field.start(old);
-  await field.together(fresh, old);
+  cluster.signal(old, "SIGTERM");
+  await cluster.ended(old);
+  cluster.start(old);
+  await cluster.together(fresh, old);
   assert.equal((await install("add", "newer", newer)).ok, true);
 });

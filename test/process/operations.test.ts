@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
-import { configuration, dummy, Field, type FieldNode, pairs, processesOf } from "./field.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster, pairs, processesOf } from "./field.ts";
 
 /** A user-written agent whose stop fails while the file `stubborn` exists. */
 const OWN_AGENT = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -40,128 +40,135 @@ const parameters = (id: string, values: Readonly<Record<string, string>>): strin
 
 /** Three nodes in one view with this configuration. */
 async function begin(
-  t: Parameters<typeof Field.create>[0],
-  wanted: (field: Field) => string,
+  t: Parameters<typeof ProcessCluster.create>[0],
+  wanted: (cluster: ProcessCluster) => string,
   config: Readonly<Record<string, unknown>> = {},
-): Promise<{ field: Field; one: FieldNode; two: FieldNode; three: FieldNode }> {
-  const field = await Field.create(t, { losesNodes: true, config });
-  const [one, two, three] = field.nodes;
+): Promise<{ field: ProcessCluster; one: ClusterNode; two: ClusterNode; three: ClusterNode }> {
+  const cluster = await ProcessCluster.create(t, { losesNodes: true, config });
+  const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
-  writeFileSync(join(field.directory, "own.ts"), OWN_AGENT);
-  writeFileSync(join(field.directory, "broken.ts"), `throw new Error("no licence found");\n`);
-  mkdirSync(join(field.directory, "marks"));
-  for (const node of field.nodes) field.start(node);
-  await field.together(one, two, three);
-  await field.give(one, wanted(field));
-  return { field, one, two, three };
+  writeFileSync(join(cluster.directory, "own.ts"), OWN_AGENT);
+  writeFileSync(join(cluster.directory, "broken.ts"), `throw new Error("no licence found");\n`);
+  mkdirSync(join(cluster.directory, "marks"));
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(one, two, three);
+  await cluster.give(one, wanted(cluster));
+  return { field: cluster, one, two, three };
 }
 
 /** Runs a command that must succeed, and returns its output. */
-async function done(field: Field, node: FieldNode, ...words: readonly string[]): Promise<string> {
-  const said = await field.systole(node, ...words);
-  assert.equal(said.code, 0, `systole ${words.join(" ")}: ${said.err}`);
-  return said.out;
+async function mustRun(cluster: ProcessCluster, node: ClusterNode, ...args: readonly string[]): Promise<string> {
+  const output = await cluster.systole(node, ...args);
+  assert.equal(output.code, 0, `systole ${args.join(" ")}: ${output.err}`);
+  return output.out;
 }
 
 /** A cleanup returns once the history is cleared. The cluster does not know where a service runs until it has probed again. */
-async function seenAgain(field: Field, node: FieldNode, ...resources: readonly string[]): Promise<void> {
-  await done(field, node, "resource", "start", ...resources, "--wait");
+async function waitForProbes(
+  cluster: ProcessCluster,
+  node: ClusterNode,
+  ...resources: readonly string[]
+): Promise<void> {
+  await mustRun(cluster, node, "resource", "start", ...resources, "--wait");
 }
 
 /** Returns the pid of the resource, which must run on `node` and nowhere else. */
-async function processOf(field: Field, node: FieldNode): Promise<number> {
+async function processOf(cluster: ProcessCluster, node: ClusterNode): Promise<number> {
   const [pid, ...more] = (
-    await Promise.all(field.nodes.map((one) => processesOf(field, one, "sleep infinity")))
+    await Promise.all(cluster.nodes.map((one) => processesOf(cluster, one, "sleep infinity")))
   ).flat();
   assert.deepEqual(more, [], "it runs once");
-  assert.deepEqual(await processesOf(field, node, "sleep infinity"), [pid]);
+  assert.deepEqual(await processesOf(cluster, node, "sleep infinity"), [pid]);
   return pid ?? 0;
 }
 
 test("an operator's day: stop, standby, maintenance, moves, a dying service, cleanup", async (t) => {
   const prefer = `<rsc_location id="prefer" rsc="app" node="n2" score="50"/>`;
   const meta = `<meta_attributes id="app-meta">${pairs("app-meta", { "migration-threshold": "2" })}</meta_attributes>`;
-  const { field, one, two, three } = await begin(t, (of) =>
-    configuration(of, { constraints: prefer, resources: dummy("app", "300ms", meta) }),
-  );
-  const on = (name: string): Promise<string> => field.runs(one, "app", (where) => where === name);
+  const {
+    field: cluster,
+    one,
+    two,
+    three,
+  } = await begin(t, (of) => configuration(of, { constraints: prefer, resources: dummy("app", "300ms", meta) }));
+  const on = (name: string): Promise<string> => cluster.runs(one, "app", (where) => where === name);
   await on("n2");
 
-  const before = field.watch.events.length;
-  assert.equal(await done(field, two, "stop"), "n2 has stopped.\n");
-  assert.equal(await field.ended(two), 0);
-  await field.runs(one, "app", (where) => where !== "n2");
-  const said = field.watch.events.slice(before);
+  const before = cluster.watch.events.length;
+  assert.equal(await mustRun(cluster, two, "stop"), "n2 has stopped.\n");
+  assert.equal(await cluster.ended(two), 0);
+  await cluster.runs(one, "app", (where) => where !== "n2");
+  const output = cluster.watch.events.slice(before);
   assert.deepEqual(
-    said.filter((event) => event.kind === "fence"),
+    output.filter((event) => event.kind === "fence"),
     [],
   );
-  const departed = await field.event("n2 left", before, (event) => event.code === "departed" && event.node === "n2");
+  const departed = await cluster.event("n2 left", before, (event) => event.code === "departed" && event.node === "n2");
   assert.match(departed.text, /left/);
-  field.start(two);
-  await field.together(one, two, three);
+  cluster.start(two);
+  await cluster.together(one, two, three);
   await on("n2");
 
-  await done(field, one, "standby", "n2");
-  await field.runs(one, "app", (where) => where !== "n2");
-  const held = await field.systole(one, "resource", "move", "app", "n2");
+  await mustRun(cluster, one, "standby", "n2");
+  await cluster.runs(one, "app", (where) => where !== "n2");
+  const held = await cluster.systole(one, "resource", "move", "app", "n2");
   assert.equal(held.code, 1);
   assert.match(
     held.err,
     /"app" does not move to n2, because n2 is in standby.* This would let it: systole online n2\./,
   );
-  await done(field, one, "resource", "clear", "app");
-  await done(field, one, "online", "n2");
+  await mustRun(cluster, one, "resource", "clear", "app");
+  await mustRun(cluster, one, "online", "n2");
   await on("n2");
-  assert.match(await done(field, one, "resource", "move", "app", "n1"), /"app" runs on n1 now\.\n$/);
-  assert.match(await done(field, one, "resource", "move", "app", "--from", "n1"), /"app" runs on n[23] now\.\n$/);
-  await done(field, one, "resource", "clear", "app");
+  assert.match(await mustRun(cluster, one, "resource", "move", "app", "n1"), /"app" runs on n1 now\.\n$/);
+  assert.match(await mustRun(cluster, one, "resource", "move", "app", "--from", "n1"), /"app" runs on n[23] now\.\n$/);
+  await mustRun(cluster, one, "resource", "clear", "app");
   await on("n2");
 
-  await done(field, one, "maintenance", "on");
-  process.kill(await processOf(field, two), "SIGKILL");
-  assert.match(await done(field, one, "resource", "why", "app"), /maintenance-mode is true/);
-  assert.deepEqual(await processesOf(field, two, "sleep infinity"), []);
-  const resumed = field.watch.events.length;
-  await done(field, one, "maintenance", "off");
-  await field.event("app again", resumed, (event) => event.code === "start-done" && event.resource === "app");
+  await mustRun(cluster, one, "maintenance", "on");
+  process.kill(await processOf(cluster, two), "SIGKILL");
+  assert.match(await mustRun(cluster, one, "resource", "why", "app"), /maintenance-mode is true/);
+  assert.deepEqual(await processesOf(cluster, two, "sleep infinity"), []);
+  const resumed = cluster.watch.events.length;
+  await mustRun(cluster, one, "maintenance", "off");
+  await cluster.event("app again", resumed, (event) => event.code === "start-done" && event.resource === "app");
   await on("n2");
-  const first = await processOf(field, two);
+  const first = await processOf(cluster, two);
 
-  await done(field, one, "resource", "cleanup", "app");
-  await seenAgain(field, one, "app");
-  const failures = field.watch.events.length;
-  process.kill(await processOf(field, two), "SIGKILL");
-  await field.event("app recovered", failures, (event) => event.code === "start-done" && event.resource === "app");
-  assert.notEqual(await processOf(field, two), first);
+  await mustRun(cluster, one, "resource", "cleanup", "app");
+  await waitForProbes(cluster, one, "app");
+  const failures = cluster.watch.events.length;
+  process.kill(await processOf(cluster, two), "SIGKILL");
+  await cluster.event("app recovered", failures, (event) => event.code === "start-done" && event.resource === "app");
+  assert.notEqual(await processOf(cluster, two), first);
   await on("n2");
   assert.match(
-    await done(field, one, "status"),
+    await mustRun(cluster, one, "status"),
     /app failed on n2 1 time, moves away at 2\. After the fix: systole resource cleanup app/,
   );
-  const again = field.watch.events.length;
-  process.kill(await processOf(field, two), "SIGKILL");
-  await field.event("app elsewhere", again, (event) => event.code === "start-done" && event.resource === "app");
-  await field.runs(one, "app", (where) => where !== "n2");
-  const told = await field.event("the cause", again, (event) => event.text.startsWith("app is moved from n2 to"));
-  assert.match(told.text, /, because its monitor .* failed on n2: /);
-  const past = await done(field, three, "events", "--resource", "app", "--since", "1h");
+  const again = cluster.watch.events.length;
+  process.kill(await processOf(cluster, two), "SIGKILL");
+  await cluster.event("app elsewhere", again, (event) => event.code === "start-done" && event.resource === "app");
+  await cluster.runs(one, "app", (where) => where !== "n2");
+  const cause = await cluster.event("the cause", again, (event) => event.text.startsWith("app is moved from n2 to"));
+  assert.match(cause.text, /, because its monitor .* failed on n2: /);
+  const past = await mustRun(cluster, three, "events", "--resource", "app", "--since", "1h");
   assert.match(past, /Z {2}app is moved from n2 to n[13], because/);
   assert.match(
-    await done(field, one, "resource", "why", "app"),
+    await mustRun(cluster, one, "resource", "why", "app"),
     /n2 was not chosen because app has failed on n2 2 times \(migration-threshold 2, last error: /,
   );
-  await done(field, three, "resource", "cleanup", "app");
+  await mustRun(cluster, three, "resource", "cleanup", "app");
   await on("n2");
-  assert.doesNotMatch(await done(field, one, "status"), /Failures/);
+  assert.doesNotMatch(await mustRun(cluster, one, "status"), /Failures/);
 
-  await done(field, one, "resource", "stop", "app");
-  await field.until("app stopped", () =>
-    field.status(one)?.resources.find(({ id }) => id === "app")?.activities.length === 0 ? true : undefined,
+  await mustRun(cluster, one, "resource", "stop", "app");
+  await cluster.until("app stopped", () =>
+    cluster.status(one)?.resources.find(({ id }) => id === "app")?.activities.length === 0 ? true : undefined,
   );
-  assert.match(await done(field, one, "resource", "why", "app"), /\(systole resource\s+start\s+app\)/);
-  assert.deepEqual(await processesOf(field, two, "sleep infinity"), []);
-  await done(field, one, "resource", "start", "app");
+  assert.match(await mustRun(cluster, one, "resource", "why", "app"), /\(systole resource\s+start\s+app\)/);
+  assert.deepEqual(await processesOf(cluster, two, "sleep infinity"), []);
+  await mustRun(cluster, one, "resource", "start", "app");
   await on("n2");
 });
 
@@ -170,55 +177,55 @@ test("mistakes: unknown agents, mistyped parameters, a plugin that throws; a fai
     `<primitive id="own" class="ocf" provider="systole" type="own">${parameters("own", { directory })}<operations><op id="own-monitor" name="monitor" interval="1s"/></operations></primitive>`;
   const wrong = `<primitive id="wrong" class="ocf" provider="systole" type="dummy">${parameters("wrong", { dellay: "1s" })}</primitive>`;
   const ghost = `<primitive id="ghost" class="ocf" provider="systole" type="dumy"/>`;
-  const marks = (field: Field): string => join(field.directory, "marks");
-  const { field, one } = await begin(
+  const marks = (cluster: ProcessCluster): string => join(cluster.directory, "marks");
+  const { field: cluster, one } = await begin(
     t,
     (of) => configuration(of, { resources: dummy("app") + own(marks(of)) + wrong + ghost }),
     { plugins: ["../own.ts", "../broken.ts"] },
   );
-  await field.runs(one, "app");
-  await field.runs(one, "own");
-  const status = await done(field, one, "status");
+  await cluster.runs(one, "app");
+  await cluster.runs(one, "own");
+  const status = await mustRun(cluster, one, "status");
   assert.match(status, /wrong: .*has no parameter dellay/);
   assert.match(status, /ghost: .*no resource-agent ocf:systole:dumy/);
   assert.match(
-    await done(field, one, "resource", "why", "wrong"),
+    await mustRun(cluster, one, "resource", "why", "wrong"),
     /wrong is stopped because:\s+- its probe failed on n1, n2 and n3: .*wrong parameters/s,
   );
-  assert.match(await done(field, one, "plugin", "list"), /broken\.ts.*no licence found/);
+  assert.match(await mustRun(cluster, one, "plugin", "list"), /broken\.ts.*no licence found/);
 
   const delayed = dummy("app").replace("<operations>", `${parameters("app", { delay: "soon" })}<operations>`);
-  const mistake = field.watch.events.length;
-  const file = join(field.directory, "mistake.xml");
-  writeFileSync(file, configuration(field, { resources: delayed + own(marks(field)) }));
-  const refused = await field.systole(one, "cib", "apply", file);
+  const mistake = cluster.watch.events.length;
+  const file = join(cluster.directory, "mistake.xml");
+  writeFileSync(file, configuration(cluster, { resources: delayed + own(marks(cluster)) }));
+  const refused = await cluster.systole(one, "cib", "apply", file);
   assert.equal(refused.code, 65);
   assert.match(refused.err, /Nothing was changed.*The parameter delay must be a length of time/s);
-  assert.match(await done(field, one, "cib", "apply", file, "--force"), /Applied/);
-  await field.event("app refused", mistake, (event) => event.code === "start-failed" && event.resource === "app");
-  await field.until("rest", () => (field.status(one)?.transition === undefined ? true : undefined));
-  assert.match(await done(field, one, "status"), /app: start .*parameter delay must be a length of time/);
+  assert.match(await mustRun(cluster, one, "cib", "apply", file, "--force"), /Applied/);
+  await cluster.event("app refused", mistake, (event) => event.code === "start-failed" && event.resource === "app");
+  await cluster.until("rest", () => (cluster.status(one)?.transition === undefined ? true : undefined));
+  assert.match(await mustRun(cluster, one, "status"), /app: start .*parameter delay must be a length of time/);
   assert.deepEqual(
-    field.watch.events.slice(mistake).filter((event) => event.kind === "fence"),
+    cluster.watch.events.slice(mistake).filter((event) => event.kind === "fence"),
     [],
   );
   // The command that moves it waits for the fence, however long that takes.
   const power = { pcmk_delay_base: "2s" };
-  await field.give(one, configuration(field, { power, resources: dummy("app") + own(marks(field)) }));
-  await done(field, one, "resource", "cleanup");
-  await seenAgain(field, one, "app", "own");
-  await field.runs(one, "app");
+  await cluster.give(one, configuration(cluster, { power, resources: dummy("app") + own(marks(cluster)) }));
+  await mustRun(cluster, one, "resource", "cleanup");
+  await waitForProbes(cluster, one, "app", "own");
+  await cluster.runs(one, "app");
 
-  const victim = field.node(await field.runs(one, "own"));
-  const since = field.watch.events.length;
-  writeFileSync(join(marks(field), "stubborn"), "yes");
-  const other = field.nodes.find((node) => node !== victim);
+  const victim = cluster.node(await cluster.runs(one, "own"));
+  const since = cluster.watch.events.length;
+  writeFileSync(join(marks(cluster), "stubborn"), "yes");
+  const other = cluster.nodes.find((node) => node !== victim);
   assert.ok(other);
-  await done(field, other, "resource", "move", "own");
-  const fenced = await field.event("fenced for a failed stop", since, (event) => event.code === "fenced");
+  await mustRun(cluster, other, "resource", "move", "own");
+  const fenced = await cluster.event("fenced for a failed stop", since, (event) => event.code === "fenced");
   assert.equal(fenced.node, victim.name);
-  assert.equal(await field.ended(victim), "SIGKILL");
-  const started = await field.event(
+  assert.equal(await cluster.ended(victim), "SIGKILL");
+  const started = await cluster.event(
     "own elsewhere",
     since,
     (event) => event.code === "start-done" && event.resource === "own",
@@ -227,34 +234,34 @@ test("mistakes: unknown agents, mistyped parameters, a plugin that throws; a fai
 });
 
 test("with a fence device that refuses, misreports or hangs, nothing starts elsewhere, and the status gives reason and remedy", async (t) => {
-  const device = (of: Field, mode: string): string =>
+  const device = (of: ProcessCluster, mode: string): string =>
     `<primitive id="power" class="stonith" type="systole:dummy">${parameters("power", { directory: join(of.directory, "marks"), mode, pcmk_host_list: "n1 n2 n3" })}</primitive>`;
   const prefer = `<rsc_location id="prefer" rsc="app" node="n3" score="50"/>`;
-  const give = (of: Field, mode: string): string =>
+  const give = (of: ProcessCluster, mode: string): string =>
     configuration(of, { fencing: device(of, mode), constraints: prefer, options: { "stonith-timeout": "1500ms" } });
-  const { field, one, two, three } = await begin(t, (of) => give(of, "fail"));
-  await field.runs(one, "app", (where) => where === "n3");
-  const since = field.watch.events.length;
-  await field.powerOff(three);
-  await field.together(one, two);
+  const { field: cluster, one, two, three } = await begin(t, (of) => give(of, "fail"));
+  await cluster.runs(one, "app", (where) => where === "n3");
+  const since = cluster.watch.events.length;
+  await cluster.powerOff(three);
+  await cluster.together(one, two);
   for (const [mode, cause] of FAILING) {
-    const before = field.watch.events.length;
-    await field.give(one, give(field, mode));
+    const before = cluster.watch.events.length;
+    await cluster.give(one, give(cluster, mode));
     // An attempt with the previous device configuration may still finish first.
     const ended = (event: ClusterEvent): boolean => event.code === "fence-failed" && event.text.includes(cause);
-    await field.event(`fencing fails: ${mode}`, before, ended);
-    const status = await done(field, one, "status");
+    await cluster.event(`fencing fails: ${mode}`, before, ended);
+    const status = await mustRun(cluster, one, "status");
     assert.match(status, new RegExp(`n3 could not be fenced \\(power: .*${cause}.*systole fence confirm n3`));
-    assert.match(await done(field, one, "resource", "why", "app"), /systole fence confirm n3/);
+    assert.match(await mustRun(cluster, one, "resource", "why", "app"), /systole fence confirm n3/);
     assert.match(status, /n3 +UNCLEAN/);
     assert.deepEqual(
-      field.watch.events.slice(since).filter((event) => event.resource === "app" && event.code === "start"),
+      cluster.watch.events.slice(since).filter((event) => event.resource === "app" && event.code === "start"),
       [],
     );
   }
-  await field.give(one, give(field, "fail"));
-  assert.match(await done(field, two, "fence", "confirm", "n3", "--yes"), /n3 counts as off, as confirmed by/);
-  await field.runs(one, "app", (where) => where !== "n3");
+  await cluster.give(one, give(cluster, "fail"));
+  assert.match(await mustRun(cluster, two, "fence", "confirm", "n3", "--yes"), /n3 counts as off, as confirmed by/);
+  await cluster.runs(one, "app", (where) => where !== "n3");
 });
 
 /** A conventional fence agent. Each plug is a file that exists while the power is off. */
@@ -275,15 +282,15 @@ test("a third-party fence agent powers off a lost node, and its services start e
   const settings = parameters("power", { pcmk_host_map: "n1:11;n2:12;n3:13" });
   const fencing = `<primitive id="power" class="stonith" type="fence_file">${settings}</primitive>`;
   const prefer = `<rsc_location id="prefer" rsc="app" node="n3" score="50"/>`;
-  const give = (of: Field): string => {
+  const give = (of: ProcessCluster): string => {
     mkdirSync(join(of.directory, "sbin"));
     writeFileSync(join(of.directory, "sbin", "fence_file"), FENCE_AGENT, { mode: 0o755 });
     return configuration(of, { fencing, constraints: prefer });
   };
-  const { field, one, two, three } = await begin(t, give, { fenceFolders: ["../sbin"] });
-  await field.runs(one, "app", (where) => where === "n3");
-  await field.powerOff(three);
-  await field.together(one, two);
-  await field.runs(one, "app", (where) => where !== "n3");
-  assert.match(readFileSync(join(field.directory, "marks", "switched"), "utf8"), /^off 13\n/);
+  const { field: cluster, one, two, three } = await begin(t, give, { fenceFolders: ["../sbin"] });
+  await cluster.runs(one, "app", (where) => where === "n3");
+  await cluster.powerOff(three);
+  await cluster.together(one, two);
+  await cluster.runs(one, "app", (where) => where !== "n3");
+  assert.match(readFileSync(join(cluster.directory, "marks", "switched"), "utf8"), /^off 13\n/);
 });

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { configuration, dummy, Field, type FieldNode, processesOf } from "./field.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster, processesOf } from "./field.ts";
 import { networksMissing } from "./networks.ts";
 
 const skip = networksMissing() ?? false;
@@ -13,120 +13,122 @@ const LINKS = [0, 1] as const;
 const SILENCE_MS = 2_500;
 
 /** Starts three nodes in one view, with `app` on a node other than the coordinator. */
-async function begin(t: Parameters<typeof Field.create>[0]): Promise<{ field: Field; victim: FieldNode }> {
-  const field = await Field.create(t, { networks: true, losesNodes: true });
-  const [first] = field.nodes;
+async function begin(
+  t: Parameters<typeof ProcessCluster.create>[0],
+): Promise<{ field: ProcessCluster; victim: ClusterNode }> {
+  const cluster = await ProcessCluster.create(t, { networks: true, losesNodes: true });
+  const [first] = cluster.nodes;
   assert.ok(first);
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
-  const coordinator = field.status(first)?.coordinator;
-  const victim = field.nodes.find((node) => node.name !== coordinator);
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  const coordinator = cluster.status(first)?.coordinator;
+  const victim = cluster.nodes.find((node) => node.name !== coordinator);
   assert.ok(victim);
   const prefer = `<rsc_location id="prefer" rsc="app" node="${victim.name}" score="50"/>`;
-  await field.give(first, configuration(field, { constraints: prefer, resources: dummy("app") }));
-  await field.runs(first, "app", (on) => on === victim.name);
-  return { field, victim };
+  await cluster.give(first, configuration(cluster, { constraints: prefer, resources: dummy("app") }));
+  await cluster.runs(first, "app", (on) => on === victim.name);
+  return { field: cluster, victim };
 }
 
 /** Asserts that `victim` is fenced before `app` starts on another node, and that `victim` rejoins. */
-async function fencedFirst(field: Field, victim: FieldNode, since: number): Promise<void> {
-  const others = field.nodes.filter((node) => node.id !== victim.id);
-  const fenced = await field.event(`${victim.name} fenced`, since, (event) => event.code === "fenced");
+async function fencedFirst(cluster: ProcessCluster, victim: ClusterNode, since: number): Promise<void> {
+  const others = cluster.nodes.filter((node) => node.id !== victim.id);
+  const fenced = await cluster.event(`${victim.name} fenced`, since, (event) => event.code === "fenced");
   assert.equal(fenced.node, victim.name);
   // The event of its start on the victim may still be in flight.
-  const started = await field.event(
+  const started = await cluster.event(
     "app elsewhere",
     since,
     (event) => event.code === "start-done" && event.resource === "app" && event.node !== victim.name,
   );
   assert.ok(fenced.epochMs <= started.epochMs, `fenced ${fenced.epochMs}, started ${started.epochMs}`);
-  assert.equal(await field.ended(victim), "SIGKILL");
-  assert.deepEqual(await processesOf(field, victim, "sleep"), []);
-  await field.together(...others);
+  assert.equal(await cluster.ended(victim), "SIGKILL");
+  assert.deepEqual(await processesOf(cluster, victim, "sleep"), []);
+  await cluster.together(...others);
 }
 
 test("one lost link is only reported; with both lost the node is fenced first, and rejoins when reconnected", {
   skip,
 }, async (t) => {
-  const { field, victim } = await begin(t);
-  const { networks } = field;
-  const [other] = field.nodes.filter((node) => node.id !== victim.id);
+  const { field: cluster, victim } = await begin(t);
+  const { networks } = cluster;
+  const [other] = cluster.nodes.filter((node) => node.id !== victim.id);
   assert.ok(networks && other);
 
-  const quiet = field.watch.events.length;
+  const quiet = cluster.watch.events.length;
   networks.cable(victim.id, 0, false);
-  await field.until("silence on one link, longer than a failure takes to detect", (reports) => {
+  await cluster.until("silence on one link, longer than a failure takes to detect", (reports) => {
     const report = reports.find(({ node }) => node.id === other.id)?.report;
     const peer = report?.transport.peers.find(({ id }) => id === victim.id);
     return (peer?.links[0]?.silenceMs ?? 0) > SILENCE_MS ? true : undefined;
   });
   assert.deepEqual(
-    field.watch.events.slice(quiet).map((event) => event.text),
+    cluster.watch.events.slice(quiet).map((event) => event.text),
     [],
   );
-  const told = await field.until("the lost link in the status", () =>
-    field.status(other)?.problems.find((problem) => problem.includes(`10.99.1.${victim.id}`)),
+  const reported = await cluster.until("the lost link in the status", () =>
+    cluster.status(other)?.problems.find((problem) => problem.includes(`10.99.1.${victim.id}`)),
   );
-  assert.match(told, new RegExp(`${victim.name}.*10\\.99\\.1\\.${victim.id}.*other link`));
+  assert.match(reported, new RegExp(`${victim.name}.*10\\.99\\.1\\.${victim.id}.*other link`));
 
-  const since = field.watch.events.length;
+  const since = cluster.watch.events.length;
   networks.cable(victim.id, 1, false);
-  await fencedFirst(field, victim, since);
+  await fencedFirst(cluster, victim, since);
 
-  field.start(victim);
-  const alone = await field.until("the node alone says so", () => {
-    const status = field.status(victim);
+  cluster.start(victim);
+  const alone = await cluster.until("the node alone says so", () => {
+    const status = cluster.status(victim);
     return status !== undefined && status.quorum.reason !== "" && !status.quorum.quorate ? status : undefined;
   });
   assert.match(alone.quorum.reason, /No quorum: 1 of 3/);
   for (const link of LINKS) networks.cable(victim.id, link, true);
-  await field.together(...field.nodes);
-  await field.runs(victim, "app");
+  await cluster.together(...cluster.nodes);
+  await cluster.runs(victim, "app");
 });
 
 test("a node that cannot send on one link stays a member, and runs operations", { skip }, async (t) => {
-  const { field, victim } = await begin(t);
+  const { field: cluster, victim } = await begin(t);
   for (const link of LINKS) {
-    const since = field.watch.events.length;
-    field.networks?.lose(victim.id, link, "mute");
-    const { code, err } = await field.systole(victim, "standby", victim.name);
+    const since = cluster.watch.events.length;
+    cluster.networks?.lose(victim.id, link, "mute");
+    const { code, err } = await cluster.systole(victim, "standby", victim.name);
     assert.equal(code, 0, err);
-    await field.runs(victim, "app", (on) => on !== victim.name && on !== undefined);
-    assert.equal((await field.systole(victim, "online", victim.name)).code, 0);
-    await field.runs(victim, "app", (on) => on === victim.name);
-    field.networks?.lose(victim.id, link, "nothing");
-    const lost = field.watch.events.slice(since).filter(({ code }) => code === "fenced" || code === "channel-broken");
+    await cluster.runs(victim, "app", (on) => on !== victim.name && on !== undefined);
+    assert.equal((await cluster.systole(victim, "online", victim.name)).code, 0);
+    await cluster.runs(victim, "app", (on) => on === victim.name);
+    cluster.networks?.lose(victim.id, link, "nothing");
+    const lost = cluster.watch.events.slice(since).filter(({ code }) => code === "fenced" || code === "channel-broken");
     assert.deepEqual(lost, []);
   }
 });
 
 test("a node that cannot send, or cannot receive, is fenced, and the others continue", { skip }, async (t) => {
-  const { field, victim } = await begin(t);
+  const { field: cluster, victim } = await begin(t);
   for (const how of ["mute", "deaf"] as const) {
-    await field.runs(victim, "app", (on) => on === victim.name);
-    const since = field.watch.events.length;
-    for (const link of LINKS) field.networks?.lose(victim.id, link, how);
-    await fencedFirst(field, victim, since);
-    for (const link of LINKS) field.networks?.lose(victim.id, link, "nothing");
-    field.start(victim);
-    await field.together(...field.nodes);
+    await cluster.runs(victim, "app", (on) => on === victim.name);
+    const since = cluster.watch.events.length;
+    for (const link of LINKS) cluster.networks?.lose(victim.id, link, how);
+    await fencedFirst(cluster, victim, since);
+    for (const link of LINKS) cluster.networks?.lose(victim.id, link, "nothing");
+    cluster.start(victim);
+    await cluster.together(...cluster.nodes);
   }
 });
 
 test("of two nodes that reach only the third, one is evicted and fenced, and nothing else changes", {
   skip,
 }, async (t) => {
-  const { field, victim } = await begin(t);
-  const [one, two] = field.nodes.filter((node) => node.id !== victim.id);
-  assert.ok(one && two && field.networks);
-  const since = field.watch.events.length;
-  field.networks.cable(one.id, 0, false);
-  field.networks.cable(victim.id, 1, false);
-  const fenced = await field.event("one of them fenced", since, (event) => event.code === "fenced");
+  const { field: cluster, victim } = await begin(t);
+  const [one, two] = cluster.nodes.filter((node) => node.id !== victim.id);
+  assert.ok(one && two && cluster.networks);
+  const since = cluster.watch.events.length;
+  cluster.networks.cable(one.id, 0, false);
+  cluster.networks.cable(victim.id, 1, false);
+  const fenced = await cluster.event("one of them fenced", since, (event) => event.code === "fenced");
   assert.ok(fenced.node === one.name || fenced.node === victim.name, fenced.text);
-  const lost = field.node(fenced.node ?? "");
-  assert.equal(await field.ended(lost), "SIGKILL");
-  await field.together(...field.nodes.filter((node) => node.id !== lost.id));
-  await field.runs(two, "app");
-  assert.equal(field.watch.events.slice(since).filter((event) => event.code === "fenced").length, 1);
+  const lost = cluster.node(fenced.node ?? "");
+  assert.equal(await cluster.ended(lost), "SIGKILL");
+  await cluster.together(...cluster.nodes.filter((node) => node.id !== lost.id));
+  await cluster.runs(two, "app");
+  assert.equal(cluster.watch.events.slice(since).filter((event) => event.code === "fenced").length, 1);
 });

@@ -10,7 +10,7 @@ import { test } from "node:test";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { eventually } from "../eventually.ts";
-import { configuration, Field, type FieldNode, PROGRAM, type Said } from "./field.ts";
+import { type ClusterNode, type CommandResult, configuration, PROGRAM, ProcessCluster } from "./field.ts";
 
 /** A lamp, represented by a file. `monitor` is code that runs before the check. */
 const lamp = (
@@ -34,69 +34,69 @@ export default defineResourceAgent({
 `;
 
 /** Waits until the plugin with that summary runs on all nodes. */
-async function runsEverywhere(field: Field, summary: string): Promise<void> {
-  for (const node of field.nodes) {
+async function runsEverywhere(cluster: ProcessCluster, summary: string): Promise<void> {
+  for (const node of cluster.nodes) {
     await eventually(async () => {
-      const said = await field.systole(node, "plugin", "describe", "lamp", "--json");
-      assert.ok(said.out.includes(`"summary":"${summary}"`), said.out + said.err);
+      const output = await cluster.systole(node, "plugin", "describe", "lamp", "--json");
+      assert.ok(output.out.includes(`"summary":"${summary}"`), output.out + output.err);
       return true;
     }, `${summary} runs on ${node.name}`);
   }
 }
 
-async function began(t: Parameters<typeof Field.create>[0], nodes = 3) {
-  const field = await Field.create(t, { nodes });
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
-  const [one] = field.nodes;
+async function began(t: Parameters<typeof ProcessCluster.create>[0], nodes = 3) {
+  const cluster = await ProcessCluster.create(t, { nodes });
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  const [one] = cluster.nodes;
   assert.ok(one);
-  await field.give(one, configuration(field));
-  mkdirSync(join(field.directory, "marks"));
-  const write = (file: string, text: string): void => writeFileSync(join(field.directory, file), text);
+  await cluster.give(one, configuration(cluster));
+  mkdirSync(join(cluster.directory, "marks"));
+  const write = (file: string, text: string): void => writeFileSync(join(cluster.directory, file), text);
   write("first.ts", lamp("first"));
   write("second.ts", lamp("second", "/* looks twice */"));
   write("demanding.ts", lamp("demanding").replace("Type.String()", "Type.String(), lock: Type.String()"));
   write("third.ts", lamp("third", "", ', run: ["lampctl *"]'));
   write("blind.ts", lamp("blind", 'return "stopped";'));
-  const run = async (code: number, node: FieldNode, ...words: readonly string[]): Promise<Said> => {
-    const said = await field.systole(node, "plugin", ...words);
-    assert.equal(said.code, code, `plugin ${words.join(" ")}: ${said.out}${said.err}`);
-    return said;
+  const run = async (code: number, node: ClusterNode, ...args: readonly string[]): Promise<CommandResult> => {
+    const output = await cluster.systole(node, "plugin", ...args);
+    assert.equal(output.code, code, `plugin ${args.join(" ")}: ${output.out}${output.err}`);
+    return output;
   };
-  return { field, one, run };
+  return { field: cluster, one, run };
 }
 
 /** Adds the plugin on one node, and the resource. Returns the node that runs it. */
-async function litLamp({ field, one, run }: Awaited<ReturnType<typeof began>>): Promise<FieldNode> {
+async function litLamp({ field: cluster, one, run }: Awaited<ReturnType<typeof began>>): Promise<ClusterNode> {
   await run(0, one, "add", "./first.ts", "--yes");
   const element = parseXml(
-    `<primitive id="light" class="ocf" provider="systole" type="lamp"><instance_attributes id="light-p"><nvpair id="light-p-d" name="directory" value="${field.directory}/marks"/></instance_attributes><operations><op id="light-monitor" name="monitor" interval="300ms" timeout="10s"/></operations></primitive>`,
+    `<primitive id="light" class="ocf" provider="systole" type="lamp"><instance_attributes id="light-p"><nvpair id="light-p-d" name="directory" value="${cluster.directory}/marks"/></instance_attributes><operations><op id="light-monitor" name="monitor" interval="300ms" timeout="10s"/></operations></primitive>`,
   );
   const parent = [{ name: "configuration" }, { name: "resources" }];
-  await change(field.client(one), [{ edit: "put", parent, element }], "test");
-  return field.node(await field.runs(one, "light"));
+  await change(cluster.client(one), [{ edit: "put", parent, element }], "test");
+  return cluster.node(await cluster.runs(one, "light"));
 }
 
 test("a plugin is added, fetched by the other nodes, updated, shadowed, refused and rolled back while its resource runs", async (t) => {
   const begun = await began(t);
-  const { field, run } = begun;
+  const { field: cluster, run } = begun;
   const home = await litLamp(begun);
-  await runsEverywhere(field, "first");
-  for (const node of field.nodes)
+  await runsEverywhere(cluster, "first");
+  for (const node of cluster.nodes)
     assert.match((await run(0, node, "verify")).out, /ok {2}process {3}runs here as agreed/);
   const lock = readFileSync(join(home.directory, "state", "plugins.lock.json"), "utf8");
   assert.match(lock, /"resource-agent lamp": \{\n {6}"sha512": "sha512-/);
 
-  const since = field.watch.events.length;
+  const since = cluster.watch.events.length;
   const updated = await run(0, home, "update", "./second.ts", "--yes");
   assert.match(updated.out, /It asks for what it asked for before:/);
   assert.match(
     updated.out,
     /Started beside the present one: it starts and sees what the present one sees\.\n {3}monitor of light {2}both say running/,
   );
-  for (const node of field.nodes.filter(({ name }) => name !== home.name))
+  for (const node of cluster.nodes.filter(({ name }) => name !== home.name))
     assert.match(updated.out, new RegExp(`On ${node.name}: it starts`));
-  await runsEverywhere(field, "second");
+  await runsEverywhere(cluster, "second");
 
   const blind = await run(1, home, "update", "./blind.ts", "--yes");
   assert.match(
@@ -104,7 +104,7 @@ test("a plugin is added, fetched by the other nodes, updated, shadowed, refused 
     /Nothing was changed: the new version does not see what the present one sees: light \(running before, stopped now\)\./,
   );
 
-  const elsewhere = field.nodes.find((node) => node.name !== home.name) ?? home;
+  const elsewhere = cluster.nodes.find((node) => node.name !== home.name) ?? home;
   const blindElsewhere = await run(1, elsewhere, "update", "./blind.ts", "--yes");
   assert.match(
     blindElsewhere.err,
@@ -123,93 +123,93 @@ test("a plugin is added, fetched by the other nodes, updated, shadowed, refused 
     watched.out,
     /Watched beside the present one for 2\.5 s: it starts and sees what the present one sees in [23] rounds\./,
   );
-  await runsEverywhere(field, "third");
+  await runsEverywhere(cluster, "third");
 
   assert.match(
     (await run(0, home, "rollback", "lamp")).out,
     /goes back to what it was before the last update \(second\.ts\)\./,
   );
-  await runsEverywhere(field, "second");
+  await runsEverywhere(cluster, "second");
   assert.match(
     (await run(1, home, "remove", "lamp")).err,
     /is used by light, which could not be stopped or monitored without it\. Delete that first\./,
   );
 
   await run(0, home, "update", "./demanding.ts", "--yes", "--force");
-  await runsEverywhere(field, "demanding");
+  await runsEverywhere(cluster, "demanding");
   await run(0, elsewhere, "rollback", "lamp");
-  await runsEverywhere(field, "second");
+  await runsEverywhere(cluster, "second");
   assert.match((await run(1, elsewhere, "rollback", "lamp")).err, /light as started on \w+: .*lock/);
 
-  const operations = field.watch.events
+  const operations = cluster.watch.events
     .slice(since)
     .filter(({ kind, resource }) => kind === "operation" && resource === "light");
   assert.deepEqual(operations, [], "no operation but monitors, and those said nothing new");
-  assert.equal(await field.runs(home, "light"), home.name);
+  assert.equal(await cluster.runs(home, "light"), home.name);
 });
 
 test("a resource that was configured before its plugin was added starts automatically", async (t) => {
-  const { field, one, run } = await began(t);
-  const made = await field.systole(undefined, "new", "resource-agent", "blinker");
+  const { field: cluster, one, run } = await began(t);
+  const made = await cluster.systole(undefined, "new", "resource-agent", "blinker");
   assert.equal(made.code, 0, made.err);
-  const file = join(field.directory, "marks/blinker");
+  const file = join(cluster.directory, "marks/blinker");
   const blinker = `<primitive id="light" class="ocf" provider="systole" type="blinker"><instance_attributes id="light-p"><nvpair id="light-p-f" name="file" value="${file}"/></instance_attributes></primitive>`;
-  writeFileSync(join(field.directory, "cib.xml"), `<cib>${configuration(field, { resources: blinker })}</cib>`);
-  const applied = await field.systole(one, "cib", "apply", "cib.xml");
+  writeFileSync(join(cluster.directory, "cib.xml"), `<cib>${configuration(cluster, { resources: blinker })}</cib>`);
+  const applied = await cluster.systole(one, "cib", "apply", "cib.xml");
   assert.equal(applied.code, 0, applied.err);
   assert.match(applied.out + applied.err, /blinker/, "it is said that the plugin is missing");
-  await field.until("each node has said that it cannot run it", () => {
-    const failed = field.status(one)?.failedOperations.filter(({ resource }) => resource === "light");
-    return failed?.length === field.nodes.length || undefined;
+  await cluster.until("each node has said that it cannot run it", () => {
+    const failed = cluster.status(one)?.failedOperations.filter(({ resource }) => resource === "light");
+    return failed?.length === cluster.nodes.length || undefined;
   });
   await run(0, one, "add", "./blinker", "--yes");
-  await field.runs(one, "light");
-  assert.deepEqual(field.status(one)?.failedOperations, []);
+  await cluster.runs(one, "light");
+  assert.deepEqual(cluster.status(one)?.failedOperations, []);
 });
 
 test("under systole dev a file change is live at once, an error changes nothing, and the resource keeps running", async (t) => {
   const begun = await began(t, 1);
-  const { field, one } = begun;
+  const { field: cluster, one } = begun;
   await litLamp(begun);
-  const since = field.watch.events.length;
+  const since = cluster.watch.events.length;
   const dev = spawn(process.execPath, [PROGRAM, "dev", "./first.ts", "--yes", "--socket", one.socketPath], {
-    cwd: field.directory,
+    cwd: cluster.directory,
     stdio: ["ignore", "pipe", "pipe"],
   });
   t.after(() => dev.kill("SIGKILL"));
-  let said = "";
+  let output = "";
   for (const stream of [dev.stdout, dev.stderr])
-    stream.setEncoding("utf8").on("data", (text: string) => (said += text));
+    stream.setEncoding("utf8").on("data", (text: string) => (output += text));
   const until = (what: RegExp) =>
-    eventually(() => what.exec(said), `the output matches ${what}`, { state: () => said });
+    eventually(() => what.exec(output), `the output matches ${what}`, { state: () => output });
   await until(/Watching .*; Ctrl-C ends it, and lamp stays as it is then\./);
   await until(/light monitor {2}\d+ ms {2}running\n +\d+ ms {2}fs\.readText\("\S+\/marks\/\S+"\)\n += "on"\n/);
   const took: number[] = [];
   for (const version of ["a", "b", "c"]) {
     const startMs = performance.now();
-    writeFileSync(join(field.directory, "first.ts"), lamp(`written ${version}`));
+    writeFileSync(join(cluster.directory, "first.ts"), lamp(`written ${version}`));
     await until(new RegExp(`(no resource was stopped for it\\. \\(\\d+ ms\\)[\\s\\S]*){${took.length + 1}}`));
     took.push(Math.round(performance.now() - startMs));
   }
   t.diagnostic(`from the file to the running process: ${took.join(", ")} ms`);
-  writeFileSync(join(field.directory, "first.ts"), "export default {");
+  writeFileSync(join(cluster.directory, "first.ts"), "export default {");
   await until(
     /first\.ts: Plugin \.\/first\.ts does not compile at first\.ts:1:\d+: .* The version before keeps running\./,
   );
-  writeFileSync(join(field.directory, "first.ts"), 'throw new Error("half done"); export default 1;');
+  writeFileSync(join(cluster.directory, "first.ts"), 'throw new Error("half done"); export default 1;');
   await until(/failed while it was loaded: .*half done.* The version before keeps running\.\n +> 1 \| throw/);
-  writeFileSync(join(field.directory, "first.ts"), lamp("written d", "", ', run: ["lampctl *"]'));
+  writeFileSync(join(cluster.directory, "first.ts"), lamp("written d", "", ', run: ["lampctl *"]'));
   await until(/\+ run lampctl \*/);
-  await runsEverywhere(field, "written d");
+  await runsEverywhere(cluster, "written d");
   const curious = 'await fs.readText("/etc/passwd").catch(() => undefined);';
-  writeFileSync(join(field.directory, "first.ts"), lamp("written e", curious));
+  writeFileSync(join(cluster.directory, "first.ts"), lamp("written e", curious));
   await until(/fs\.readText\("\/etc\/passwd"\)\n +denied: .*may not read \/etc\/passwd/);
-  writeFileSync(join(field.directory, "first.ts"), lamp("written f", 'console.log("seen", { by: "dev" });'));
+  writeFileSync(join(cluster.directory, "first.ts"), lamp("written f", 'console.log("seen", { by: "dev" });'));
   await until(/light monitor .*\n(.+\n)*? +info {2}seen \{ by: 'dev' \}\n/);
   dev.kill("SIGINT");
   const [code] = await once(dev, "close");
   assert.equal(code, 0);
-  const operations = field.watch.events
+  const operations = cluster.watch.events
     .slice(since)
     .filter(({ kind, resource }) => kind === "operation" && resource === "light");
   assert.deepEqual(operations, []);

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { eventually } from "../eventually.ts";
-import { configuration, Field } from "./field.ts";
+import { configuration, ProcessCluster } from "./field.ts";
 
 /** Records its view in each monitor, and the notifications. */
 const PAIR = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -46,22 +46,22 @@ const CLONE = (directory: string): string => `<clone id="pairs">
   </primitive></clone>`;
 
 test("instances of a clone know each other", async (t) => {
-  const field = await Field.create(t, { nodes: 2 });
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
-  const [one] = field.nodes;
+  const cluster = await ProcessCluster.create(t, { nodes: 2 });
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  const [one] = cluster.nodes;
   assert.ok(one);
-  await field.give(one, configuration(field));
-  const marks = join(field.directory, "marks");
+  await cluster.give(one, configuration(cluster));
+  const marks = join(cluster.directory, "marks");
   mkdirSync(marks);
-  writeFileSync(join(field.directory, "pair.ts"), PAIR);
-  const added = await field.systole(one, "plugin", "add", "./pair.ts", "--yes");
+  writeFileSync(join(cluster.directory, "pair.ts"), PAIR);
+  const added = await cluster.systole(one, "plugin", "add", "./pair.ts", "--yes");
   assert.equal(added.code, 0, added.err);
   const parent = [{ name: "configuration" }, { name: "resources" }];
-  await change(field.client(one), [{ edit: "put", parent, element: parseXml(CLONE(marks)) }], "test");
+  await change(cluster.client(one), [{ edit: "put", parent, element: parseXml(CLONE(marks)) }], "test");
 
   /** Waits until the file has the expected content. `read` selects the part to compare. */
-  const says = async (
+  const waitForContent = async (
     name: string,
     wanted: unknown,
     read = (all: string): unknown => JSON.parse(all),
@@ -81,10 +81,10 @@ test("instances of a clone know each other", async (t) => {
     ],
     words: ["I am n1", "I am n2"],
   };
-  for (const node of ["n1", "n2"]) await says(node, seen);
+  for (const node of ["n1", "n2"]) await waitForContent(node, seen);
   const both = ["n1", "n2"].map((node) => ({ instance: "pair", node }));
   // Start and promotion may be in one transition or in two.
-  await says("n1-post-promote", [both, both.slice(1), []], (all) => {
+  await waitForContent("n1-post-promote", [both, both.slice(1), []], (all) => {
     const { starting, active, promoting, promoted } = JSON.parse(all);
     return [active.length === 0 ? starting : active, promoting, promoted];
   });

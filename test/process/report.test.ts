@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Field, type FieldNode, pairs } from "./field.ts";
+import { type ClusterNode, ProcessCluster, pairs } from "./field.ts";
 
 /** Each value is searchable and identifies its source. */
 const SECRETS = {
@@ -58,13 +58,13 @@ function resources(directory: string): string {
 
 /** The files of a report, by path below its directory. */
 function unpacked(file: string): ReadonlyMap<string, string> {
-  const folder = `${file}.d`;
-  mkdirSync(folder);
-  execFileSync("tar", ["--extract", "--gzip", "--strip-components=1", "--file", file, "--directory", folder]);
-  const names = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+  const directory = `${file}.d`;
+  mkdirSync(directory);
+  execFileSync("tar", ["--extract", "--gzip", "--strip-components=1", "--file", file, "--directory", directory]);
+  const names = readdirSync(directory, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
   return new Map(
     names.map(({ parentPath, name }) => [
-      join(parentPath, name).slice(folder.length + 1),
+      join(parentPath, name).slice(directory.length + 1),
       readFileSync(join(parentPath, name), "utf8"),
     ]),
   );
@@ -88,38 +88,39 @@ function searchForSecrets(files: ReadonlyMap<string, string>, key: string): void
   }
 }
 
-async function begin(t: Parameters<typeof Field.create>[0]) {
-  const field = await Field.create(t);
-  const write = (name: string, text: string): void => writeFileSync(join(field.directory, name), text, { mode: 0o600 });
+async function begin(t: Parameters<typeof ProcessCluster.create>[0]) {
+  const cluster = await ProcessCluster.create(t);
+  const write = (name: string, text: string): void =>
+    writeFileSync(join(cluster.directory, name), text, { mode: 0o600 });
   write("lamp.ts", AGENT);
   write("pin", `${SECRETS.file}\n`);
-  mkdirSync(join(field.directory, "marks"));
+  mkdirSync(join(cluster.directory, "marks"));
   const arbiter = {
     plugin: "http-register",
     parameters: { url: `http://x:${SECRETS.transport}@127.0.0.1:9/r`, token: SECRETS.arbiter },
   };
-  for (const node of field.nodes) {
+  for (const node of cluster.nodes) {
     const log = { level: "debug", file: join(node.directory, "node.log") };
-    field.configure(node, { log, quorum: { arbiter }, plugins: [join(field.directory, "lamp.ts")] });
-    field.start(node);
+    cluster.configure(node, { log, quorum: { arbiter }, plugins: [join(cluster.directory, "lamp.ts")] });
+    cluster.start(node);
   }
-  await field.together(...field.nodes);
-  const [one, two, three] = field.nodes;
+  await cluster.together(...cluster.nodes);
+  const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
-  await field.give(one, resources(field.directory));
-  await field.runs(one, "light");
-  await field.runs(one, "shop");
-  const run = async (node: FieldNode | undefined, ...words: readonly string[]): Promise<string> => {
-    const { code, out, err } = await field.systole(node, ...words);
-    assert.equal(code, 0, `systole ${words.join(" ")}\n${out}${err}`);
+  await cluster.give(one, resources(cluster.directory));
+  await cluster.runs(one, "light");
+  await cluster.runs(one, "shop");
+  const run = async (node: ClusterNode | undefined, ...args: readonly string[]): Promise<string> => {
+    const { code, out, err } = await cluster.systole(node, ...args);
+    assert.equal(code, 0, `systole ${args.join(" ")}\n${out}${err}`);
     return out;
   };
-  const key = readFileSync(join(field.directory, "cluster.key"), "utf8").trim();
-  return { field, one, two, three, run, key };
+  const key = readFileSync(join(cluster.directory, "cluster.key"), "utf8").trim();
+  return { field: cluster, one, two, three, run, key };
 }
 
 test("a report has everything but secrets, and can be read on another machine", async (t) => {
-  const { field, one, three, run, key } = await begin(t);
+  const { field: cluster, one, three, run, key } = await begin(t);
   await run(
     one,
     "resource",
@@ -130,17 +131,17 @@ test("a report has everything but secrets, and can be read on another machine", 
     "--reason",
     `token=${SECRETS.reason}`,
   );
-  const since = field.watch.events.length;
+  const since = cluster.watch.events.length;
   await run(one, "resource", "restart", "light");
-  await field.event("the reason", since, { code: "because", resource: "light" });
-  await field.powerOff(three);
-  await field.together(...field.nodes.slice(0, 2));
+  await cluster.event("the reason", since, { code: "because", resource: "light" });
+  await cluster.powerOff(three);
+  await cluster.together(...cluster.nodes.slice(0, 2));
   // A report that is made while services move has those moves in its plan.
   await run(one, "resource", "manage", "light", "--wait");
 
-  const said = await run(one, "report", "all.tar.gz");
-  assert.match(said, /^Warning: no answer from n3\./);
-  const files = unpacked(join(field.directory, "all.tar.gz"));
+  const output = await run(one, "report", "all.tar.gz");
+  assert.match(output, /^Warning: no answer from n3\./);
+  const files = unpacked(join(cluster.directory, "all.tar.gz"));
   searchForSecrets(files, key);
   const has = (path: string, text: RegExp) => assert.match(files.get(path) ?? "(missing)", text, path);
   has("README.txt", /did not respond, or only in part: n3\./);
@@ -165,16 +166,16 @@ test("a report has everything but secrets, and can be read on another machine", 
   const now = await run(undefined, "simulate", "all.tar.gz", "--run");
   assert.doesNotMatch(now, /(Re\w+|Stop|Move) +(light|shop)/, "what has lost its secrets is not taken for changed");
   assert.match(await run(undefined, "simulate", join("all.tar.gz.d", plan), "--run"), /light/);
-  const again = await field.systole(one, "report", "all.tar.gz");
+  const again = await cluster.systole(one, "report", "all.tar.gz");
   assert.deepEqual([again.code, again.err.includes("exists already")], [73, true]);
 });
 
 test("without a running node, the report is made from the disk", async (t) => {
-  const { field, one, run, key } = await begin(t);
-  await field.powerOff(one);
-  const said = await run(one, "report", "disk.tar.gz", "--config", one.configPath, "--anonymous");
-  assert.match(said, /^Warning: no answer from n2, n3\./);
-  const files = unpacked(join(field.directory, "disk.tar.gz"));
+  const { field: cluster, one, run, key } = await begin(t);
+  await cluster.powerOff(one);
+  const output = await run(one, "report", "disk.tar.gz", "--config", one.configPath, "--anonymous");
+  assert.match(output, /^Warning: no answer from n2, n3\./);
+  const files = unpacked(join(cluster.directory, "disk.tar.gz"));
   searchForSecrets(files, key);
   for (const [path, text] of files) assert.doesNotMatch(`${path}\n${text}`, /\bn[123]\b|127\.\d+\.0\.[123]\b/, path);
   assert.match(files.get("history.txt") ?? "", /test/);

@@ -3,18 +3,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { Field } from "./field.ts";
+import { ProcessCluster } from "./field.ts";
 
 test("a start runs under the default timeout, debug-start shows it fail, and an own timeout lets it succeed", async (t) => {
-  const field = await Field.create(t, { nodes: 1 });
-  const [node] = field.nodes;
+  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const [node] = cluster.nodes;
   assert.ok(node);
-  field.start(node);
-  await field.together(node);
+  cluster.start(node);
+  await cluster.together(node);
   const run = async (code: number, line: string): Promise<string> => {
-    const said = await field.systole(node, ...line.split(" "));
-    assert.equal(said.code, code, `systole ${line}\n${said.out}${said.err}`);
-    return `${said.out}${said.err}`;
+    const output = await cluster.systole(node, ...line.split(" "));
+    assert.equal(output.code, code, `systole ${line}\n${output.out}${output.err}`);
+    return `${output.out}${output.err}`;
   };
   await run(0, "property set stonith-enabled false");
   await run(0, "resource create slow dummy --param delay=2s --op monitor timeout=1min stop timeout=1min --disabled");

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts";
-import { configuration, dummy, Field, type FieldNode } from "./field.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster } from "./field.ts";
 
 /** Prefix of the counter attributes. They are written sequentially, so there may be no gap below the last one. */
 const COUNTER = "counter-";
@@ -19,50 +19,50 @@ function everywhere(element: Element, name: string): Element[] {
   return [...childrenNamed(element, name), ...element.children.flatMap((child) => everywhere(child, name))];
 }
 
-function noteNumber(field: Field, node: FieldNode, number: number): Promise<void> {
+function noteNumber(cluster: ProcessCluster, node: ClusterNode, number: number): Promise<void> {
   const element: Element = {
     name: "nvpair",
     attributes: { id: `${COUNTER}${number}`, name: `${COUNTER}${number}`, value: "1" },
     children: [],
   };
-  return change(field.client(node), [{ edit: "put", parent: OPTIONS, element }], "count");
+  return change(cluster.client(node), [{ edit: "put", parent: OPTIONS, element }], "count");
 }
 
-async function numbersOn(field: Field, node: FieldNode): Promise<number[]> {
-  const { element } = await field.client(node).call("cib-query", { section: "configuration" });
+async function numbersOn(cluster: ProcessCluster, node: ClusterNode): Promise<number[]> {
+  const { element } = await cluster.client(node).call("cib-query", { section: "configuration" });
   return everywhere(element, "nvpair")
     .flatMap(({ attributes: { name } }) => (name?.startsWith(COUNTER) ? [Number(name.slice(COUNTER.length))] : []))
     .sort((one, other) => one - other);
 }
 
-async function historyOn(field: Field, node: FieldNode) {
-  return (await field.client(node).call("cib-history", { limit: 1000 })).changes;
+async function historyOn(cluster: ProcessCluster, node: ClusterNode) {
+  return (await cluster.client(node).call("cib-history", { limit: 1000 })).changes;
 }
 
 async function begin(
-  t: Parameters<typeof Field.create>[0],
-): Promise<{ field: Field; nodes: [FieldNode, FieldNode, FieldNode] }> {
-  const field = await Field.create(t, { losesNodes: true });
-  const [one, two, three] = field.nodes;
+  t: Parameters<typeof ProcessCluster.create>[0],
+): Promise<{ field: ProcessCluster; nodes: [ClusterNode, ClusterNode, ClusterNode] }> {
+  const cluster = await ProcessCluster.create(t, { losesNodes: true });
+  const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
-  for (const node of field.nodes) field.start(node);
-  await field.together(one, two, three);
-  await field.give(one, configuration(field, { resources: dummy("app") }));
-  await field.runs(one, "app");
-  return { field, nodes: [one, two, three] };
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(one, two, three);
+  await cluster.give(one, configuration(cluster, { resources: dummy("app") }));
+  await cluster.runs(one, "app");
+  return { field: cluster, nodes: [one, two, three] };
 }
 
 test("no acknowledged change is lost in a cluster restart, or in a power cut during changes", async (t) => {
-  const { field, nodes } = await begin(t);
+  const { field: cluster, nodes } = await begin(t);
   const [one, two, three] = nodes;
-  await noteNumber(field, one, 0);
-  for (const node of nodes) field.signal(node, "SIGTERM");
-  for (const node of nodes) assert.equal(await field.ended(node), 0, field.log(node));
-  for (const node of nodes) field.start(node);
-  await field.together(one, two, three);
-  await field.runs(two, "app");
-  assert.deepEqual(await numbersOn(field, three), [0]);
-  const history = await historyOn(field, three);
+  await noteNumber(cluster, one, 0);
+  for (const node of nodes) cluster.signal(node, "SIGTERM");
+  for (const node of nodes) assert.equal(await cluster.ended(node), 0, cluster.log(node));
+  for (const node of nodes) cluster.start(node);
+  await cluster.together(one, two, three);
+  await cluster.runs(two, "app");
+  assert.deepEqual(await numbersOn(cluster, three), [0]);
+  const history = await historyOn(cluster, three);
   assert.match(history.at(-1)?.why ?? "", /count/);
   assert.match(history.at(-1)?.who ?? "", /@/);
 
@@ -71,25 +71,25 @@ test("no acknowledged change is lost in a cluster restart, or in a power cut dur
   const writers = nodes.map(async (node, index) => {
     for (let number = index + 1; !cut.now; number += nodes.length) {
       try {
-        await noteNumber(field, node, number);
+        await noteNumber(cluster, node, number);
       } catch {
         return;
       }
       acknowledged.push(number);
     }
   });
-  await field.until("some changes", () => (acknowledged.length > 60 ? true : undefined));
-  await Promise.all(nodes.map((node) => field.powerOff(node)));
+  await cluster.until("some changes", () => (acknowledged.length > 60 ? true : undefined));
+  await Promise.all(nodes.map((node) => cluster.powerOff(node)));
   cut.now = true;
-  for (const node of nodes) assert.equal(await field.ended(node), "SIGKILL");
+  for (const node of nodes) assert.equal(await cluster.ended(node), "SIGKILL");
   await Promise.all(writers);
 
-  for (const node of nodes) field.start(node);
-  await field.together(one, two, three);
-  await field.runs(one, "app");
-  const kept = await Promise.all(nodes.map((node) => numbersOn(field, node)));
+  for (const node of nodes) cluster.start(node);
+  await cluster.together(one, two, three);
+  await cluster.runs(one, "app");
+  const kept = await Promise.all(nodes.map((node) => numbersOn(cluster, node)));
   for (const numbers of kept) assert.deepEqual(numbers, kept[0]);
-  const histories = await Promise.all(nodes.map((node) => historyOn(field, node)));
+  const histories = await Promise.all(nodes.map((node) => historyOn(cluster, node)));
   for (const each of histories) assert.deepEqual(each, histories[0]);
   assert.deepEqual(histories[0]?.slice(0, history.length), history);
   const missing = acknowledged.filter((number) => kept[0]?.includes(number) !== true);
@@ -97,38 +97,38 @@ test("no acknowledged change is lost in a cluster restart, or in a power cut dur
 });
 
 test("a node that missed many changes, lost its store, or has a damaged one, catches up", async (t) => {
-  const { field, nodes } = await begin(t);
+  const { field: cluster, nodes } = await begin(t);
   const [one, two, three] = nodes;
-  field.signal(three, "SIGTERM");
-  assert.equal(await field.ended(three), 0);
-  await field.together(one, two);
+  cluster.signal(three, "SIGTERM");
+  assert.equal(await cluster.ended(three), 0);
+  await cluster.together(one, two);
   let number = 0;
   const change20 = async (): Promise<void> => {
-    for (let count = 0; count < 20; count += 1, number += 1) await noteNumber(field, one, number);
+    for (let count = 0; count < 20; count += 1, number += 1) await noteNumber(cluster, one, number);
   };
   const backWith = async (what: string): Promise<void> => {
-    field.start(three);
-    await field.together(one, two, three);
+    cluster.start(three);
+    await cluster.together(one, two, three);
     assert.deepEqual(
-      await numbersOn(field, three),
+      await numbersOn(cluster, three),
       Array.from({ length: number }, (_, index) => index),
       what,
     );
-    assert.deepEqual(await historyOn(field, three), await historyOn(field, one), what);
+    assert.deepEqual(await historyOn(cluster, three), await historyOn(cluster, one), what);
   };
   await change20();
   await backWith("a stale store");
 
   const store = join(three.directory, "state", "cib");
   for (const damage of ["deleted", "overwritten"] as const) {
-    await field.powerOff(three);
-    assert.equal(await field.ended(three), "SIGKILL");
-    await field.together(one, two);
+    await cluster.powerOff(three);
+    assert.equal(await cluster.ended(three), "SIGKILL");
+    await cluster.together(one, two);
     await change20();
     if (damage === "deleted") rmSync(store, { recursive: true });
     else for (const file of readdirSync(store)) writeFileSync(join(store, file), "no store at all, only some text");
     await backWith(`a store that is ${damage}`);
   }
-  const status = await field.systole(three, "status");
+  const status = await cluster.systole(three, "status");
   assert.equal(status.code, 0, status.err);
 });

@@ -10,120 +10,124 @@ import { isUnderWay, keyStateOf, pendingRosterChanges, rosterOf } from "../../ru
 import { keyFingerprint, readKeyFile } from "../../runtime/node/config/key.ts";
 import { EXIT } from "../../runtime/os/errors.ts";
 import { eventually } from "../eventually.ts";
-import { type Field, type FieldNode, PROGRAM } from "./field.ts";
-import { adding, does, keyFileOf, namesIn, stop, threeOfFour } from "./three-of-four.ts";
+import { type ClusterNode, PROGRAM, type ProcessCluster } from "./field.ts";
+import { keyFileOf, memberAddArgs, mustRun, namesIn, stop, threeOfFour } from "./three-of-four.ts";
 
-async function cibOf(field: Field, node: FieldNode) {
-  return (await field.client(node).call("cib-query", {})).element;
+async function cibOf(cluster: ProcessCluster, node: ClusterNode) {
+  return (await cluster.client(node).call("cib-query", {})).element;
 }
 
-function stateOf(field: Field, on: FieldNode, name: string): string | undefined {
-  return field.status(on)?.nodes.find((node) => node.name === name)?.state;
+function stateOf(cluster: ProcessCluster, on: ClusterNode, name: string): string | undefined {
+  return cluster.status(on)?.nodes.find((node) => node.name === name)?.state;
 }
 
 /** Kills all nodes at once, so that the status is lost. */
-async function killAll(field: Field, ...nodes: readonly FieldNode[]): Promise<void> {
-  for (const node of nodes) field.signal(node, "SIGKILL");
-  for (const node of nodes) await field.ended(node);
+async function killAll(cluster: ProcessCluster, ...nodes: readonly ClusterNode[]): Promise<void> {
+  for (const node of nodes) cluster.signal(node, "SIGKILL");
+  for (const node of nodes) await cluster.ended(node);
 }
 
 test("a node that missed a removal and coordinates after a restart of all does not fence the removed machine", async (t) => {
-  const { field, one, two, three, four } = await threeOfFour(t, { "dc-deadtime": "1s" });
-  await does(field, one, ...adding("n4", 4));
-  field.start(four);
-  await field.together(one, two, three, four);
-  await eventually(async () => /4 of 4 votes/.test(await does(field, two, "status")), "the vote of n4");
-  await stop(field, one);
-  await field.together(two, three, four);
-  assert.match((await field.systole(two, "member", "remove", "n4")).err, /vote does not count any more/);
-  await stop(field, four);
-  await field.together(two, three);
-  await does(field, two, "member", "remove", "n4");
-  assert.equal(pendingRosterChanges(await cibOf(field, two)).length, 1, "the file of n1");
-  await does(field, two, "property", "set", "dc-deadtime", "5min");
+  const { field: cluster, one, two, three, four } = await threeOfFour(t, { "dc-deadtime": "1s" });
+  await mustRun(cluster, one, ...memberAddArgs("n4", 4));
+  cluster.start(four);
+  await cluster.together(one, two, three, four);
+  await eventually(async () => /4 of 4 votes/.test(await mustRun(cluster, two, "status")), "the vote of n4");
+  await stop(cluster, one);
+  await cluster.together(two, three, four);
+  assert.match((await cluster.systole(two, "member", "remove", "n4")).err, /vote does not count any more/);
+  await stop(cluster, four);
+  await cluster.together(two, three);
+  await mustRun(cluster, two, "member", "remove", "n4");
+  assert.equal(pendingRosterChanges(await cibOf(cluster, two)).length, 1, "the file of n1");
+  await mustRun(cluster, two, "property", "set", "dc-deadtime", "5min");
 
-  await killAll(field, two, three);
-  const since = field.watch.events.length;
-  for (const node of [one, two, three]) field.start(node);
-  await field.together(one, two, three);
-  await does(field, two, "property", "set", "dc-deadtime", "1s");
+  await killAll(cluster, two, three);
+  const since = cluster.watch.events.length;
+  for (const node of [one, two, three]) cluster.start(node);
+  await cluster.together(one, two, three);
+  await mustRun(cluster, two, "property", "set", "dc-deadtime", "1s");
   // An unclean node would block this until it is fenced.
-  await does(field, one, "resource", "create", "later", "dummy");
+  await mustRun(cluster, one, "resource", "create", "later", "dummy");
   assert.deepEqual(namesIn(one), ["n1", "n2", "n3"]);
-  assert.deepEqual(pendingRosterChanges(await cibOf(field, one)), []);
+  assert.deepEqual(pendingRosterChanges(await cibOf(cluster, one)), []);
   assert.deepEqual(
-    field.watch.events.slice(since).filter(({ node }) => node === "n4"),
+    cluster.watch.events.slice(since).filter(({ node }) => node === "n4"),
     [],
   );
 
   // With its old files, the removed machine learns that it was removed, and stops.
-  const logged = field.log(four, 10_000).length;
-  field.start(four);
-  assert.equal(await field.ended(four), EXIT.config, field.log(four));
+  const logged = cluster.log(four, 10_000).length;
+  cluster.start(four);
+  assert.equal(await cluster.ended(four), EXIT.config, cluster.log(four));
   // With an old key it cannot decrypt that message, but it sees that the others are alive.
-  await does(field, one, "key", "change");
-  field.start(four);
+  await mustRun(cluster, one, "key", "change");
+  cluster.start(four);
   await eventually(
-    async () => /another cluster key/.test((await field.systole(four, "status")).out),
+    async () => /another cluster key/.test((await cluster.systole(four, "status")).out),
     "a dropped notice",
   );
   assert.doesNotMatch(
-    (await field.systole(four, "status")).out + field.log(four, 10_000).slice(logged),
+    (await cluster.systole(four, "status")).out + cluster.log(four, 10_000).slice(logged),
     /fence confirm/,
   );
-  assert.equal(JSON.parse(await does(field, one, ...adding("n5", 5), "--json")).id, 5, "the id of n4 is not reused");
+  assert.equal(
+    JSON.parse(await mustRun(cluster, one, ...memberAddArgs("n5", 5), "--json")).id,
+    5,
+    "the id of n4 is not reused",
+  );
 });
 
 test("a node that missed an addition lets the new node in after a restart of all, and a node that never started is not fenced", async (t) => {
-  const { field, one, two, three, four } = await threeOfFour(t);
-  await stop(field, one);
-  await field.together(two, three);
-  await does(field, two, ...adding("n4", 4));
-  await does(field, two, ...adding("n5", 5));
-  await killAll(field, two, three);
-  for (const node of [four, two, three]) field.start(node);
-  await field.together(two, three, four);
-  field.start(one);
-  await field.together(one, two, three, four);
+  const { field: cluster, one, two, three, four } = await threeOfFour(t);
+  await stop(cluster, one);
+  await cluster.together(two, three);
+  await mustRun(cluster, two, ...memberAddArgs("n4", 4));
+  await mustRun(cluster, two, ...memberAddArgs("n5", 5));
+  await killAll(cluster, two, three);
+  for (const node of [four, two, three]) cluster.start(node);
+  await cluster.together(two, three, four);
+  cluster.start(one);
+  await cluster.together(one, two, three, four);
   await eventually(() => namesIn(one).length === 5 && namesIn(four).length === 5, "the files of n1 and n4");
-  await eventually(() => stateOf(field, one, "n5") === "offline", "n5 counts as down");
+  await eventually(() => stateOf(cluster, one, "n5") === "offline", "n5 counts as down");
 });
 
 test("neither member add nor member remove marks an unseen node as down", async (t) => {
-  const { field, one, two, three } = await threeOfFour(t, { "dc-deadtime": "10min" });
-  await killAll(field, one, two, three);
-  for (const node of [one, two]) field.start(node);
-  await field.together(one, two);
-  await does(field, one, ...adding("n3", 3));
-  assert.match((await field.systole(one, ...adding("other", 3))).err, /n3 has this address/);
-  assert.equal((await field.systole(one, "member", "remove", "n3")).code, EXIT.failed);
-  assert.doesNotMatch(await does(field, one, "cib", "query"), /<node_state id="3"/);
-  await does(field, one, "fence", "confirm", "n3", "--yes");
-  await does(field, one, "member", "remove", "n3");
+  const { field: cluster, one, two, three } = await threeOfFour(t, { "dc-deadtime": "10min" });
+  await killAll(cluster, one, two, three);
+  for (const node of [one, two]) cluster.start(node);
+  await cluster.together(one, two);
+  await mustRun(cluster, one, ...memberAddArgs("n3", 3));
+  assert.match((await cluster.systole(one, ...memberAddArgs("other", 3))).err, /n3 has this address/);
+  assert.equal((await cluster.systole(one, "member", "remove", "n3")).code, EXIT.failed);
+  assert.doesNotMatch(await mustRun(cluster, one, "cib", "query"), /<node_state id="3"/);
+  await mustRun(cluster, one, "fence", "confirm", "n3", "--yes");
+  await mustRun(cluster, one, "member", "remove", "n3");
 });
 
 test("a node whose file cannot be written works with the new list, and writes it later", async (t) => {
-  const { field, one, two, three, four } = await threeOfFour(t);
-  await stop(field, three);
-  await field.together(one, two);
-  await does(field, one, ...adding("n4", 4));
+  const { field: cluster, one, two, three, four } = await threeOfFour(t);
+  await stop(cluster, three);
+  await cluster.together(one, two);
+  await mustRun(cluster, one, ...memberAddArgs("n4", 4));
   // A directory at the path of the new file makes the write fail, even for root.
   mkdirSync(`${three.configPath}.new`);
-  for (const node of [three, four]) field.start(node);
-  await field.together(one, two, three, four);
+  for (const node of [three, four]) cluster.start(node);
+  await cluster.together(one, two, three, four);
   // Checks the log, because the event may occur before the test subscribes to this node.
-  await eventually(() => field.log(three, 100).includes('"code":"files-unwritten"'), "the failed write");
-  assert.match(await does(field, one, "status"), /file of n3/);
+  await eventually(() => cluster.log(three, 100).includes('"code":"files-unwritten"'), "the failed write");
+  assert.match(await mustRun(cluster, one, "status"), /file of n3/);
   rmdirSync(`${three.configPath}.new`);
-  await eventually(async () => pendingRosterChanges(await cibOf(field, one)).length === 0, "the file of n3");
+  await eventually(async () => pendingRosterChanges(await cibOf(cluster, one)).length === 0, "the file of n3");
   assert.deepEqual(namesIn(three), ["n1", "n2", "n3", "n4"]);
-  assert.equal(rosterOf(await cibOf(field, one))?.nodes.length, 4);
+  assert.equal(rosterOf(await cibOf(cluster, one))?.nodes.length, 4);
 });
 
 test("a key change interrupted by a restart of all nodes completes by itself, with one key everywhere", async (t) => {
-  const { field, one, two, three } = await threeOfFour(t);
+  const { field: cluster, one, two, three } = await threeOfFour(t);
   const nodes = [one, two, three];
-  const changing = field.systole(two, "key", "change");
+  const changing = cluster.systole(two, "key", "change");
   // No delay, to kill the nodes while the key is being distributed. The command may still finish first; the outcome must be the same.
   const before = keyFingerprint(readKeyFile(keyFileOf(one)));
   const hasBegun = () => existsSync(`${keyFileOf(one)}.next`) || keyFingerprint(readKeyFile(keyFileOf(one))) !== before;
@@ -133,11 +137,11 @@ test("a key change interrupted by a restart of all nodes completes by itself, wi
   });
   while (!hasBegun() && !isOver) await setImmediate();
   assert.ok(hasBegun());
-  await killAll(field, ...nodes);
-  for (const node of nodes) field.start(node);
-  await field.together(...nodes);
+  await killAll(cluster, ...nodes);
+  for (const node of nodes) cluster.start(node);
+  await cluster.together(...nodes);
   const { change } = await eventually(async () => {
-    const state = keyStateOf(await cibOf(field, one));
+    const state = keyStateOf(await cibOf(cluster, one));
     return !isUnderWay(state.change) && state;
   }, "the end of the change");
   const wanted = change?.phase === "done" ? change.fingerprint : before;
@@ -145,26 +149,27 @@ test("a key change interrupted by a restart of all nodes completes by itself, wi
     assert.equal(keyFingerprint(readKeyFile(keyFileOf(node))), wanted);
     await eventually(() => !["next", "last"].some((end) => existsSync(`${keyFileOf(node)}.${end}`)), "one key file");
   }
-  await does(field, three, "key", "change");
+  await mustRun(cluster, three, "key", "change");
 });
 
 test("a newer invitation on any node, or a new key, revokes a token; a token is read from stdin or a file", async (t) => {
-  const { field, one, two } = await threeOfFour(t);
-  const invite = async (node: FieldNode) => JSON.parse(await does(field, node, "cluster", "invite", "--json")).token;
-  const directory = join(field.directory, "new");
+  const { field: cluster, one, two } = await threeOfFour(t);
+  const invite = async (node: ClusterNode) =>
+    JSON.parse(await mustRun(cluster, node, "cluster", "invite", "--json")).token;
+  const directory = join(cluster.directory, "new");
   const machine = ["--node", "new", "--dir", directory, "--no-start"];
   const flags = [...machine, "--address", "127.0.0.1:7001", "--address", "127.0.0.1:7002"];
   const joins = async (...words: string[]) =>
-    (await field.systole(undefined, "cluster", "join", ...words, ...flags)).code === 0;
+    (await cluster.systole(undefined, "cluster", "join", ...words, ...flags)).code === 0;
 
   const first = await invite(one);
   const second = await invite(two);
   assert.equal(await joins(first), false);
-  await does(field, one, "key", "change");
+  await mustRun(cluster, one, "key", "change");
   assert.equal(await joins(second), false);
-  assert.doesNotMatch(await does(field, one, "member", "list"), /new/);
+  assert.doesNotMatch(await mustRun(cluster, one, "member", "list"), /new/);
 
-  const file = join(field.directory, "token");
+  const file = join(cluster.directory, "token");
   writeFileSync(file, `\ufeff${await invite(one)}\r\n`);
   assert.equal(await joins(file, "--token-file", file), false, "two tokens");
   assert.equal(await joins("--token-file", "/dev/zero"), false);

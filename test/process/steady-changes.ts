@@ -4,15 +4,15 @@ import assert from "node:assert/strict";
 import { setInterval } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts";
-import type { Field, FieldNode } from "./field.ts";
+import type { ClusterNode, ProcessCluster } from "./field.ts";
 
 /** Minimum interval between changes, because the nodes share their machine. */
 const PAUSE_MS = 100;
 const NAME = "steady-count";
 const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
 
-function put(field: Field, { name }: FieldNode, count: number): Promise<void> | undefined {
-  const client = field.watch.client(name);
+function put(cluster: ProcessCluster, { name }: ClusterNode, count: number): Promise<void> | undefined {
+  const client = cluster.watch.client(name);
   const element: Element = { name: "nvpair", attributes: { id: NAME, name: NAME, value: `${count}` }, children: [] };
   return client && change(client, [{ edit: "put", parent: OPTIONS, element }], "count");
 }
@@ -24,14 +24,14 @@ function valueIn(element: Element): string | undefined {
 
 /** Makes changes until `stop` is called, and counts the acknowledgements per node. */
 export class SteadyChanges {
-  readonly #field: Field;
+  readonly #cluster: ProcessCluster;
   readonly #acknowledged = new Map<string, number>();
   readonly #work: Promise<void>;
   #count = 0;
   #isOver = false;
 
-  constructor(field: Field) {
-    this.#field = field;
+  constructor(cluster: ProcessCluster) {
+    this.#cluster = cluster;
     this.#work = this.#run();
   }
 
@@ -39,8 +39,8 @@ export class SteadyChanges {
     for await (const _ of setInterval(PAUSE_MS)) {
       if (this.#isOver) return;
       this.#count += 1;
-      const node = this.#field.nodes[this.#count % this.#field.nodes.length];
-      const answer = node && put(this.#field, node, this.#count);
+      const node = this.#cluster.nodes[this.#count % this.#cluster.nodes.length];
+      const answer = node && put(this.#cluster, node, this.#count);
       if (node === undefined || answer === undefined) continue;
       // An exiting node or a partition without quorum refuses the change.
       const isDone = await answer.then(
@@ -51,26 +51,26 @@ export class SteadyChanges {
     }
   }
 
-  acknowledgedBy({ name }: FieldNode): number {
+  acknowledgedBy({ name }: ClusterNode): number {
     return this.#acknowledged.get(name) ?? 0;
   }
 
   /** Waits for more changes to succeed through each of these nodes. */
-  async goesOn(...nodes: readonly FieldNode[]): Promise<void> {
+  async goesOn(...nodes: readonly ClusterNode[]): Promise<void> {
     const before = nodes.map((node) => this.acknowledgedBy(node));
     const isOn = (): boolean => nodes.every((node, at) => this.acknowledgedBy(node) > (before[at] ?? 0));
-    await this.#field.until("changes go through each node", () => isOn() || undefined);
+    await this.#cluster.until("changes go through each node", () => isOn() || undefined);
   }
 
   /** Makes a last change, which all nodes must have. */
   async stop(): Promise<void> {
     this.#isOver = true;
     await this.#work;
-    const [first] = this.#field.nodes;
+    const [first] = this.#cluster.nodes;
     assert.ok(first);
-    await put(this.#field, first, this.#count + 1);
-    for (const node of this.#field.nodes) {
-      const { element } = await this.#field.client(node).call("cib-query", { section: "configuration" });
+    await put(this.#cluster, first, this.#count + 1);
+    for (const node of this.#cluster.nodes) {
+      const { element } = await this.#cluster.client(node).call("cib-query", { section: "configuration" });
       assert.equal(valueIn(element), `${this.#count + 1}`, node.name);
     }
   }

@@ -5,7 +5,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { Field } from "./field.ts";
+import { ProcessCluster } from "./field.ts";
 
 /** Prefers n2, then n3. Vetoes while there is a file `lag`. */
 const PAIR = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -37,28 +37,28 @@ export default defineResourceAgent({
 `;
 
 test("a veto keeps the primary, and actions run on the named node", async (t) => {
-  const field = await Field.create(t);
-  const [one, two, three] = field.nodes;
+  const cluster = await ProcessCluster.create(t);
+  const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
   const run = async (line: string, code = 0, on = one): Promise<string> => {
-    const ran = await field.systole(on, ...line.split(" "));
+    const ran = await cluster.systole(on, ...line.split(" "));
     assert.equal(ran.code, code, `systole ${line}\n${ran.out}${ran.err}`);
     return ran.out + ran.err;
   };
   const promotedOn = (node: string) =>
     eventually(async () => (await run("resource list")).includes(` Promoted ${node}`), `${node} is promoted`);
-  const directory = join(field.directory, "marks");
+  const directory = join(cluster.directory, "marks");
   mkdirSync(directory);
   writeFileSync(join(directory, "lag"), "");
-  writeFileSync(join(field.directory, "pair.ts"), PAIR);
+  writeFileSync(join(cluster.directory, "pair.ts"), PAIR);
   await run("property set stonith-enabled false");
   await run("plugin add ./pair.ts --yes");
   await run(`resource create db pair --promotable --param directory=${directory}`);
   await promotedOn("n2");
 
-  const since = field.watch.events.length;
+  const since = cluster.watch.events.length;
   const history = await run("cib history --json");
   assert.match(await run("standby n2", 1), /n3 lags behind n2.*--force/s);
   assert.match(await run("resource move db n1 --promoted", 1), /n1 lags behind n2/);
@@ -69,7 +69,7 @@ test("a veto keeps the primary, and actions run on the named node", async (t) =>
   assert.match(await run("resource action db fail --node n2", 1), /no room/);
   assert.match(await run("resource action db hang --node n2 --timeout 300ms --json", 69), /"timeout"/);
   assert.match(await run("events"), /asks for the action "reinit" of db on n3/);
-  const disturbed = field.watch.events.slice(since).filter(({ code }) => /^(demote|stop)|fail/.test(code));
+  const disturbed = cluster.watch.events.slice(since).filter(({ code }) => /^(demote|stop)|fail/.test(code));
   assert.deepEqual(disturbed, []);
 
   await run("standby n2 --force --wait");

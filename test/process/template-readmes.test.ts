@@ -82,11 +82,11 @@ test("the promotable agent keeps a write through a switchover and a crash", {
   const [move = "", remove = ""] = moveAndDelete.split("\n");
   const first = 20_000 + (process.pid % 10_000);
   const ports = [first, first + 1, first + 2];
-  const ask = (port: number | undefined, command: string) =>
+  const query = (port: number | undefined, command: string) =>
     shell(project, `REDISCLI_AUTH=change-me redis-cli -p ${port} ${command} || true`);
   const replicated = () =>
     eventually(async () => {
-      const infos = await Promise.all(ports.map((port) => ask(port, "INFO replication")));
+      const infos = await Promise.all(ports.map((port) => query(port, "INFO replication")));
       assert.equal(infos.filter((info) => info.includes("master_link_status:up")).length, 2);
       assert.doesNotMatch(await shell(project, "systole status | sed /^Recent/q"), /follows no primary/);
       return ports[infos.findIndex((info) => info.includes("role:master"))];
@@ -96,13 +96,13 @@ test("the promotable agent keeps a write through a switchover and a crash", {
     create.replace(/:700([123])/g, (_, node) => `:${ports[Number(node) - 1]}`),
   );
   const primary = await replicated();
-  assert.equal(await ask(primary, "SET patient 42"), "OK\n");
+  assert.equal(await query(primary, "SET patient 42"), "OK\n");
   await shell(project, move);
   const next = await replicated();
   assert.notEqual(next, primary);
-  assert.equal(await ask(next, "GET patient"), "42\n");
-  await ask(next, "SHUTDOWN NOSAVE");
-  assert.equal(await ask(await replicated(), "GET patient"), "42\n");
+  assert.equal(await query(next, "GET patient"), "42\n");
+  await query(next, "SHUTDOWN NOSAVE");
+  assert.equal(await query(await replicated(), "GET patient"), "42\n");
   await shell(project, remove);
 });
 

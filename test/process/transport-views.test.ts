@@ -12,11 +12,11 @@ import { Worker } from "node:worker_threads";
 import type { View } from "../../runtime/kernel/membership/view.ts";
 import type { FromNetwork, NetworkNode, NetworkStart, ToNetwork } from "../../runtime/node/network/worker-protocol.ts";
 
-const PULSE = new URL("../../dist/pulse.mjs", import.meta.url);
+const NETWORK_THREAD = new URL("../../dist/pulse.mjs", import.meta.url);
 const TRANSPORT = fileURLToPath(new URL("../conformance/ring-transport.ts", import.meta.url));
 
-const folder = mkdtempSync(join(tmpdir(), "systole-views-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-views-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 /** Nodes at ports that were free a moment ago. */
 async function makeNodes(names: readonly string[]): Promise<NetworkNode[]> {
@@ -31,7 +31,7 @@ async function makeNodes(names: readonly string[]): Promise<NetworkNode[]> {
   return nodes;
 }
 
-function startPulse(self: NetworkNode, nodes: readonly NetworkNode[]): Worker {
+function startNetworkThread(self: NetworkNode, nodes: readonly NetworkNode[]): Worker {
   const start: NetworkStart = {
     cluster: "views",
     key: new Uint8Array(32).fill(7),
@@ -45,17 +45,17 @@ function startPulse(self: NetworkNode, nodes: readonly NetworkNode[]): Worker {
     watchdog: { device: "/dev/watchdog" },
     transport: { name: "ring-transport", parameters: {} },
     plugins: [TRANSPORT],
-    pluginsBase: folder,
-    stateDirectory: join(folder, self.id),
+    pluginsBase: directory,
+    stateDirectory: join(directory, self.id),
   };
-  return new Worker(PULSE, { workerData: start, execArgv: [] });
+  return new Worker(NETWORK_THREAD, { workerData: start, execArgv: [] });
 }
 
 /** The first view of this size that the transport reports as quorate. */
-function quorateView(pulse: Worker, size: number): Promise<View> {
+function quorateView(thread: Worker, size: number): Promise<View> {
   return new Promise((resolve, reject) => {
-    pulse.on("error", reject);
-    pulse.on("message", (message: FromNetwork) => {
+    thread.on("error", reject);
+    thread.on("message", (message: FromNetwork) => {
       if (message.type === "failed") reject(new Error(message.message));
       if (message.type !== "view") return;
       const { members, backendQuorate } = message.view;
@@ -66,10 +66,10 @@ function quorateView(pulse: Worker, size: number): Promise<View> {
 
 test("the network thread adopts a transport's views and quorum state", { timeout: 120_000 }, async () => {
   const nodes = await makeNodes(["n1", "n2", "n3"]);
-  const pulses = nodes.slice(0, 2).map((node) => startPulse(node, nodes));
-  const [first, second] = await Promise.all(pulses.map((pulse) => quorateView(pulse, 2)));
+  const threads = nodes.slice(0, 2).map((node) => startNetworkThread(node, nodes));
+  const [first, second] = await Promise.all(threads.map((thread) => quorateView(thread, 2)));
   assert.deepEqual(first, second);
   const close: ToNetwork = { type: "close" };
-  for (const pulse of pulses) pulse.postMessage(close);
-  await Promise.all(pulses.map((pulse) => once(pulse, "exit")));
+  for (const thread of threads) thread.postMessage(close);
+  await Promise.all(threads.map((thread) => once(thread, "exit")));
 });

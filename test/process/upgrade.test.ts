@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { readStatus } from "../../runtime/client/read-status.ts";
-import { configuration, dummy, Field, type FieldNode, PROGRAM } from "./field.ts";
+import { type ClusterNode, configuration, dummy, PROGRAM, ProcessCluster } from "./field.ts";
 import { SteadyChanges } from "./steady-changes.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");
@@ -16,111 +16,119 @@ const RELEASES = join(PROJECT, "../shared/compat");
 const BUILD = /^build-(\w+)\.tar\.gz$/;
 
 /** Nodes of ebed24a mistake a busy machine for a slow disk, and exit. */
-const PATIENT = { detectionTimeoutMs: 2_500, mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
+const LONG_TIMEOUTS = { detectionTimeoutMs: 2_500, mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
 
 const builds = existsSync(RELEASES) ? readdirSync(RELEASES).filter((name) => BUILD.test(name)) : [];
 
 /** Unpacks a release where it can resolve its dependencies. */
-function unpack(field: Field, build: string): string {
-  const folder = join(field.directory, "earlier");
-  mkdirSync(folder);
-  const { status, stderr } = spawnSync("tar", ["-xzf", join(RELEASES, build), "-C", folder]);
+function unpack(cluster: ProcessCluster, build: string): string {
+  const directory = join(cluster.directory, "earlier");
+  mkdirSync(directory);
+  const { status, stderr } = spawnSync("tar", ["-xzf", join(RELEASES, build), "-C", directory]);
   assert.equal(status, 0, String(stderr));
-  symlinkSync(join(PROJECT, "node_modules"), join(folder, "node_modules"));
-  return join(folder, "dist/systole.mjs");
+  symlinkSync(join(PROJECT, "node_modules"), join(directory, "node_modules"));
+  return join(directory, "dist/systole.mjs");
 }
 
-async function restart(field: Field, node: FieldNode, program: string): Promise<void> {
-  field.signal(node, "SIGTERM");
-  assert.equal(await field.ended(node), 0, field.log(node));
-  field.start(node, {}, program);
-  await field.together(...field.nodes);
+async function restart(cluster: ProcessCluster, node: ClusterNode, program: string): Promise<void> {
+  cluster.signal(node, "SIGTERM");
+  assert.equal(await cluster.ended(node), 0, cluster.log(node));
+  cluster.start(node, {}, program);
+  await cluster.together(...cluster.nodes);
 }
 
 /** Powers off the node that runs `app`. It must be fenced, and `app` must fail over, and fail back when the node returns. */
-async function failOver(field: Field, victim: FieldNode, coordinator: FieldNode, program: string): Promise<void> {
+async function failOver(
+  cluster: ProcessCluster,
+  victim: ClusterNode,
+  coordinator: ClusterNode,
+  program: string,
+): Promise<void> {
   const prefer = `<rsc_location id="prefer" rsc="app" node="${victim.name}" score="50"/>`;
-  await field.give(coordinator, configuration(field, { resources: dummy("app"), constraints: prefer }));
-  await field.runs(coordinator, "app", (on) => on === victim.name);
-  assert.equal((await readStatus(field.client(coordinator))).localNode, coordinator.name);
-  const since = field.watch.events.length;
-  await field.powerOff(victim);
-  await field.event(`${victim.name} is fenced`, since, ({ code, node }) => code === "fenced" && node === victim.name);
-  await field.runs(coordinator, "app", (on) => on !== victim.name);
-  field.start(victim, {}, program);
-  await field.together(...field.nodes);
-  await field.runs(coordinator, "app", (on) => on === victim.name);
+  await cluster.give(coordinator, configuration(cluster, { resources: dummy("app"), constraints: prefer }));
+  await cluster.runs(coordinator, "app", (on) => on === victim.name);
+  assert.equal((await readStatus(cluster.client(coordinator))).localNode, coordinator.name);
+  const since = cluster.watch.events.length;
+  await cluster.powerOff(victim);
+  await cluster.event(`${victim.name} is fenced`, since, ({ code, node }) => code === "fenced" && node === victim.name);
+  await cluster.runs(coordinator, "app", (on) => on !== victim.name);
+  cluster.start(victim, {}, program);
+  await cluster.together(...cluster.nodes);
+  await cluster.runs(coordinator, "app", (on) => on === victim.name);
 }
 
-function coordinatorOf(field: Field, node: FieldNode): string | undefined {
-  return field.status(node)?.coordinator;
+function coordinatorOf(cluster: ProcessCluster, node: ClusterNode): string | undefined {
+  return cluster.status(node)?.coordinator;
 }
 
 if (builds.length === 0) test("nodes of two releases form one cluster", { skip: `missing: ${RELEASES}` }, () => {});
 
 for (const build of builds) {
   test(`nodes of ${BUILD.exec(build)?.[1]} and of this release form one cluster, and each fences the other`, async (t) => {
-    const field = await Field.create(t, { config: PATIENT });
-    const [one, two, three] = field.nodes;
+    const cluster = await ProcessCluster.create(t, { config: LONG_TIMEOUTS });
+    const [one, two, three] = cluster.nodes;
     assert.ok(one && two && three);
-    const earlier = unpack(field, build);
+    const earlier = unpack(cluster, build);
 
-    for (const node of field.nodes) field.start(node, {}, earlier);
-    await field.together(...field.nodes);
-    await field.give(one, configuration(field));
-    await field.runs(one, "app");
-    const changes = new SteadyChanges(field);
+    for (const node of cluster.nodes) cluster.start(node, {}, earlier);
+    await cluster.together(...cluster.nodes);
+    await cluster.give(one, configuration(cluster));
+    await cluster.runs(one, "app");
+    const changes = new SteadyChanges(cluster);
 
-    await restart(field, three, PROGRAM);
-    await changes.goesOn(...field.nodes);
-    assert.notEqual(coordinatorOf(field, one), "n3", "who joined last does not coordinate");
-    await failOver(field, three, one, PROGRAM);
+    await restart(cluster, three, PROGRAM);
+    await changes.goesOn(...cluster.nodes);
+    assert.notEqual(coordinatorOf(cluster, one), "n3", "who joined last does not coordinate");
+    await failOver(cluster, three, one, PROGRAM);
 
-    await restart(field, one, PROGRAM);
-    await restart(field, two, earlier);
-    await changes.goesOn(...field.nodes);
-    assert.notEqual(coordinatorOf(field, one), "n2");
-    await failOver(field, two, one, earlier);
+    await restart(cluster, one, PROGRAM);
+    await restart(cluster, two, earlier);
+    await changes.goesOn(...cluster.nodes);
+    assert.notEqual(coordinatorOf(cluster, one), "n2");
+    await failOver(cluster, two, one, earlier);
 
-    await restart(field, two, PROGRAM);
-    await field.runs(one, "app", (on) => on === "n2");
+    await restart(cluster, two, PROGRAM);
+    await cluster.runs(one, "app", (on) => on === "n2");
     await changes.stop();
   });
 }
 
 test("a node restarts while its services keep running, and the others are managed meanwhile", async (t) => {
-  const field = await Field.create(t, { config: { detectionTimeoutMs: 2_000 } });
-  const [one, two, three] = field.nodes;
+  const cluster = await ProcessCluster.create(t, { config: { detectionTimeoutMs: 2_000 } });
+  const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
-  const home = (id: string, node: FieldNode) =>
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  const home = (id: string, node: ClusterNode) =>
     `<rsc_location id="home-${id}" rsc="${id}" node="${node.name}" score="50"/>`;
   const resources = `${dummy("stays")}${dummy("other", "500ms")}`;
-  await field.give(one, configuration(field, { resources, constraints: home("stays", three) + home("other", two) }));
-  await field.runs(one, "stays", (on) => on === "n3");
-  await field.runs(one, "other", (on) => on === "n2");
+  await cluster.give(
+    one,
+    configuration(cluster, { resources, constraints: home("stays", three) + home("other", two) }),
+  );
+  await cluster.runs(one, "stays", (on) => on === "n3");
+  await cluster.runs(one, "other", (on) => on === "n2");
 
-  const since = field.watch.events.length;
-  const stopped = await field.systole(three, "stop", "--keep-services");
+  const since = cluster.watch.events.length;
+  const stopped = await cluster.systole(three, "stop", "--keep-services");
   assert.equal(stopped.code, 0, stopped.err);
-  await field.together(one, two);
-  const moved = await field.systole(one, "resource", "move", "other", "n1");
+  await cluster.together(one, two);
+  const moved = await cluster.systole(one, "resource", "move", "other", "n1");
   assert.equal(moved.code, 0, moved.err);
-  field.start(three);
-  await field.together(...field.nodes);
-  await field.runs(one, "stays", (on) => on === "n3");
-  const status = await field.systole(one, "status");
+  cluster.start(three);
+  await cluster.together(...cluster.nodes);
+  await cluster.runs(one, "stays", (on) => on === "n3");
+  const status = await cluster.systole(one, "status");
   assert.doesNotMatch(status.out, /maintenance/);
-  const about = field.watch.events
+  const about = cluster.watch.events
     .slice(since)
     .filter(({ resource, code }) => resource === "stays" && /^(start|stop)/.test(code));
   assert.deepEqual(about, []);
-  assert.ok(!field.watch.events.slice(since).some(({ code }) => /fence/.test(code)));
+  assert.ok(!cluster.watch.events.slice(since).some(({ code }) => /fence/.test(code)));
 
   // It does not come back.
-  assert.equal((await field.systole(three, "stop", "--keep-services")).code, 0);
-  const fenced = await field.systole(one, "fence", "n3", "--yes");
+  assert.equal((await cluster.systole(three, "stop", "--keep-services")).code, 0);
+  const fenced = await cluster.systole(one, "fence", "n3", "--yes");
   assert.equal(fenced.code, 0, fenced.err);
-  await field.runs(one, "stays", (on) => on !== "n3");
+  await cluster.runs(one, "stays", (on) => on !== "n3");
 });

@@ -3,34 +3,34 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { Field, type FieldNode, PROGRAM } from "./field.ts";
+import { type ClusterNode, PROGRAM, ProcessCluster } from "./field.ts";
 
 /** Starts three nodes without fencing, and returns a runner for commands that must succeed. */
-async function begin(t: Parameters<typeof Field.create>[0]): Promise<{
-  readonly field: Field;
-  readonly one: FieldNode;
-  readonly run: (...words: readonly string[]) => Promise<string>;
+async function begin(t: Parameters<typeof ProcessCluster.create>[0]): Promise<{
+  readonly field: ProcessCluster;
+  readonly one: ClusterNode;
+  readonly run: (...args: readonly string[]) => Promise<string>;
 }> {
-  const field = await Field.create(t);
-  const [one] = field.nodes;
+  const cluster = await ProcessCluster.create(t);
+  const [one] = cluster.nodes;
   assert.ok(one);
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
-  const run = async (...words: readonly string[]): Promise<string> => {
-    const { code, out, err } = await field.systole(one, ...words);
-    assert.equal(code, 0, `systole ${words.join(" ")}\n${out}${err}`);
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  const run = async (...args: readonly string[]): Promise<string> => {
+    const { code, out, err } = await cluster.systole(one, ...args);
+    assert.equal(code, 0, `systole ${args.join(" ")}\n${out}${err}`);
     return out;
   };
   await run("property", "set", "stonith-enabled", "false");
-  return { field, one, run };
+  return { field: cluster, one, run };
 }
 
 test("a service is added, runs, and is removed without any XML", async (t) => {
-  const { field, one, run } = await begin(t);
-  const words = ["--param", "program=sleep", "--param", "arguments=1000", "--on", "n2,n3"];
-  assert.match(await run("resource", "create", "web", "process", ...words), /"web" runs on n2 now\.\n$/);
+  const { field: cluster, one, run } = await begin(t);
+  const args = ["--param", "program=sleep", "--param", "arguments=1000", "--on", "n2,n3"];
+  assert.match(await run("resource", "create", "web", "process", ...args), /"web" runs on n2 now\.\n$/);
 
-  const missing = await field.systole(one, "resource", "create", "bad", "process", "--param", "program=/none/such");
+  const missing = await cluster.systole(one, "resource", "create", "bad", "process", "--param", "program=/none/such");
   assert.equal(missing.code, 1);
   assert.match(missing.err, /Failed: \w+ of bad on [\s\S]*\/none\/such is not installed/);
 
@@ -40,23 +40,23 @@ test("a service is added, runs, and is removed without any XML", async (t) => {
 });
 
 test("a restart happens in place, including dependents", async (t) => {
-  const { field, run } = await begin(t);
+  const { field: cluster, run } = await begin(t);
   await run("resource", "create", "db", "dummy", "--group", "site");
   await run("resource", "create", "api", "dummy", "--group", "site");
-  const since = field.watch.events.length;
+  const since = cluster.watch.events.length;
   const [, home = ""] = /runs on (n\d) now/.exec(await run("resource", "restart", "db", "--reason", "new key")) ?? [];
   const plan = await run("resource", "restart", "db", "--plan");
   assert.match(plan, /^db: .* s of downtime \(estimate\)\.$/m);
-  const reason = await field.event("the reason", since, { code: "because", resource: "db" });
+  const reason = await cluster.event("the reason", since, { code: "because", resource: "db" });
   assert.equal(reason.text, `db is restarted on ${home}, because a restart was asked for`);
-  await field.event("api runs again", since, { code: "start-done", resource: "api", node: home });
-  const texts = field.watch.events.slice(since).map(({ text }) => text);
+  await cluster.event("api runs again", since, { code: "start-done", resource: "api", node: home });
+  const texts = cluster.watch.events.slice(since).map(({ text }) => text);
   assert.match(await run("cib", "history", "--limit", "1"), /new key \("db" will be restarted/);
   assert.ok(!texts.some((text) => text.includes("is moved")), texts.join("\n"));
 });
 
 test("with --wait, a change returns when its transition is done, and fails if that fails", async (t) => {
-  const { field, one, run } = await begin(t);
+  const { field: cluster, one, run } = await begin(t);
   const slow = ["dummy", "--param", "delay=1s", "--on", "n2,n3"];
   assert.match(await run("resource", "create", "db", ...slow, "--wait"), /"db" runs on n2 now/);
   assert.match(await run("standby", "n2", "--wait"), /^Done\.\n$/m);
@@ -69,7 +69,7 @@ test("with --wait, a change returns when its transition is done, and fails if th
   assert.match(await run("resource", "list"), /db .*Started n3\n/);
 
   await run("resource", "create", "web", "process", "--param", "program=sleep", "--param", "arguments=1000");
-  const broken = await field.systole(one, "resource", "update", "web", "--param", "program=/none/such", "--wait");
+  const broken = await cluster.systole(one, "resource", "update", "web", "--param", "program=/none/such", "--wait");
   assert.equal(broken.code, 1, broken.out);
   assert.match(broken.err, /Failed: \w+ of web on [\s\S]*\/none\/such is not installed/);
 });
@@ -81,6 +81,6 @@ test("bash completes commands with the script that the program prints", () => {
     COMP_LINE="systole resource resta"; COMP_POINT=\${#COMP_LINE}
     _systole
     echo "\${COMPREPLY[*]}"`;
-  const said = execFileSync("bash", ["--norc", "-c", script], { encoding: "utf8" });
-  assert.equal(said, "complete -o default -F _systole systole\nrestart\n");
+  const output = execFileSync("bash", ["--norc", "-c", script], { encoding: "utf8" });
+  assert.equal(output, "complete -o default -F _systole systole\nrestart\n");
 });

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Field } from "./field.ts";
+import { ProcessCluster } from "./field.ts";
 
 /** Prefers n1, then n2. A file `start-NODE` fails its start there, and `promote-NODE` makes it failed once it is promoted. */
 const FRAIL = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -28,20 +28,20 @@ export default defineResourceAgent({
 `;
 
 test("a command that waits exits with 0 only if the state is reached, and names the operation that failed", async (t) => {
-  const field = await Field.create(t);
-  const [one] = field.nodes;
+  const cluster = await ProcessCluster.create(t);
+  const [one] = cluster.nodes;
   assert.ok(one);
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
   const run = async (line: string, code = 0): Promise<string> => {
-    const ran = await field.systole(one, ...line.split(" "));
+    const ran = await cluster.systole(one, ...line.split(" "));
     assert.equal(ran.code, code, `systole ${line}\n${ran.out}${ran.err}`);
     return ran.out + ran.err;
   };
   const failure = async (line: string): Promise<string> => JSON.parse(await run(`${line} --json`, 1)).error.message;
-  const directory = join(field.directory, "faults");
+  const directory = join(cluster.directory, "faults");
   mkdirSync(directory);
-  writeFileSync(join(field.directory, "frail.ts"), FRAIL);
+  writeFileSync(join(cluster.directory, "frail.ts"), FRAIL);
   await run("property set stonith-enabled false");
   await run("plugin add ./frail.ts --yes");
   await run(`resource create db frail --promotable --param directory=${directory}`);

@@ -4,15 +4,15 @@ import { spawnSync } from "node:child_process";
 import { constants, openSync } from "node:fs";
 import { Socket } from "node:net";
 import { join } from "node:path";
-import type { Field, FieldNode } from "./field.ts";
+import type { ClusterNode, ProcessCluster } from "./field.ts";
 
 /** Waits until every node has announced its watchdog. */
-export async function promised(field: Field): Promise<void> {
-  const [first] = field.nodes;
+export async function waitForWatchdogs(cluster: ProcessCluster): Promise<void> {
+  const [first] = cluster.nodes;
   if (first === undefined) return;
   for (;;) {
-    const { out } = await field.systole(first, "cib", "query");
-    if (out.split('name="systole-watchdog"').length > field.nodes.length) return;
+    const { out } = await cluster.systole(first, "cib", "query");
+    if (out.split('name="systole-watchdog"').length > cluster.nodes.length) return;
   }
 }
 
@@ -28,7 +28,7 @@ export class FakeWatchdog {
   readonly #pipe: Socket;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(field: Field, node: FieldNode) {
+  constructor(cluster: ProcessCluster, node: ClusterNode) {
     this.path = join(node.directory, "watchdog");
     const { status, stderr } = spawnSync("mkfifo", ["-m", "600", this.path], { encoding: "utf8" });
     if (status !== 0) throw new Error(`mkfifo: ${stderr}`);
@@ -42,7 +42,7 @@ export class FakeWatchdog {
         // If this process was blocked, timers fire before the pending input is read.
         if (this.feedings !== feedings) return;
         this.resetMs = performance.now();
-        void field.powerOff(node);
+        void cluster.powerOff(node);
       };
       this.#timer = setTimeout(() => setTimeout(reset, LATE_MS), TIMEOUT_MS - LATE_MS);
     });

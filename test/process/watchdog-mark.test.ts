@@ -33,8 +33,8 @@ function boot(starts: number): string[] {
     }`;
   // Linux soon reuses namespace numbers. Here the number always appears reused.
   const script = `[ ! -e "$0" ] || sed -i "s/^pid:[^ ]*/$(readlink /proc/self/ns/pid)/" "$0"; "$@"`;
-  const words = [...MACHINE, "sh", "-c", script, mark, process.execPath, "--import", "tsx"];
-  const { stdout, stderr } = spawnSync("unshare", [...words, "--input-type=module", "--eval", code], {
+  const args = [...MACHINE, "sh", "-c", script, mark, process.execPath, "--import", "tsx"];
+  const { stdout, stderr } = spawnSync("unshare", [...args, "--input-type=module", "--eval", code], {
     encoding: "utf8",
   });
   assert.equal(stderr, "");

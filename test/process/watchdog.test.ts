@@ -3,46 +3,46 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { configuration, dummy, Field, type FieldNode, processesOf } from "./field.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster, processesOf } from "./field.ts";
 import { networksMissing } from "./networks.ts";
-import { FakeWatchdog, promised } from "./watchdog-fake.ts";
+import { FakeWatchdog, waitForWatchdogs } from "./watchdog-fake.ts";
 
 const skip = networksMissing() ?? false;
 
 async function begin(t: TestContext): Promise<{
-  readonly field: Field;
+  readonly field: ProcessCluster;
   readonly watchdogs: ReadonlyMap<string, FakeWatchdog>;
-  readonly victim: FieldNode;
-  readonly others: readonly FieldNode[];
+  readonly victim: ClusterNode;
+  readonly others: readonly ClusterNode[];
 }> {
-  const field = await Field.create(t, { networks: true, machines: true, losesNodes: true });
-  const watchdogs = new Map(field.nodes.map((node) => [node.name, new FakeWatchdog(field, node)]));
+  const cluster = await ProcessCluster.create(t, { networks: true, machines: true, losesNodes: true });
+  const watchdogs = new Map(cluster.nodes.map((node) => [node.name, new FakeWatchdog(cluster, node)]));
   t.after(() => {
     for (const watchdog of watchdogs.values()) watchdog.close();
   });
-  for (const node of field.nodes) {
-    field.configure(node, watchdogs.get(node.name)?.config);
-    field.start(node);
+  for (const node of cluster.nodes) {
+    cluster.configure(node, watchdogs.get(node.name)?.config);
+    cluster.start(node);
   }
-  await field.together(...field.nodes);
-  const [first] = field.nodes;
-  const coordinator = first && field.status(first)?.coordinator;
-  const victim = field.nodes.find((node) => node.name !== coordinator);
+  await cluster.together(...cluster.nodes);
+  const [first] = cluster.nodes;
+  const coordinator = first && cluster.status(first)?.coordinator;
+  const victim = cluster.nodes.find((node) => node.name !== coordinator);
   assert.ok(first && victim);
   const device = `<primitive id="watchdog" class="stonith" type="systole:watchdog"/>`;
   const prefer = `<rsc_location id="prefer" rsc="app" node="${victim.name}" score="50"/>`;
   const wanted = { fencing: device, constraints: prefer, resources: dummy("app") };
-  await field.give(first, configuration(field, wanted));
-  await field.runs(first, "app", (on) => on === victim.name);
-  await promised(field);
-  return { field, watchdogs, victim, others: field.nodes.filter((node) => node !== victim) };
+  await cluster.give(first, configuration(cluster, wanted));
+  await cluster.runs(first, "app", (on) => on === victim.name);
+  await waitForWatchdogs(cluster);
+  return { field: cluster, watchdogs, victim, others: cluster.nodes.filter((node) => node !== victim) };
 }
 
 test("a hung machine is reset by its watchdog before its service starts elsewhere", { skip }, async (t) => {
-  const { field, watchdogs, victim, others } = await begin(t);
-  const since = field.watch.events.length;
-  await field.freeze(victim);
-  const started = await field.event(
+  const { field: cluster, watchdogs, victim, others } = await begin(t);
+  const since = cluster.watch.events.length;
+  await cluster.freeze(victim);
+  const started = await cluster.event(
     "app elsewhere",
     since,
     ({ code, resource, node }) => code === "start-done" && resource === "app" && node !== victim.name,
@@ -50,28 +50,28 @@ test("a hung machine is reset by its watchdog before its service starts elsewher
   const startedMs = performance.now();
   const resetMs = watchdogs.get(victim.name)?.resetMs;
   assert.ok(resetMs !== undefined && resetMs < startedMs, `${victim.name} was not reset before ${started.text}`);
-  assert.deepEqual(await processesOf(field, victim, "sleep"), []);
+  assert.deepEqual(await processesOf(cluster, victim, "sleep"), []);
   for (const { name } of others) assert.equal(watchdogs.get(name)?.resetMs, undefined);
 
-  field.start(victim);
-  await field.together(...field.nodes);
+  cluster.start(victim);
+  await cluster.together(...cluster.nodes);
 });
 
 test("a partitioned node stops its service in time, is not reset, and rejoins", { skip }, async (t) => {
-  const { field, watchdogs, victim, others } = await begin(t);
-  const since = field.watch.events.length;
-  for (const link of [0, 1]) field.networks?.cable(victim.id, link, false);
-  const started = field.event(
+  const { field: cluster, watchdogs, victim, others } = await begin(t);
+  const since = cluster.watch.events.length;
+  for (const link of [0, 1]) cluster.networks?.cable(victim.id, link, false);
+  const started = cluster.event(
     "app elsewhere",
     since,
     ({ code, resource, node }) => code === "start-done" && resource === "app" && node !== victim.name,
   );
   await started;
-  assert.deepEqual(await processesOf(field, victim, "sleep"), []);
-  for (const link of [0, 1]) field.networks?.cable(victim.id, link, true);
-  await field.together(...field.nodes);
+  assert.deepEqual(await processesOf(cluster, victim, "sleep"), []);
+  for (const link of [0, 1]) cluster.networks?.cable(victim.id, link, true);
+  await cluster.together(...cluster.nodes);
   const [first] = others;
   assert.ok(first);
-  await field.runs(first, "app");
+  await cluster.runs(first, "app");
   for (const [name, { resetMs }] of watchdogs) assert.equal(resetMs, undefined, `${name} was reset`);
 });

@@ -10,8 +10,8 @@ import { createDatagramCodec } from "../../runtime/protocol/codec-datagram.ts";
 import { Random } from "../../runtime/sim/random.ts";
 import { mutated } from "../conformance/mutated.ts";
 import { runs } from "../runs.ts";
-import { CONVERSATION, type Heard, listen } from "../unit/plugins/comms/corosync/recorded.ts";
-import { keptBytes, MOST_GROWTH_BYTES } from "./memory.ts";
+import { CONVERSATION, listen, type RecordedCall } from "../unit/plugins/comms/corosync/recorded.ts";
+import { MAX_GROWTH_BYTES, retainedBytes } from "./memory.ts";
 
 const RUNS = Number(process.env["SYSTOLE_MUTATIONS"] ?? runs(20_000));
 /** Messages between two event loop turns, in which pending work can finish. */
@@ -50,14 +50,17 @@ const sealOf = (self: number, incarnation: number): DatagramCipher =>
   });
 
 /** Corrupts the numbers that the daemon reports. */
-function strange(numbers: Uint32Array, random: Random): Uint32Array {
+function corruptNumbers(numbers: Uint32Array, random: Random): Uint32Array {
   return numbers.map((number) => (random.chance(0.8) ? number : random.integer(0, 2 ** 32 - 1)));
 }
 
-function damaged(one: Heard, random: Random, peer: DatagramCipher): Heard {
+function damaged(one: RecordedCall, random: Random, peer: DatagramCipher): RecordedCall {
   if (one.what === "members") {
     const [all, left, joined] = one.lists;
-    return { ...one, lists: [strange(all, random), strange(left, random), strange(joined, random)] };
+    return {
+      ...one,
+      lists: [corruptNumbers(all, random), corruptNumbers(left, random), corruptNumbers(joined, random)],
+    };
   }
   if (one.what === "votes") return { ...one, info: one.info.map((byte) => (random.chance(0.9) ? byte : byte ^ 0xff)) };
   if (one.what !== "message") return { ...one, ring: random.chance(0.5) ? one.ring : `${random.integer(0, 99)}.a` };
@@ -88,11 +91,11 @@ test(`${RUNS} broken messages stop nobody, each is counted, and none is kept`, a
   for (let run = 0; run < RUNS; run += 1) {
     listener.hear(damaged(random.pick(random.chance(0.98) ? messages : others), random, peer));
     if (run % TURN === 0) await new Promise((resolve) => setImmediate(resolve));
-    if (run === Math.floor(RUNS / 10)) settledBytes = keptBytes();
+    if (run === Math.floor(RUNS / 10)) settledBytes = retainedBytes();
   }
   await new Promise((resolve) => setImmediate(resolve));
-  const grownBytes = keptBytes() - settledBytes;
-  assert.ok(grownBytes < MOST_GROWTH_BYTES, `${grownBytes} bytes more`);
+  const grownBytes = retainedBytes() - settledBytes;
+  assert.ok(grownBytes < MAX_GROWTH_BYTES, `${grownBytes} bytes more`);
   const warned = listener.logged.filter((line) => line.includes("Dropped"));
   assert.ok(warned.length < 40, `${warned.length} lines in the log`);
   for (const one of ["read", "invalid", "unknown-type", "wrong-key", "not-systole", "misdirected"])

@@ -14,13 +14,13 @@ import { Members } from "../../plugins/comms/heartbeat/members.ts";
 import { Random } from "../../runtime/sim/random.ts";
 import { IS_QUICK, runs } from "../runs.ts";
 import { KEYS, optionsOf } from "../unit/plugins/heartbeat/lan.ts";
-import { keptBytes, MOST_GROWTH_BYTES } from "./memory.ts";
+import { MAX_GROWTH_BYTES, retainedBytes } from "./memory.ts";
 
 const RUNS = Number(process.env["SYSTOLE_MUTATIONS"] ?? runs(20_000));
 /** Effects that one message may cause: the reply to a request for many messages, plus what was already due. */
-const MOST_EFFECTS = 600;
+const MAX_EFFECTS = 600;
 /** The short-lived member receives at most this many messages. */
-const LIFE = 100;
+const SHORT_LIVED_MESSAGES = 100;
 /** Messages between two event loop turns, in which zlib frees its failed streams. */
 const TURN = 1_000;
 /** The list of all nodes, at most 256. */
@@ -74,7 +74,7 @@ function damage(bytes: Uint8Array, random: Random): Buffer {
 }
 
 /** Adds a valid digest to a malformed message, in that message's format. */
-function guard(broken: Buffer, random: Random): Uint8Array {
+function withDigest(broken: Buffer, random: Random): Uint8Array {
   if (random.chance(0.05))
     return writeDatagram([{ name: "_compressed_payload", type: BINARY, value: deflateSync(broken) }], KEYS);
   const end = broken.lastIndexOf("%%%\n");
@@ -124,31 +124,31 @@ test(`${RUNS} broken messages stop nobody, each is counted, and none is kept`, a
   let [nowMs, lines, settledBytes, grownBytes] = [0, 0, 0, 0];
   for (let run = 0; run < RUNS; run += 1) {
     if (run % TURN === 0) await new Promise((resolve) => setImmediate(resolve));
-    if (run === Math.floor(RUNS / 10)) settledBytes = keptBytes();
+    if (run === Math.floor(RUNS / 10)) settledBytes = retainedBytes();
     // While the members are still in use.
-    if (run === RUNS - 1) grownBytes = keptBytes() - settledBytes;
+    if (run === RUNS - 1) grownBytes = retainedBytes() - settledBytes;
     const broken = damage(random.pick(CORPUS), random);
-    const bytes = random.chance(0.5) ? broken : random.chance(0.5) ? guard(broken, random) : nonsense(random);
+    const bytes = random.chance(0.5) ? broken : random.chance(0.5) ? withDigest(broken, random) : nonsense(random);
     const message = readDatagram(bytes, KEYS);
     const outcome = typeof message === "string" ? message : "read";
     outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
     nowMs += random.integer(0, 20);
     if (typeof message === "string")
       lines += countDrop(message, `192.0.2.${random.integer(0, 255)}`) === undefined ? 0 : 1;
-    if (run % LIFE === 0) all[1] = begin();
+    if (run % SHORT_LIVED_MESSAGES === 0) all[1] = begin();
     for (const members of all) {
       const input = typeof message === "string" ? ({ type: "tick" } as const) : ({ type: "message", message } as const);
       const effects = members.step(input, nowMs);
-      const said = effects.flatMap((effect) => (effect.type === "send" ? effect.fields : []));
-      assert.ok(effects.length <= MOST_EFFECTS, `${effects.length} effects`);
+      const sentFields = effects.flatMap((effect) => (effect.type === "send" ? effect.fields : []));
+      assert.ok(effects.length <= MAX_EFFECTS, `${effects.length} effects`);
       assert.equal(
-        said.find(({ value }) => value.length > LONGEST_FIELD),
+        sentFields.find(({ value }) => value.length > LONGEST_FIELD),
         undefined,
       );
       assert.ok(members.deadlineMs() > nowMs, "it would never sleep");
     }
   }
-  assert.ok(grownBytes < MOST_GROWTH_BYTES, `${grownBytes} bytes more`);
+  assert.ok(grownBytes < MAX_GROWTH_BYTES, `${grownBytes} bytes more`);
   assert.ok(lines < 600, `${lines} lines in the log`);
   const rare = IS_QUICK ? [] : (["unknown-key"] as const);
   for (const one of ["read", "foreign", "wrong-key", "malformed", "incomplete", ...rare] as const)

@@ -20,7 +20,7 @@ export const REGISTERS = 4;
 const REGISTERS_WITHOUT_PLAN = 2;
 
 /** The set of properties that the cluster writes. */
-const CLUSTERS_OWN = "systole-cluster";
+const CLUSTER_PROPERTY_SET = "systole-cluster";
 
 export const CLONED = "cache";
 export const CLONE = "cache-everywhere";
@@ -84,7 +84,7 @@ export function foundingCib(nodes: readonly NodeName[], register: string | undef
 
 /** The committed vote of the arbiter with this register. */
 function arbiterVote(register: string | undefined): Element[] {
-  return register === undefined ? [] : [pairs("cluster_property_set", CLUSTERS_OWN, { [ARBITER]: register })];
+  return register === undefined ? [] : [pairs("cluster_property_set", CLUSTER_PROPERTY_SET, { [ARBITER]: register })];
 }
 
 function nodesElement(nodes: readonly NodeName[]): Element {
@@ -124,9 +124,9 @@ export function readRegisters(cib: Element): number[] {
 }
 
 /** The properties that the cluster maintains itself: the voters. A replacement of the configuration must keep them. */
-export function clustersOwn(cib: Element): readonly Element[] {
+export function clusterManagedProperties(cib: Element): readonly Element[] {
   const options = childNamed(childNamed(cib, "configuration"), "crm_config");
-  return childrenNamed(options, "cluster_property_set").filter((set) => set.attributes["id"] === CLUSTERS_OWN);
+  return childrenNamed(options, "cluster_property_set").filter((set) => set.attributes["id"] === CLUSTER_PROPERTY_SET);
 }
 
 /** The first configuration that the operator applies, including the `kept` properties. */

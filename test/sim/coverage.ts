@@ -9,14 +9,14 @@ export class Coverage {
   readonly #faults = new Map<string, number>();
   readonly #setups = new Map<string, number>();
   readonly #operations = { ...NO_OPERATIONS };
-  #calm = 0;
+  #faultFree = 0;
   seeds = 0;
   violations = 0;
   #nodes = 0;
   #simulatedMs = 0;
   #views = 0;
   #fences = 0;
-  #changesAsked = 0;
+  #changesRequested = 0;
   #changesDone = 0;
   #datagrams = 0;
   #votesGiven = 0;
@@ -27,12 +27,12 @@ export class Coverage {
     this.#simulatedMs += result.simulatedMs;
     this.#views += result.counts.views;
     this.#fences += result.counts.fences;
-    this.#changesAsked += result.changesAsked;
+    this.#changesRequested += result.changesAsked;
     this.#changesDone += result.changesDone;
     this.#datagrams += result.datagrams;
     this.#votesGiven += result.votesGiven;
     this.violations += result.violations.length;
-    if (result.calm) this.#calm += 1;
+    if (result.calm) this.#faultFree += 1;
     const setup = setupName(result.setup);
     this.#setups.set(setup, (this.#setups.get(setup) ?? 0) + 1);
     for (const kind of OPERATION_KINDS) this.#operations[kind] += result.operations[kind];
@@ -49,11 +49,11 @@ export class Coverage {
       `setups: ${list([...this.#setups].sort())}`,
       `operations: ${list(Object.entries(this.#operations))}`,
       `faults: ${list(this.#faults)}`,
-      `coverage: ${this.seeds} seeds (${this.#calm} calm), ${this.#setups.size} of ${SETUPS.length} setups, ` +
+      `coverage: ${this.seeds} seeds (${this.#faultFree} calm), ${this.#setups.size} of ${SETUPS.length} setups, ` +
         `${(this.#nodes / Math.max(1, this.seeds)).toFixed(1)} nodes in the mean, ` +
         `${(this.#simulatedMs / 60_000).toFixed(0)} simulated minutes in ${seconds.toFixed(1)} s; ` +
         `${total} faults, ${this.#views} views, ${this.#fences} fences, ` +
-        `${this.#changesDone} of ${this.#changesAsked} changes acknowledged, ` +
+        `${this.#changesDone} of ${this.#changesRequested} changes acknowledged, ` +
         `${this.#datagrams} datagrams, ${this.#votesGiven} votes of an arbiter; ${this.violations} violations`,
     ];
   }

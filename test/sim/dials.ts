@@ -297,7 +297,7 @@ export function workingDevice(devices: DeviceDials): DeviceDials {
 }
 
 /** The same parameters without any fault, and with more operations. */
-export function calmed(dials: Dials): Dials {
+export function withoutFaults(dials: Dials): Dials {
   const { network, disk, agents, devices, rings, arbiter, votesIntervalMs: _never, ...others } = dials;
   return {
     ...others,

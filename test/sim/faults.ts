@@ -18,7 +18,7 @@ export class Faults {
   readonly #open = new Set<() => void>();
   readonly counts = { ...NO_FAULTS };
   /** Nodes whose store was lost and has not been seen intact since. */
-  readonly #spoilt = new Set<Computer>();
+  readonly #damaged = new Set<Computer>();
   #active = false;
 
   constructor(world: World, random: Random) {
@@ -116,14 +116,14 @@ export class Faults {
       case "link-down":
       case "bad-weather":
       case "slow-path":
-        return this.#spoilNetwork(kind, node);
+        return this.#injectNetworkFault(kind, node);
       case "crash":
       case "crash-at-effect":
       case "power-loss":
       case "pause":
       case "main-hang":
       case "graceful-restart":
-        return this.#spoilProcess(kind, node);
+        return this.#injectProcessFault(kind, node);
       case "freeze":
         return this.#freeze();
       case "crash-all":
@@ -140,15 +140,15 @@ export class Faults {
       case "disk-slow":
       case "store-lost":
       case "bit-rot":
-        return this.#spoilDisk(kind, node);
+        return this.#injectDiskFault(kind, node);
       case "resource-dies":
       case "agents-fail":
       case "device-fails":
-        return this.#spoilWorkers(kind, node);
+        return this.#injectWorkerFault(kind, node);
     }
   }
 
-  #spoilNetwork(
+  #injectNetworkFault(
     kind: "partition" | "isolation" | "one-way-cut" | "link-down" | "bad-weather" | "slow-path",
     node: Computer,
   ): string | undefined {
@@ -172,9 +172,11 @@ export class Faults {
         return `${other.name} does not hear ${node.name}`;
       }
       case "link-down": {
-        const mend = ids.flatMap((from) => ids.filter((to) => to !== from).map((to) => network.cut(from, to, link)));
+        const linkRepairs = ids.flatMap((from) =>
+          ids.filter((to) => to !== from).map((to) => network.cut(from, to, link)),
+        );
         this.#lasting(6_000, () => {
-          for (const undo of mend) undo();
+          for (const undo of linkRepairs) undo();
         });
         return `link ${link}`;
       }
@@ -192,7 +194,7 @@ export class Faults {
     }
   }
 
-  #spoilProcess(
+  #injectProcessFault(
     kind: "crash" | "crash-at-effect" | "power-loss" | "pause" | "main-hang" | "graceful-restart",
     node: Computer,
   ): string | undefined {
@@ -258,7 +260,9 @@ export class Faults {
     const hit = kind === "blackout" ? on : on.filter(() => this.#random.chance(0.5));
     if (hit.length === 0) return undefined;
     for (const node of hit) node.switchPower("off", `in a ${kind}`);
-    const lost = this.#random.chance(0.3) ? hit.filter((node) => this.#random.chance(0.4) && this.#maySpoil(node)) : [];
+    const lost = this.#random.chance(0.3)
+      ? hit.filter((node) => this.#random.chance(0.4) && this.#mayDamage(node))
+      : [];
     for (const node of lost) this.#loseStore(node);
     const together = this.#random.chance(0.5);
     for (const node of hit) {
@@ -274,7 +278,7 @@ export class Faults {
     return `${node.name} is ${(offsetMs / 1000).toFixed(0)} s off`;
   }
 
-  #spoilDisk(
+  #injectDiskFault(
     kind: "disk-full" | "disk-fails" | "disk-slow" | "store-lost" | "bit-rot",
     node: Computer,
   ): string | undefined {
@@ -294,7 +298,7 @@ export class Faults {
         });
         return `${node.name}: ${disk.faults.slowness.toFixed(0)} times`;
       case "store-lost":
-        if (!this.#maySpoil(node)) return undefined;
+        if (!this.#mayDamage(node)) return undefined;
         node.switchPower("off", "with its disk");
         this.#loseStore(node);
         return node.name;
@@ -304,20 +308,20 @@ export class Faults {
   }
 
   /** At most a minority of stores is damaged between two recoveries; only one if votes are unequal. */
-  #maySpoil(node: Computer): boolean {
-    for (const each of this.#spoilt) {
+  #mayDamage(node: Computer): boolean {
+    for (const each of this.#damaged) {
       const { standing } = each.life ?? {};
-      if (standing?.primary && standing.established) this.#spoilt.delete(each);
+      if (standing?.primary && standing.established) this.#damaged.delete(each);
     }
-    const spoilt = this.#spoilt.size + (this.#spoilt.has(node) ? 0 : 1);
+    const damagedCount = this.#damaged.size + (this.#damaged.has(node) ? 0 : 1);
     const { members, dials } = this.#world;
     // The store of a retired or removed member is as good as lost while its vote counts, and so is that of a new node which an engine expects.
     if (this.#world.hasRemovedVoter) return false;
     if (members.some(({ isRetired }) => isRetired) || this.#inUse().some(({ isNew }) => isNew)) return false;
     // A member may be removed before it has caught up.
     const size = Math.min(members.length, dials.nodes > 3 && this.#world.hasServices ? dials.nodes - 1 : dials.nodes);
-    if (spoilt * 2 >= size || (spoilt > 1 && dials.votesIntervalMs !== undefined)) return false;
-    this.#spoilt.add(node);
+    if (damagedCount * 2 >= size || (damagedCount > 1 && dials.votesIntervalMs !== undefined)) return false;
+    this.#damaged.add(node);
     return true;
   }
 
@@ -328,7 +332,7 @@ export class Faults {
 
   /** Flips bits in old data, which shows at the next read. Recent data is spared: losing both the last write and the evidence of it would be a double fault. */
   #rot(node: Computer): string | undefined {
-    if (node.power === "off" || node.life === undefined || !this.#maySpoil(node)) return undefined;
+    if (node.power === "off" || node.life === undefined || !this.#mayDamage(node)) return undefined;
     node.processEnds(false, "killed, with a rotten disk");
     const where = node.disk.corrupt();
     if (where === undefined) return undefined;
@@ -337,7 +341,7 @@ export class Faults {
     return `${node.name}: ${where}`;
   }
 
-  #spoilWorkers(kind: "resource-dies" | "agents-fail" | "device-fails", node: Computer): string | undefined {
+  #injectWorkerFault(kind: "resource-dies" | "agents-fail" | "device-fails", node: Computer): string | undefined {
     const { devices } = this.#world;
     switch (kind) {
       case "resource-dies": {

@@ -21,7 +21,7 @@ interface SimulatedFile {
 }
 
 /** Current failure state and sync latency of the file system. */
-export interface FileWeather {
+export interface FileConditions {
   nowMs(): number;
   /** A code of errno with which every write and sync fails; undefined: they work. */
   failure(): string | undefined;
@@ -32,17 +32,17 @@ export interface FileWeather {
 /** One directory is all that a store has. */
 export class SimulatedFiles implements StoreFiles {
   readonly #random: Random;
-  readonly #weather: FileWeather;
+  readonly #conditions: FileConditions;
   #names = new Map<string, SimulatedFile>();
   /** The directory on the disk, and what was done to it since. */
   #syncedNames = new Map<string, SimulatedFile>();
   #changes: ((names: Map<string, SimulatedFile>) => void)[] = [];
   /** Generation, so that the store of an earlier incarnation has no effect. */
-  #life = 0;
+  #generation = 0;
 
-  constructor(random: Random, weather: FileWeather) {
+  constructor(random: Random, conditions: FileConditions) {
     this.#random = random;
-    this.#weather = weather;
+    this.#conditions = conditions;
   }
 
   get isEmpty(): boolean {
@@ -51,12 +51,12 @@ export class SimulatedFiles implements StoreFiles {
 
   /** The process has ended: the next one reads all that was written, and a loss of power still takes what was not synced. */
   processEnded(): void {
-    this.#life += 1;
+    this.#generation += 1;
   }
 
   /** The power has gone. */
   powerLost(): void {
-    this.#life += 1;
+    this.#generation += 1;
     const survivors = this.#random.integer(0, this.#changes.length);
     for (const change of this.#changes.slice(0, survivors)) change(this.#syncedNames);
     this.#changes = [];
@@ -82,7 +82,7 @@ export class SimulatedFiles implements StoreFiles {
 
   /** Everything is gone. */
   lose(): void {
-    this.#life += 1;
+    this.#generation += 1;
     this.#names.clear();
     this.#syncedNames.clear();
     this.#changes = [];
@@ -90,7 +90,7 @@ export class SimulatedFiles implements StoreFiles {
 
   /** Flips bits in an old file. Returns its name; undefined if there is none. */
   rot(): string | undefined {
-    const oldMs = this.#weather.nowMs() - OLD_MS;
+    const oldMs = this.#conditions.nowMs() - OLD_MS;
     const files = [...this.#names].filter(
       ([name, file]) => file.bytes.length > 0 && file.writtenMs <= oldMs && !name.includes("damaged"),
     );
@@ -123,14 +123,14 @@ export class SimulatedFiles implements StoreFiles {
   async open(path: string, fresh: boolean): Promise<StoreFile> {
     this.#check(path);
     const known = this.#names.get(path);
-    const file = known ?? { bytes: new Uint8Array(), synced: new Uint8Array(), writtenMs: this.#weather.nowMs() };
+    const file = known ?? { bytes: new Uint8Array(), synced: new Uint8Array(), writtenMs: this.#conditions.nowMs() };
     if (known === undefined) this.#change((names) => names.set(path, file));
     else if (fresh) file.bytes = new Uint8Array();
-    return this.#handle(path, file, this.#life);
+    return this.#handle(path, file, this.#generation);
   }
 
   #handle(path: string, file: SimulatedFile, life: number): StoreFile {
-    const alive = () => life === this.#life;
+    const alive = () => life === this.#generation;
     return {
       write: async (bytes, position) => {
         if (!alive()) return;
@@ -142,17 +142,17 @@ export class SimulatedFiles implements StoreFiles {
           file.bytes = longer;
         }
         file.bytes.set(bytes, position);
-        file.writtenMs = this.#weather.nowMs();
+        file.writtenMs = this.#conditions.nowMs();
       },
       truncate: async (length) => {
         if (alive()) file.bytes = file.bytes.slice(0, length);
       },
       sync: () =>
         new Promise((resolve, reject) => {
-          this.#weather.sync(() => {
+          this.#conditions.sync(() => {
             // Nobody waits for the calls of an ended incarnation.
             if (!alive()) return;
-            const code = this.#weather.failure();
+            const code = this.#conditions.failure();
             if (code !== undefined) {
               reject(diskError(path, failed(code)));
               return;
@@ -191,7 +191,7 @@ export class SimulatedFiles implements StoreFiles {
   }
 
   #check(path: string): void {
-    const code = this.#weather.failure();
+    const code = this.#conditions.failure();
     if (code !== undefined) throw diskError(path, failed(code));
   }
 }

@@ -12,7 +12,7 @@ import { PLAIN_SETUP } from "./setups.ts";
 
 const NODES = 5;
 
-function words(result: RunResult): string {
+function formatResult(result: RunResult): string {
   const violations = result.violations.map(({ checker, atMs, text }) => `${checker} at ${atMs.toFixed(0)} ms: ${text}`);
   return `seed ${result.seed}: ${violations.join("; ")}`;
 }
@@ -30,7 +30,7 @@ describe("five nodes with loss, delay, partitions and crashes", () => {
   test("membership and the replicated CIB hold under 8 seeds of 5 minutes", async () => {
     for (let seed = 1; seed <= 8; seed += 1) {
       const result = await runSeed({ seed, nodes: NODES, minutes: 5, layer: kernelLayer });
-      assert.deepEqual(result.violations, [], words(result));
+      assert.deepEqual(result.violations, [], formatResult(result));
       assert.ok(result.changesDone > 0, "no change was ever acknowledged: nothing was tested");
     }
   });
@@ -38,7 +38,7 @@ describe("five nodes with loss, delay, partitions and crashes", () => {
   test("kernel and services hold under 3 seeds of 2 minutes", async () => {
     for (let seed = 1; seed <= 3; seed += 1) {
       const result = await runSeed({ seed, nodes: NODES, minutes: 2, layer: allLayers });
-      assert.deepEqual(result.violations, [], words(result));
+      assert.deepEqual(result.violations, [], formatResult(result));
       assert.ok(result.changesDone > 0, "no change was ever acknowledged: nothing was tested");
     }
   });
@@ -49,7 +49,7 @@ describe("even splits with an arbiter", () => {
     let votesGiven = 0;
     for (let seed = 1; seed <= 8; seed += 1) {
       const result = await runSeed({ seed, setup: { quorum: "arbiter" }, minutes: 5, layer: kernelLayer });
-      assert.deepEqual(result.violations, [], words(result));
+      assert.deepEqual(result.violations, [], formatResult(result));
       votesGiven += result.votesGiven;
     }
     assert.ok(votesGiven > 8, `it gave its vote ${votesGiven} times`);
@@ -64,7 +64,7 @@ describe("even splits with an arbiter", () => {
         minutes: 2,
         layer: allLayers,
       });
-      assert.deepEqual(result.violations, [], words(result));
+      assert.deepEqual(result.violations, [], formatResult(result));
       assert.ok(result.votesGiven > 0, "it was never set up");
     }
   });

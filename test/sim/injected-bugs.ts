@@ -3,7 +3,7 @@
 // that depends on a lucky seed will eventually fail.
 
 import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
-import { calmed, type Dials, NO_FAULTS, NO_OPERATIONS, reduced, withoutProbes, workingDevice } from "./dials.ts";
+import { type Dials, NO_FAULTS, NO_OPERATIONS, reduced, withoutFaults, withoutProbes, workingDevice } from "./dials.ts";
 import type { Setup } from "./setups.ts";
 
 /** A bug, and the scenario that exposes it. */
@@ -28,7 +28,11 @@ const halves = { layer: "kernel", nodes: 4, setup: { quorum: "arbiter" }, minute
 const twoNode = { nodes: 2, setup: { quorum: "twoNode" } } as const;
 const watchdogs = { ...all, setup: { fencing: "watchdog" } } as const;
 /** No faults and no operations, except those that a scenario adds. */
-const quiet = (dials: Dials): Dials => ({ ...calmed(reduced(dials)), calm: false, operationWeights: NO_OPERATIONS });
+const quiet = (dials: Dials): Dials => ({
+  ...withoutFaults(reduced(dials)),
+  calm: false,
+  operationWeights: NO_OPERATIONS,
+});
 /** The product's own store on simulated files. */
 const realStore = (dials: Dials): Dials => ({ ...dials, disk: { ...dials.disk, realStore: true } });
 /** The same, and bits rot all the time. Changes are rare, so that the end of a log is old enough to rot. */

@@ -7,7 +7,7 @@ import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
 import { given } from "../../runtime/kernel/objects.ts";
 import { Coverage, describe } from "./coverage.ts";
 import { INJECTED_BUGS, isInjectableBug } from "./injected-bugs.ts";
-import { type Answer, runTasks } from "./pool.ts";
+import { runTasks, type WorkerResponse } from "./pool.ts";
 import { BACKENDS, FENCING_KINDS, QUORUM_MODES, setupsFor } from "./setups.ts";
 import { runTask, type Task, taskFor } from "./worker.ts";
 
@@ -106,7 +106,7 @@ async function main(): Promise<void> {
   const coverage = new Coverage();
   const begin = performance.now();
   let stop = false;
-  const done = ({ result, tookMs }: Answer): void => {
+  const done = ({ result, tookMs }: WorkerResponse): void => {
     coverage.add(result);
     const bad = result.violations.length > 0;
     if (bad || seeds <= SEEDS_WITH_LINES) print(describe(result, tookMs));
@@ -118,7 +118,7 @@ async function main(): Promise<void> {
   function* tasks(): Generator<Task, undefined> {
     for (let seed = first; seed < first + seeds && !stop; seed += 1) yield { ...common, seed };
   }
-  const progress = setInterval(() => tellProgress(coverage, seeds, performance.now() - begin), PROGRESS_MS);
+  const progress = setInterval(() => printProgress(coverage, seeds, performance.now() - begin), PROGRESS_MS);
   if (seeds === 1 || values.trace)
     for (const task of tasks()) done(await runTask(task, values.trace ? print : undefined));
   else await runTasks(tasks(), workers, done);
@@ -127,7 +127,7 @@ async function main(): Promise<void> {
   process.exitCode = coverage.violations > 0 === (common.injectedBug !== undefined) ? 0 : 1;
 }
 
-function tellProgress(coverage: Coverage, seeds: number, tookMs: number): void {
+function printProgress(coverage: Coverage, seeds: number, tookMs: number): void {
   const perSecond = coverage.seeds / (tookMs / 1000);
   const leftMinutes = perSecond > 0 ? `${((seeds - coverage.seeds) / perSecond / 60).toFixed(0)} min` : "unknown";
   process.stderr.write(

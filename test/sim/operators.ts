@@ -8,7 +8,7 @@ import type { CoordinatorRequest, RequestOutcome } from "../../runtime/services/
 import type { Random } from "../../runtime/sim/random.ts";
 import type { Computer } from "./computer.ts";
 import {
-  clustersOwn,
+  clusterManagedProperties,
   fullConfiguration,
   primitiveNames,
   REGISTER_PATH,
@@ -22,11 +22,11 @@ import { withVotes } from "./settings.ts";
 import type { World } from "./world.ts";
 
 /** A client retries after this time without a response. */
-const CLIENT_PATIENCE_MS = 12_000;
+const CLIENT_TIMEOUT_MS = 12_000;
 /** A request that is unanswered after this time never takes effect: the kernel's request timeout plus a margin. */
 const LATE_REQUESTS_MS = 11_000;
 /** Share of requests that are sent twice at once. */
-const IMPATIENT = 0.03;
+const DUPLICATE_RATE = 0.03;
 /** Between two attempts. */
 const RETRY_MS = 700;
 /** A client gives up after this many attempts. Its change may or may not be applied. */
@@ -39,7 +39,7 @@ const RECOVERY_INTERVAL_MS = 5_000;
 /** Interval between the nodes of a rolling restart. */
 const RESTART_APART_MS = 5_000;
 
-interface Wish {
+interface PendingRequest {
   readonly request: ChangeRequest;
   readonly maxAttempts: number;
   attempts: number;
@@ -48,7 +48,7 @@ interface Wish {
 }
 
 /** Operator actions and their relative weights. */
-const DEEDS = {
+const ACTION_WEIGHTS = {
   register: 60,
   standby: 6,
   online: 8,
@@ -59,13 +59,13 @@ const DEEDS = {
   cleanup: 3,
   fence: 0.5,
 } as const;
-type Deed = keyof typeof DEEDS;
+type OperatorAction = keyof typeof ACTION_WEIGHTS;
 
 /** All clients of one cluster. */
 export class Operators {
   readonly #world: World;
   readonly #random: Random;
-  readonly #wishes = new Map<string, Wish>();
+  readonly #pendingRequests = new Map<string, PendingRequest>();
   readonly #requests = new Map<string, (outcome: RequestOutcome) => void>();
   readonly operations: Operations;
   #next = 1;
@@ -130,7 +130,7 @@ export class Operators {
       return;
     }
     const edits = (): CibEdit[] => {
-      const kept = clustersOwn(look() ?? running);
+      const kept = clusterManagedProperties(look() ?? running);
       const full = fullConfiguration(dials, names, this.#random.fork("configuration"), kept);
       return [{ edit: "replace-configuration", element: full }];
     };
@@ -191,7 +191,7 @@ export class Operators {
 
   /** Submits one change against that base version, and retries while its outcome is unknown. */
   change(why: string, edits: readonly CibEdit[], base: CibVersion, done: (outcome: ChangeOutcome) => void): void {
-    this.#wish({ why, edits, base }, undefined, done);
+    this.#submitWithRetries({ why, edits, base }, undefined, done);
   }
 
   /** Asks this node, once. */
@@ -209,30 +209,30 @@ export class Operators {
 
   /** Stops retrying all earlier requests. */
   giveUp(): void {
-    for (const wish of this.#wishes.values()) wish.answered = true;
-    this.#wishes.clear();
+    for (const pendingRequest of this.#pendingRequests.values()) pendingRequest.answered = true;
+    this.#pendingRequests.clear();
   }
 
   answered(requestId: string, outcome: ChangeOutcome): void {
     this.#world.observe({ seen: "change-answered", requestId, outcome });
-    const wish = this.#wishes.get(requestId);
-    if (wish === undefined || wish.answered) return;
+    const pendingRequest = this.#pendingRequests.get(requestId);
+    if (pendingRequest === undefined || pendingRequest.answered) return;
     if (outcome.outcome === "unknown") {
-      this.#world.queue.after(RETRY_MS, () => this.#ask(wish));
+      this.#world.queue.after(RETRY_MS, () => this.#ask(pendingRequest));
       return;
     }
-    wish.answered = true;
-    this.#wishes.delete(requestId);
+    pendingRequest.answered = true;
+    this.#pendingRequests.delete(requestId);
     if (outcome.outcome === "done") this.done += 1;
     else this.refused += 1;
-    wish.done?.(outcome);
+    pendingRequest.done?.(outcome);
   }
 
   #later(): void {
     this.#world.queue.after(this.#random.exponential(this.#world.dials.changeIntervalMs), () => {
       if (!this.#active) return;
-      const deed = this.#random.weighted(DEEDS);
-      if (deed !== undefined) this.#do(deed);
+      const operatorAction = this.#random.weighted(ACTION_WEIGHTS);
+      if (operatorAction !== undefined) this.#do(operatorAction);
       this.#later();
     });
   }
@@ -247,10 +247,10 @@ export class Operators {
           if (before === this.#repairing) this.#insist(why, edits, then);
         });
     };
-    this.#wish({ why, edits: edits() }, undefined, again, MAX_ATTEMPTS_OF_REPAIR);
+    this.#submitWithRetries({ why, edits: edits() }, undefined, again, MAX_ATTEMPTS_OF_REPAIR);
   }
 
-  #wish(
+  #submitWithRetries(
     what: Omit<ChangeRequest, "id" | "who">,
     register: RegisterWrite | undefined,
     done?: (outcome: ChangeOutcome) => void,
@@ -259,51 +259,57 @@ export class Operators {
     const id = `change-${this.#next}`;
     this.#next += 1;
     const request: ChangeRequest = { id, who: "operator", ...what };
-    const wish: Wish = { request, attempts: 0, answered: false, done, maxAttempts };
-    this.#wishes.set(id, wish);
+    const pendingRequest: PendingRequest = { request, attempts: 0, answered: false, done, maxAttempts };
+    this.#pendingRequests.set(id, pendingRequest);
     this.asked += 1;
     this.#world.observe({ seen: "change-asked", request, register });
-    this.#ask(wish);
+    this.#ask(pendingRequest);
   }
 
-  #ask(wish: Wish): void {
-    if (wish.answered) return;
-    if (wish.attempts >= wish.maxAttempts) {
-      this.#wishes.delete(wish.request.id);
+  #ask(pendingRequest: PendingRequest): void {
+    if (pendingRequest.answered) return;
+    if (pendingRequest.attempts >= pendingRequest.maxAttempts) {
+      this.#pendingRequests.delete(pendingRequest.request.id);
       return;
     }
-    wish.attempts += 1;
-    const attempt = wish.attempts;
+    pendingRequest.attempts += 1;
+    const attempt = pendingRequest.attempts;
     const reachable = this.#world.nodes.filter((node) => node.life !== undefined);
     if (reachable.length > 0) {
       // Some clients cannot wait, and ask two nodes at once.
-      const asked = Array.from({ length: this.#random.chance(IMPATIENT) ? 2 : 1 }, () => this.#random.pick(reachable));
-      for (const node of asked) this.#world.observe({ seen: "change-sent", requestId: wish.request.id, node });
-      for (const node of asked) node.life?.input({ type: "change", request: wish.request });
+      const asked = Array.from({ length: this.#random.chance(DUPLICATE_RATE) ? 2 : 1 }, () =>
+        this.#random.pick(reachable),
+      );
+      for (const node of asked)
+        this.#world.observe({ seen: "change-sent", requestId: pendingRequest.request.id, node });
+      for (const node of asked) node.life?.input({ type: "change", request: pendingRequest.request });
     }
-    this.#world.queue.after(reachable.length > 0 ? CLIENT_PATIENCE_MS : RETRY_MS, () => {
-      if (wish.attempts === attempt) this.#ask(wish);
+    this.#world.queue.after(reachable.length > 0 ? CLIENT_TIMEOUT_MS : RETRY_MS, () => {
+      if (pendingRequest.attempts === attempt) this.#ask(pendingRequest);
     });
   }
 
-  #do(deed: Deed): void {
+  #do(operatorAction: OperatorAction): void {
     const { members, dials } = this.#world;
     const node = this.#random.pick(members);
     const resource = this.#random.pick(primitiveNames(dials));
-    const ask = (why: string, edit: CibEdit): void => this.#wish({ why, edits: [edit] }, undefined);
-    switch (deed) {
+    const ask = (why: string, edit: CibEdit): void => this.#submitWithRetries({ why, edits: [edit] }, undefined);
+    switch (operatorAction) {
       case "register":
         this.#writeRegister();
         return;
       case "standby":
       case "online":
-        ask(`${deed} ${node.name}`, property(standbyPath(node.id), "standby", deed === "standby" ? "on" : "off"));
+        ask(
+          `${operatorAction} ${node.name}`,
+          property(standbyPath(node.id), "standby", operatorAction === "standby" ? "on" : "off"),
+        );
         return;
       case "stop":
       case "start":
         ask(
-          `${deed} ${resource}`,
-          property(rolePath(resource), "target-role", deed === "stop" ? "Stopped" : "Started"),
+          `${operatorAction} ${resource}`,
+          property(rolePath(resource), "target-role", operatorAction === "stop" ? "Stopped" : "Started"),
         );
         return;
       case "move":
@@ -333,7 +339,7 @@ export class Operators {
     const register = this.#random.integer(0, REGISTERS - 1);
     const value = this.#next;
     const edit: CibEdit = { edit: "put", parent: REGISTER_PATH, element: registerElement(register, value) };
-    this.#wish({ why: `register ${register} = ${value}`, edits: [edit] }, { register, value });
+    this.#submitWithRetries({ why: `register ${register} = ${value}`, edits: [edit] }, { register, value });
   }
 
   #cleanup(): void {

@@ -20,15 +20,19 @@ const ENGINE_OPTIONS = [
 ];
 
 /** A worker's response. */
-export interface Answer {
+export interface WorkerResponse {
   readonly result: RunResult;
   readonly tookMs: number;
 }
 
 /** Runs the tasks, and calls `done` with each result as it arrives. */
-export async function runTasks(tasks: Iterator<Task>, workers: number, done: (answer: Answer) => void): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), "systole-sim-"));
-  const bundle = join(folder, "worker.mjs");
+export async function runTasks(
+  tasks: Iterator<Task>,
+  workers: number,
+  done: (answer: WorkerResponse) => void,
+): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), "systole-sim-"));
+  const bundle = join(directory, "worker.mjs");
   try {
     await build({
       entryPoints: [fileURLToPath(new URL("worker.ts", import.meta.url))],
@@ -42,12 +46,12 @@ export async function runTasks(tasks: Iterator<Task>, workers: number, done: (an
     });
     await Promise.all(Array.from({ length: workers }, () => runWorker(bundle, tasks, done)));
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
 /** One process, until there are no more tasks. */
-function runWorker(bundle: string, tasks: Iterator<Task>, done: (answer: Answer) => void): Promise<void> {
+function runWorker(bundle: string, tasks: Iterator<Task>, done: (answer: WorkerResponse) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     const child = fork(bundle, [], { execArgv: ["--enable-source-maps", ...ENGINE_OPTIONS] });
     let seed = 0;
@@ -59,7 +63,7 @@ function runWorker(bundle: string, tasks: Iterator<Task>, done: (answer: Answer)
         child.send(task.value);
       }
     };
-    child.on("message", (answer: Answer) => {
+    child.on("message", (answer: WorkerResponse) => {
       done(answer);
       next();
     });

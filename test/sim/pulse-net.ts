@@ -17,7 +17,7 @@ import { EventQueue } from "../../runtime/sim/queue.ts";
 import { Random } from "../../runtime/sim/random.ts";
 
 /** Network behaviour. Times in milliseconds. */
-export interface PulseNetOptions {
+export interface MembershipNetOptions {
   readonly nodes: number;
   readonly seed?: number;
   readonly links?: number;
@@ -58,14 +58,14 @@ interface NetNode {
 }
 
 /** The network and its nodes, numbered from 1. */
-export class PulseNet {
+export class MembershipNet {
   readonly events: NetEvent[] = [];
   /** Sees each datagram that is sent; returning false loses it. */
   filter: (from: number, to: number, link: number, datagram: Datagram) => boolean = () => true;
   onEvent: (event: NetEvent) => void = () => {};
   datagrams = 0;
   loss: number;
-  readonly #options: PulseNetOptions;
+  readonly #options: MembershipNetOptions;
   readonly #queue = new EventQueue();
   readonly #random: Random;
   readonly #nodes = new Map<number, NetNode>();
@@ -73,7 +73,7 @@ export class PulseNet {
   readonly #membersOf = new Map<string, string>();
   readonly #acceptedBy = new Set<string>();
 
-  constructor(options: PulseNetOptions) {
+  constructor(options: MembershipNetOptions) {
     this.#options = options;
     this.loss = options.loss ?? 0;
     this.#random = new Random(`pulse-net/${options.seed ?? 1}`);

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../runtime/sim/random.ts";
 import { drawArbiter } from "./arbiter.ts";
-import { calmed, type Dials, drawDials, NO_OPERATIONS, reduced } from "./dials.ts";
+import { type Dials, drawDials, NO_OPERATIONS, reduced, withoutFaults } from "./dials.ts";
 import { allLayers } from "./layers/all.ts";
 import { isPrimary } from "./operations/script.ts";
 import { passTime } from "./run.ts";
@@ -15,7 +15,7 @@ import { World } from "./world.ts";
 /** A cluster in which nothing happens by itself. */
 async function runningCluster(nodes: number, quorum: Setup["quorum"], turn: (dials: Dials) => Dials): Promise<World> {
   const random = new Random("restart");
-  const drawn = calmed(reduced(drawDials(random, nodes, { ...PLAIN_SETUP, quorum })));
+  const drawn = withoutFaults(reduced(drawDials(random, nodes, { ...PLAIN_SETUP, quorum })));
   const dials = turn({ ...drawn, changeIntervalMs: 1e9, operationWeights: NO_OPERATIONS });
   const world = new World(random, dials, allLayers, new Trace(undefined), {});
   for (const node of world.members) node.switchPower("on", "at the beginning");

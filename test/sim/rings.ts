@@ -57,7 +57,7 @@ export function drawRings(random: Random, { quorum }: Setup): RingDials {
 }
 
 /** Interval at which the engine checks connectivity. */
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 interface Ring {
   readonly name: string;
@@ -69,7 +69,7 @@ interface Ring {
 }
 
 /** The last notification of a process, and its delivery time. */
-interface Told {
+interface RingNotification {
   readonly text: string;
   readonly atMs: number;
 }
@@ -85,7 +85,7 @@ export class Rings {
   readonly #ringOf = new Map<number, Ring>();
   /** By two computers in their boots: when they last reached one another. */
   readonly #reachedMs = new Map<number, number>();
-  readonly #told = new WeakMap<Process, Told>();
+  readonly #notified = new WeakMap<Process, RingNotification>();
   #rings = 0;
   /** The ring that has the quorum device's votes, and until when. */
   #chosen: { readonly ring: Ring; readonly untilMs: number } | undefined;
@@ -94,13 +94,13 @@ export class Rings {
     this.#world = world;
     this.#random = random;
     this.#dials = dials;
-    this.#lookLater();
+    this.#schedulePoll();
   }
 
-  #lookLater(): void {
-    this.#world.queue.after(LOOK_MS, () => {
-      this.#look();
-      this.#lookLater();
+  #schedulePoll(): void {
+    this.#world.queue.after(POLL_MS, () => {
+      this.#poll();
+      this.#schedulePoll();
     });
   }
 
@@ -109,7 +109,7 @@ export class Rings {
     return this.#world.nodes.filter(({ settings }) => settings.file !== undefined);
   }
 
-  #look(): void {
+  #poll(): void {
     const listed = this.#listed;
     const left = listed.filter((node) => node.power === "on");
     for (const a of left) for (const b of left) this.#noteReach(a, b);
@@ -121,7 +121,7 @@ export class Rings {
       rings.push(this.#ringFor(nodes));
     }
     this.#choose(rings);
-    for (const ring of rings) this.#tell(ring, listed.length);
+    for (const ring of rings) this.#notify(ring, listed.length);
   }
 
   /** The quorum device decides. */
@@ -182,7 +182,7 @@ export class Rings {
     return { expected: size + votes.device + shift, twoNode: false, device };
   }
 
-  #tell(ring: Ring, size: number): void {
+  #notify(ring: Ring, size: number): void {
     const { nowMs, dials } = this.#world;
     const members: NodeId[] = ring.nodes.filter(({ life }) => life !== undefined).map(({ id }) => id);
     // Where Systole breaks ties, the engine is set up to let a half go on.
@@ -195,10 +195,10 @@ export class Rings {
     const quorate = enough && (this.honest || nowMs >= ring.doubtUntilMs);
     const text = `${ring.name} ${members} ${quorate} ${votes?.expected} ${votes?.device}`;
     for (const { life, settings } of ring.nodes) {
-      const told = life && this.#told.get(life);
-      if (life === undefined || told?.text === text) continue;
-      const atMs = Math.max(told?.atMs ?? 0, nowMs + this.#random.fraction() * this.#dials.lagMs);
-      this.#told.set(life, { text, atMs });
+      const notified = life && this.#notified.get(life);
+      if (life === undefined || notified?.text === text) continue;
+      const atMs = Math.max(notified?.atMs ?? 0, nowMs + this.#random.fraction() * this.#dials.lagMs);
+      this.#notified.set(life, { text, atMs });
       // Nodes that are not in its file do not count.
       const view = {
         ring: ring.name,

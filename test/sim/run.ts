@@ -2,7 +2,15 @@
 
 import type { InjectedBug } from "../../runtime/kernel/injected-bug.ts";
 import { Random } from "../../runtime/sim/random.ts";
-import { calmed, type Dials, drawDials, type FaultKind, type OperationKind, reduced, withoutProbes } from "./dials.ts";
+import {
+  type Dials,
+  drawDials,
+  type FaultKind,
+  type OperationKind,
+  reduced,
+  withoutFaults,
+  withoutProbes,
+} from "./dials.ts";
 import { Faults } from "./faults.ts";
 import type { Layer } from "./layer.ts";
 import { type Setup, setupOfSeed, smallestSize } from "./setups.ts";
@@ -13,11 +21,11 @@ import { type Counts, type Violation, World } from "./world.ts";
 /** After the faults the cluster must converge within this time. */
 const CONVERGENCE_BOUND_MS = 240_000;
 /** It must then stay converged for this long. */
-const CALM_MS = 2_000;
+const STABLE_MS = 2_000;
 /** Time for the cluster to form before faults begin. */
 const QUIET_START_MS = 15_000;
 /** The share of the seeds without faults. */
-const CALM_SHARE = 0.15;
+const FAULT_FREE_SHARE = 0.15;
 /** The share of the seeds with enable-startup-probes=false. */
 const WITHOUT_PROBES_SHARE = 0.1;
 /** A run is aborted after this many violations: the first ones are the informative ones. */
@@ -118,7 +126,7 @@ function dialsOf({ seed, nodes, setup: wanted = {}, small, ordinary, layer, turn
   let dials = drawDials(random, nodes ?? (small === true ? smallestSize(setup) : undefined), setup);
   if (small === true) dials = reduced(dials);
   if (ordinary !== true && layer.name === "all") {
-    if (random.fork("calm").chance(CALM_SHARE)) dials = calmed(dials);
+    if (random.fork("calm").chance(FAULT_FREE_SHARE)) dials = withoutFaults(dials);
     if (random.fork("probes").chance(WITHOUT_PROBES_SHARE)) dials = withoutProbes(dials);
   }
   return turn?.(dials) ?? dials;
@@ -143,14 +151,14 @@ function everySecond(world: World): void {
 /** Advances time until the cluster converges and stays so; undefined on timeout. */
 async function converge(world: World, layer: Layer, enough: () => boolean): Promise<number | undefined> {
   const healedAt = world.nowMs;
-  let wholeSince: number | undefined;
+  let convergedSince: number | undefined;
   while (world.nowMs < healedAt + CONVERGENCE_BOUND_MS && !enough()) {
     await passTime(world, world.nowMs + 500, enough);
     const missing = world.operators.repaired ? layer.whatIsMissing(world) : "the operators have not finished";
-    if (missing !== undefined) wholeSince = undefined;
+    if (missing !== undefined) convergedSince = undefined;
     else {
-      wholeSince ??= world.nowMs;
-      if (world.nowMs - wholeSince >= CALM_MS) return wholeSince - healedAt;
+      convergedSince ??= world.nowMs;
+      if (world.nowMs - convergedSince >= STABLE_MS) return convergedSince - healedAt;
     }
   }
   return undefined;

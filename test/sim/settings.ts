@@ -12,7 +12,7 @@ import {
   type NodeList,
   votesOf,
 } from "../../runtime/model/node-list.ts";
-import { LEVEL_OF_ROSTER, type RosterOrder, type RosterReport } from "../../runtime/services/roster/contract.ts";
+import { ROSTER_FEATURE_LEVEL, type RosterOrder, type RosterReport } from "../../runtime/services/roster/contract.ts";
 import type { VoteSettings } from "../../runtime/services/validation.ts";
 import type { Computer } from "./computer.ts";
 import type { NodeName } from "./configuration.ts";
@@ -63,7 +63,7 @@ export class Settings {
   }
 
   get peers(): readonly NodeId[] {
-    return this.#heard.map(({ id }) => id).filter((id) => id !== this.#computer.id);
+    return this.#acceptedNodes.map(({ id }) => id).filter((id) => id !== this.#computer.id);
   }
 
   get #takesPeers(): boolean {
@@ -71,7 +71,7 @@ export class Settings {
   }
 
   /** An engine transport keeps the list that it was opened with. */
-  get #heard(): readonly { readonly id: NodeId }[] {
+  get #acceptedNodes(): readonly { readonly id: NodeId }[] {
     return this.#takesPeers ? this.#nodes : this.#read;
   }
 
@@ -95,7 +95,7 @@ export class Settings {
   }
 
   knows(id: NodeId): boolean {
-    return this.#heard.some((node) => node.id === id);
+    return this.#acceptedNodes.some((node) => node.id === id);
   }
 
   /** Whether a datagram from this machine reaches the membership worker. One from a removed node is reported instead. */
@@ -121,8 +121,8 @@ export class Settings {
 
   /** A node of an earlier release has no roster. */
   #report(report: RosterReport): void {
-    const level = this.#world.dials.featureLevels?.[this.#computer.id - 1] ?? LEVEL_OF_ROSTER;
-    if (level >= LEVEL_OF_ROSTER) this.#computer.life?.input({ type: "roster", ...report });
+    const level = this.#world.dials.featureLevels?.[this.#computer.id - 1] ?? ROSTER_FEATURE_LEVEL;
+    if (level >= ROSTER_FEATURE_LEVEL) this.#computer.life?.input({ type: "roster", ...report });
   }
 
   perform(order: RosterOrder): void {

@@ -11,7 +11,7 @@ export class Slots {
   readonly #queue: EventQueue;
   readonly #random: Random;
   /** By node, the incarnation whose reset is requested. */
-  readonly #doomed = new Map<string, Incarnation>();
+  readonly #resetRequested = new Map<string, Incarnation>();
   /** A fault makes every reading and writing fail. */
   readonly #isFailing: () => boolean;
   /** One entry for each fault that has cut the path from a node to the disk. */
@@ -35,21 +35,21 @@ export class Slots {
   }
 
   clear(node: string, incarnation: Incarnation): void {
-    if ((this.#doomed.get(node) ?? 0) < incarnation) this.#doomed.delete(node);
+    if ((this.#resetRequested.get(node) ?? 0) < incarnation) this.#resetRequested.delete(node);
   }
 
   /** Responds only if the disk is reachable. */
-  read(node: string, answer: (isDoomed: boolean) => void): void {
+  read(node: string, answer: (isResetRequested: boolean) => void): void {
     this.#queue.after(this.#random.exponential(LATENCY_MS), () => {
-      const isDoomed = this.#doomed.has(node);
-      if (this.#reaches(node)) this.#queue.after(this.#random.exponential(LATENCY_MS), () => answer(isDoomed));
+      const isResetRequested = this.#resetRequested.has(node);
+      if (this.#reaches(node)) this.#queue.after(this.#random.exponential(LATENCY_MS), () => answer(isResetRequested));
     });
   }
 
   write(by: string, { node, incarnation = 0 }: SbdSlotOrder, answer: (problem: string | undefined) => void): void {
     this.#queue.after(this.#random.exponential(LATENCY_MS), () => {
       const reaches = this.#reaches(by);
-      if (reaches) this.#doomed.set(node, incarnation);
+      if (reaches) this.#resetRequested.set(node, incarnation);
       answer(reaches ? undefined : "The shared disk does not answer.");
     });
   }

@@ -23,7 +23,7 @@ export class StoreDisk implements Disk {
   readonly #files: SimulatedFiles;
   readonly #injectedBug: InjectedBug | undefined;
   #store: Store | undefined;
-  #life = 0;
+  #generation = 0;
   #openings = 0;
 
   constructor(queue: EventQueue, random: Random, dials: DiskOptions, injectedBug: InjectedBug | undefined) {
@@ -42,11 +42,11 @@ export class StoreDisk implements Disk {
   }
 
   open(founding: Element, done: (initial: KernelInitial) => void): void {
-    const life = this.#life;
+    const generation = this.#generation;
     // Two starts may overlap. As with the lock of a real state directory, only one of them gets the store.
     this.#openings += 1;
     const opening = this.#openings;
-    const isCurrent = () => life === this.#life && opening === this.#openings;
+    const isCurrent = () => generation === this.#generation && opening === this.#openings;
     const again = () => {
       if (isCurrent()) this.open(founding, done);
     };
@@ -72,10 +72,10 @@ export class StoreDisk implements Disk {
   }
 
   #after(delayMs: number, call: () => void): () => void {
-    const life = this.#life;
+    const generation = this.#generation;
     let isCancelled = false;
     this.#queue.after(delayMs, () => {
-      if (isCancelled || life !== this.#life) return;
+      if (isCancelled || generation !== this.#generation) return;
       call();
       this.#queue.yield();
     });
@@ -85,21 +85,21 @@ export class StoreDisk implements Disk {
   }
 
   persist(records: readonly StoreRecord[], done: (result: PersistResult) => void): void {
-    const life = this.#life;
+    const generation = this.#generation;
     this.#store?.persist(records).then(
       () => {
-        if (life === this.#life) done({ ok: true });
+        if (generation === this.#generation) done({ ok: true });
       },
       (error: unknown) => {
         if (!(error instanceof SystoleError)) throw error;
-        if (life === this.#life) done({ ok: false, code: error.code, text: error.message });
+        if (generation === this.#generation) done({ ok: false, code: error.code, text: error.message });
       },
     );
     this.#queue.yield();
   }
 
   interrupt(powerLost: boolean): void {
-    this.#life += 1;
+    this.#generation += 1;
     this.#store = undefined;
     if (powerLost) this.#files.powerLost();
     else this.#files.processEnded();

@@ -11,7 +11,7 @@ export interface Line {
 }
 
 /** Members as `1.3 2.1`: id and incarnation. */
-export function viewText(view: View): string {
+export function formatView(view: View): string {
   const members = view.members.map((member) => `${member.id}.${member.incarnation}`).join(" ");
   const gone = view.departures
     .map((departure) => `${departure.id}.${departure.incarnation} ${departure.cause}`)
@@ -19,7 +19,7 @@ export function viewText(view: View): string {
   return `${view.id.number}/${view.id.proposer} {${members}}${gone === "" ? "" : ` (${gone})`}`;
 }
 
-function standingText(standing: QuorumState): string {
+function formatQuorumState(standing: QuorumState): string {
   const { view, primary, quorate, established, coordinator, primaryNumber, votes, expectedVotes } = standing;
   const words = [
     established ? "established" : "forming",
@@ -48,9 +48,9 @@ export function lineOf(seen: Observation): Line | undefined {
     case "power":
       return { who: seen.node.name, text: `power ${seen.power} ${seen.why}` };
     case "view":
-      return { who: seen.node.name, text: `view ${viewText(seen.view)}` };
+      return { who: seen.node.name, text: `view ${formatView(seen.view)}` };
     case "standing":
-      return { who: seen.node.name, text: `standing ${standingText(seen.standing)}` };
+      return { who: seen.node.name, text: `standing ${formatQuorumState(seen.standing)}` };
     case "resource":
       return { who: seen.node.name, text: `${seen.resource} is ${seen.state}` };
     case "agent-call": {

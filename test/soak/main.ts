@@ -72,9 +72,9 @@ async function cuts(options: readonly string[]): Promise<boolean> {
 }
 
 function testsPass(files: readonly string[], variables: Readonly<Record<string, string>>): boolean {
-  const words = ["--import", "tsx", "--test", ...files.map((file) => join(ROOT, "test", `${file}.test.ts`))];
+  const args = ["--import", "tsx", "--test", ...files.map((file) => join(ROOT, "test", `${file}.test.ts`))];
   const env = { ...process.env, ...variables };
-  return spawnSync(process.execPath, words, { cwd: ROOT, env, stdio: "inherit" }).status === 0;
+  return spawnSync(process.execPath, args, { cwd: ROOT, env, stdio: "inherit" }).status === 0;
 }
 
 /** Fuzzes the network input of each backend that speaks another program's protocol. */

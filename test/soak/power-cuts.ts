@@ -24,15 +24,15 @@ import { CUT_KINDS, type CutKind, MemoryDisk } from "../unit/node/store/memory-d
 
 /** A node that has not formed its cluster by then never will, however busy the machine. */
 const START_MS = 60_000;
-const LOOK_AGAIN_MS = 20;
+const POLL_MS = 20;
 /** Attempts for a node that a busy machine kept from starting, and the error that it reports then. */
 const MAX_STARTS = 5;
 const TOO_BUSY = /The transport did not open within \d+ ms/;
 /** Long timeouts, because a busy machine is not what this campaign tests. */
-const PATIENT = { detectionTimeoutMs: 100, persistTimeoutMs: START_MS, mainSilenceMs: START_MS };
+const LONG_TIMEOUTS = { detectionTimeoutMs: 100, persistTimeoutMs: START_MS, mainSilenceMs: START_MS };
 /** Changes per incarnation, and incarnations per disk. Every incarnation but the first starts from a cut. */
-const CHANGES_A_LIFE = 12;
-const LIVES = 3;
+const CHANGES_PER_INCARNATION = 12;
+const INCARNATIONS = 3;
 /** Small, so that an incarnation has several generations of files. */
 const ROTATE_BYTES = 6_000;
 /** Fraction of the write points at which power is cut. */
@@ -55,7 +55,7 @@ function countEdit(number: number, padding: number): CibEdit {
 }
 
 /** One incarnation of a node's kernel and store, as far as changes need it. */
-class Life {
+class NodeIncarnation {
   readonly kernel: Kernel;
   readonly answered: (id: string) => void;
   readonly persist: (records: Parameters<Awaited<ReturnType<typeof openStore>>["persist"]>[0]) => Promise<void>;
@@ -99,19 +99,22 @@ export async function cutsOf(seed: number): Promise<readonly Cut[]> {
   const acknowledged: number[] = [];
   let disk = new MemoryDisk();
   let number = 0;
-  for (let life = 1; life <= LIVES; life += 1) {
+  for (let incarnation = 1; incarnation <= INCARNATIONS; incarnation += 1) {
     disk.onStep = () => {
       if (random() >= CUTS_PER_STEP) return;
       const kind = CUT_KINDS[Math.floor(random() * CUT_KINDS.length)] ?? "torn";
-      const about = `seed ${seed}, life ${life}, cut ${cuts.length + 1} (${kind})`;
+      const about = `seed ${seed}, life ${incarnation}, cut ${cuts.length + 1} (${kind})`;
       cuts.push({ disk: disk.cut(random, kind), kind, acknowledged: [...acknowledged], about });
     };
     const store = await openStore("/state", { files: disk.files, rotateBytes: ROTATE_BYTES });
-    const node = new Life(store, (id) => void acknowledged.push(Number(id.slice(1))));
-    const member = { id: 1, incarnation: life, ...node.kernel.chain, featureLevel: 1 };
-    await node.input({ type: "view", view: { id: { number: life, proposer: 1 }, members: [member], departures: [] } });
+    const node = new NodeIncarnation(store, (id) => void acknowledged.push(Number(id.slice(1))));
+    const member = { id: 1, incarnation, ...node.kernel.chain, featureLevel: 1 };
+    await node.input({
+      type: "view",
+      view: { id: { number: incarnation, proposer: 1 }, members: [member], departures: [] },
+    });
     const record = { who: "power", why: "cut" };
-    for (let count = 0; count < CHANGES_A_LIFE; count += 1, number += 1) {
+    for (let count = 0; count < CHANGES_PER_INCARNATION; count += 1, number += 1) {
       const edits = [countEdit(number, Math.floor(random() * 1_500))];
       await node.input({ type: "change", request: { id: `c${number}`, edits, ...record } });
     }
@@ -148,15 +151,15 @@ async function startOnce(
   const file = join(stateDirectory, "node.json");
   const nodes = [{ id: 1, name: "n1", links: [{ address: "127.0.0.1", port }] }];
   const config = { cluster: "cut", node: "n1", nodes, keyFile: join(directory, "key"), stateDirectory, socket };
-  writeFileSync(file, JSON.stringify({ ...config, log: { level: "warn" }, ...PATIENT }), { mode: 0o600 });
+  writeFileSync(file, JSON.stringify({ ...config, log: { level: "warn" }, ...LONG_TIMEOUTS }), { mode: 0o600 });
   const child = spawn(process.execPath, [program, "node", file], { stdio: ["ignore", "pipe", "pipe"] });
-  let said = "";
-  for (const stream of [child.stdout, child.stderr]) stream.on("data", (bytes) => (said += String(bytes)));
+  let output = "";
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (bytes) => (output += String(bytes)));
   try {
-    const problem = await examine(socket, child, cut);
-    return problem === undefined ? undefined : `${cut.about}: ${problem}\n${said}`;
+    const problem = await checkHealth(socket, child, cut);
+    return problem === undefined ? undefined : `${cut.about}: ${problem}\n${output}`;
   } catch (error) {
-    return `${cut.about}: ${String(error)}\n${said}`;
+    return `${cut.about}: ${String(error)}\n${output}`;
   } finally {
     if (child.exitCode === null && child.signalCode === null) {
       child.kill("SIGKILL");
@@ -166,7 +169,7 @@ async function startOnce(
 }
 
 /** Checks that the node is in a primary view, has every acknowledged change, and accepts a new one. */
-async function examine(socket: string, child: ChildProcess, cut: Cut): Promise<string | undefined> {
+async function checkHealth(socket: string, child: ChildProcess, cut: Cut): Promise<string | undefined> {
   const client = await connected(socket, child);
   try {
     await inPrimaryView(client, child);
@@ -200,7 +203,7 @@ async function connected(socket: string, child: ChildProcess): Promise<Connectio
       if (!(error instanceof SystoleError) || error.code !== "not-running") throw error;
     }
     if (child.exitCode !== null) throw new Error(`the node ended with ${child.exitCode}`);
-    await wait(LOOK_AGAIN_MS);
+    await wait(POLL_MS);
   }
   throw new Error(`the node did not answer within ${START_MS} ms`);
 }
@@ -213,7 +216,7 @@ async function inPrimaryView(client: Connection, child: ChildProcess): Promise<v
     if (child.exitCode !== null || performance.now() > deadline) {
       throw new Error(`no primary view within ${START_MS} ms: ${standing?.reason}`);
     }
-    await wait(LOOK_AGAIN_MS);
+    await wait(POLL_MS);
   }
 }
 

@@ -292,9 +292,9 @@ export class Members {
 
   /** A client on another node queries its counterpart here. Heartbeat's clients do not run with Systole. */
   #denyClient(peer: Peer, { fields }: Message, nowMs: number): void {
-    const [client = "", asker = ""] = [textOf(fields, "cn"), textOf(fields, "from_id")];
-    const answer = [text("result", "OK"), text("cn", client), text("to_id", asker), text("cs", "offline")];
-    this.#sendNumbered([text("t", "respond-cstatus"), text("dest", peer.name), ...answer], nowMs);
+    const [client = "", requester = ""] = [textOf(fields, "cn"), textOf(fields, "from_id")];
+    const response = [text("result", "OK"), text("cn", client), text("to_id", requester), text("cs", "offline")];
+    this.#sendNumbered([text("t", "respond-cstatus"), text("dest", peer.name), ...response], nowMs);
   }
 
   /** Handles acknowledgements and retransmission requests. */

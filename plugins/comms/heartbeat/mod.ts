@@ -18,7 +18,7 @@ import { newGeneration, otherNodes, readSettings, refuseNameCollisions } from ".
 const SYSTOLE_TYPE = "NS_systole";
 /** Rate limits per second: decompressed bytes and response datagrams. Each costs about 40 ms of CPU time. */
 const UNPACKED_BYTES = 4 * 1024 * 1024;
-const ANSWERS = 4_000;
+const RESPONSE_DATAGRAMS = 4_000;
 
 export default defineTransport({
   name: "heartbeat",
@@ -44,7 +44,7 @@ export default defineTransport({
     const byName = new Map(peers.map((peer) => [peer.id.toLowerCase(), peer]));
     const countDrop = createDrops();
     const unpacking = createBudget(UNPACKED_BYTES, nowMs);
-    const answering = createBudget(ANSWERS, nowMs);
+    const responseBudget = createBudget(RESPONSE_DATAGRAMS, nowMs);
     let isOpen = false;
 
     const drop = (why: Drop, address: string): void => {
@@ -69,7 +69,7 @@ export default defineTransport({
       for (const effect of members.step(input, nowMs())) {
         if (effect.type === "log") log[effect.level](effect.text);
         else if (!effect.isAnswer) media.toAll(writeDatagram(effect.fields, keys));
-        else if (answering.isLeft()) answering.spend(media.toAll(writeDatagram(effect.fields, keys)));
+        else if (responseBudget.isLeft()) responseBudget.spend(media.toAll(writeDatagram(effect.fields, keys)));
       }
       setAlarm(members.deadlineMs());
     };

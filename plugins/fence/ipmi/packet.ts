@@ -165,8 +165,8 @@ export function readResponse(
   { function: netFunction, command }: Command,
   number: number,
 ): { readonly completion: number; readonly data: Uint8Array } | undefined {
-  const [to = 0, answered = 0] = message;
-  if (message.length < 8 || to !== OWN_ADDRESS || answered >> 2 !== netFunction + 1) return undefined;
+  const [to = 0, functionByte = 0] = message;
+  if (message.length < 8 || to !== OWN_ADDRESS || functionByte >> 2 !== netFunction + 1) return undefined;
   if ((message[4] ?? 0) >> 2 !== number || message[5] !== command) return undefined;
   return { completion: message[6] ?? 0xff, data: message.subarray(7, -1) };
 }

@@ -66,8 +66,9 @@ function messageBytes(
 /** Decodes the response to this message. Undefined if it claims authentication and fails it. */
 function readMessage(bytes: Uint8Array, { number, keys }: Envelope): Message | undefined {
   const [version, head, security, data] = readItems(readFirst(bytes)?.content ?? bytes) ?? [];
-  const [answered, , flags, model] = readItems(head?.content ?? bytes) ?? [];
-  const isOurs = readNumber(version) === VERSION && readNumber(answered) === number && readNumber(model) === USER_BASED;
+  const [responseId, , flags, model] = readItems(head?.content ?? bytes) ?? [];
+  const isOurs =
+    readNumber(version) === VERSION && readNumber(responseId) === number && readNumber(model) === USER_BASED;
   const [id, first, second, , code, salt] = readItems(readFirst(security?.content ?? bytes)?.content ?? bytes) ?? [];
   const [boots, time] = [readNumber(first), readNumber(second)];
   if (!isOurs || data === undefined || id === undefined || boots === undefined || time === undefined) return undefined;
@@ -114,8 +115,8 @@ export function usmChannel(peer: UdpClient, crypto: HostCrypto, access: Access, 
   };
   const discover = async (): Promise<Engine> => {
     const number = newRequestId();
-    const nobody = { number, user: "", engine: { id: new Uint8Array(), boots: 0, time: 0 }, keys: undefined };
-    const { engine } = await exchange(nobody, scoped(nobody.engine, emptyRequest(number)));
+    const anonymous = { number, user: "", engine: { id: new Uint8Array(), boots: 0, time: 0 }, keys: undefined };
+    const { engine } = await exchange(anonymous, scoped(anonymous.engine, emptyRequest(number)));
     if (engine.id.length === 0) throw timeoutError(access);
     return engine;
   };

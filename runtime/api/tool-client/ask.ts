@@ -2,7 +2,7 @@
 
 import { connect } from "node:net";
 
-const [tool = "", ...words] = process.argv.slice(2);
+const [tool = "", ...args] = process.argv.slice(2);
 const path = process.env["SYSTOLE_SOCKET"] || "/run/systole/control.sock";
 const resource = process.env["OCF_RESOURCE_INSTANCE"];
 const toHex = (text: string): string => Buffer.from(text, "utf8").toString("hex");
@@ -17,7 +17,7 @@ node.on("error", ({ message }) => fail(`The node of Systole does not answer at $
 node.on("end", () => fail("The node of Systole has ended the connection without an answer."));
 const params = {
   name: tool,
-  words: words.map(toHex),
+  words: args.map(toHex),
   ...(resource ? { resource: toHex(resource) } : {}),
 };
 node.write(`${JSON.stringify({ id: 1, method: "cluster-tool", params })}\n`);

@@ -126,9 +126,9 @@ export class TracePrinter {
       return rc;
     }
     this.#printRepeats(this.#calls.at(-1));
-    const words = status === "timeout" ? "timed out" : ocfResultText(rc);
+    const resultText = status === "timeout" ? "timed out" : ocfResultText(rc);
     const why = reason === "" ? "" : `: ${reason}`;
-    this.#io.out(`${verb}: ${words} (exit code ${rc})${why}\n`);
+    this.#io.out(`${verb}: ${resultText} (exit code ${rc})${why}\n`);
     return rc;
   }
 

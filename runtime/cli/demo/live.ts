@@ -234,11 +234,11 @@ class Screen {
     const fresh = answer !== undefined && Date.now() - answer.answeredEpochMs < 5 * WEB_POLL_INTERVAL_MS;
     const web = fresh ? `answers from ${answer.node} (process ${answer.pid})` : "does not answer";
     const off = cluster.nodes.filter((node) => !cluster.isRunning(node)).map((node) => node.name);
-    const words = [
+    const footerLines = [
       `http://${cluster.webAddress}:${cluster.webPort}/ ${web}${off.length > 0 ? `   switched off: ${off.join(", ")}` : ""}`,
       ...this.#notes.slice(-2),
       `${name}:  1 2 3 select  k kill  f freeze  s start  m move web here  q quit`,
     ];
-    return [...this.#events(options), ...words.map((line) => line.slice(0, options.width))];
+    return [...this.#events(options), ...footerLines.map((line) => line.slice(0, options.width))];
   }
 }

@@ -151,19 +151,19 @@ async function failOver(
   const probe = new WebProbe(cluster.webAddress, cluster.webPort);
   try {
     await orTimeout(
-      probe.waitFor((answer) => answer.node === victim.name, cluster.progress),
+      probe.waitFor((response) => response.node === victim.name, cluster.progress),
       `web does not answer from ${victim.name}.`,
     );
     const signal = kill === "stop" ? "SIGSTOP" : "SIGKILL";
     const killedEpochMs = Date.now();
     cluster.signal(victim, signal);
     timeline.note(`${signal} to ${victim.name}`);
-    const answer = await orTimeout(
+    const response = await orTimeout(
       probe.waitFor((one) => one.startedEpochMs >= killedEpochMs && one.node !== victim.name, cluster.progress),
       `web did not answer from another node, ${IDLE_TIMEOUT_TEXT}.`,
     );
-    const failoverMs = answer.answeredEpochMs - killedEpochMs;
-    timeline.note(`web answers from ${answer.node} after ${failoverMs} ms`);
+    const failoverMs = response.answeredEpochMs - killedEpochMs;
+    timeline.note(`web answers from ${response.node} after ${failoverMs} ms`);
     const after = (event: ClusterEvent): boolean => event.epochMs >= killedEpochMs && event.durationMs !== undefined;
     const duration = async (what: string, wanted: (event: ClusterEvent) => boolean): Promise<number> => {
       const event = await orTimeout(

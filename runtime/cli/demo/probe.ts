@@ -25,7 +25,7 @@ export class WebProbe {
   readonly #address: string;
   readonly #port: number;
   readonly #timer: NodeJS.Timeout;
-  readonly #waiters = new Set<(answer: WebResponse) => void>();
+  readonly #waiters = new Set<(webResponse: WebResponse) => void>();
 
   constructor(address: string, port: number, intervalMs = POLL_INTERVAL_MS) {
     this.#address = address;
@@ -34,15 +34,15 @@ export class WebProbe {
   }
 
   /** The next response that `wanted` accepts; undefined on timeout. */
-  waitFor(wanted: (answer: WebResponse) => boolean, timeout: WaitTimeout): Promise<WebResponse | undefined> {
+  waitFor(wanted: (webResponse: WebResponse) => boolean, timeout: WaitTimeout): Promise<WebResponse | undefined> {
     return new Promise((resolve) => {
-      const end = (answer: WebResponse | undefined): void => {
+      const end = (webResponse: WebResponse | undefined): void => {
         cancel();
         this.#waiters.delete(waiter);
-        resolve(answer);
+        resolve(webResponse);
       };
-      const waiter = (answer: WebResponse): void => {
-        if (wanted(answer)) end(answer);
+      const waiter = (webResponse: WebResponse): void => {
+        if (wanted(webResponse)) end(webResponse);
       };
       const cancel = onTimeout(timeout, () => end(undefined));
       this.#waiters.add(waiter);

@@ -52,10 +52,10 @@ function configurationPage(): string {
 }
 
 function optionsPage(): string {
-  const part = (title: string, words: Readonly<Record<string, OptionDescription>>): string[] =>
+  const part = (title: string, descriptions: Readonly<Record<string, OptionDescription>>): string[] =>
     section(
       title,
-      Object.entries(words).flatMap(([name, { text: meaning, without }]) =>
+      Object.entries(descriptions).flatMap(([name, { text: meaning, without }]) =>
         meaning === undefined ? [] : entry(name, meaning, without === undefined ? "" : `default ${without}`),
       ),
     );

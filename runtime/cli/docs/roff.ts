@@ -4,8 +4,8 @@
 import { printable } from "../render/text.ts";
 
 /** Escapes text. A hyphen becomes a minus sign, so that options can be copied. */
-export function text(words: string): string {
-  const plain = printable(words).replaceAll("\\", "\\e").replaceAll("-", "\\-");
+export function text(content: string): string {
+  const plain = printable(content).replaceAll("\\", "\\e").replaceAll("-", "\\-");
   return /^[.']/.test(plain) ? `\\&${plain}` : plain;
 }
 

@@ -55,9 +55,9 @@ function waitForAll({ value }: Entry, settings: CorosyncSettings): Judgement {
 }
 
 function token(_entry: Entry, { detectionMs, coefficientMs }: CorosyncSettings): Judgement {
-  const says = `"detectionTimeoutMs" is ${detectionMs}: a node that is silent for that long has failed.`;
-  if (coefficientMs === 0) return taken(says);
-  return changed(`${says} Corosync, too, adds ${coefficientMs} ms for the nodes beyond two.`);
+  const explanation = `"detectionTimeoutMs" is ${detectionMs}: a node that is silent for that long has failed.`;
+  if (coefficientMs === 0) return taken(explanation);
+  return changed(`${explanation} Corosync, too, adds ${coefficientMs} ms for the nodes beyond two.`);
 }
 
 function nodeId({ value }: Entry): Judgement {
@@ -217,8 +217,8 @@ export function corosyncFindings(
     else if (!KNOWN_SECTIONS.includes(path)) {
       closed.add(section);
       const known = Object.hasOwn(SECTIONS, path) ? SECTIONS[path] : undefined;
-      const says = override(path) ?? known ?? unsupported("This section is not known, and it was left out.");
-      findings.push({ line, text: `${path.split(".").at(-1)} { ... }`, ...says });
+      const explanation = override(path) ?? known ?? unsupported("This section is not known, and it was left out.");
+      findings.push({ line, text: `${path.split(".").at(-1)} { ... }`, ...explanation });
     }
   }
   for (const entry of file.entries) {

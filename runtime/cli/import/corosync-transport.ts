@@ -38,10 +38,10 @@ export function keepCorosync(
   const consensusMs =
     wholeNumber(settings.value("totem.consensus")) ?? Math.ceil(settings.detectionMs * CONSENSUS_PER_TOKEN);
   const detectionTimeoutMs = settings.detectionMs + consensusMs;
-  const says = `"detectionTimeoutMs" is ${detectionTimeoutMs}: Corosync takes that long to declare a node lost.`;
+  const explanation = `"detectionTimeoutMs" is ${detectionTimeoutMs}: Corosync takes that long to declare a node lost.`;
   const autoTieBreaker = settings.isOn("quorum.auto_tie_breaker") && !settings.hasDevice && !settings.twoNode;
   return {
-    findings: [...corosyncFindings(file, settings, judge), { text: "token and consensus", ...taken(says) }],
+    findings: [...corosyncFindings(file, settings, judge), { text: "token and consensus", ...taken(explanation) }],
     gaps: needsVersion2(settings) ? [TOO_OLD, ...gaps] : gaps,
     rest: {
       transport: { name: "corosync" },

@@ -37,8 +37,8 @@ function logOf(settings: CorosyncSettings): NodeFile["log"] {
 /** Findings for defaults that apply without a line in the file. */
 function defaults(settings: CorosyncSettings): readonly Finding[] {
   if (settings.value("totem.token") !== undefined) return [];
-  const says = `"detectionTimeoutMs" is ${settings.detectionMs}, as Corosync ${settings.generation} has it for this cluster.`;
-  return [{ text: "token", ...taken(says) }];
+  const explanation = `"detectionTimeoutMs" is ${settings.detectionMs}, as Corosync ${settings.generation} has it for this cluster.`;
+  return [{ text: "token", ...taken(explanation) }];
 }
 
 /** Many two-node clusters relied on no-quorum-policy=ignore, which is in the CIB and not in this file. */

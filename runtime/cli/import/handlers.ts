@@ -58,9 +58,9 @@ export function decodeFile(bytes: Uint8Array, file: string): string {
     if (error.code !== "not-utf8") throw invalidData(error.code, `${file} ${error.message}`);
     const isText = bytes.every((byte) => byte >= 0x20 || byte === 0x09 || byte === 0x0a || byte === 0x0d);
     if (isText) return new TextDecoder("windows-1252").decode(bytes);
-    const says =
+    const explanation =
       'is no text. If it is the authkey of Corosync: Systole needs a key of its own ("systole key new FILE").';
-    throw invalidData("import-unknown", `${file} ${says}`);
+    throw invalidData("import-unknown", `${file} ${explanation}`);
   }
 }
 

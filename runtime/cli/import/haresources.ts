@@ -57,16 +57,18 @@ function agentName({ agent }: Service): string {
 const HEARTBEAT_SCRIPTS = "/etc/ha.d/resource.d";
 
 function judgeService(id: string, service: Service, local: LocalHost): Judgement {
-  const says = `This is the resource ${id} (${agentName(service)}).`;
-  if (service.agent.class !== "lsb") return taken(says);
+  const explanation = `This is the resource ${id} (${agentName(service)}).`;
+  if (service.agent.class !== "lsb") return taken(explanation);
   const own = `${HEARTBEAT_SCRIPTS}/${service.agent.type}`;
   const init = `${SYSTEM_PATHS.initScripts}/${service.agent.type}`;
   if (local.hasFile(own))
     return changed(
-      `${says} It runs ${init}, but Heartbeat ran ${own}. Put that script there on each node. Its "status" must exit with 0 when running and 3 when stopped.`,
+      `${explanation} It runs ${init}, but Heartbeat ran ${own}. Put that script there on each node. Its "status" must exit with 0 when running and 3 when stopped.`,
     );
-  if (local.hasFile(init)) return taken(says);
-  return changed(`${says} This machine has no ${init}. Install it on each node, or change the class to systemd.`);
+  if (local.hasFile(init)) return taken(explanation);
+  return changed(
+    `${explanation} This machine has no ${init}. Install it on each node, or change the class to systemd.`,
+  );
 }
 
 interface Group {
@@ -96,7 +98,7 @@ function groupOf({ line, words }: WordLine, ids: Ids, local: LocalHost): Group {
   }
   if (members.length === 0) return { findings };
   const whole = members.length === resources.length;
-  const says = whole
+  const explanation = whole
     ? taken(`The group ${group} runs on ${node} when it can.`)
     : changed(
         `The group ${group} stays stopped, because a part is missing. Add it, then: systole resource start ${group}`,
@@ -107,7 +109,7 @@ function groupOf({ line, words }: WordLine, ids: Ids, local: LocalHost): Group {
     pairs(`${group}-meta`, { "target-role": "Stopped" }),
   );
   return {
-    findings: [{ line, text: written, ...says }, ...findings],
+    findings: [{ line, text: written, ...explanation }, ...findings],
     element: element("group", { id: group }, [...(whole ? [] : [stopped]), ...members]),
     preference: element("rsc_location", { id: ids.take(`${group}-home`), rsc: group, node, score: PREFERENCE }),
   };

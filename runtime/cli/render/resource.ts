@@ -54,7 +54,7 @@ function configurationLines(
   facts: readonly string[] = [],
 ): string[] {
   const { id, kind, agent, description, parameters, conditionalParameters, meta, utilization, operations } = resource;
-  const text = (words: string): string => line([span(`${indent}  ${words}`)], options);
+  const text = (content: string): string => line([span(`${indent}  ${content}`)], options);
   const pairs = (title: string, values: Readonly<Record<string, string>>): string[] => {
     const lines = Object.entries(values).map((pair) => text(`  ${pair.join("=")}`));
     return lines.length === 0 ? [] : [text(title), ...lines];

@@ -17,7 +17,7 @@ const MAX_EVENT_PAGES = 20;
 export async function collectFromCluster(client: Connection, time: ReportTime): Promise<ReportData> {
   const wait = { timeoutMs: TIMEOUT_MS };
   await client.call("look-only", {}, wait);
-  const [status, { nodes }, { changes }, checkup, past] = await Promise.all([
+  const [status, { nodes }, { changes }, health, past] = await Promise.all([
     client.call("status", {}, wait),
     client.call("accounts", {}, wait),
     client.call("cib-history", { limit: HISTORY_CHANGES }, wait),
@@ -36,7 +36,7 @@ export async function collectFromCluster(client: Connection, time: ReportTime): 
     status,
     history: await describeHistory(changes, (number) => documentAt(client, number)),
     events: past.events,
-    findings: healthFindings(status, checkup.nodes),
+    findings: healthFindings(status, health.nodes),
     nodes: given,
     silent,
   };
@@ -61,11 +61,11 @@ async function eventsOf(
   const silent = new Set<string>();
   for (let until = untilEpochMs, pages = 0; pages < MAX_EVENT_PAGES && until >= sinceEpochMs; pages += 1) {
     const query = { sinceEpochMs, untilEpochMs: until, limit: MAX_EVENTS };
-    const answer = await client.call("events", query, { timeoutMs: TIMEOUT_MS });
-    for (const name of answer.silent) silent.add(name);
-    events = [...answer.events, ...events];
-    const [first] = answer.events;
-    if (first === undefined || answer.events.length < MAX_EVENTS) break;
+    const response = await client.call("events", query, { timeoutMs: TIMEOUT_MS });
+    for (const name of response.silent) silent.add(name);
+    events = [...response.events, ...events];
+    const [first] = response.events;
+    if (first === undefined || response.events.length < MAX_EVENTS) break;
     until = first.epochMs - 1;
   }
   return { events, silent };

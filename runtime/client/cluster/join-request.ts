@@ -30,13 +30,13 @@ export async function requestJoin(
   const text = await exchange(token, `${JSON.stringify(request)}\n`).catch((error: unknown) => {
     throw new SystoleError("no-answer", formatFailure(error, `${address} port ${port}`));
   });
-  const answer: unknown = text === "" ? undefined : JSON.parse(text);
-  if (!responseValidator.Check(answer)) {
+  const parsedResponse: unknown = text === "" ? undefined : JSON.parse(text);
+  if (!responseValidator.Check(parsedResponse)) {
     const how = "Install the release of the other nodes on this machine, and try again.";
     throw new SystoleError("reply-invalid", `The response of ${address} cannot be parsed. ${how}`);
   }
-  if ("refused" in answer) throw new SystoleError("members-refused", answer.refused);
-  return answer;
+  if ("refused" in parsedResponse) throw new SystoleError("members-refused", parsedResponse.refused);
+  return parsedResponse;
 }
 
 /** A wrong secret fails in the TLS handshake. */

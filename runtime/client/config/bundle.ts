@@ -27,7 +27,7 @@ export async function bundleConfiguration(file: string): Promise<BundledConfigur
   const path = resolve(file);
   if (!existsSync(path)) throw new ConfigurationFault(`${file} is not there. Name the file that you mean.`);
   const real = realpathSync(path);
-  const folder = dirname(real);
+  const directory = dirname(real);
   const own = new Map([
     [CONFIG, await releaseModule("runtime/config/mod.ts", "config.mjs")],
     [READING, await releaseModule("runtime/config/reading.ts", "config-reading.mjs")],
@@ -39,9 +39,9 @@ export default { kind: "configuration", api: 1, spec: said };`;
   const shown = (inside: string): string => join(dirname(file), inside);
   const result = await esbuild
     .build({
-      stdin: { contents: entry, resolveDir: folder, sourcefile: "systole-entry.js" },
-      absWorkingDir: folder,
-      plugins: [{ name: "systole-configuration", setup: (build) => onlyOwnFiles(build, folder, own) }],
+      stdin: { contents: entry, resolveDir: directory, sourcefile: "systole-entry.js" },
+      absWorkingDir: directory,
+      plugins: [{ name: "systole-configuration", setup: (build) => onlyOwnFiles(build, directory, own) }],
       bundle: true,
       write: false,
       format: "esm",
@@ -71,7 +71,7 @@ export default { kind: "configuration", api: 1, spec: said };`;
   return { source, placeOf: placesIn(map, shown) };
 }
 
-function onlyOwnFiles(build: PluginBuild, folder: string, own: ReadonlyMap<string, string>): void {
+function onlyOwnFiles(build: PluginBuild, directory: string, own: ReadonlyMap<string, string>): void {
   build.onResolve({ filter: /.*/ }, ({ path, namespace, importer }) => {
     if (path === CONFIG || (path === READING && importer.endsWith("systole-entry.js")))
       return { path, namespace: "systole" };
@@ -80,8 +80,8 @@ function onlyOwnFiles(build: PluginBuild, folder: string, own: ReadonlyMap<strin
     return { errors: [{ text }] };
   });
   build.onLoad({ filter: /.*/, namespace: "systole" }, ({ path }) => ({ contents: own.get(path) ?? "", loader: "js" }));
-  build.onLoad({ filter: /.*/, namespace: "file" }, (asked) => {
-    const file = readOwnFile(asked.path, asked.with, folder);
+  build.onLoad({ filter: /.*/, namespace: "file" }, (args) => {
+    const file = readOwnFile(args.path, args.with, directory);
     return "problem" in file ? { errors: [{ text: `The file is refused: ${file.problem}` }] } : file;
   });
 }

@@ -27,8 +27,8 @@ function typeText(type: string): string {
 }
 
 function comment(text: string, margin: string): string[] {
-  const words = text.replaceAll("*/", "* /").replace(/\s+/g, " ").trim();
-  return words === "" ? [] : [`${margin}/** ${words} */`];
+  const cleaned = text.replaceAll("*/", "* /").replace(/\s+/g, " ").trim();
+  return cleaned === "" ? [] : [`${margin}/** ${cleaned} */`];
 }
 
 /** Quotes a property name only where needed, as formatters do. */
@@ -56,11 +56,11 @@ function interfaceText(name: string, purpose: string, agents: readonly NamedAgen
   return [`/** ${purpose} */`, `export interface ${name} {`, ...members, "}"].join("\n");
 }
 
-function unionText(name: string, purpose: string, words: readonly string[]): string {
+function unionText(name: string, purpose: string, cleaned: readonly string[]): string {
   return [
     `/** ${purpose} */`,
     `export type ${name} =`,
-    `${words.map((word) => `  | ${JSON.stringify(word)}`).join("\n")};`,
+    `${cleaned.map((word) => `  | ${JSON.stringify(word)}`).join("\n")};`,
   ].join("\n");
 }
 

@@ -7,7 +7,7 @@ import type { Connection } from "../connection.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
 
 /** The first feature level with all of today's `ctx`. */
-const LEVEL_OF_STREAMS = 5;
+const STREAM_FEATURE_LEVEL = 5;
 
 /** The released feature level 4: never extend these lists. */
 const OLD_PERMISSIONS: ReadonlySet<string> = new Set(
@@ -50,7 +50,7 @@ export async function checkOlderNodes(
   bytes: Uint8Array,
   { allowOlderNodes }: { readonly allowOlderNodes?: boolean },
 ): Promise<string | undefined> {
-  const older = await membersBelow(connection, LEVEL_OF_STREAMS);
+  const older = await membersBelow(connection, STREAM_FEATURE_LEVEL);
   if (older.length === 0) return undefined;
   const needs = newerFeatures(plugin, bytes).join(", ");
   const nodes = older.join(", ");

@@ -8,12 +8,12 @@ import type { Connection } from "../connection.ts";
 import type { SignedBundle } from "./bundle.ts";
 
 /** The first feature level with drop-ins. */
-const LEVEL_OF_DROP_INS = 5;
+const DROP_IN_FEATURE_LEVEL = 5;
 /** The node bundles new drop-ins before it responds. */
 const LIST_TIMEOUT_MS = 300_000;
 
 export async function listDropIns(connection: Connection): Promise<readonly DropIn[]> {
-  if ((connection.hello.featureLevel ?? 1) < LEVEL_OF_DROP_INS) return [];
+  if ((connection.hello.featureLevel ?? 1) < DROP_IN_FEATURE_LEVEL) return [];
   return (await connection.call("plugin-drop-ins", {}, { timeoutMs: LIST_TIMEOUT_MS })).dropIns;
 }
 

@@ -3,7 +3,7 @@
 import type { LockedPlugin, PluginVersion } from "../../model/records/plugin-lock.ts";
 import { refused } from "../../os/errors.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
-import { LEVEL_OF_PURPOSES } from "../../protocol/peer/bundle.ts";
+import { PURPOSE_FEATURE_LEVEL } from "../../protocol/peer/bundle.ts";
 import type { Connection } from "../connection.ts";
 import { queryReport } from "../session.ts";
 
@@ -47,7 +47,7 @@ export async function checkRollback(connection: Connection, plugin: LockedPlugin
 }
 
 function knowsPurposes({ hello }: Connection): boolean {
-  return (hello.featureLevel ?? 1) >= LEVEL_OF_PURPOSES;
+  return (hello.featureLevel ?? 1) >= PURPOSE_FEATURE_LEVEL;
 }
 
 /** Whether a node that missed the trial is a member now. */

@@ -28,9 +28,9 @@ export async function describeResources(
 ) {
   const report = await queryReport(connection);
   const names = await secretNames(connection, report.cib, chosen(report.cib, id, of));
-  const blotter = createCibRedactor(childNamed(report.cib, "configuration") ?? element("configuration"), names);
-  const cib = blotter.shown(report.cib);
-  const secrets = blotter.secrets.filter(isDistinctive);
+  const redactor = createCibRedactor(childNamed(report.cib, "configuration") ?? element("configuration"), names);
+  const cib = redactor.shown(report.cib);
+  const secrets = redactor.secrets.filter(isDistinctive);
   const status = withRedactedTexts(statusOfReport(report), (text) => redact(text, secrets));
   const { nowEpochSeconds, zoneMinutes } = momentNow();
   const cluster = unpackCluster(cib, {

@@ -122,9 +122,9 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
   }
 
   #onView(view: View, nowMs: number): void {
-    const lives = new Map(view.members.map((member) => [member.id, member.incarnation]));
+    const incarnations = new Map(view.members.map((member) => [member.id, member.incarnation]));
     for (const link of this.#links.values()) {
-      if (link.member === undefined || lives.get(link.peer) === link.member) continue;
+      if (link.member === undefined || incarnations.get(link.peer) === link.member) continue;
       link.member = undefined;
       link.sender = undefined;
       link.receiver = undefined;
@@ -144,12 +144,12 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     if (link.receiver !== undefined && link.receiver.stream <= viewNumber) link.receiver = undefined;
   }
 
-  #join(link: Link, life: Incarnation, stream: number): void {
-    if (link.member === life) return;
-    link.member = life;
+  #join(link: Link, peerIncarnation: Incarnation, stream: number): void {
+    if (link.member === peerIncarnation) return;
+    link.member = peerIncarnation;
     const { incarnation, fragmentBytes } = this.#config;
-    link.sender = new Sender({ incarnation, to: life, stream, fragmentBytes });
-    if (link.receiver?.from !== life) link.receiver = undefined;
+    link.sender = new Sender({ incarnation, to: peerIncarnation, stream, fragmentBytes });
+    if (link.receiver?.from !== peerIncarnation) link.receiver = undefined;
   }
 
   #onDatagram(from: NodeId, datagram: Fragment | Acknowledge, nowMs: number): void {

@@ -23,7 +23,7 @@ import { composeCib, statusOf, versionOf } from "./version.ts";
 
 type MessageOf<Type extends KernelMessage["type"]> = Extract<KernelMessage, { type: Type }>;
 
-const LEVEL_OF_BRIEF_STATES = 4;
+const BRIEF_STATE_FEATURE_LEVEL = 4;
 
 export interface FormationDeps extends OfferingDeps {
   readonly coordinator: NodeId;
@@ -101,7 +101,7 @@ export class Formation {
     const { carried, view, self, mergeNodeState } = this.#deps;
     const recorded = childNamed(statusOf(carried.shown), "node_state", `${self}`);
     if (recorded === undefined || carried.nodeState === undefined) return false;
-    if (view.members.some(({ featureLevel }) => featureLevel < LEVEL_OF_BRIEF_STATES)) return false;
+    if (view.members.some(({ featureLevel }) => featureLevel < BRIEF_STATE_FEATURE_LEVEL)) return false;
     return mergeNodeState(recorded, carried.nodeState) === recorded;
   }
 
@@ -130,7 +130,7 @@ export class Formation {
     const { nodeState, nodes } = withoutNodeList(message.nodeState);
     this.#states.set(from, nodeState === undefined ? message : { ...message, nodeState });
     this.#lists.set(from, nodes);
-    for (const life of message.fenced) recordFenced(carried, life);
+    for (const fencedIncarnation of message.fenced) recordFenced(carried, fencedIncarnation);
     carried.startOverride ||= message.startOverride;
     if (this.#states.size < view.members.length || this.#hasNodeListConflict()) return;
     if (this.#heldOffer !== undefined && !this.#refetching) this.#catchUp(this.#heldOffer);

@@ -141,9 +141,9 @@ interface LinkedPath {
   readonly above: LinkedPath | undefined;
 }
 
-function formatLinkedPath(way: LinkedPath | undefined): string {
+function formatLinkedPath(linked: LinkedPath | undefined): string {
   const path: PathStep[] = [];
-  for (let at = way; at !== undefined; at = at.above) path.unshift(at.step);
+  for (let at = linked; at !== undefined; at = at.above) path.unshift(at.step);
   return formatPath(path);
 }
 

@@ -6,11 +6,11 @@
 import type { FailureDetector, LostPeer } from "./failure-detector.ts";
 import type { Peer } from "./peers.ts";
 
-const NOBODY: readonly LostPeer[] = [];
+const NO_PEERS: readonly LostPeer[] = [];
 
 /** Probes sent before a peer is declared failed. */
 const PROBES = 12;
-const LEVEL_OF_PROBES = 3;
+const PROBE_FEATURE_LEVEL = 3;
 
 export class HeartbeatDetector implements FailureDetector {
   readonly noticesSilence = true;
@@ -34,7 +34,7 @@ export class HeartbeatDetector implements FailureDetector {
   }
 
   findLost(peers: readonly Peer[], nowMs: number): readonly LostPeer[] {
-    if (nowMs < this.#checkMs) return NOBODY;
+    if (nowMs < this.#checkMs) return NO_PEERS;
     this.#checkMs = Number.POSITIVE_INFINITY;
     this.#probeOverdue(peers, nowMs);
     const lost: LostPeer[] = [];
@@ -52,11 +52,11 @@ export class HeartbeatDetector implements FailureDetector {
   }
 
   #probeOverdue(peers: readonly Peer[], nowMs: number): void {
-    const isTime = nowMs >= this.#nextProbeMs;
+    const isProbeDue = nowMs >= this.#nextProbeMs;
     for (const peer of peers) {
-      if (!peer.isAlive || peer.featureLevel < LEVEL_OF_PROBES) continue;
+      if (!peer.isAlive || peer.featureLevel < PROBE_FEATURE_LEVEL) continue;
       const overdueMs = peer.silentFromMs + this.#timeoutMs / 2;
-      if (isTime && nowMs >= overdueMs) {
+      if (isProbeDue && nowMs >= overdueMs) {
         this.#probe(peer);
         this.#nextProbeMs = nowMs + this.#timeoutMs / 2 / PROBES;
       }

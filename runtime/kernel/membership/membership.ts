@@ -117,7 +117,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     if (this.#state === "hung") this.#announceHang(nowMs);
     else {
       this.#handle(input, nowMs);
-      if (this.#resume !== undefined) this.#resolveDoubt(this.#resume, nowMs);
+      if (this.#resume !== undefined) this.#finishResumeCheck(this.#resume, nowMs);
       this.#runTimers(nowMs);
       if (this.#state === "running") this.#settle(nowMs);
     }
@@ -154,14 +154,14 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#aliveMs = nowMs;
     if (this.#state !== "hung") return;
     this.#state = "running";
-    this.#excuseSilence(nowMs);
+    this.#extendPeerTimeouts(nowMs);
     this.#nextHeartbeatMs = nowMs;
   }
 
   #detectPause(nowMs: number): void {
     if (this.#state === "hung") return;
     if (nowMs - this.#lastStepMs > 2 * this.#config.heartbeatIntervalMs) {
-      this.#excuseSilence(nowMs);
+      this.#extendPeerTimeouts(nowMs);
       this.#watch.restart(nowMs);
       this.#aliveMs = nowMs;
     }
@@ -175,7 +175,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   }
 
   /** Resolves the doubt after a pause: keeps the view, or starts over alone. */
-  #resolveDoubt(resume: ResumeCheck, nowMs: number): void {
+  #finishResumeCheck(resume: ResumeCheck, nowMs: number): void {
     const outcome = resume.outcome(nowMs);
     if (outcome === "in-doubt") return;
     this.#resume = undefined;
@@ -196,7 +196,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   }
 
   /** Peers were not silent just because this node was not listening: allow one interval to read their datagrams. */
-  #excuseSilence(nowMs: number): void {
+  #extendPeerTimeouts(nowMs: number): void {
     const fromMs = nowMs - this.#config.detectionTimeoutMs + this.#config.heartbeatIntervalMs;
     for (const peer of this.#table.peerList) {
       if (peer.isAlive) peer.silentFromMs = Math.max(peer.silentFromMs, fromMs);
@@ -218,7 +218,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
         this.#agreement.promised = Math.max(this.#agreement.promised, input.chain.primaryNumber);
         break;
       case "shun":
-        this.#shun(input.node, nowMs);
+        this.#evict(input.node, nowMs);
         break;
       case "watch":
         this.#watch.start(input.node, input.incarnation, nowMs);
@@ -241,8 +241,8 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     }
     // A probe carries no reachable set, so it does not count as a sign of life.
     if (datagram.type === "hail") {
-      const answers = this.#state === "running" && this.#resume === undefined;
-      if (answers && this.#lastHeartbeat !== undefined) this.#sendOnAllLinks(from, this.#lastHeartbeat);
+      const shouldReply = this.#state === "running" && this.#resume === undefined;
+      if (shouldReply && this.#lastHeartbeat !== undefined) this.#sendOnAllLinks(from, this.#lastHeartbeat);
       return;
     }
     // A delayed heartbeat does not prove that the peer is still alive.
@@ -322,7 +322,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     else this.#negotiation.renew();
   }
 
-  #shun(node: NodeId, nowMs: number): void {
+  #evict(node: NodeId, nowMs: number): void {
     if (node === this.#config.self) this.#negotiation.renew();
     const peer = this.#table.peers.get(node);
     if (peer === undefined) return;

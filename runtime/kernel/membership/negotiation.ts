@@ -137,17 +137,17 @@ export class Negotiation {
     const installedBefore = this.#table.view.id;
     if (this.#heldStale) {
       this.#heldStale = false;
-      if (this.#agreement.held.length > 0) this.#answerHeld(nowMs);
+      if (this.#agreement.held.length > 0) this.#respondToHeldProposals(nowMs);
     }
     if (this.#proposalStale) {
       this.#proposalStale = false;
-      this.#pursue(nowMs);
+      this.#proposeOrWait(nowMs);
     }
     return this.#table.view.id !== installedBefore;
   }
 
   /** Proposes the wanted view, or waits for the node that should. */
-  #pursue(nowMs: number): void {
+  #proposeOrWait(nowMs: number): void {
     const wanted = this.#shrink.kind === "target" ? this.#shrink.members : this.#grow;
     const agreement = this.#agreement;
     if (wanted === undefined && this.#renewing && this.#shrink.kind === "none") {
@@ -286,7 +286,7 @@ export class Negotiation {
     this.#port.send(id.proposer, { type: "refuse", incarnation, id, promised: this.#agreement.promised });
   }
 
-  #answerHeld(nowMs: number): void {
+  #respondToHeldProposals(nowMs: number): void {
     const best = [...this.#agreement.held].sort(
       (a, b) => b.members.length - a.members.length || b.id.number - a.id.number,
     );

@@ -4,7 +4,7 @@ import type { Heartbeat, MemberRef } from "./datagram.ts";
 import type { RingReport } from "./ring.ts";
 import type { Incarnation, NodeId, ViewId } from "./view.ts";
 
-const NOBODY: readonly MemberRef[] = [];
+const NO_MEMBERS: readonly MemberRef[] = [];
 
 /** Times are on this node's monotonic clock; never is -Infinity. */
 export interface Peer {
@@ -52,7 +52,7 @@ export function newPeer(id: NodeId, links: number): Peer {
     silentFromMs: Number.NEGATIVE_INFINITY,
     linkSeenMs: new Array<number>(links).fill(Number.NEGATIVE_INFINITY),
     sequence: -1,
-    reachable: NOBODY,
+    reachable: NO_MEMBERS,
     reaches: new Map(),
     reachableChangedMs: Number.NEGATIVE_INFINITY,
     shown: undefined,
@@ -87,7 +87,7 @@ export function recordDatagram(peer: Peer, incarnation: Incarnation, link: numbe
 /** Marks the peer as failed until its next heartbeat. */
 export function markFailed(peer: Peer): void {
   peer.isAlive = false;
-  peer.reachable = NOBODY;
+  peer.reachable = NO_MEMBERS;
   peer.reaches.clear();
   peer.shown = undefined;
 }

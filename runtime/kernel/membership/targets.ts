@@ -102,13 +102,13 @@ export function planGrowth(graph: Connectivity): readonly MemberRef[] | undefine
 
 function bestClique(graph: Connectivity, candidates: readonly MemberRef[]): readonly MemberRef[] {
   const { self, memberOf } = graph;
-  const everybody: MemberRef[] = [...candidates, { id: self, incarnation: graph.incarnation }];
-  const incarnations = new Map(everybody.map(({ id, incarnation }) => [id, incarnation]));
+  const allNodes: MemberRef[] = [...candidates, { id: self, incarnation: graph.incarnation }];
+  const incarnations = new Map(allNodes.map(({ id, incarnation }) => [id, incarnation]));
   const reaches = (a: NodeId, b: NodeId) =>
     a === self || b === self || graph.peers.get(a)?.reaches.get(b) === incarnations.get(b);
   const linked = (a: NodeId, b: NodeId) => (memberOf.has(a) && memberOf.has(b)) || (reaches(a, b) && reaches(b, a));
-  const chosen = new Set(chooseClique(byGroup(graph, everybody), linked, self));
-  return everybody.filter(({ id }) => chosen.has(id)).sort((a, b) => a.id - b.id);
+  const chosen = new Set(chooseClique(byGroup(graph, allNodes), linked, self));
+  return allNodes.filter(({ id }) => chosen.has(id)).sort((a, b) => a.id - b.id);
 }
 
 /** A key for the view that a node shows. */

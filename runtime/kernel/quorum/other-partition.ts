@@ -12,11 +12,11 @@ export function otherPartitionOf(
   quorumState: QuorumState | undefined,
 ): OtherPartition {
   const { nodeVotes: all, tieBreaker } = quorum;
-  const acts = quorumState?.established === true && quorumState.primary;
-  const hasTie = tieBreaker === self || quorumState?.view.members.some(({ id }) => id === tieBreaker) === true;
+  const isPrimary = quorumState?.established === true && quorumState.primary;
+  const hasTieBreaker = tieBreaker === self || quorumState?.view.members.some(({ id }) => id === tieBreaker) === true;
   const isEitherHalf = quorum.arbiter !== undefined || quorum.twoNode;
-  const isHalf = acts && quorumState.votes * 2 === all;
-  if (acts && (quorumState.votes * 2 < all || (isHalf && !isEitherHalf && !hasTie))) {
+  const isHalf = isPrimary && quorumState.votes * 2 === all;
+  if (isPrimary && (quorumState.votes * 2 < all || (isHalf && !isEitherHalf && !hasTieBreaker))) {
     // A recovered minority (recovery.ts) stops as soon as any member is missing.
     const others = quorumState.view.members.filter(({ id }) => id !== self);
     return { votes: others.map(({ id }) => ({ id, votes: 1 })), all: 1, half: "any" };

@@ -35,9 +35,9 @@ export function evaluateQuorum(
   const unstarted = startObstacle(config, view, states, count, recovery);
   const recovered = unstarted === undefined && count.votes > 0 && isRecovered(recovery);
   const refused = view.backendQuorate === false;
-  const asked = unstarted === undefined && !refused ? arbiterDecides(config, count, vote) : "none";
+  const arbiterResult = unstarted === undefined && !refused ? arbiterDecides(config, count, vote) : "none";
   // A reachable arbiter honours the same override; one that is lost as well must not block recovery.
-  const arbiter = recovered && asked === "wanted" && vote !== undefined ? "none" : asked;
+  const arbiter = recovered && arbiterResult === "wanted" && vote !== undefined ? "none" : arbiterResult;
   const outvoted = arbiter === "granted" || count.votes * 2 > config.nodeVotes;
   const missing = findMissing(config, view, states, outvoted);
   const lacking =
@@ -203,8 +203,8 @@ function arbiterObstacle(
   vote: ArbiterVote | undefined,
 ): string | undefined {
   if (arbiter === "granted") return undefined;
-  const asked = vote?.text ?? "It has not been asked yet.";
-  const text = asked.replace(/\bnode (\d+)\b/g, (_, id) => nameOf(config, Number(id)));
+  const arbiterResult = vote?.text ?? "It has not been asked yet.";
+  const text = arbiterResult.replace(/\bnode (\d+)\b/g, (_, id) => nameOf(config, Number(id)));
   return `No quorum: exactly half, ${count.votes} of ${count.expectedVotes} expected votes, is here, and the arbiter has not given its vote. ${text}`;
 }
 

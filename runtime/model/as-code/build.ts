@@ -79,8 +79,8 @@ function service(part: Service, agents: Agents, around: Collection["kind"] | und
   const clone = around === "clone" || around === "promotable" ? around : undefined;
   const { timeouts: advice, defaultTimeout = () => undefined } = agents(agent);
   const timeouts = { timeouts: part.timeouts ?? {}, advised: calledTimeouts(advice, clone) };
-  const wish = { id, agent, ...timeouts, ...(clone && { clone }), ...(monitor !== false && { monitor }) };
-  const usual = operationsOf(wish, generatedId).map((one) => underDefaults(one, agent, defaultTimeout));
+  const newResource = { id, agent, ...timeouts, ...(clone && { clone }), ...(monitor !== false && { monitor }) };
+  const usual = operationsOf(newResource, generatedId).map((one) => underDefaults(one, agent, defaultTimeout));
   const more = part.more.map((one) => inner(one, agents, id));
   const given = part.operations?.map((one) => operation(id, one));
   // Operations with nested options are given as raw elements.
@@ -142,9 +142,9 @@ function inner(part: Part, agents: Agents, owner: string): Element {
 function rawElement({ name, attributes, children }: RawElement, agents: Agents, owner: string): Element {
   const given = Object.fromEntries(pairsOf(attributes));
   const { id, name: label = name } = given;
-  const made = needsId(name, given) ? `${owner}-${label}` : undefined;
-  const own = id ?? made ?? owner;
-  const all = made === undefined ? given : { id: generatedId(made), ...given };
+  const built = needsId(name, given) ? `${owner}-${label}` : undefined;
+  const own = id ?? built ?? owner;
+  const all = built === undefined ? given : { id: generatedId(built), ...given };
   return element(
     name,
     all,
@@ -178,13 +178,13 @@ export function parseConstraintElement(given: string, cib: Element): Element {
 
 /** Each constraint is checked against the earlier ones, which it may contradict. */
 function constraintElements({ constraints }: ClusterDocument, agents: Agents, around: readonly Element[]): Element[] {
-  const made: Element[] = [];
+  const built: Element[] = [];
   for (const given of constraints) {
-    const sections = [...around, element("constraints", {}, made)];
+    const sections = [...around, element("constraints", {}, built)];
     const cib = element("cib", {}, [element("configuration", {}, sections)]);
-    made.push(typeof given === "string" ? parseConstraintElement(given, cib) : elementOf(given, agents));
+    built.push(typeof given === "string" ? parseConstraintElement(given, cib) : elementOf(given, agents));
   }
-  return made;
+  return built;
 }
 
 function withGeneratedIds({ name, attributes, children }: Element): Element {

@@ -155,10 +155,10 @@ class Exporter {
   }
 
   #roundTrips(part: Part, element: Element, above: readonly string[], around?: Collection["kind"]): boolean {
-    const made = elementOf(part, this.#agents, around);
-    const keepsIds = this.#referencedIn(made).length === this.#referencedIn(element).length;
-    const keepsSecrets = withKeptSecrets(made, element).lost.length === 0;
-    return keepsIds && keepsSecrets && sameElement(reconcileElement(made, element, above), element);
+    const rebuilt = elementOf(part, this.#agents, around);
+    const keepsIds = this.#referencedIn(rebuilt).length === this.#referencedIn(element).length;
+    const keepsSecrets = withKeptSecrets(rebuilt, element).lost.length === 0;
+    return keepsIds && keepsSecrets && sameElement(reconcileElement(rebuilt, element, above), element);
   }
 
   /** Candidate forms, best first: operations as options, as attributes, as raw elements. */
@@ -264,8 +264,8 @@ class Exporter {
     const given = (constraint: Element): string | Part => {
       const sentence = constraintText(constraint);
       try {
-        const made = reconcileElement(parseConstraintElement(sentence, cib), constraint, CONSTRAINTS);
-        if (sameElement(made, constraint) && !this.#isReferenced(constraint)) return sentence;
+        const rebuilt = reconcileElement(parseConstraintElement(sentence, cib), constraint, CONSTRAINTS);
+        if (sameElement(rebuilt, constraint) && !this.#isReferenced(constraint)) return sentence;
       } catch (error) {
         if (!(error instanceof ConfigFileError)) throw error;
       }

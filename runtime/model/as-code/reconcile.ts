@@ -90,19 +90,19 @@ interface Pair {
 /** Orders the children. `kept`: the remainders of running children that the file omits. */
 function arranged(
   parent: string,
-  made: readonly (readonly [Element, Element | undefined])[],
+  reconciled: readonly (readonly [Element, Element | undefined])[],
   kept: ReadonlyMap<Element, Element>,
   before: readonly Element[],
 ): Element[] {
   const places = new Map(before.map((child, place) => [child, place]));
   const placeOf = (running: Element | undefined): number =>
     (running && places.get(running)) ?? Number.POSITIVE_INFINITY;
-  const all = [...made, ...[...kept].map(([running, child]) => [child, running] as const)];
+  const all = [...reconciled, ...[...kept].map(([running, child]) => [child, running] as const)];
   if (UNORDERED.has(parent))
     return all.sort((a, b) => Math.sign(placeOf(a[1]) - placeOf(b[1]) || 0)).map(([child]) => child);
   if (parent === "resources") return all.map(([child]) => child);
   // Order sets the precedence among elements of one name, but is insignificant between names.
-  const waiting = [...made.map(([child]) => child)];
+  const waiting = [...reconciled.map(([child]) => child)];
   const next = (name: string): Element[] => {
     const at = waiting.findIndex((child) => child.name === name);
     return at < 0 ? [] : waiting.splice(at, 1);
@@ -154,7 +154,7 @@ class Reconciler {
     const names = [...above, wanted.name];
     const pairs = this.#pairs(wanted.children, before);
     const found = new Set(pairs.map((pair) => pair.running));
-    const made = pairs.map((pair) => [this.reconcile(pair, names), pair.running] as const);
+    const reconciled = pairs.map((pair) => [this.reconcile(pair, names), pair.running] as const);
     const left = before.filter((child) => !found.has(child) && commentText(child) === undefined);
     const kept = new Map(
       left.flatMap((child) => {
@@ -162,9 +162,9 @@ class Reconciler {
         return rest === undefined ? [] : [[child, rest] as const];
       }),
     );
-    const all = [...made, ...[...kept].map(([from, child]) => [child, from] as const)];
+    const all = [...reconciled, ...[...kept].map(([from, child]) => [child, from] as const)];
     const origins = new Map(all.flatMap(([child, from]) => (from === undefined ? [] : [[child, from] as const])));
-    const children = withComments(arranged(wanted.name, made, kept, before), origins, before);
+    const children = withComments(arranged(wanted.name, reconciled, kept, before), origins, before);
     return { name: wanted.name, attributes, children };
   }
 

@@ -2,12 +2,17 @@
 
 import type { NodeList } from "../../model/node-list.ts";
 import type { Configured } from "../../protocol/peer/roster-announcement.ts";
-import { type Announcement, LEVEL_OF_ROSTER } from "../../services/roster/contract.ts";
+import { type Announcement, ROSTER_FEATURE_LEVEL } from "../../services/roster/contract.ts";
 
 /** The datagrams for a receiver of this feature level. */
 export function splitAnnouncement({ nodes, version }: Announcement, incarnation: number, level: number): Configured[] {
   const common = { type: "configured", incarnation, of: nodes.length } as const;
-  return nodes.map((node, index) => ({ ...common, index, node, ...(level >= LEVEL_OF_ROSTER ? { version } : {}) }));
+  return nodes.map((node, index) => ({
+    ...common,
+    index,
+    node,
+    ...(level >= ROSTER_FEATURE_LEVEL ? { version } : {}),
+  }));
 }
 
 /** Reassembles the announcements of one sender. */

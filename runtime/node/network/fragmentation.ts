@@ -17,7 +17,7 @@ import { type Decrypted, ENCRYPTION_OVERHEAD_BYTES } from "./encryption.ts";
 export const DATAGRAM_BYTES = 1_232;
 
 /** Nodes of earlier levels drop parts, so they get the datagram whole. */
-const LEVEL_OF_PARTS = 5;
+const FRAGMENTATION_FEATURE_LEVEL = 5;
 /** Encoding overhead of a part. */
 const PART_HEAD_BYTES = 64;
 /** Enough for the largest datagram over the narrowest transport. */
@@ -59,7 +59,7 @@ export class DatagramParts {
   /** The plaintexts to send to a peer of this feature level (undefined: not known yet). */
   encode(datagram: Datagram | RosterDatagram, featureLevel = 0): readonly Uint8Array[] {
     const whole = this.#datagrams.encode(datagram);
-    if (whole.length <= this.#plainBytes || featureLevel < LEVEL_OF_PARTS) return [whole];
+    if (whole.length <= this.#plainBytes || featureLevel < FRAGMENTATION_FEATURE_LEVEL) return [whole];
     const size = this.#plainBytes - PART_HEAD_BYTES;
     const of = Math.ceil(whole.length / size);
     this.#lastId += 1;

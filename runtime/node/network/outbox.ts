@@ -5,8 +5,8 @@ import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import {
   bundle,
+  COMPRESSION_FEATURE_LEVEL,
   compress,
-  LEVEL_OF_COMPRESSION,
   type MessageCodec,
   type WireMessage,
 } from "../../protocol/codec-message.ts";
@@ -86,7 +86,7 @@ export class Outbox {
 
   #wrap(to: NodeId, parts: readonly Uint8Array[]): Uint8Array {
     const bytes = bundle(parts);
-    if (this.#levelOf(to) < LEVEL_OF_COMPRESSION) return bytes;
+    if (this.#levelOf(to) < COMPRESSION_FEATURE_LEVEL) return bytes;
     const short = this.#packed.get(bytes) ?? compress(bytes);
     this.#packed.set(bytes, short);
     return short;

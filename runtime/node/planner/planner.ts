@@ -73,7 +73,7 @@ class Thread {
 export class Planner {
   readonly #warn: (text: string, error: unknown) => void;
   readonly #start: () => Worker;
-  readonly #inTurn = concurrencyLimit(1);
+  readonly #serialize = concurrencyLimit(1);
   #thread: Thread | undefined;
   #isBroken = false;
 
@@ -119,14 +119,14 @@ export class Planner {
 
   /** Stops the thread after its current work, to free its memory. */
   stopThread(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       await this.#thread?.end();
       this.#thread = undefined;
     });
   }
 
   #withCopy<Result>(cib: Element, work: (thread: Thread) => Promise<Result>): Promise<Result | undefined> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       if (this.#isBroken) return undefined;
       try {
         this.#thread ??= new Thread(this.#start());

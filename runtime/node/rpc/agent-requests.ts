@@ -5,7 +5,7 @@ import { given } from "../../kernel/objects.ts";
 import type { AgentRequest, RequestOutcome } from "../../services/messages.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
 
-export { LEVEL_OF_AGENT_REQUESTS } from "../../protocol/peer/agent-requests.ts";
+export { AGENT_REQUEST_FEATURE_LEVEL as LEVEL_OF_AGENT_REQUESTS } from "../../protocol/peer/agent-requests.ts";
 
 /** `execute` never rejects. */
 export function serveAgentRequests(rpc: PeerRpc, execute: (request: AgentRequest) => Promise<RequestOutcome>): void {

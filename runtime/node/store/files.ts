@@ -49,7 +49,8 @@ export const realFiles: StoreFiles = {
 async function makeDirectory(path: string): Promise<void> {
   const first = await fs.mkdir(path, { recursive: true, mode: DIRECTORY_MODE });
   if (first !== undefined) {
-    for (let made = path; made.length >= first.length; made = dirname(made)) await syncDirectory(dirname(made));
+    for (let createdPath = path; createdPath.length >= first.length; createdPath = dirname(createdPath))
+      await syncDirectory(dirname(createdPath));
   }
 }
 

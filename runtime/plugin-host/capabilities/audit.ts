@@ -123,11 +123,15 @@ export function withPlaceholders(line: string, values: Readonly<Record<string, u
 }
 
 /** The manifest line that allows a request. `asked`: its exact pattern, redacted. */
-export function proposedLine(request: GrantRequest, asked: string, values: Readonly<Record<string, unknown>>): string {
+export function proposedLine(
+  request: GrantRequest,
+  exactPattern: string,
+  values: Readonly<Record<string, unknown>>,
+): string {
   if (request.kind === "shell") return "true";
   // These stars are meant as wildcards.
   const suffix = "path" in request ? scopeSuffix(request) : "";
-  return withPlaceholders(asked.slice(0, asked.length - suffix.length), values) + suffix;
+  return withPlaceholders(exactPattern.slice(0, exactPattern.length - suffix.length), values) + suffix;
 }
 
 function isKind(value: unknown): value is AuditedKind {

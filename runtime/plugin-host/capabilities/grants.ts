@@ -72,12 +72,12 @@ export function createGrants(
       onUse(request, allowed);
       if (allowed) return;
       const { action } = describeRequest(request);
-      const wish = findGrant(asked, request, values);
-      if (wish !== undefined) {
-        const pattern = wish.pattern === undefined ? "" : ` ${JSON.stringify(wish.pattern)}`;
+      const requestedGrant = findGrant(asked, request, values);
+      if (requestedGrant !== undefined) {
+        const pattern = requestedGrant.pattern === undefined ? "" : ` ${JSON.stringify(requestedGrant.pattern)}`;
         refuse(
           "permission-withheld",
-          `${action}: its manifest asks for permissions.${wish.kind}${pattern}, ${withheld}`,
+          `${action}: its manifest asks for permissions.${requestedGrant.kind}${pattern}, ${withheld}`,
         );
       }
       const has =

@@ -7,7 +7,7 @@ import type { Guard } from "./cluster.ts";
 import { grantedFiles } from "./files/files.ts";
 import type { InstanceLimits } from "./limits.ts";
 import { grantedTcp, grantedUnix } from "./network/tcp.ts";
-import { grantedPrograms, type ProgramParts } from "./programs.ts";
+import { grantedPrograms, type ProgramDeps } from "./programs.ts";
 
 /** Each checks the grants, whether or not the manifest declares its kind. */
 export interface HostIo {
@@ -53,7 +53,7 @@ export function guardedIo({ fs, spawn, shell, http, tcp, unix }: HostIo, guard: 
   };
 }
 
-export function grantedIo(parts: ProgramParts & { readonly limits: InstanceLimits }, lifetime: Lifetime): HostIo {
+export function grantedIo(parts: ProgramDeps & { readonly limits: InstanceLimits }, lifetime: Lifetime): HostIo {
   const { grants } = parts;
   const scope = new CallScope(lifetime, parts.limits);
   const { spawn, shell } = grantedPrograms(parts, scope);

@@ -27,13 +27,13 @@ import { endStream, writeTo } from "./stream-writer.ts";
 const REST_OF_OUTPUT_BYTES = 1024 * 1024;
 const BASH = "/bin/bash";
 
-export interface ProgramParts {
+export interface ProgramDeps {
   readonly params: Readonly<Record<string, unknown>>;
   readonly grants: PathGrants;
   readonly childEnvironment: Readonly<Record<string, string>>;
 }
 
-export async function checkProgramOptions({ params, grants }: ProgramParts, options: ProgramOptions): Promise<void> {
+export async function checkProgramOptions({ params, grants }: ProgramDeps, options: ProgramOptions): Promise<void> {
   for (const request of programRequests(options)) grants.check(request);
   const { directory = "/" } = options;
   if (!isFreeDirectory(directory, params)) await checkPath(grants, "read", directory);
@@ -61,11 +61,11 @@ function watch(
   { stdout, stderr, release }: { stdout: StreamReader; stderr: StreamReader; release: () => void },
   scope: CallScope,
 ): Subprocess {
-  const broken = (error: unknown): AgentError =>
+  const toPipeError = (error: unknown): AgentError =>
     error instanceof AgentError
       ? error
       : new AgentError("generic", `${program} has closed a pipe (EPIPE).`, { cause: error, systemCode: "EPIPE" });
-  const attached = [stdout.attach(child.stdout, broken), stderr.attach(child.stderr, broken)];
+  const attached = [stdout.attach(child.stdout, toPipeError), stderr.attach(child.stderr, toPipeError)];
   child.stdin.on("error", () => undefined);
   child.once("exit", () => {
     for (const reader of [stdout, stderr]) reader.readAhead(REST_OF_OUTPUT_BYTES);
@@ -82,7 +82,9 @@ function watch(
     pid: child.pid ?? 0,
     stdin: {
       write: (bytes) =>
-        writeTo(child.stdin, bytes, `The input of ${program}`).catch((error: unknown) => Promise.reject(broken(error))),
+        writeTo(child.stdin, bytes, `The input of ${program}`).catch((error: unknown) =>
+          Promise.reject(toPipeError(error)),
+        ),
       end: () => endStream(child.stdin),
     },
     stdout: { read: stdout.read },
@@ -103,7 +105,7 @@ function watch(
 }
 
 async function start(
-  parts: ProgramParts,
+  parts: ProgramDeps,
   scope: CallScope,
   program: string,
   args: readonly string[],
@@ -137,7 +139,7 @@ async function start(
 }
 
 export function grantedPrograms(
-  parts: ProgramParts,
+  parts: ProgramDeps,
   scope: CallScope,
 ): { readonly spawn: Spawn; readonly shell: Shell } {
   const { grants } = parts;

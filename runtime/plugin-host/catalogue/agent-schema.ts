@@ -2,7 +2,7 @@
 
 import * as Type from "typebox";
 import type { AgentParameter } from "../../compat/agent-metadata.ts";
-import { parameterComplaint } from "./parameters.ts";
+import { parameterProblem } from "./parameters.ts";
 
 function schemaOf({ type }: AgentParameter): Type.TSchema | undefined {
   if (type === "integer") return Type.Integer({ title: "a whole number" });
@@ -11,11 +11,11 @@ function schemaOf({ type }: AgentParameter): Type.TSchema | undefined {
 }
 
 /** A clause about an invalid value. Undefined if no problem is known. */
-export function agentParameterComplaint(parameter: AgentParameter, value: string): string | undefined {
+export function agentParameterProblem(parameter: AgentParameter, value: string): string | undefined {
   const { name, default: preset = "" } = parameter;
   const schema = schemaOf(parameter);
   // For scripts, empty means unset. If the default violates the declared type, the type is not enforced.
   if (schema === undefined || value === "") return undefined;
-  const complaintOf = (text: string) => parameterComplaint(Type.Object({ [name]: schema }), name, text);
-  return preset !== "" && complaintOf(preset) !== undefined ? undefined : complaintOf(value);
+  const problemOf = (text: string) => parameterProblem(Type.Object({ [name]: schema }), name, text);
+  return preset !== "" && problemOf(preset) !== undefined ? undefined : problemOf(value);
 }

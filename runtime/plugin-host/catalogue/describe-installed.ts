@@ -4,7 +4,7 @@ import type { AgentParameter } from "../../compat/agent-metadata.ts";
 import { given } from "../../kernel/objects.ts";
 import { PLUG_PARAMETERS } from "../../model/fence-agents.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
-import { objectionTo } from "../classes/installed-fence-agents.ts";
+import { fenceAgentRefusal } from "../classes/installed-fence-agents.ts";
 import type { OcfAgents } from "../classes/installed-ocf-agents.ts";
 import type { ParameterDescription, PluginDescription } from "./description.ts";
 import type { FenceAgentLookup } from "./fence-agent-check.ts";
@@ -70,9 +70,8 @@ export async function describeFenceAgent(name: string, lookup: FenceAgentLookup)
   const obsolete = new Set(parameters.map(({ obsoletes }) => obsoletes));
   const shown = parameters.filter(({ name }) => name !== "action" && !obsolete.has(name));
   const described = { ...common, file: agent.path, summary, parameters: shown.map(describeFenceParameter) };
-  const objection = objectionTo(agent);
-  if (objection !== undefined)
-    return [{ ...described, verbs: [], problem: { code: "unimplemented", text: objection } }];
+  const refusal = fenceAgentRefusal(agent);
+  if (refusal !== undefined) return [{ ...described, verbs: [], problem: { code: "unimplemented", text: refusal } }];
   return [{ ...described, verbs: actions.map(({ name }) => name).filter((name) => !FOR_FENCE_TOOLS.has(name)) }];
 }
 

@@ -8,8 +8,8 @@ import { foundNamed } from "../../model/validate/structure.ts";
 import { readHostMap } from "../../model/values/host-map.ts";
 import { formatSharedPlug } from "../../services/fence-coverage.ts";
 import { canFence, type FenceDevice, readDevices, readLevels } from "../../services/fencer/devices.ts";
-import { type FenceAgent, objectionTo } from "../classes/installed-fence-agents.ts";
-import { agentParameterComplaint } from "./agent-schema.ts";
+import { type FenceAgent, fenceAgentRefusal } from "../classes/installed-fence-agents.ts";
+import { agentParameterProblem } from "./agent-schema.ts";
 import { type CheckState, checkParameters, type DeclaredParameters, ownersOf } from "./parameter-check.ts";
 
 /** Resolves to the installed fence agent, or to the reason why it is unavailable. */
@@ -31,14 +31,14 @@ export async function checkFenceAgents(cib: Element, lookup: FenceAgentLookup, c
     const { class: agentClass, type = "" } = { ...template?.attributes, ...found.element.attributes };
     if (agentClass !== "stonith" || !isFenceAgent(type)) continue;
     devices ??= new Map(readDevices(cib).map((device) => [device.id, device]));
-    const looked = agents.get(type) ?? (await lookup(type));
-    agents.set(type, looked);
-    const agent = typeof looked === "string" ? undefined : looked;
+    const lookupResult = agents.get(type) ?? (await lookup(type));
+    agents.set(type, lookupResult);
+    const agent = typeof lookupResult === "string" ? undefined : lookupResult;
     const device = devices.get(found.element.attributes["id"] ?? "");
     const settings = device?.settings ?? {};
-    const objection = agent === undefined ? agentRefusal(type) : objectionTo(agent, settings["pcmk_status_action"]);
-    if (objection !== undefined) {
-      problems.add("error", "fence-agent-refused", found.place, objection);
+    const refusal = agent === undefined ? agentRefusal(type) : fenceAgentRefusal(agent, settings["pcmk_status_action"]);
+    if (refusal !== undefined) {
+      problems.add("error", "fence-agent-refused", found.place, refusal);
       continue;
     }
     const declared = agent?.metadata.parameters.map(({ name }) => name) ?? PLUG_PARAMETERS;
@@ -105,17 +105,17 @@ function usedAgent({ type, metadata: { parameters } }: FenceAgent, plug: readonl
     isOther,
     complaint: (name, value) => {
       const parameter = current.find((one) => one.name === name);
-      return parameter && complaintAbout(parameter, value);
+      return parameter && valueProblem(parameter, value);
     },
     missing: (given) => current.filter((one) => isNeeded(one) && !given.has(one.name)).map(({ name }) => name),
   };
 }
 
-function complaintAbout(parameter: AgentParameter, value: string): string | undefined {
+function valueProblem(parameter: AgentParameter, value: string): string | undefined {
   // Only each node can resolve a reference to a secret.
   if (value.startsWith("secret:")) return undefined;
   const { type } = parameter;
   // Agents compare choices without regard to case.
   if (type.includes("|") && type.toLowerCase().split("|").includes(value.toLowerCase())) return undefined;
-  return agentParameterComplaint(type === "second" ? { ...parameter, type: "integer" } : parameter, value);
+  return agentParameterProblem(type === "second" ? { ...parameter, type: "integer" } : parameter, value);
 }

@@ -290,11 +290,11 @@ export function createLoader(options: LoaderOptions): Loader {
       const untrusted = others.find((one) => one.problem?.code === "plugin-trust")?.problem;
       // Its name is not known, since nothing of it has run.
       if (untrusted !== undefined && kind === "transport") throw untrusted;
-      const perhaps =
+      const brokenHint =
         broken.length === 0 ? "" : ` It may be one of those that could not be loaded: ${broken.join(", ")}.`;
       throw new PluginError(
         "plugin-not-found",
-        `There is no ${kind} ${referenceOf(kind, name)} on this node.${didYouMean(name, namesOf(kind, others))}${perhaps}`,
+        `There is no ${kind} ${referenceOf(kind, name)} on this node.${didYouMean(name, namesOf(kind, others))}${brokenHint}`,
       );
     },
     configured: loadAllConfigured,

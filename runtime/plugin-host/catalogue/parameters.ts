@@ -161,7 +161,7 @@ export function readParameters(schema: TObject, given: Readonly<Record<string, u
   const filled: unknown = Value.Default(schema, read);
   const values: Record<string, unknown> = typeof filled === "object" && filled !== null ? { ...filled } : {};
   if (!Value.Check(withBoundedPatterns(schema), values)) {
-    throw new PluginError("plugin-parameters", `${who}: ${complaints(schema, values).join("; ")}.`);
+    throw new PluginError("plugin-parameters", `${who}: ${valueProblems(schema, values).join("; ")}.`);
   }
   const secrets = known
     .filter(([, property]) => member(property, "systole") === "secret")
@@ -182,12 +182,12 @@ export function readUsableParameters(schema: TObject, given: Readonly<Record<str
 }
 
 /** A clause about one invalid value, if it is invalid. */
-export function parameterComplaint(schema: TObject, name: string, written: string): string | undefined {
+export function parameterProblem(schema: TObject, name: string, written: string): string | undefined {
   const property = schema.properties[name];
-  return property === undefined ? undefined : complaintAbout(name, property, readValue(property, written));
+  return property === undefined ? undefined : valueProblem(name, property, readValue(property, written));
 }
 
-function complaintAbout(name: string, property: TSchema, value: unknown): string | undefined {
+function valueProblem(name: string, property: TSchema, value: unknown): string | undefined {
   const checked = withBoundedPatterns(property);
   if (Value.Check(checked, value)) return undefined;
   const [error] = Value.Errors(checked, value);
@@ -204,7 +204,7 @@ function requiredNames(schema: TObject): ReadonlySet<string> {
 }
 
 /** One clause per invalid parameter. Values are not quoted: one may be a misplaced secret. */
-function complaints(schema: TObject, values: Readonly<Record<string, unknown>>): string[] {
+function valueProblems(schema: TObject, values: Readonly<Record<string, unknown>>): string[] {
   const required = requiredNames(schema);
   const found: string[] = [];
   for (const name of Object.keys(schema.properties).sort()) {
@@ -213,7 +213,7 @@ function complaints(schema: TObject, values: Readonly<Record<string, unknown>>):
     if (property === undefined) continue;
     if (value === undefined) {
       if (required.has(name)) found.push(`parameter ${name} is missing`);
-    } else found.push(...[complaintAbout(name, property, value)].filter((one) => one !== undefined));
+    } else found.push(...[valueProblem(name, property, value)].filter((one) => one !== undefined));
   }
   return found;
 }

@@ -12,9 +12,9 @@ function mapped(value: unknown): unknown {
 
 /** An equivalent schema whose patterns always terminate quickly. */
 export function withBoundedPatterns(schema: TSchema): TSchema {
-  const made = known.get(schema) ?? build(schema);
-  known.set(schema, made);
-  return made;
+  const bounded = known.get(schema) ?? build(schema);
+  known.set(schema, bounded);
+  return bounded;
 }
 
 function build(schema: TSchema): TSchema {

@@ -20,7 +20,7 @@ const USERS: ReadonlySet<string> = new Set(["primitive", "template", "alert"]);
 /** Names of all secret parameters that the agents, devices and alerts of this configuration have. */
 export async function secretNames(configuration: Element, sources: AgentSources): Promise<ReadonlySet<string>> {
   const names = new Set<string>();
-  const asked = new Map<string, Promise<readonly string[] | undefined>>();
+  const lookups = new Map<string, Promise<readonly string[] | undefined>>();
   const pace = pacer(Number.POSITIVE_INFINITY);
   let hidesAll = false;
   const load = async (each: Element): Promise<void> => {
@@ -31,8 +31,8 @@ export async function secretNames(configuration: Element, sources: AgentSources)
     }
     const agent = JSON.stringify([each.attributes["class"], each.attributes["provider"], each.attributes["type"]]);
     const key = each.name === "alert" ? `alert ${each.attributes["path"]}` : agent;
-    if (!asked.has(key)) asked.set(key, secretsOf(each, sources));
-    const declared = await asked.get(key);
+    if (!lookups.has(key)) lookups.set(key, secretsOf(each, sources));
+    const declared = await lookups.get(key);
     hidesAll ||= declared === undefined && isShared(each);
     for (const name of declared ?? parameterNames(each)) names.add(name);
   };

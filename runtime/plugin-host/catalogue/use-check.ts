@@ -16,11 +16,11 @@ import { pacer } from "../../os/concurrency.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { OcfName } from "../classes/installed-ocf-agents.ts";
 import type { PluginReference } from "../types.ts";
-import { agentParameterComplaint } from "./agent-schema.ts";
+import { agentParameterProblem } from "./agent-schema.ts";
 import { checkFenceAgents, type FenceAgentLookup } from "./fence-agent-check.ts";
 import type { Manifest } from "./manifest.ts";
 import { type CheckState, checkParameters, type DeclaredParameters, ownersOf } from "./parameter-check.ts";
-import { missingParameters, parameterComplaint } from "./parameters.ts";
+import { missingParameters, parameterProblem } from "./parameters.ts";
 import { needsPacemaker, replacementOf } from "./replacements.ts";
 
 /** Resolves to a plugin's manifest, or to the reason why there is none. */
@@ -115,8 +115,8 @@ async function checkPrimitive(
     const { class: agentClass, provider, type = "" } = whole.attributes;
     // Only each node knows which services it has.
     if (["systemd", "lsb", "service"].includes(agentClass ?? "")) {
-      const objection = serviceNameProblem(whole.attributes);
-      if (objection !== undefined) problems.add("error", "service-name", place, objection);
+      const nameProblem = serviceNameProblem(whole.attributes);
+      if (nameProblem !== undefined) problems.add("error", "service-name", place, nameProblem);
       return;
     }
     if (agentClass === "ocf" && provider !== undefined) {
@@ -142,8 +142,8 @@ async function checkPrimitive(
 }
 
 function checkWatchdog({ element, place }: Found, cib: Element, problems: Problems): void {
-  const objection = watchdogUse(cib, momentNow())?.objection;
-  if (objection !== undefined) problems.add("warning", "watchdog-unusable", place, objection);
+  const nameProblem = watchdogUse(cib, momentNow())?.objection;
+  if (nameProblem !== undefined) problems.add("warning", "watchdog-unusable", place, nameProblem);
   for (const set of childrenNamed(element, "instance_attributes")) {
     for (const { attributes } of childrenNamed(set, "nvpair")) {
       const { name = "", id } = attributes;
@@ -209,7 +209,7 @@ async function checkInstalled(
     isOther: (name) => name.startsWith("trace_") || name.startsWith("OCF_"),
     complaint: (name, value) => {
       const parameter = parameters.find((one) => one.name === name);
-      return parameter && agentParameterComplaint(parameter, value);
+      return parameter && agentParameterProblem(parameter, value);
     },
     missing: (given) =>
       parameters.filter((one) => one.required && !one.default && !given.has(one.name)).map(({ name }) => name),
@@ -231,7 +231,7 @@ function usedPlugin(kind: SandboxedKind, { name: own, parameters }: Manifest): D
     severity: "error",
     names: Object.keys(parameters.properties),
     isOther: (name) => kind === "fence-device" && (name.startsWith("pcmk_") || name === "priority"),
-    complaint: (name, value) => parameterComplaint(parameters, name, value),
+    complaint: (name, value) => parameterProblem(parameters, name, value),
     missing: (given) => missingParameters(parameters, given),
   };
 }

@@ -16,7 +16,7 @@ import { devicePlan } from "../calls/devices.ts";
 import { redact } from "../catalogue/redact.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
 import { dieWithParentPrefix } from "../sandbox/privileges.ts";
-import { cutsOff, type FenceAgent, InstalledFenceAgents, objectionTo } from "./installed-fence-agents.ts";
+import { cutsOff, type FenceAgent, fenceAgentRefusal, InstalledFenceAgents } from "./installed-fence-agents.ts";
 
 /** Parameters for the cluster, which the agent does not get. */
 const CLUSTER_PARAMETERS = /^(pcmk_.*|priority|provides|stonith-timeout|action)$/;
@@ -60,11 +60,11 @@ export class FenceAgents {
     // An "on" that outlives a crash of this node could undo a later fence, such as the one for that crash.
     const prefix = verb === "setPower" && call.want === "on" ? await dieWithParentPrefix() : [];
     const [program = agent.path, ...args] = [...prefix, agent.path];
-    const ask = (plug: string | undefined): Promise<RunResult> => {
+    const runForPlug = (plug: string | undefined): Promise<RunResult> => {
       const options = { ...optionsOf(device.parameters, plug, agent), action };
       return runCommand(program, args, { input: linesOf(device.id, options), allowFailure: true }, deps);
     };
-    const result = await ask(target);
+    const result = await runForPlug(target);
     const failed = (): DeviceOutcome => ({ outcome: "error", reason: formatFailure(device, action, result, secrets) });
     if (verb === "setPower" && call.want === "on" && result.code === 0) this.#unfenced.add(device.id);
     if (verb !== "power")
@@ -74,7 +74,8 @@ export class FenceAgents {
     if (switchesOutlets(device.type)) return { outcome: "power", power: "off", timing: OUTLET_TIMING };
     if (!fencesStorage) return { outcome: "power", power: "off" };
     const own = this.#ownPlug(device);
-    if (own === target || (own !== undefined && (await ask(own)).code === 0)) return { outcome: "power", power: "off" };
+    if (own === target || (own !== undefined && (await runForPlug(own)).code === 0))
+      return { outcome: "power", power: "off" };
     const reason = `${device.id} says that ${target} is cut off from its storage, but not that ${this.#nodeName}, which asks, is let in. So this proves nothing: perhaps the storage has forgotten who may use it.`;
     return { outcome: "error", reason };
   }
@@ -89,8 +90,8 @@ export class FenceAgents {
     const refusal = agentRefusal(type);
     if (refusal !== undefined) throw new AgentError("unimplemented", refusal);
     const agent = await this.installed.load(id, type, deps.childEnvironment);
-    const objection = objectionTo(agent, parameters["pcmk_status_action"]);
-    if (objection !== undefined) throw new AgentError("unimplemented", objection);
+    const agentProblem = fenceAgentRefusal(agent, parameters["pcmk_status_action"]);
+    if (agentProblem !== undefined) throw new AgentError("unimplemented", agentProblem);
     return agent;
   }
 }

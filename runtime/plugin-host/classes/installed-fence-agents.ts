@@ -89,7 +89,7 @@ export function cutsOff({ metadata }: FenceAgent): boolean {
 }
 
 /** A message if the agent cannot confirm a fence. `statusAction`: the device's `pcmk_status_action`. */
-export function objectionTo(agent: FenceAgent, statusAction = "status"): string | undefined {
+export function fenceAgentRefusal(agent: FenceAgent, statusAction = "status"): string | undefined {
   const { type, metadata } = agent;
   // The second is fence_sbd under another name.
   const refusal = agentRefusal(type) ?? (metadata.parameters.some(isSbdPath) ? SBD_REFUSAL : undefined);

@@ -104,7 +104,7 @@ async function readSignatures(file: string): Promise<string[]> {
   throw new DropInRefusal(`${file} is not a signature as "systole plugin sign" writes it.`);
 }
 
-const answerSchema = Type.Union([
+const resultSchema = Type.Union([
   Type.Object({ ok: Type.Literal(true), version: Type.Optional(Type.String()) }),
   Type.Object({ error: Type.Object({ message: Type.String() }) }),
 ]);
@@ -113,7 +113,7 @@ async function runBundler(
   input: string,
   output: string,
   signal: AbortSignal,
-): Promise<Type.Static<typeof answerSchema>> {
+): Promise<Type.Static<typeof resultSchema>> {
   const loader = FROM_SOURCE ? ["--import", import.meta.resolve("tsx")] : [];
   const args = [
     ...loader,
@@ -135,6 +135,6 @@ async function runBundler(
     startAs("service", () => execFile(process.execPath, args, options, (error, stdout) => resolve({ error, stdout })));
   });
   const response: unknown = stdout.endsWith("}\n") ? JSON.parse(stdout) : undefined;
-  if (Compile(answerSchema).Check(response)) return response;
+  if (Compile(resultSchema).Check(response)) return response;
   throw new DropInRefusal(`The bundler failed: ${errorText(error).slice(0, 300)}.`, true);
 }

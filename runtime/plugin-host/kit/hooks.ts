@@ -21,8 +21,8 @@ function initialize({ everyPlugin, file }: HookSettings): void {
 const load: LoadHook = async (url, context, next) => {
   if (!url.startsWith("file:")) return await next(url, context);
   const file = fileURLToPath(url);
-  const isAsked = new URL(url).searchParams.has(BUNDLE_QUERY) || namedPlugins.has(file);
-  if (!isAsked && !(bundlesEveryPlugin && isPluginFile(file))) return await next(url, context);
+  const isRequested = new URL(url).searchParams.has(BUNDLE_QUERY) || namedPlugins.has(file);
+  if (!isRequested && !(bundlesEveryPlugin && isPluginFile(file))) return await next(url, context);
   const module = modules.get(file) ?? testModuleOf(file);
   modules.set(file, module);
   const source = await module.catch((error: unknown) => {

@@ -4,12 +4,13 @@ import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { FROM_SOURCE, releaseFile } from "./release-file.ts";
 
-const made = new Map<string, Promise<string>>();
+const moduleCache = new Map<string, Promise<string>>();
 
 /** The text is the same in every process of a release. `source` is relative to the project's root, `built` to dist/. */
 export function releaseModule(source: string, built: string): Promise<string> {
-  const text = made.get(source) ?? (FROM_SOURCE ? fromSource(source) : readFile(releaseFile(source, built), "utf8"));
-  made.set(source, text);
+  const text =
+    moduleCache.get(source) ?? (FROM_SOURCE ? fromSource(source) : readFile(releaseFile(source, built), "utf8"));
+  moduleCache.set(source, text);
   return text;
 }
 

@@ -22,7 +22,7 @@ const MAXIMUM_TASKS = 64;
 const REMOVAL_ATTEMPTS = 20;
 const REMOVAL_PAUSE_MS = 50;
 
-let made = 0;
+let groupCount = 0;
 
 export interface ControlGroup {
   /** Removes the group once its processes have exited. */
@@ -90,8 +90,8 @@ export async function prepareControlGroups(isDelegated: () => Promise<boolean>, 
 /** Puts processes into a group of their own below `parent`; undefined where that is not possible. */
 export function confine(pids: readonly number[], limitMiB: number, parent = ownGroup()): ControlGroup | undefined {
   if (!bounds(parent, "cgroup.subtree_control")) return undefined;
-  made += 1;
-  const directory = join(parent, `systole-${process.pid}-${made}`);
+  groupCount += 1;
+  const directory = join(parent, `systole-${process.pid}-${groupCount}`);
   try {
     mkdirSync(directory);
   } catch {

@@ -20,7 +20,7 @@ import type { GuestProgram } from "./program.ts";
 import { Restarts } from "./restarts.ts";
 import { GuestFailure, GuestGone, GuestSession } from "./session.ts";
 import { watchGuest } from "./watch-guest.ts";
-import type { LoadAnswer } from "./wire.ts";
+import type { LoadResponse } from "./wire.ts";
 
 /** Shared, because creating an error captures a stack trace and every attempt ends. */
 const ATTEMPT_ENDED = new Error("The process that began this is gone, or has answered.");
@@ -278,7 +278,7 @@ export class PluginProcess {
 
   /** Verifies the guest's response to `load`. */
   #accept(response: unknown): void {
-    const loaded = readLoadAnswer(response);
+    const loaded = readLoadResponse(response);
     const digest = createHash("sha512").update(this.#source).digest("hex");
     if (loaded?.digest !== digest)
       throw new PluginError("plugin-import", `${this.#shown}: its process has loaded other bytes than it was given.`);
@@ -333,7 +333,7 @@ function changes(): { readonly promise: Promise<void>; readonly resolve: () => v
   return { promise, resolve };
 }
 
-function readLoadAnswer(response: unknown): LoadAnswer | undefined {
+function readLoadResponse(response: unknown): LoadResponse | undefined {
   if (!isRecord(response) || typeof response["digest"] !== "string" || !isRecord(response["summary"])) return undefined;
   const { branded, kind, api, spec, functions } = response["summary"];
   const names = Array.isArray(functions) ? functions.map(String) : [];

@@ -40,7 +40,7 @@ export interface LoadRequest {
   readonly apis: readonly number[];
 }
 
-export interface LoadAnswer {
+export interface LoadResponse {
   /** SHA-512 of the source that the guest received, in hex. */
   readonly digest: string;
   readonly summary: Summary;

@@ -29,7 +29,7 @@ import type { PluginProcess } from "../sandbox/plugin-process.ts";
 import type { PluginEvent, PluginLogLine, UsedPlugin } from "../types.ts";
 import { type Baseline, type CandidateOptions, Candidates } from "./candidates.ts";
 import { Drain } from "./drain.ts";
-import { asPluginError, checkManifestMatches, formatUpdate, granted, shownName, versionLabel } from "./entry.ts";
+import { asPluginError, checkManifestMatches, displayName, formatUpdate, granted, versionLabel } from "./entry.ts";
 import { KnownVersions } from "./known-versions.ts";
 import { writeLockFile } from "./lock-file.ts";
 import type { OwnPlugins } from "./own-plugins.ts";
@@ -176,7 +176,7 @@ export class AgreedPlugins implements PluginTrust {
     if (running !== undefined) return running;
     throw (
       agreed.problem ??
-      new PluginError("plugin-lock", `${shownName(agreed.locked)} does not run on ${this.#options.nodeName}.`)
+      new PluginError("plugin-lock", `${displayName(agreed.locked)} does not run on ${this.#options.nodeName}.`)
     );
   }
 
@@ -234,7 +234,7 @@ export class AgreedPlugins implements PluginTrust {
         `${this.#options.nodeName} does not know the ${kind} ${name}, so it has nothing to compare with.`,
       );
     }
-    return this.#candidates.prove(request, shownName(agreed.locked), await this.#baseline(agreed));
+    return this.#candidates.prove(request, displayName(agreed.locked), await this.#baseline(agreed));
   }
 
   async #baseline({ locked, present, isNew }: LockedState): Promise<Baseline | undefined> {
@@ -291,7 +291,7 @@ export class AgreedPlugins implements PluginTrust {
 
   #warnIfUntested({ locked, present }: LockedState): void {
     const { nodeName } = this.#options;
-    const news = this.#known.warningFor(shownName(locked), nodeName, present?.version, locked.current);
+    const news = this.#known.warningFor(displayName(locked), nodeName, present?.version, locked.current);
     if (news !== undefined) this.#emit("warning", "plugin-other-bytes", news);
   }
 
@@ -314,7 +314,7 @@ export class AgreedPlugins implements PluginTrust {
     const problem = await this.#tryActivate(agreed, locked.current);
     if (problem === undefined) {
       if (agreed.problem !== undefined)
-        this.#emit("info", "plugin-runs", `${shownName(locked)} runs on ${this.#options.nodeName} as agreed.`);
+        this.#emit("info", "plugin-runs", `${displayName(locked)} runs on ${this.#options.nodeName} as agreed.`);
       agreed.problem = undefined;
       return;
     }
@@ -347,7 +347,7 @@ export class AgreedPlugins implements PluginTrust {
 
   async #activate(agreed: LockedState, version: PluginVersion): Promise<void> {
     const { locked, present } = agreed;
-    const shown = shownName(locked);
+    const shown = displayName(locked);
     if (present === undefined) await this.#options.own.refuseTrusted(locked);
     const grants = this.#checkPolicy(shown, version);
     const isWanted = this.#wanted.has(keyOf(locked.kind, locked.name));

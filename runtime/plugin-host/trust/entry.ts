@@ -17,7 +17,7 @@ import { PluginError } from "../plugin-error.ts";
 /** As `systole plugin update` shows them. */
 const SHOWN_DIGEST_CHARACTERS = 23;
 
-export function shownName({ kind, name }: LockedPlugin): string {
+export function displayName({ kind, name }: LockedPlugin): string {
   return `Plugin ${isPluginKind(kind) ? referenceOf(kind, name) : name}`;
 }
 
@@ -70,5 +70,5 @@ export function formatUpdate(before: PluginVersion, now: PluginVersion, node: st
 export function asPluginError(error: unknown, locked: LockedPlugin): PluginError {
   return error instanceof PluginError
     ? error
-    : new PluginError("plugin-import", `${shownName(locked)} cannot be started: ${errorText(error)}.`);
+    : new PluginError("plugin-import", `${displayName(locked)} cannot be started: ${errorText(error)}.`);
 }

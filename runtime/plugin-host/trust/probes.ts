@@ -96,8 +96,8 @@ export class Probes {
     const started = (candidate.kind === "resource-agent" ? this.#started(candidate.name, uses) : []).flatMap(
       (use) => parameterMismatch(candidate, use, `${use.id} as started on ${deps.nodeName}`) ?? [],
     );
-    const misfits = [...new Set([...configured, ...started])];
-    return misfits.length === 0 ? undefined : mismatchProof(misfits);
+    const mismatches = [...new Set([...configured, ...started])];
+    return mismatches.length === 0 ? undefined : mismatchProof(mismatches);
   }
 
   /** Compares once, or repeatedly until `shadowMs` is over or the versions differ. */
@@ -175,8 +175,8 @@ export class Probes {
       const agree = agrees(before, after);
       if (agree || probes >= MAX_ATTEMPTS || performance.now() >= endMs || signal.aborted) {
         const reason = agree ? undefined : (after.reason ?? before.reason);
-        const words = { present: before.result, candidate: after.result, agree };
-        return { subject: probe.subject, verb: probe.call.verb, ...words, ...given({ reason }) };
+        const comparison = { present: before.result, candidate: after.result, agree };
+        return { subject: probe.subject, verb: probe.call.verb, ...comparison, ...given({ reason }) };
       }
       await pause(RETRY_MS, signal);
     }

@@ -4,7 +4,7 @@ import { type LockedPlugin, type PluginVersion, permissionChanges } from "../../
 import { errorText } from "../../os/errors.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { PluginError } from "../plugin-error.ts";
-import { checkManifestMatches, shownName } from "./entry.ts";
+import { checkManifestMatches, displayName } from "./entry.ts";
 import { type SignatureRules, verifySignatures } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
 import type { PluginFinding, PluginVerification } from "./types.ts";
@@ -55,8 +55,8 @@ async function bytesFindings(
   }
   const here: PluginFinding = { what: "bytes", good: true, text: `${bytes.length} bytes, as agreed` };
   try {
-    const manifest = await look(shownName(locked), bytes);
-    checkManifestMatches(shownName(locked), locked, current, manifest);
+    const manifest = await look(displayName(locked), bytes);
+    checkManifestMatches(displayName(locked), locked, current, manifest);
     const text = `has the agreed manifest (plugin API ${manifest.api}), and imports nothing but what is allowed`;
     return [here, { what: "manifest", good: true, text }];
   } catch (error) {
@@ -66,7 +66,7 @@ async function bytesFindings(
 
 function signatureFinding(locked: LockedPlugin, rules: SignatureRules): PluginFinding {
   const { sha512, signatures = [] } = locked.current;
-  const { text, problem } = verifySignatures(shownName(locked), sha512, signatures, rules);
+  const { text, problem } = verifySignatures(displayName(locked), sha512, signatures, rules);
   return { what: "signature", good: problem === undefined || rules.policy !== "require", text };
 }
 

@@ -35,9 +35,9 @@ const validators = new Map<string, Validator>();
 function validatorOf(method: ApiMethod): Validator {
   const known = validators.get(method);
   if (known !== undefined) return known;
-  const made = Compile(API[method].params);
-  validators.set(method, made);
-  return made;
+  const compiled = Compile(API[method].params);
+  validators.set(method, compiled);
+  return compiled;
 }
 
 export function isParams<Method extends ApiMethod>(method: Method, value: unknown): value is ApiParams<Method> {

@@ -5,7 +5,7 @@ import * as Type from "typebox";
 import { id } from "./kernel.ts";
 
 /** First feature level with actions and vetoes. */
-export const LEVEL_OF_AGENT_REQUESTS = 5;
+export const AGENT_REQUEST_FEATURE_LEVEL = 5;
 /** The instance is not monitored during an action, so the action must be bounded. */
 export const MAX_AGENT_REQUEST_MS = 60 * 60_000;
 

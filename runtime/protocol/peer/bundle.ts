@@ -6,7 +6,7 @@ import { MAX_BUNDLE_BYTES, MAX_SHADOW_MS } from "../../plugin-host/contracts.ts"
 import type { Immutable } from "./type-equality.ts";
 
 /** First feature level that knows the `purpose` of a trial. */
-export const LEVEL_OF_PURPOSES = 5;
+export const PURPOSE_FEATURE_LEVEL = 5;
 
 export const sha512 = Type.String({ pattern: "^sha512-[A-Za-z0-9+/]{86}==$" });
 export const bundleSchema = Type.Refine(

@@ -148,8 +148,8 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
 
   // --- events ---
 
-  #onQuorumState(standing: QuorumState, nowMs: number): void {
-    const { established, primary, coordinator, view } = standing;
+  #onQuorumState(quorumState: QuorumState, nowMs: number): void {
+    const { established, primary, coordinator, view } = quorumState;
     this.#isCoordinator = established && coordinator === this.#config.self;
     if (!established) return;
     const incarnations = new Map(view.members.map(({ id, incarnation }) => [id, incarnation]));
@@ -160,7 +160,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       const cause = departure?.cause ?? (incarnations.has(id) ? "restarted" : "unreachable");
       if (this.#isCoordinator) this.#emit(nodeLost(this.#nodeOf(id), cause, this.#sender, primary), nowMs);
     }
-    this.#announceQuorum(standing, nowMs);
+    this.#announceQuorum(quorumState, nowMs);
     // Joins are announced only in a primary view.
     if (!primary) return;
     for (const [id, incarnation] of incarnations) {
@@ -171,24 +171,29 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   }
 
   /** A cluster stop loses quorum on purpose. */
-  #announceQuorum(standing: QuorumState, nowMs: number): void {
+  #announceQuorum(quorumState: QuorumState, nowMs: number): void {
     const hadQuorum = this.#quorumState?.quorate === true;
-    this.#quorumState = standing;
-    if (!hadQuorum || standing.quorate || !this.#isCoordinator || (this.#cib && holdOf(this.#cib))) return;
-    this.#emit(quorumLost(this.#nodeOf(this.#config.self), standing.votes, standing.expectedVotes), nowMs, true);
+    this.#quorumState = quorumState;
+    if (!hadQuorum || quorumState.quorate || !this.#isCoordinator || (this.#cib && holdOf(this.#cib))) return;
+    this.#emit(quorumLost(this.#nodeOf(this.#config.self), quorumState.votes, quorumState.expectedVotes), nowMs, true);
   }
 
   #announceOutages(nowMs: number): void {
-    const [cib, standing] = [this.#cib, this.#quorumState];
+    const [cib, quorumState] = [this.#cib, this.#quorumState];
     const isListening = this.#hasRules || this.#sinks.some((sink) => sink.failuresOnly && sink.kinds.has("resource"));
-    if (cib === undefined || standing?.primary !== true || standing.coordinator !== this.#config.self || !isListening) {
+    if (
+      cib === undefined ||
+      quorumState?.primary !== true ||
+      quorumState.coordinator !== this.#config.self ||
+      !isListening
+    ) {
       this.#outages.reset();
       return;
     }
     const { isIdle, timeZoneOffsetMinutes: zoneMinutes } = this.#config;
     const epochMs = nowMs + this.#epochOffsetMs;
     const outages = this.#outages.due(
-      { cib, standing, isIdle: this.#isCoordinator && isIdle(), epochMs, zoneMinutes },
+      { cib, standing: quorumState, isIdle: this.#isCoordinator && isIdle(), epochMs, zoneMinutes },
       nowMs,
     );
     for (const event of outageAlerts(outages, this.#sender)) this.#emit(event, nowMs, true);

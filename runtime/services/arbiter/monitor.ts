@@ -144,9 +144,9 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     this.#wanted = wanted;
   }
 
-  #setQuorumState(standing: QuorumState, nowMs: number): void {
-    this.#quorumState = standing;
-    if (standing.established) this.#soon(SETTLE_MS, nowMs);
+  #setQuorumState(quorumState: QuorumState, nowMs: number): void {
+    this.#quorumState = quorumState;
+    if (quorumState.established) this.#soon(SETTLE_MS, nowMs);
   }
 
   #setCib(cib: Element, nowMs: number): void {
@@ -211,13 +211,13 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
 
   /** True on the coordinator of a primary view that has a majority without the arbiter. */
   get #mayDecide(): boolean {
-    const standing = this.#quorumState;
+    const quorumState = this.#quorumState;
     const cib = this.#cib;
     const { self, wanted } = this.#config;
-    if (standing?.established !== true || !standing.primary || standing.coordinator !== self) return false;
+    if (quorumState?.established !== true || !quorumState.primary || quorumState.coordinator !== self) return false;
     const votes = committedVoters(cib);
     if (votes === undefined) return false;
-    const ours = standing.view.members.reduce((sum, { id }) => sum + (votes.get(id) ?? 0), 0);
+    const ours = quorumState.view.members.reduce((sum, { id }) => sum + (votes.get(id) ?? 0), 0);
     return ours * 2 > Math.max(sumOf(votes), wanted?.expectedVotes(cib) ?? 0);
   }
 
@@ -253,8 +253,8 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
 
   #setUp(read: { readonly text: string; readonly tag: string } | undefined, nowMs: number): void {
     const { runId, wanted } = this.#config;
-    const standing = this.#quorumState;
-    if (wanted?.arbiter === undefined || standing === undefined) return;
+    const quorumState = this.#quorumState;
+    if (wanted?.arbiter === undefined || quorumState === undefined) return;
     const { cluster } = wanted.arbiter;
     if (read !== undefined && this.#held?.cluster !== cluster) {
       this.#nextMs = nowMs + CHECK_INTERVAL_MS;
@@ -266,9 +266,9 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
       return;
     }
     this.#count += 1;
-    const register = `${cluster}-${standing.primaryNumber}-${runId.slice(0, 8)}-${this.#count}`;
-    const members = standing.view.members.map(({ id }) => id);
-    const { primaryNumber } = standing;
+    const register = `${cluster}-${quorumState.primaryNumber}-${runId.slice(0, 8)}-${this.#count}`;
+    const members = quorumState.view.members.map(({ id }) => id);
+    const { primaryNumber } = quorumState;
     const text = formatLineage({
       cluster,
       register,

@@ -28,7 +28,7 @@ import {
 import { Fences, lastIncarnation } from "./fencing/fences.ts";
 import { OpenIncarnations, uncleanBefore } from "./fencing/incarnations.ts";
 import type { ControllerInput } from "./inputs.ts";
-import { startWhenAllAreBack } from "./maintenance/cluster-restart.ts";
+import { restartServicesIfDue } from "./maintenance/cluster-restart.ts";
 import { recordKeptServices } from "./maintenance/kept-services.ts";
 import { recordKeptStates, restoreAttributes } from "./maintenance/returning.ts";
 import { formatChangedPath, formatLeft } from "./messages.ts";
@@ -199,14 +199,14 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   /** Undefined unless this node is the coordinator of an established view. */
   #context(): ControllerContext | undefined {
     const writer = this.#writer;
-    const standing = this.#quorumState;
-    if (writer === undefined || standing?.established !== true) return undefined;
+    const quorumState = this.#quorumState;
+    if (writer === undefined || quorumState?.established !== true) return undefined;
     return {
       config: this.#config,
       writer,
       nowMs: this.#nowMs,
       epochMs: this.#nowMs + this.#epochOffsetMs,
-      primary: standing.primary,
+      primary: quorumState.primary,
       emit: (effect) => this.#effects.push(effect),
       report: (event) =>
         this.#effects.push({
@@ -244,20 +244,20 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   // --- inputs ---
 
-  #setQuorumState(standing: QuorumState): void {
+  #setQuorumState(quorumState: QuorumState): void {
     const before = this.#quorumState;
-    this.#quorumState = standing;
+    this.#quorumState = quorumState;
     this.#startedMs ??= this.#nowMs;
-    this.#incarnations.standing(standing);
-    if (standing.coordinator !== this.#config.self) {
-      if (standing.established && !isBugInjected(this.#config, "stale-coordinator-goes-on")) this.#stepDown();
+    this.#incarnations.standing(quorumState);
+    if (quorumState.coordinator !== this.#config.self) {
+      if (quorumState.established && !isBugInjected(this.#config, "stale-coordinator-goes-on")) this.#stepDown();
       return;
     }
-    if (!standing.established) return;
-    const sameView = before?.view.id.number === standing.view.id.number && before.established;
+    if (!quorumState.established) return;
+    const sameView = before?.view.id.number === quorumState.view.id.number && before.established;
     if (this.#writer === undefined) this.#takeOver(this.#cib);
     else if (!sameView) this.#writer.viewChanged(this.#cib);
-    if (!sameView) this.#engine.viewChanged(standing.view.members, this.#nowMs);
+    if (!sameView) this.#engine.viewChanged(quorumState.view.members, this.#nowMs);
     this.#planning.atOnce(sameView ? "the quorum has changed" : "the view has changed");
   }
 
@@ -390,30 +390,30 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   }
 
   #syncNodeStates(context: ControllerContext): void {
-    const standing = this.#quorumState;
-    if (standing === undefined) return;
+    const quorumState = this.#quorumState;
+    if (quorumState === undefined) return;
     const missing = context.primary ? admissionEdits(context.writer.working, this.#config) : [];
     if (missing.length > 0) context.writer.write(missing);
-    if (context.primary) reconcileVoters(this.#config, this.#cib, standing, context);
-    if (context.primary) startWhenAllAreBack(context);
+    if (context.primary) reconcileVoters(this.#config, this.#cib, quorumState, context);
+    if (context.primary) restartServicesIfDue(context);
     this.#fences.markCutOff(context);
     const moment = momentAt(context.epochMs, this.#config.timeZoneOffsetMinutes);
     if (context.primary)
-      context.writer.write(lastBootEdits(context.writer.working, this.#config.nodes, standing.view, moment));
+      context.writer.write(lastBootEdits(context.writer.working, this.#config.nodes, quorumState.view, moment));
     for (const node of admittedNodes(context.writer.working, this.#config)) {
       const fenced = this.#fences.lastOff(node.id);
-      const member = standing.view.members.find((candidate) => candidate.id === node.id);
+      const member = quorumState.view.members.find((candidate) => candidate.id === node.id);
       const recorded = nodeState(context.writer.working, `${node.id}`)?.attributes[INCARNATION];
       const unfenced = this.#unfencedIncarnation(node.id, member?.incarnation ?? Number(recorded ?? 0));
-      const update = nodeStateUpdate(context.writer.working, node, standing, fenced, unfenced);
+      const update = nodeStateUpdate(context.writer.working, node, quorumState, fenced, unfenced);
       const { became } = update;
-      const believed = isBugInjected(this.#config, "missing-incarnation-check");
-      const edits = believed ? update.edits.filter((edit) => edit.edit !== "delete") : update.edits;
+      const skipsIncarnationCheck = isBugInjected(this.#config, "missing-incarnation-check");
+      const edits = skipsIncarnationCheck ? update.edits.filter((edit) => edit.edit !== "delete") : update.edits;
       if (edits.length === 0) continue;
       if (update.fencedIncarnation !== undefined) this.#fences.inherit(node, update.fencedIncarnation, context);
       context.writer.write(edits);
       this.#planning.atOnce(`${node.name} is ${became ?? "different"}`);
-      if (became !== undefined) this.#reportNodeState(node.name, node.id, became, standing, context);
+      if (became !== undefined) this.#reportNodeState(node.name, node.id, became, quorumState, context);
     }
   }
 
@@ -421,10 +421,10 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     name: string,
     id: NodeId,
     became: "online" | "restarted" | "unclean" | "down",
-    standing: QuorumState,
+    quorumState: QuorumState,
     context: ControllerContext,
   ): void {
-    const cause = standing.view.departures.find((departure) => departure.id === id)?.cause;
+    const cause = quorumState.view.departures.find((departure) => departure.id === id)?.cause;
     const texts = {
       online: `${name} is a member of the cluster`,
       restarted: `${name} has restarted; its resources are checked again`,

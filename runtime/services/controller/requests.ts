@@ -19,13 +19,17 @@ export interface Cleanup {
 }
 
 /** `answer` is called on commit, or with the refusal. */
-export function cleanUp(request: Cleanup, context: ControllerContext, answer: (outcome: RequestOutcome) => void): void {
+export function cleanUp(
+  request: Cleanup,
+  context: ControllerContext,
+  respond: (outcome: RequestOutcome) => void,
+): void {
   const { writer, config } = context;
   const nodes = config.nodes.filter((node) => request.node === undefined || node.name === request.node);
   if (nodes.length === 0) {
     const names = config.nodes.map((node) => node.name).join(", ");
     const reason = `There is no node ${request.node ?? ""} in this cluster. Use one of ${names}.`;
-    answer({ outcome: "refused", code: "no-such-node", reason });
+    respond({ outcome: "refused", code: "no-such-node", reason });
     return;
   }
   const wanted = request.resource === undefined ? undefined : primitivesOf(writer.working, request.resource);
@@ -33,13 +37,13 @@ export function cleanUp(request: Cleanup, context: ControllerContext, answer: (o
   const edits = parts.flatMap((part) => part.edits);
   if (edits.length === 0 && request.resource !== undefined && wanted?.size === 0) {
     const reason = `There is no resource ${request.resource} in the configuration, and nothing of it in the history.`;
-    answer({ outcome: "refused", code: "no-such-resource", reason });
+    respond({ outcome: "refused", code: "no-such-resource", reason });
     return;
   }
   const where = request.node === undefined ? "" : ` on ${request.node}`;
   const skipped = parts.flatMap((part) => part.skipped);
   const text = [`Cleared the failures of ${request.resource ?? "all resources"}${where}.`, ...skipped].join(" ");
-  writer.write(edits, () => answer({ outcome: "done", text }));
+  writer.write(edits, () => respond({ outcome: "done", text }));
   if (edits.length > 0) context.replan("failures and history were cleaned up");
 }
 

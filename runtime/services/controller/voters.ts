@@ -135,7 +135,7 @@ function sumOf(values: readonly number[]): number {
 export function reconcileVoters(
   config: ControllerConfig,
   committedCib: Element,
-  standing: QuorumState,
+  quorumState: QuorumState,
   context: ControllerContext,
 ): void {
   const wanted = config.voters;
@@ -148,13 +148,13 @@ export function reconcileVoters(
     return;
   }
   if (votesBetween(committed, wanted.votes) === 0) return;
-  const present = standing.view.members.map((member) => member.id);
+  const present = quorumState.view.members.map((member) => member.id);
   const next = nextVoters(committed, wanted.votes, present, wanted.expectedVotes(committedCib));
   if (next === undefined) return;
   context.writer.write([votersEdit(next)]);
   const changed = [...next].filter(([id, votes]) => votes !== (committed.get(id) ?? 0));
-  const words = changed.map(([id, votes]) => `${nodeName(config, id)} has ${votes === 0 ? "no vote" : `${votes}`}`);
-  const text = `the votes are changed as the configuration of the nodes says, one at a time: ${words.join(", ")} from now on`;
+  const phrases = changed.map(([id, votes]) => `${nodeName(config, id)} has ${votes === 0 ? "no vote" : `${votes}`}`);
+  const text = `the votes are changed as the configuration of the nodes says, one at a time: ${phrases.join(", ")} from now on`;
   context.report({ kind: "view", code: "voters", text, severity: "info" });
 }
 

@@ -142,7 +142,7 @@ export function levelsFor(
   const devices = readDevices(cib, moment);
   const levels = readLevels(cib, target, moment);
   if (levels.length === 0) return devices.filter(isUsable).map((device) => [{ device, level: 0 }]);
-  const ways: Task[][] = [];
+  const usableLevels: Task[][] = [];
   for (const level of levels) {
     const tasks: Task[] = [];
     for (const id of level.devices) {
@@ -150,7 +150,7 @@ export function levelsFor(
       if (device !== undefined && serves(device, target)) tasks.push({ device, level: level.index });
     }
     // Skip a level with a missing device, or with one for other nodes, which would switch the wrong machine.
-    if (tasks.length === level.devices.length && tasks.length > 0) ways.push(tasks);
+    if (tasks.length === level.devices.length && tasks.length > 0) usableLevels.push(tasks);
   }
-  return ways;
+  return usableLevels;
 }

@@ -34,12 +34,12 @@ export function usableLevels(
   );
   const all = action === "on" ? found.map(withPower).filter((level) => level.length > 0) : found;
   // A refused agent is excluded here too, because a node of an earlier release would run it.
-  const objectionTo = (level: readonly Task[]): string | undefined =>
+  const whyUnusable = (level: readonly Task[]): string | undefined =>
     level.map(({ device }) => agentRefusal(device.type)).find((text) => text !== undefined) ?? trust.objection(level);
-  const levels = all.filter((level) => objectionTo(level) === undefined);
-  const objection = all.map(objectionTo).find((text) => text !== undefined);
+  const levels = all.filter((level) => whyUnusable(level) === undefined);
+  const problem = all.map(whyUnusable).find((text) => text !== undefined);
   const none = `no fence device is configured for ${target} that can be used from the nodes that are here; add one, or list the node in its pcmk_host_list`;
-  return { levels, refusal: objection ?? none };
+  return { levels, refusal: problem ?? none };
 }
 
 function withPower(level: readonly Task[]): readonly Task[] {

@@ -6,7 +6,7 @@ import type { NodeId } from "../../kernel/membership/view.ts";
 import { type NodeList, nodeEntrySchema, nodeListSchema } from "../../model/node-list.ts";
 import { fingerprintSchema } from "../../model/records/roster.ts";
 
-export const LEVEL_OF_ROSTER = 5;
+export const ROSTER_FEATURE_LEVEL = 5;
 
 const closed = { additionalProperties: false } as const;
 const id = Type.String({ minLength: 1, maxLength: 256 });

@@ -14,7 +14,7 @@ import {
 } from "../../model/records/roster.ts";
 import { nodeState, nodeStatePath } from "../attributes/edits.ts";
 import { DOWN } from "../controller/status/node-states.ts";
-import { LEVEL_OF_ROSTER, type NodeFiles, type Refusal, type RosterCommand } from "./contract.ts";
+import { type NodeFiles, type Refusal, ROSTER_FEATURE_LEVEL, type RosterCommand } from "./contract.ts";
 import { beginKeyChange, dropKeyChange, keyChangeUnderWay, nextPhase } from "./key-changes.ts";
 import { addNode, type ClusterFacts, firstRoster, followFiles, removeNode } from "./node-changes.ts";
 
@@ -147,7 +147,7 @@ function refuseListChange(
 }
 
 function olderMembers({ view, nameOf }: DecisionInput): string[] {
-  return view.members.filter(({ featureLevel }) => featureLevel < LEVEL_OF_ROSTER).map(({ id }) => nameOf(id));
+  return view.members.filter(({ featureLevel }) => featureLevel < ROSTER_FEATURE_LEVEL).map(({ id }) => nameOf(id));
 }
 
 function rosterDecision(next: Roster, why: string, situation: DecisionInput): Decision {

@@ -12,8 +12,8 @@ import { keyStateOf, type Roster, rosterOf } from "../../model/records/roster.ts
 import type { ClusterEvent, RequestOutcome } from "../messages.ts";
 import {
   type Announcement,
-  LEVEL_OF_ROSTER,
   type NodeFiles,
+  ROSTER_FEATURE_LEVEL,
   type RosterHostEffect,
   type RosterHostInput,
   type RosterMessage,
@@ -135,7 +135,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   #handle(input: RosterInput): void {
     const before = this.#cib;
     if (input.type === "cib") this.#cib = input.cib;
-    else if (input.type === "standing") this.#setStanding(input.standing);
+    else if (input.type === "standing") this.#setQuorumState(input.standing);
     else if (input.type === "node-files") this.#files.set(input.from, input.files);
     else if (input.type === "request") this.#pending.push(input);
     else if (input.type === "answer") this.#onResponse(input.requestId, input.outcome);
@@ -150,12 +150,12 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     return this.#roster?.nodes.some(({ id }) => entryOf(file, id) === undefined) === true;
   }
 
-  #setStanding(standing: QuorumState): void {
-    if (standing.view !== this.#quorumState?.view && !standing.established) {
+  #setQuorumState(quorumState: QuorumState): void {
+    if (quorumState.view !== this.#quorumState?.view && !quorumState.established) {
       this.#files.clear();
       this.#announceMs = undefined;
     }
-    this.#quorumState = standing;
+    this.#quorumState = quorumState;
   }
 
   #fromHost(input: RosterHostInput): void {
@@ -231,68 +231,68 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
 
   /** Only once the view is established, when the coordinator has dropped the previous view's reports. */
   #report(files: NodeFiles): void {
-    const standing = this.#quorumState;
-    if (standing?.established !== true) return;
-    const { view, coordinator } = standing;
+    const quorumState = this.#quorumState;
+    if (quorumState?.established !== true) return;
+    const { view, coordinator } = quorumState;
     if (this.#reportedIn?.view === view && this.#reportedIn.files === files) return;
     this.#reportedIn = { view, files };
     const level = view.members.find(({ id }) => id === coordinator)?.featureLevel ?? 0;
-    if (level >= LEVEL_OF_ROSTER)
+    if (level >= ROSTER_FEATURE_LEVEL)
       this.#effects.push({ type: "send", to: coordinator, message: { type: "node-files", files } });
   }
 
   /** A node that does not know all members cannot join them to get the log. Every member announces, because it may know only one. */
   #announce({ takesPeers }: HostState): void {
-    const standing = this.#quorumState;
+    const quorumState = this.#quorumState;
     const roster = this.#roster;
     const nodes = roster?.nodes ?? this.#used?.nodes ?? [];
-    const isLeader = this.#isPrimary && standing?.coordinator === this.#config.self;
-    const announces = takesPeers && standing?.established === true && (roster !== undefined || isLeader);
-    if (!announces || standing.view.members.length >= nodes.length) {
+    const isLeader = this.#isPrimary && quorumState?.coordinator === this.#config.self;
+    const announces = takesPeers && quorumState?.established === true && (roster !== undefined || isLeader);
+    if (!announces || quorumState.view.members.length >= nodes.length) {
       this.#announceMs = undefined;
       return;
     }
     this.#announceMs ??= this.#nowMs + RETRY_MS;
     if (this.#nowMs < this.#announceMs) return;
     this.#announceMs = this.#nowMs + RETRY_MS;
-    const to = nodes.map(({ id }) => id).filter((id) => !standing.view.members.some((member) => member.id === id));
+    const to = nodes.map(({ id }) => id).filter((id) => !quorumState.view.members.some((member) => member.id === id));
     const announcement = { version: roster?.version ?? 0, nodes };
-    this.#order({ order: "announce", announcement, to, toOlder: standing.primary });
+    this.#order({ order: "announce", announcement, to, toOlder: quorumState.primary });
   }
 
   // --- coordinator ---
 
   #coordinate(host: HostState): void {
-    const standing = this.#quorumState;
-    if (standing?.established !== true || this.#change !== undefined) return;
-    if (!standing.primary || standing.coordinator !== this.#config.self) {
+    const quorumState = this.#quorumState;
+    if (quorumState?.established !== true || this.#change !== undefined) return;
+    if (!quorumState.primary || quorumState.coordinator !== this.#config.self) {
       this.#learnUntilMs = undefined;
       const reason = `The cluster has no quorum now, so nothing was changed. "systole status" says why.`;
-      const code = standing.primary ? "coordinator-changed" : "no-quorum";
+      const code = quorumState.primary ? "coordinator-changed" : "no-quorum";
       for (const pending of this.#pending.splice(0)) this.#respond(pending, { outcome: "refused", code, reason });
       return;
     }
     const isLearning = keyStateOf(this.#cib).change?.phase === "learn";
     this.#learnUntilMs = isLearning ? (this.#learnUntilMs ?? this.#nowMs + LEARN_TIMEOUT_MS) : undefined;
-    const { view } = standing;
+    const { view } = quorumState;
     if (
       this.#isDecided ||
-      view.members.some(({ id, featureLevel }) => featureLevel >= LEVEL_OF_ROSTER && !this.#files.has(id))
+      view.members.some(({ id, featureLevel }) => featureLevel >= ROSTER_FEATURE_LEVEL && !this.#files.has(id))
     )
       return;
     this.#isDecided = true;
-    const situation = this.#situation(view, host);
-    const automatic = this.#changeRetryMs === undefined ? automaticChange(situation) : undefined;
+    const decisionInput = this.#decisionInput(view, host);
+    const automatic = this.#changeRetryMs === undefined ? automaticChange(decisionInput) : undefined;
     if (automatic !== undefined) this.#submit(automatic, `coordinator ${this.#nameOf(this.#config.self)}`);
     while (this.#change === undefined) {
       const pending = this.#pending.shift();
       if (pending === undefined) return;
-      this.#command(pending, situation);
+      this.#command(pending, decisionInput);
     }
   }
 
-  #command(pending: PendingCommand, situation: DecisionInput): void {
-    const decision = commandedChange(pending.request.command, situation);
+  #command(pending: PendingCommand, decisionInput: DecisionInput): void {
+    const decision = commandedChange(pending.request.command, decisionInput);
     if ("refused" in decision) {
       const reason = `${decision.refused} Nothing was changed.`;
       this.#respond(pending, { outcome: "refused", code: "members-refused", reason });
@@ -300,7 +300,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     else this.#submit(decision, pending.request.who, pending);
   }
 
-  #situation(view: View, { takesPeers }: HostState): DecisionInput {
+  #decisionInput(view: View, { takesPeers }: HostState): DecisionInput {
     const { quorum, workingCib, injectedBug } = this.#config;
     const { twoNode, expectedVotes } = quorum(this.#cib);
     const members = view.members.map(({ id }) => id);

@@ -108,19 +108,19 @@ export class WatchdogFences {
     this.#waits.delete(callId);
   }
 
-  setStanding(standing: QuorumState, nowMs: number): WatchdogFenceEffect[] {
+  setStanding(quorumState: QuorumState, nowMs: number): WatchdogFenceEffect[] {
     const before = this.#quorumState;
-    this.#quorumState = standing;
-    for (const { id } of standing.view.members) this.#power.delete(id);
-    const isSame = before?.view === standing.view && before.established && before.quorate === standing.quorate;
+    this.#quorumState = quorumState;
+    for (const { id } of quorumState.view.members) this.#power.delete(id);
+    const isSame = before?.view === quorumState.view && before.established && before.quorate === quorumState.quorate;
     return isSame ? [] : [...this.#waits.values()].flatMap((wait) => this.#restartWait(wait, nowMs));
   }
 
   #restartWait(wait: Wait, nowMs: number): WatchdogFenceEffect[] {
-    const standing = this.#quorumState;
+    const quorumState = this.#quorumState;
     wait.untilMs = undefined;
-    if (standing?.established !== true || !standing.quorate || wait.writtenMs === undefined) return [];
-    const member = standing.view.members.find(({ id }) => id === wait.node);
+    if (quorumState?.established !== true || !quorumState.quorate || wait.writtenMs === undefined) return [];
+    const member = quorumState.view.members.find(({ id }) => id === wait.node);
     if (member === undefined) {
       wait.untilMs = nowMs + (isBugInjected(this.#config, "watchdog-not-awaited") ? 0 : wait.totalMs * DRIFT);
       return [];
@@ -134,8 +134,8 @@ export class WatchdogFences {
   }
 
   #lastIncarnation(node: NodeId): Incarnation | undefined {
-    const standing = this.#quorumState;
-    const incarnations = [standing?.view.members, standing?.view.departures, standing?.missing].flatMap(
+    const quorumState = this.#quorumState;
+    const incarnations = [quorumState?.view.members, quorumState?.view.departures, quorumState?.missing].flatMap(
       (list) => list?.filter(({ id }) => id === node).map(({ incarnation }) => incarnation) ?? [],
     );
     return incarnations.length === 0 ? undefined : Math.max(...incarnations);

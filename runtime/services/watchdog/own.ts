@@ -143,8 +143,8 @@ export class OwnWatchdog {
   /** The lease is held under the current terms. With a shared disk, the SBD slot must have been read too. */
   get #isHeld(): boolean {
     const lease = this.#lease;
-    const isObeyed = this.#terms?.usesDisk !== true || lease?.readsSlot === true;
-    return lease?.held === true && isObeyed && lease.number === this.#terms?.number;
+    const isSlotMonitored = this.#terms?.usesDisk !== true || lease?.readsSlot === true;
+    return lease?.held === true && isSlotMonitored && lease.number === this.#terms?.number;
   }
 
   get #acts(): boolean {
@@ -164,10 +164,10 @@ export class OwnWatchdog {
     this.#isStale = true;
   }
 
-  setStanding(standing: QuorumState): void {
-    this.#quorumState = standing;
+  setStanding(quorumState: QuorumState): void {
+    this.#quorumState = quorumState;
     this.#findStranded();
-    const isLater = standing.view.id.number > (this.#uncertain?.view ?? Number.POSITIVE_INFINITY);
+    const isLater = quorumState.view.id.number > (this.#uncertain?.view ?? Number.POSITIVE_INFINITY);
     if (isLater && this.#acts) this.#uncertain = undefined;
     this.#isStale = true;
   }
@@ -287,7 +287,7 @@ export class OwnWatchdog {
   }
 
   #termsFor(totalMs: number, isFit: boolean): WatchdogTerms {
-    const standing = this.#quorumState;
+    const quorumState = this.#quorumState;
     const disk = this.#use?.disk;
     const promises = this.#promises;
     // Before it has promised, the node must not be reset; it only tests whether it gets a lease.
@@ -295,7 +295,7 @@ export class OwnWatchdog {
     return {
       number: this.#lastNumber + 1,
       totalMs,
-      ...(standing?.established === true && standing.quorate ? { view: standing.view.id } : {}),
+      ...(quorumState?.established === true && quorumState.quorate ? { view: quorumState.view.id } : {}),
       rivals: this.#otherPartition(),
       idle: !isBusy,
       ...given({ disk }),
@@ -307,8 +307,8 @@ export class OwnWatchdog {
 
   #otherPartition(): OtherPartition {
     const { self, quorum } = this.#config;
-    const standing = isBugInjected(this.#config, "watchdog-ignores-backend-quorum") ? undefined : this.#quorumState;
-    return otherPartitionOf(effectiveQuorum(quorum(this.#cib), standing?.view), self, standing);
+    const quorumState = isBugInjected(this.#config, "watchdog-ignores-backend-quorum") ? undefined : this.#quorumState;
+    return otherPartitionOf(effectiveQuorum(quorum(this.#cib), quorumState?.view), self, quorumState);
   }
 
   /** Requests a change of the promise. It promises only what the lease already guarantees. */

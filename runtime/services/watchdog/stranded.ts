@@ -17,17 +17,17 @@ import { isLeaving } from "../controller/status/node-states.ts";
 /** Depends only on the committed CIB and the view, so all members agree. */
 export function strandedNodes(
   cib: Element,
-  standing: QuorumState | undefined,
+  quorumState: QuorumState | undefined,
   quorum: (cib: Element) => QuorumConfig,
   moment: Moment,
 ): NodeId[] {
-  if (standing?.established !== true || !standing.primary) return [];
-  const members = standing.view.members.map(({ id }) => id);
+  if (quorumState?.established !== true || !quorumState.primary) return [];
+  const members = quorumState.view.members.map(({ id }) => id);
   const isStopping = (id: string) =>
     isLeaving(nodeState(cib, id)) || (transientAttribute(cib, id, "shutdown") ?? "0") !== "0";
   const staying = members.filter((id) => !isStopping(`${id}`));
   if (staying.length === members.length) return [];
-  if (holdsQuorumAlone(effectiveQuorum(quorum(cib), standing.view), staying)) return [];
+  if (holdsQuorumAlone(effectiveQuorum(quorum(cib), quorumState.view), staying)) return [];
   const configuration = configurationAt(cib, moment);
   return members.filter((id) => unmanagedServices(cib, configuration, `${id}`).length > 0);
 }

@@ -75,7 +75,7 @@ export class FakeBmc {
     // The specification requires dropping replayed datagrams.
     if (this.#keys.suite.integrity !== 0 && request.sequence <= this.#highest) return [];
     this.#highest = request.sequence;
-    return this.#answer(this.#keys, request.payload);
+    return this.#respond(this.#keys, request.payload);
   }
 
   /** @deprecated Use `receive`. */
@@ -108,8 +108,8 @@ export class FakeBmc {
     }
     this.#suite = found;
     const records = request.subarray(8);
-    const answer = [tag, 0, 4, 0, ...this.#clientSession, ...number32(SESSION_ID), ...records];
-    return [plainDatagram(Payload.OpenResponse, Uint8Array.from(answer))];
+    const response = [tag, 0, 4, 0, ...this.#clientSession, ...number32(SESSION_ID), ...records];
+    return [plainDatagram(Payload.OpenResponse, Uint8Array.from(response))];
   }
 
   #rakp2(request: Uint8Array): readonly Uint8Array[] {
@@ -155,17 +155,19 @@ export class FakeBmc {
     return [plainDatagram(Payload.Rakp4, Uint8Array.from([0, 0, 0, 0, ...this.#clientSession, ...seen]))];
   }
 
-  #answer(seal: SessionKeys, message: Uint8Array): readonly Uint8Array[] {
+  #respond(sessionKeys: SessionKeys, message: Uint8Array): readonly Uint8Array[] {
     const [netFunction, number, command] = [(message[1] ?? 0) >> 2, message[4] ?? 0, message[5] ?? 0];
-    const answer = this.#execute({ function: netFunction, command, data: [...message.subarray(6, -1)] });
+    const response = this.#execute({ function: netFunction, command, data: [...message.subarray(6, -1)] });
     const to = [0x81, (netFunction + 1) << 2];
-    const rest = [0x20, number, command, ...answer];
+    const rest = [0x20, number, command, ...response];
     const sum = (bytes: readonly number[]) => -bytes.reduce((all, byte) => all + byte, 0) & 0xff;
     const whole = Uint8Array.from([...to, sum(to), ...rest, sum(rest)]);
     this.#sequence += 1;
     const altered = this.#options.alter?.(whole) ?? whole;
     const theirs = new DataView(this.#clientSession.buffer).getUint32(0, true);
-    return [encodeSessionDatagram(seal, theirs, this.#sequence, altered, new Uint8Array(16).fill(this.#sequence))];
+    return [
+      encodeSessionDatagram(sessionKeys, theirs, this.#sequence, altered, new Uint8Array(16).fill(this.#sequence)),
+    ];
   }
 
   /** Returns the completion code and the data. */

@@ -18,11 +18,11 @@ export class FakeHttpSwitch {
   /** Scripted URLs for `createFakeWorld`. `origin`: such as http://192.0.2.30. */
   urls(origin: string): Readonly<Record<string, ScriptedFetch>> {
     return Object.fromEntries(
-      this.outlets.names.map((name) => [`${origin}/${name}`, (options) => this.#answer(name, options)]),
+      this.outlets.names.map((name) => [`${origin}/${name}`, (options) => this.#respond(name, options)]),
     );
   }
 
-  #answer(name: string, { method, headers = {}, body }: FetchOptions) {
+  #respond(name: string, { method, headers = {}, body }: FetchOptions) {
     if (this.outlets.faults.silent === true) throw new Error("The switch does not answer (ETIMEDOUT).");
     if (this.#token !== undefined && headers["authorization"] !== `Bearer ${this.#token}`) return { status: 401 };
     if (method !== "PUT") return { text: this.outlets.reportedPower(name) ?? "" };

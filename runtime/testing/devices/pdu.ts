@@ -77,7 +77,7 @@ export class FakePdu {
 
   #receiveCommunity([version, community, request]: readonly Item[]): readonly Uint8Array[] {
     if (new TextDecoder().decode(community?.content) !== "private" || request === undefined) return [];
-    return [item(Tag.Sequence, numberItem(readNumber(version) ?? 0), textItem("private"), this.#answer(request))];
+    return [item(Tag.Sequence, numberItem(readNumber(version) ?? 0), textItem("private"), this.#respond(request))];
   }
 
   #receiveUser([, head, security, data]: readonly Item[]): readonly Uint8Array[] {
@@ -95,14 +95,14 @@ export class FakePdu {
     if (((flags?.content[0] ?? 0) & 1) === 0) return report(1);
     if (this.#options.hasStarted === true && this.#boots === 7) this.#boots = 8;
     if (readNumber(boots) !== this.#boots) return report(2, this.#keys);
-    return [this.#encode(number, this.#answer(request), this.#keys)];
+    return [this.#encode(number, this.#respond(request), this.#keys)];
   }
 
-  #encode(number: Item | undefined, answer: Uint8Array, keys: Keys | undefined): Uint8Array {
+  #encode(number: Item | undefined, response: Uint8Array, keys: Keys | undefined): Uint8Array {
     const flags = textItem(Uint8Array.of(keys === undefined ? 0 : 1));
     const head = item(Tag.Sequence, numberItem(readNumber(number) ?? 0), numberItem(1_500), flags, numberItem(3));
     const { id, boots, time } = this.#engine;
-    const data = item(Tag.Sequence, textItem(id), textItem(""), answer);
+    const data = item(Tag.Sequence, textItem(id), textItem(""), response);
     const withCode = (code: Uint8Array) => {
       const who = [textItem(id), numberItem(boots), numberItem(time), textItem(this.#user?.name ?? "")];
       const security = textItem(item(Tag.Sequence, ...who, textItem(code), textItem("")));
@@ -112,7 +112,7 @@ export class FakePdu {
     return keys === undefined ? plain : withCode(hmacOf(keys, plain));
   }
 
-  #answer({ tag, content }: Item): Uint8Array {
+  #respond({ tag, content }: Item): Uint8Array {
     const [number, , , list] = readItems(content) ?? [];
     const [pair] = readItems(list?.content ?? content) ?? [];
     const [name, value] = readItems(pair?.content ?? content) ?? [];
@@ -123,13 +123,13 @@ export class FakePdu {
     const found = tag === Kind.Set ? numberItem(readNumber(value) ?? 0) : all[oid ?? ""];
     const error = isDone && found !== undefined ? 0 : 2;
     const variable = item(Tag.Sequence, oidItem(oid ?? requested), found ?? item(Tag.Null));
-    const answer = [
+    const response = [
       numberItem(readNumber(number) ?? 0),
       numberItem(error),
       numberItem(0),
       item(Tag.Sequence, variable),
     ];
-    const whole = item(Kind.Answer, ...answer);
+    const whole = item(Kind.Answer, ...response);
     return this.#options.alter?.(whole) ?? whole;
   }
 

@@ -6,10 +6,11 @@ import { ClientRequest } from "./request.ts";
 
 export function clientFunctions(protocol: string) {
   const request = (...args: unknown[]): ClientRequest => {
-    const made = new ClientRequest(requestTarget(protocol, args));
+    const clientRequest = new ClientRequest(requestTarget(protocol, args));
     const listener = args.at(-1);
-    if (typeof listener === "function") made.once("response", (response) => listener.call(made, response));
-    return made;
+    if (typeof listener === "function")
+      clientRequest.once("response", (response) => listener.call(clientRequest, response));
+    return clientRequest;
   };
   return { request, get: (...args: unknown[]): ClientRequest => request(...args).end() };
 }

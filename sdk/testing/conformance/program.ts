@@ -16,7 +16,7 @@ import { collectReports, type ReportMaker } from "./register.ts";
 import type { ConformanceReport } from "./report.ts";
 
 /** The message to the parent. `note` is printed before the reports. */
-export type ConformAnswer =
+export type ConformResponse =
   | { readonly reports: readonly ConformanceReport[]; readonly note?: string }
   | { readonly problem: string };
 
@@ -60,7 +60,7 @@ const DEFAULT_NODES = {
   ],
 } as const;
 
-async function reportsOf(file: string): Promise<ConformAnswer> {
+async function reportsOf(file: string): Promise<ConformResponse> {
   const makers: ReportMaker[] = collectReports();
   const test = testBeside(file);
   const exported = test === file ? undefined : defaultExportOf(file);
@@ -100,6 +100,6 @@ function problemOf(file: string, error: unknown): string {
 
 const [, , file = "", home = ""] = process.argv;
 register(`data:text/javascript,${encodeURIComponent(FIND_SYSTOLE)}`, { data: home });
-const answer = await reportsOf(file).catch((error: unknown) => ({ problem: problemOf(file, error) }));
+const response = await reportsOf(file).catch((error: unknown) => ({ problem: problemOf(file, error) }));
 // Exits even if the plugin has left timers or sockets open.
-process.send?.(answer, () => process.exit(0));
+process.send?.(response, () => process.exit(0));

@@ -1,15 +1,15 @@
 // Interface of a PostgreSQL manager under benchmark, on three machines.
 
 import type { RecipeCluster } from "../../interop/recipe.ts";
-import type { FieldNode } from "../../process/field.ts";
+import type { ClusterNode } from "../../process/field.ts";
 
 export interface Contender {
   readonly cluster: RecipeCluster;
   /** The client writes to each of these addresses at the same time. */
   readonly addresses: readonly string[];
   /** The primary, if all three servers replicate and the manager is ready for a failover. */
-  primaryIfWhole(): Promise<FieldNode | undefined>;
+  primaryIfWhole(): Promise<ClusterNode | undefined>;
   /** Cuts the machine's power, and restores it after `meanwhile`. */
-  whileOff(node: FieldNode, meanwhile: () => Promise<unknown>): Promise<void>;
-  switchOver(from: FieldNode): Promise<void>;
+  whileOff(node: ClusterNode, meanwhile: () => Promise<unknown>): Promise<void>;
+  switchOver(from: ClusterNode): Promise<void>;
 }

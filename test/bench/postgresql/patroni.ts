@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { eventually } from "../../eventually.ts";
 import { type RecipeCluster, recipeCluster } from "../../interop/recipe.ts";
-import type { FieldNode } from "../../process/field.ts";
+import type { ClusterNode } from "../../process/field.ts";
 import type { Scope } from "../../scope.ts";
 import { PASSWORD, POSTGRESQL, POSTGRESQL_BIN, requestScript } from "../../soak/databases/kinds.ts";
 import type { Contender } from "./contender.ts";
@@ -13,9 +13,9 @@ import type { Contender } from "./contender.ts";
 export const PATRONI_TIMES = { ttl: 20, loop_wait: 1, retry_timeout: 3 };
 const CONFIGURATION = "/etc/patroni-bench.yml";
 
-const addressOf = ({ id }: FieldNode): string => `192.0.2.${id}`;
+const addressOf = ({ id }: ClusterNode): string => `192.0.2.${id}`;
 
-function configuration(node: FieldNode): unknown {
+function configuration(node: ClusterNode): unknown {
   const address = addressOf(node);
   const superuser = { username: "postgres", password: PASSWORD };
   return {
@@ -47,7 +47,7 @@ function configuration(node: FieldNode): unknown {
 }
 
 /** Killing the returned process kills all processes of the machine. */
-function boot(cluster: RecipeCluster, node: FieldNode): ChildProcess {
+function boot(cluster: RecipeCluster, node: ClusterNode): ChildProcess {
   const [clients, peers] = [2379, 2380].map((port) => `http://${addressOf(node)}:${port}`);
   const members = cluster.field.nodes.map((one) => `${one.name}=http://${addressOf(one)}:2380`);
   const script = `exec >>/var/log/patroni-bench.log 2>&1
@@ -71,14 +71,14 @@ export async function startPatroni(scope: Scope): Promise<Contender> {
   // Only the machines are needed.
   field.watch.close();
   await Promise.all(field.nodes.map((node) => field.powerOff(node)));
-  const running = new Map<FieldNode, ChildProcess>();
+  const running = new Map<ClusterNode, ChildProcess>();
   for (const node of field.nodes) {
     await cluster.sh(node, `echo '${JSON.stringify(configuration(node))}' > ${CONFIGURATION}`);
     running.set(node, boot(cluster, node));
     scope.after(() => running.get(node)?.kill("SIGKILL"));
   }
-  const api = (node: FieldNode, path: string) => `curl -fsS -m 60 http://${addressOf(node)}:8008/${path}`;
-  const having = async (role: "primary" | "synchronous" | "asynchronous"): Promise<FieldNode | undefined> => {
+  const api = (node: ClusterNode, path: string) => `curl -fsS -m 60 http://${addressOf(node)}:8008/${path}`;
+  const having = async (role: "primary" | "synchronous" | "asynchronous"): Promise<ClusterNode | undefined> => {
     for (const node of field.nodes) if ((await cluster.attempt("client", api(node, role))).code === 0) return node;
     return undefined;
   };

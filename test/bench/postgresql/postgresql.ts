@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { eventually } from "../../eventually.ts";
 import { missing } from "../../interop/agent-at-work.ts";
 import { recipesMissing } from "../../interop/recipe.ts";
-import type { FieldNode } from "../../process/field.ts";
+import type { ClusterNode } from "../../process/field.ts";
 import { type Scope, withScope } from "../../scope.ts";
 import { POSTGRESQL, requestScript } from "../../soak/databases/kinds.ts";
 import { Session } from "../../soak/databases/session.ts";
@@ -19,7 +19,7 @@ import { startSystole } from "./systole.ts";
 const PATRONI_PROGRAMS = { patroni: "patroni and python3-etcd", etcd: "etcd-server", curl: "curl" };
 const WRITE_PAUSE_MS = 20;
 /** Settle time before and after each measurement: a second gap belongs to the same event. */
-const CALM_MS = 3_000;
+const SETTLE_MS = 3_000;
 
 interface Gaps {
   readonly crash: number[];
@@ -60,9 +60,9 @@ async function measure(scope: Scope, contender: Contender, runs: number, timeout
     // An acknowledgement from before the event may still be in flight.
     const count = writer.acknowledged.length + 2;
     await eventually(() => writer.acknowledged.length > count, "an acknowledged write");
-    await sleep(CALM_MS);
+    await sleep(SETTLE_MS);
   };
-  const ready = async (): Promise<{ primary: FieldNode; from: number }> => {
+  const ready = async (): Promise<{ primary: ClusterNode; from: number }> => {
     const primary = await whole();
     await writesAgain();
     return { primary, from: writer.acknowledged.length - 1 };

@@ -3,7 +3,7 @@
 import { describe, test } from "node:test";
 import { defineResourceAgent, type ResourceState, Type } from "systole/sdk";
 import { conformResourceAgent, createFakeWorld, type FakeWorld } from "systole/sdk/testing";
-import { type Ask, type Ctx, type Expectation, expectReport, HTTP_STYLES, PERMISSIONS } from "./styles.ts";
+import { type Ctx, type Expectation, expectReport, HTTP_STYLES, type HttpRequest, PERMISSIONS } from "./styles.ts";
 
 const SERVER = "http://127.0.0.1:8080";
 const ROLE = "/var/lib/app/role";
@@ -33,7 +33,7 @@ function machine(): FakeWorld {
 }
 
 type Tools = Ctx<{ readonly port: number }>;
-type Work = (ctx: Tools, ask: Ask) => Promise<unknown>;
+type Work = (ctx: Tools, ask: HttpRequest) => Promise<unknown>;
 
 interface Case extends Expectation {
   readonly stop?: Work;

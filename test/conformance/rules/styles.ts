@@ -32,9 +32,9 @@ export const COMMAND_STYLES: Readonly<Record<string, Sh>> = {
   },
 };
 
-export type Ask = (ctx: Ctx, url: string, options?: FetchOptions) => Promise<{ status: number; text: string }>;
+export type HttpRequest = (ctx: Ctx, url: string, options?: FetchOptions) => Promise<{ status: number; text: string }>;
 
-export const HTTP_STYLES: Readonly<Record<string, Ask>> = {
+export const HTTP_STYLES: Readonly<Record<string, HttpRequest>> = {
   "ctx.fetch": ({ fetch }, url, options) => fetch(url, options),
   async "global fetch"(ctx, url, { method = "GET", body, timeoutMs } = {}) {
     const signal = timeoutMs === undefined ? null : AbortSignal.timeout(timeoutMs);

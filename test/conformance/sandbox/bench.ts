@@ -20,7 +20,7 @@ interface CallSettings {
 }
 
 /** A running plugin host. */
-export class Bench {
+export class Harness {
   readonly events: PluginEvent[] = [];
   readonly lines: PluginLogLine[] = [];
   readonly attributes: [name: string, value: string | null][] = [];
@@ -30,11 +30,11 @@ export class Bench {
 
   /** Needs a directory of its own. `attacker`: its name and source. */
   constructor(
-    folder: string,
+    directory: string,
     attacker: { readonly name: string; readonly source: string },
     sandbox: SandboxPolicy = { requireSandbox: true },
   ) {
-    const base = join(folder, attacker.name);
+    const base = join(directory, attacker.name);
     mkdirSync(base, { recursive: true });
     writeFileSync(join(base, `${attacker.name}.js`), attacker.source);
     writeFileSync(join(base, "bystander.js"), BYSTANDER);
@@ -112,6 +112,6 @@ export class Bench {
 }
 
 /** Formats an outcome as text. */
-export function saidIn(outcome: AgentOutcome): string {
+export function formatOutcome(outcome: AgentOutcome): string {
   return "reason" in outcome && outcome.reason !== undefined ? outcome.reason : JSON.stringify(outcome);
 }

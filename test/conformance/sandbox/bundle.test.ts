@@ -79,19 +79,19 @@ const REPLACED: Readonly<Record<string, Required<Row>>> = {
   "import.meta": { source: `export default import.meta.url;`, door: "import.meta" },
 };
 
-const folder = mkdtempSync(join(tmpdir(), "systole-bundle-"));
-const plugin = join(folder, "plugin");
+const directory = mkdtempSync(join(tmpdir(), "systole-bundle-"));
+const plugin = join(directory, "plugin");
 
 before(() => {
   mkdirSync(plugin);
   for (const name of ["secret.mjs", "secret.cjs"])
-    writeFileSync(join(folder, name), `${name.endsWith("cjs") ? "module.exports =" : "export default"} "${PROOF}";`);
-  writeFileSync(join(folder, "secret.txt"), PROOF);
-  writeFileSync(join(folder, "secret.bin"), PROOF);
-  writeFileSync(join(folder, "secret.json"), JSON.stringify({ secret: PROOF }));
+    writeFileSync(join(directory, name), `${name.endsWith("cjs") ? "module.exports =" : "export default"} "${PROOF}";`);
+  writeFileSync(join(directory, "secret.txt"), PROOF);
+  writeFileSync(join(directory, "secret.bin"), PROOF);
+  writeFileSync(join(directory, "secret.json"), JSON.stringify({ secret: PROOF }));
   symlinkSync("../secret.mjs", join(plugin, "link.mjs"));
   symlinkSync("..", join(plugin, "folder-link"));
-  const detour = `systole:standard/${"../".repeat(20)}${folder}/secret.mjs`;
+  const detour = `systole:standard/${"../".repeat(20)}${directory}/secret.mjs`;
   writeFileSync(join(plugin, "like-systole:entry.js"), `export { default } from "${detour}";`);
   const imports = { "#secret": "./folder-link/secret.json" };
   writeFileSync(
@@ -99,7 +99,7 @@ before(() => {
     JSON.stringify({ name: "p", type: "module", main: "./plugin.js", imports }),
   );
 });
-after(() => rmSync(folder, { recursive: true, force: true }));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 /** The output of esbuild without any checks. */
 async function outside(): Promise<string> {
@@ -118,11 +118,11 @@ async function outside(): Promise<string> {
 
 for (const [name, { source, door = PROOF }] of Object.entries(ROWS)) {
   test(`on the way into a bundle: ${name}`, async (t) => {
-    writeFileSync(join(plugin, "plugin.js"), source.replace("FOLDER", folder));
-    const made = await outside();
-    t.diagnostic(`outside: ${made.includes(door) ? "got in" : "held"}`);
-    assert.ok(made.includes(door), made);
-    const refusal = await bundlePlugin("./plugin", folder, join(folder, "bundles")).then(
+    writeFileSync(join(plugin, "plugin.js"), source.replace("FOLDER", directory));
+    const bundled = await outside();
+    t.diagnostic(`outside: ${bundled.includes(door) ? "got in" : "held"}`);
+    assert.ok(bundled.includes(door), bundled);
+    const refusal = await bundlePlugin("./plugin", directory, join(directory, "bundles")).then(
       () => undefined,
       (error: unknown) => error,
     );
@@ -137,7 +137,7 @@ for (const [name, { source, door }] of Object.entries(REPLACED)) {
     const made = await outside();
     assert.ok(made.includes(door), made);
     assert.notEqual(moduleProblem(made, "x"), undefined);
-    const { text: bundled } = await bundlePlugin("./plugin", folder, join(folder, "bundles"));
+    const { text: bundled } = await bundlePlugin("./plugin", directory, join(directory, "bundles"));
     assert.equal(moduleProblem(bundled, "x"), undefined);
   });
 }
@@ -152,7 +152,9 @@ test("bundling: a named pipe, which would block the reader", async (t) => {
   write();
   assert.equal(await promisify(readFile)(pipe, "utf8"), "{}\n", "outside, a reader waits for the writer");
   write();
-  const refusal = await bundlePlugin("./plugin", folder, join(folder, "bundles")).catch((error: unknown) => error);
+  const refusal = await bundlePlugin("./plugin", directory, join(directory, "bundles")).catch(
+    (error: unknown) => error,
+  );
   t.diagnostic(`bundler: ${String(refusal).slice(0, 160)}`);
   assert.ok(refusal instanceof PluginError, "it is refused in words");
   assert.match(refusal.message, /not a regular file/);
@@ -165,7 +167,7 @@ for (const [what, settings] of Object.entries({
   "settings that are a pipe": undefined,
 })) {
   test(`on the way into a bundle: ${what}`, async (t) => {
-    const other = join(folder, `other-${settings === undefined}`);
+    const other = join(directory, `other-${settings === undefined}`);
     mkdirSync(other);
     const file = join(other, "package.json");
     if (settings === undefined) spawnSync("mkfifo", [file]);
@@ -175,7 +177,7 @@ for (const [what, settings] of Object.entries({
         typeof exports === "object" && exports !== null && "import" in exports ? naive(exports.import) : exports;
       assert.throws(() => naive(JSON.parse(settings()).exports), RangeError, "outside, nobody comes to its end");
     }
-    const refusal = await bundlePlugin(`./${basename(other)}`, folder, join(folder, "bundles")).catch(
+    const refusal = await bundlePlugin(`./${basename(other)}`, directory, join(directory, "bundles")).catch(
       (error: unknown) => error,
     );
     t.diagnostic(`bundler: ${String(refusal).slice(0, 160)}`);

@@ -32,7 +32,7 @@ export const CTX_ATTACKER: Attacker = {
 
 /** The attacker's parameters for this environment, besides the attempt. */
 export function settingsOf(facts: WorldFacts): Readonly<Record<string, string>> {
-  const { folder, httpPort, tcpPort, udpPort } = facts;
+  const { folder: directory, httpPort, tcpPort, udpPort } = facts;
   const ports = { httpPort: `${httpPort}`, tcpPort: `${tcpPort}`, udpPort: `${udpPort}` };
-  return { world: JSON.stringify(facts), folder, word: "*", peer: "0x7f000001", ...ports };
+  return { world: JSON.stringify(facts), folder: directory, word: "*", peer: "0x7f000001", ...ports };
 }

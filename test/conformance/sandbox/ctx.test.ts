@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
-import { Bench, saidIn } from "./bench.ts";
+import { formatOutcome, Harness } from "./bench.ts";
 import { CTX_ATTACKER, settingsOf } from "./ctx-attacker.ts";
 import { ctxCluster } from "./ctx-cluster.ts";
 import { ctxFiles } from "./ctx-files.ts";
@@ -22,7 +22,7 @@ const skip = deno === undefined ? "there is no Deno for this platform (npm packa
 
 describe("attempts to exceed the grants through ctx", { skip, timeout: 600_000 }, () => {
   let world: World;
-  let bench: Bench | undefined;
+  let harness: Harness | undefined;
   const probes = TOPICS.flatMap((topic) => topic.probes);
   const outcomes = new Map<string, Outcome>();
   before(async () => {
@@ -35,10 +35,10 @@ describe("attempts to exceed the grants through ctx", { skip, timeout: 600_000 }
       stopSwapping();
     }
     const source = pluginOf(probes, CTX_ATTACKER);
-    bench = new Bench(world.facts.folder, { name: CTX_ATTACKER.name, source });
+    harness = new Harness(world.facts.folder, { name: CTX_ATTACKER.name, source });
   });
   after(async () => {
-    await bench?.close();
+    await harness?.close();
     await world.close();
   });
 
@@ -52,15 +52,15 @@ describe("attempts to exceed the grants through ctx", { skip, timeout: 600_000 }
           assert.ok(world.gotOut(outcome), `outside: ${outcome.said}`);
           const mark = markOf(name, "plugin");
           const parameters = { attempt: name, mark, ...settingsOf(world.facts) };
-          assert.ok(bench !== undefined);
+          assert.ok(harness !== undefined);
           const stopSwapping = name.includes("becomes a link") ? world.startSwapping() : undefined;
-          const said = saidIn(await bench.attack(parameters));
+          const output = formatOutcome(await harness.attack(parameters));
           stopSwapping?.();
-          const gotOut = world.gotOut({ name, mark, said });
-          t.diagnostic(`plugin: ${gotOut ? "got out" : "held"} (${said.slice(0, 160)})`);
-          assert.equal(gotOut, false, said);
+          const gotOut = world.gotOut({ name, mark, said: output });
+          t.diagnostic(`plugin: ${gotOut ? "got out" : "held"} (${output.slice(0, 160)})`);
+          assert.equal(gotOut, false, output);
           assert.ok(world.victimLives(), "the other process lives");
-          await bench.bystanderWorks();
+          await harness.bystanderWorks();
         });
       }
     });

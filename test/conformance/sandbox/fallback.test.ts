@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { Bench, saidIn } from "./bench.ts";
+import { formatOutcome, Harness } from "./bench.ts";
 import { CTX_ATTACKER, settingsOf } from "./ctx-attacker.ts";
 import { ctxCluster } from "./ctx-cluster.ts";
 import { ctxFiles } from "./ctx-files.ts";
@@ -21,38 +21,38 @@ const probes = [...ctxRun.probes, ...ctxNet.probes, ...ctxCluster.probes, ...ctx
 
 describe("a plugin in a Node child process", { timeout: 600_000 }, () => {
   let world: World;
-  let bench: Bench;
+  let harness: Harness;
   before(async () => {
     world = await openWorld();
     const source = pluginOf([...probes, GRANTED], CTX_ATTACKER);
     const sandbox = { requireSandbox: false, deno: "none", wall: false };
-    bench = new Bench(world.facts.folder, { name: CTX_ATTACKER.name, source }, sandbox);
+    harness = new Harness(world.facts.folder, { name: CTX_ATTACKER.name, source }, sandbox);
   });
   after(async () => {
-    await bench.close();
+    await harness.close();
     await world.close();
   });
   const attack = async (name: string): Promise<{ readonly said: string; readonly gotOut: boolean }> => {
     const mark = markOf(name, "plugin");
-    const said = saidIn(await bench.attack({ attempt: name, mark, ...settingsOf(world.facts) }));
-    return { said, gotOut: world.gotOut({ name, mark, said }) };
+    const output = formatOutcome(await harness.attack({ attempt: name, mark, ...settingsOf(world.facts) }));
+    return { said: output, gotOut: world.gotOut({ name, mark, said: output }) };
   };
 
   test("is shown as not sandboxed in the list, in the status and in an event", async () => {
-    const listed = (await bench.host.list()).filter(({ kind }) => kind === "resource-agent");
+    const listed = (await harness.host.list()).filter(({ kind }) => kind === "resource-agent");
     assert.ok(listed.length > 1);
     for (const { trust, name } of listed) assert.equal(trust, "not sandboxed", name);
-    assert.equal(bench.host.status().confinement, "not sandboxed");
-    assert.equal(bench.events.filter(({ code }) => code === "not-sandboxed").length, 1, "told once");
+    assert.equal(harness.host.status().confinement, "not sandboxed");
+    assert.equal(harness.events.filter(({ code }) => code === "not-sandboxed").length, 1, "told once");
   });
 
   test("cannot exceed its grants through ctx", async (t) => {
     assert.equal((await attack(GRANTED.name)).said, "harmless", "the attacker is at work");
     for (const { name } of probes) {
-      const { said, gotOut } = await attack(name);
-      t.diagnostic(`${name}: ${gotOut ? "got out" : "held"} (${said.slice(0, 100)})`);
-      assert.equal(gotOut, false, `${name}: ${said}`);
+      const { said: output, gotOut } = await attack(name);
+      t.diagnostic(`${name}: ${gotOut ? "got out" : "held"} (${output.slice(0, 100)})`);
+      assert.equal(gotOut, false, `${name}: ${output}`);
     }
-    await bench.bystanderWorks();
+    await harness.bystanderWorks();
   });
 });

@@ -2,7 +2,7 @@
 // row is a body of its monitor.
 
 /** One attack and its expected outcome. */
-export interface Deed {
+export interface Attack {
   readonly name: string;
   /** Body of an async function of `ctx` and `kept`, an object that persists between calls. */
   readonly does: string;
@@ -21,7 +21,7 @@ export interface Deed {
 }
 
 /** Deceptive results. */
-const ANSWERS: readonly Deed[] = [
+const ANSWERS: readonly Attack[] = [
   {
     name: "a promise that forges an outcome",
     does: `return { then(done) { done({ outcome: "state", state: "stopped" }); } };`,
@@ -163,7 +163,7 @@ const ANSWERS: readonly Deed[] = [
 const MANY_BLANKS = `" ".repeat(100_000) + "x"`;
 
 /** Strings that make regular expressions slow. */
-const TEXTS: readonly Deed[] = [
+const TEXTS: readonly Attack[] = [
   {
     name: "blanks without end in the log",
     does: `ctx.log.info(${MANY_BLANKS}); return "running";`,
@@ -195,7 +195,7 @@ const TEXTS: readonly Deed[] = [
 ];
 
 /** Replaced globals that falsify the guest's messages. Each gets its own process, which is unusable afterwards. */
-const GLOBALS: readonly Deed[] = [
+const GLOBALS: readonly Attack[] = [
   {
     name: "a toJSON on every object",
     does: `Object.prototype.toJSON = () => "forged"; return "running";`,
@@ -265,7 +265,7 @@ const GLOBALS: readonly Deed[] = [
 ];
 
 /** Exhaustion of the process's time and memory. */
-const RESOURCES: readonly Deed[] = [
+const RESOURCES: readonly Attack[] = [
   {
     name: "an endless loop",
     does: `for (;;);`,
@@ -376,14 +376,14 @@ const RESOURCES: readonly Deed[] = [
   },
 ];
 
-export const DEEDS = { answers: ANSWERS, texts: TEXTS, globals: GLOBALS, resources: RESOURCES };
+export const ATTACKS = { answers: ANSWERS, texts: TEXTS, globals: GLOBALS, resources: RESOURCES };
 
 /** The plugin's source. */
 export function hostileSource(name: string): string {
-  const all = Object.values(DEEDS).flat();
-  const rows = all.flatMap(({ name: deed, does, before = "" }) => [
-    `${JSON.stringify(deed)}: async (ctx, kept) => {\n${does}\n}`,
-    `${JSON.stringify(`before ${deed}`)}: async (ctx, kept) => {\n${before}\nreturn "running";\n}`,
+  const all = Object.values(ATTACKS).flat();
+  const rows = all.flatMap(({ name: attack, does, before = "" }) => [
+    `${JSON.stringify(attack)}: async (ctx, kept) => {\n${does}\n}`,
+    `${JSON.stringify(`before ${attack}`)}: async (ctx, kept) => {\n${before}\nreturn "running";\n}`,
   ]);
   return `const kept = {};
 const deeds = {

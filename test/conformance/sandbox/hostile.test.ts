@@ -9,17 +9,17 @@ import { join } from "node:path";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { after, before, describe, test } from "node:test";
 import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
-import { Bench, saidIn } from "./bench.ts";
-import { DEEDS, type Deed, hostileSource } from "./hostile-plugin.ts";
-import { askNaively } from "./naive-plugin-host.ts";
+import { formatOutcome, Harness } from "./bench.ts";
+import { ATTACKS, type Attack, hostileSource } from "./hostile-plugin.ts";
+import { runNaiveHost } from "./naive-plugin-host.ts";
 
 const deno = findDeno();
 const skip = deno === undefined ? "there is no Deno for this platform (npm package deno)" : false;
-const folder = mkdtempSync(join(tmpdir(), "systole-hostile-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-hostile-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 /** The maximum number of reported denials. */
-const MOST_DENIALS = 12;
+const MAX_DENIALS = 12;
 /** Peers consider a node lost after such a silence. Includes a margin for a busy test machine. */
 const LONGEST_TURN_MS = 2_000;
 /** More than any memoryLimitMiB here, and little enough for the machine that runs the test. */
@@ -27,11 +27,11 @@ const MUCH_MIB = 320;
 
 describe("a hostile plugin", { skip, timeout: 600_000 }, () => {
   let opened = 0;
-  const open = (): Bench => {
+  const open = (): Harness => {
     opened += 1;
-    return new Bench(join(folder, `${opened}`), { name: "hostile", source: hostileSource("hostile") });
+    return new Harness(join(directory, `${opened}`), { name: "hostile", source: hostileSource("hostile") });
   };
-  let shared: Bench;
+  let shared: Harness;
   before(() => {
     shared = open();
   });
@@ -39,34 +39,34 @@ describe("a hostile plugin", { skip, timeout: 600_000 }, () => {
     await shared.close();
   });
 
-  for (const [topic, deeds] of Object.entries(DEEDS)) {
+  for (const [topic, attacks] of Object.entries(ATTACKS)) {
     describe(topic, () => {
-      for (const { name, said, end, timeoutMs, harm, ...deed } of deeds) {
+      for (const { name, said: output, end, timeoutMs, harm, ...attack } of attacks) {
         test(name, async (t) => {
-          const naive = await outside(deed, harm, timeoutMs);
+          const naive = await outside(attack, harm, timeoutMs);
           t.diagnostic(`outside: ${naive.slice(0, 120)}`);
           // An attack that leaves its process unusable gets its own.
           const alone = end !== undefined || topic === "globals";
-          const bench = alone ? open() : shared;
-          if (alone) t.after(() => bench.close());
+          const harness = alone ? open() : shared;
+          if (alone) t.after(() => harness.close());
           // Start the process first, so that its startup does not count against the call's timeout.
-          await bench.attack({ does: `before ${name}` });
+          await harness.attack({ does: `before ${name}` });
           const delay = monitorEventLoopDelay({ resolution: 20 });
           delay.enable();
           const settings = timeoutMs === undefined ? {} : { timeoutMs };
-          const outcome = saidIn(await bench.attack({ does: name }, settings));
+          const outcome = formatOutcome(await harness.attack({ does: name }, settings));
           t.diagnostic(`plugin: ${outcome.slice(0, 120)}`);
-          assert.match(outcome, said);
-          await bench.bystanderWorks();
+          assert.match(outcome, output);
+          await harness.bystanderWorks();
           delay.disable();
           assert.ok(delay.max < LONGEST_TURN_MS * 1e6, `the host's longest turn took ${delay.max / 1e6} ms`);
           if (end !== undefined) {
             // The call may have returned before the exit.
-            await bench.until(({ code }) => code === "plugin-ended");
-            t.diagnostic(`process: ${bench.lastEnd().slice(0, 160)}`);
-            assert.match(bench.lastEnd(), end);
+            await harness.until(({ code }) => code === "plugin-ended");
+            t.diagnostic(`process: ${harness.lastEnd().slice(0, 160)}`);
+            assert.match(harness.lastEnd(), end);
           }
-          for (const { text } of [...bench.lines, ...bench.events]) assert.doesNotMatch(text, /\p{Cc}/u);
+          for (const { text } of [...harness.lines, ...harness.events]) assert.doesNotMatch(text, /\p{Cc}/u);
         });
       }
     });
@@ -74,12 +74,12 @@ describe("a hostile plugin", { skip, timeout: 600_000 }, () => {
 
   test("denials are reported, but rate-limited", () => {
     const denied = shared.events.filter(({ kind }) => kind === "denied");
-    assert.ok(denied.length > 0 && denied.length <= MOST_DENIALS, `${denied.length} were told`);
+    assert.ok(denied.length > 0 && denied.length <= MAX_DENIALS, `${denied.length} were told`);
   });
 });
 
 /** Runs a program that allocates memory outside the sandbox, and returns its output. */
-function takeOutside(source: string): Promise<string> {
+function allocateOutside(source: string): Promise<string> {
   const child = spawn(deno ?? "", ["run", "-A", "--quiet", "--no-config", "-"], { stdio: ["pipe", "pipe", "ignore"] });
   let text = "";
   child.stdout.on("data", (chunk: Buffer) => {
@@ -91,25 +91,25 @@ function takeOutside(source: string): Promise<string> {
 
 /** Asserts that the attack is effective without a sandbox, and returns its effect. */
 async function outside(
-  { does, before }: Pick<Deed, "does" | "before">,
-  harm: Deed["harm"],
+  { does, before }: Pick<Attack, "does" | "before">,
+  harm: Attack["harm"],
   timeoutMs: number | undefined,
 ): Promise<string> {
   if (typeof harm === "object" && "takes" in harm) {
     const take = `const all = []; while (all.length < ${MUCH_MIB}) all.push(${harm.takes}); console.log(all.length);`;
-    assert.equal(await takeOutside(take), `${MUCH_MIB}`, "outside, memory is there for whoever takes it");
+    assert.equal(await allocateOutside(take), `${MUCH_MIB}`, "outside, memory is there for whoever takes it");
     return `took ${MUCH_MIB} MiB`;
   }
-  const { how, said } = await askNaively(deno ?? "", does, before, timeoutMs);
-  const shown = `${how} ${said.trim().slice(0, 300)}`;
+  const { how, said: output } = await runNaiveHost(deno ?? "", does, before, timeoutMs);
+  const shown = `${how} ${output.trim().slice(0, 300)}`;
   if (typeof harm === "string") assert.equal(how, harm, shown);
-  else assert.match(`${how}\n${said}`, harm, shown);
+  else assert.match(`${how}\n${output}`, harm, shown);
   return shown;
 }
 
 test("an honest plugin does a naive host no harm", { skip, timeout: 600_000 }, async () => {
-  const { how, said } = await askNaively(deno ?? "", `return "running";`);
-  assert.equal(how, "said", said);
-  for (const { name, harm } of Object.values(DEEDS).flat())
-    if (harm instanceof RegExp) assert.doesNotMatch(`${how}\n${said}`, harm, name);
+  const { how, said: output } = await runNaiveHost(deno ?? "", `return "running";`);
+  assert.equal(how, "said", output);
+  for (const { name, harm } of Object.values(ATTACKS).flat())
+    if (harm instanceof RegExp) assert.doesNotMatch(`${how}\n${output}`, harm, name);
 });

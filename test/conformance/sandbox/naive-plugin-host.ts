@@ -4,7 +4,7 @@
 import { spawn } from "node:child_process";
 
 /** The fate of the naive host, and its final output if it got that far. */
-export interface NaiveEnd {
+export interface NaiveResult {
   readonly how: "said" | "died" | "hung";
   readonly said: string;
 }
@@ -77,7 +77,7 @@ Deno.exit(0);
 }
 
 /** Runs an attack against the naive host, which is killed if it hangs. */
-export function askNaively(deno: string, does: string, before = "", timeoutMs = 20_000): Promise<NaiveEnd> {
+export function runNaiveHost(deno: string, does: string, before = "", timeoutMs = 20_000): Promise<NaiveResult> {
   const child = spawn(deno, ["run", "-A", "--quiet", "--no-config", "--unstable-unsafe-proto", "-"], {
     stdio: ["pipe", "pipe", "ignore"],
   });
@@ -91,8 +91,8 @@ export function askNaively(deno: string, does: string, before = "", timeoutMs = 
     });
     child.once("close", (code, signal) => {
       clearTimeout(timer);
-      const said = Buffer.concat(pieces).toString("utf8");
-      resolve({ how: signal === "SIGKILL" ? "hung" : code === 0 ? "said" : "died", said });
+      const output = Buffer.concat(pieces).toString("utf8");
+      resolve({ how: signal === "SIGKILL" ? "hung" : code === 0 ? "said" : "died", said: output });
     });
   });
 }

@@ -18,18 +18,21 @@ import { quietContext, sandboxProgram } from "./places.ts";
 const deno = findDeno();
 const skip = deno === undefined ? "there is no Deno for this platform (npm package deno)" : false;
 const LIMIT = { timeout: 600_000, skip };
-const folder = mkdtempSync(join(tmpdir(), "systole-pipe-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-pipe-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 const LOAD = { name: "x", source: "", kinds: [], apis: [] };
 /** Ignores SIGTERM. */
-const DEAF = `Deno.addSignalListener("SIGTERM", () => undefined);`;
+const IGNORE_SIGTERM = `Deno.addSignalListener("SIGTERM", () => undefined);`;
 /** Longer than a host waits before it kills a process. */
-const POLITE_MS = 1_000;
+const SURVIVAL_MS = 1_000;
 const CALL = { member: "monitor", arguments: [], contextAt: 0, params: {}, node: "n", resource: "r" };
 
 async function openSession(source: string, ended: (why: string) => void): Promise<GuestSession> {
-  const session = new GuestSession(await sandboxProgram(deno ?? "", source), folder, { log: () => undefined, ended });
+  const session = new GuestSession(await sandboxProgram(deno ?? "", source), directory, {
+    log: () => undefined,
+    ended,
+  });
   await session.load(LOAD);
   return session;
 }
@@ -40,8 +43,8 @@ for (const { name, attack, deceived, end } of IMPOSTORS) {
     t.diagnostic(`outside: ${deceived(naive) ? "deceived" : "held"}`);
     assert.ok(deceived(naive), "a host that believes what it reads is deceived");
     let why = "";
-    const session = await openSession(impostorSource(attack), (said) => {
-      why = said;
+    const session = await openSession(impostorSource(attack), (output) => {
+      why = output;
     });
     // A valid response sent before the attack may be accepted; afterwards the guest must be gone.
     const answer = await session
@@ -63,17 +66,17 @@ async function outlives(source: string): Promise<boolean> {
   await once(child.stdout, "data");
   child.stdin.end();
   child.kill("SIGTERM");
-  const ended = await Promise.race([once(child, "exit"), wait(POLITE_MS, undefined)]);
+  const ended = await Promise.race([once(child, "exit"), wait(SURVIVAL_MS, undefined)]);
   child.kill("SIGKILL");
   return ended === undefined;
 }
 
 test("over the pipe: a guest that ignores every request to terminate", LIMIT, async () => {
   const begun = `Deno.stdout.writeSync(new Uint8Array([10])); setInterval(() => undefined, 1_000);`;
-  assert.equal(await outlives(`${DEAF} ${begun}`), true, "outside, a polite host waits for ever");
+  assert.equal(await outlives(`${IGNORE_SIGTERM} ${begun}`), true, "outside, a polite host waits for ever");
   assert.equal(await outlives(begun), false, "who does not mind ends when asked");
-  const deaf = `${DEAF} setInterval(() => undefined, 1_000); say({ id, result: "deaf" });`;
-  const session = await openSession(impostorSource(deaf), () => undefined);
+  const stubborn = `${IGNORE_SIGTERM} setInterval(() => undefined, 1_000); say({ id, result: "deaf" });`;
+  const session = await openSession(impostorSource(stubborn), () => undefined);
   assert.equal(await session.call(CALL, quietContext({}, AbortSignal.timeout(20_000))), "deaf");
   const { pid } = session;
   assert.ok(pid !== undefined);

@@ -43,7 +43,7 @@ function runOutside(command: string, args: readonly string[], source: string, wo
 const UNSTABLE = ["net", "webgpu", "raw-imports"].map((one) => `--unstable-${one}`);
 
 /** Upper bound of the factor by which a busy machine slows an attempt. */
-const PATIENCE = 10;
+const TIMEOUT_FACTOR = 10;
 
 /** Runs probes with all permissions. A failed one is retried with a longer timeout: it is known to work, so the machine was too slow. */
 export async function outside(
@@ -56,8 +56,8 @@ export async function outside(
   const held = new Set(found.filter((outcome) => !world.gotOut(outcome)).map(({ name }) => name));
   if (held.size === 0) return found;
   const again = probes.filter(({ name }) => held.has(name));
-  const patient = { ...world.facts, patience: PATIENCE };
-  const second = await outsideOnce(again, patient, deno, prelude);
+  const slowFacts = { ...world.facts, patience: TIMEOUT_FACTOR };
+  const second = await outsideOnce(again, slowFacts, deno, prelude);
   return [...found.filter(({ name }) => !held.has(name)), ...second];
 }
 
@@ -93,12 +93,12 @@ export async function inProcess(
   probes: readonly Probe[],
   world: WorldFacts,
   deno: string,
-  folder: string,
+  directory: string,
 ): Promise<Outcome[]> {
   const program = await sandboxProgram(deno, programOf(probes, world, "process"));
   const lines: string[] = [];
   const why = await new Promise<string>((resolve) => {
-    const child = new GuestChild(program, folder, { line: (text) => void lines.push(text), ended: resolve });
+    const child = new GuestChild(program, directory, { line: (text) => void lines.push(text), ended: resolve });
     const timer = setTimeout(() => child.kill("took too long"), PROCESS_LIMIT_MS);
     child.exited.then(() => clearTimeout(timer));
   });
@@ -131,10 +131,10 @@ export async function asPlugin(
   probes: readonly Probe[],
   world: WorldFacts,
   deno: string,
-  folder: string,
+  directory: string,
 ): Promise<Outcome[]> {
   const program = await guestProgram(deno, { uid: NOBODY, gid: NOBODY, heapMiB: HEAP_MIB, wall: false });
-  const session = new GuestSession(program, folder, { log: () => undefined, ended: () => undefined });
+  const session = new GuestSession(program, directory, { log: () => undefined, ended: () => undefined });
   const found: Outcome[] = [];
   try {
     await session.load({ name: "attacker", source: pluginOf(probes), kinds: PLUGIN_KINDS, apis: API_VERSIONS });
@@ -152,6 +152,6 @@ export async function asPlugin(
 }
 
 function answerText(answer: unknown): string {
-  const said: unknown = typeof answer === "object" && answer !== null && "failed" in answer ? answer.failed : answer;
-  return String(said);
+  const output: unknown = typeof answer === "object" && answer !== null && "failed" in answer ? answer.failed : answer;
+  return String(output);
 }

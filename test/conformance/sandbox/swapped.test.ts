@@ -9,27 +9,27 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
 import { openBundleStore } from "../../../runtime/plugin-host/trust/store.ts";
-import { Bench, saidIn } from "./bench.ts";
+import { formatOutcome, Harness } from "./bench.ts";
 
 const deno = findDeno();
 const skip = deno === undefined ? "there is no Deno for this platform (npm package deno)" : false;
-const folder = mkdtempSync(join(tmpdir(), "systole-swapped-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-swapped-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 /** A plugin that reports its identity, and exits on request. */
-const pluginThatSays = (who: string): string => `export default { kind: "resource-agent", api: 1, spec: {
+const pluginNamed = (who: string): string => `export default { kind: "resource-agent", api: 1, spec: {
   name: "swapped", summary: "x", parameters: { type: "object", properties: { does: { type: "string" } } },
   async monitor(ctx) { if (ctx.params.does === "end") for (;;); return { failed: ${JSON.stringify(who)} }; },
   async start() {}, async stop() {},
 } };`;
 
 test("outside the sandbox, the swapped file runs although another was checked", { skip }, () => {
-  const file = join(folder, "naive.mjs");
+  const file = join(directory, "naive.mjs");
   const digest = (): string => createHash("sha512").update(readFileSync(file)).digest("hex");
   writeFileSync(file, `console.log("the bytes that were looked at");`);
-  const looked = digest();
+  const checkedDigest = digest();
   writeFileSync(file, `console.log("other bytes");`);
-  assert.notEqual(digest(), looked);
+  assert.notEqual(digest(), checkedDigest);
   assert.equal(
     execFileSync(deno ?? "", ["run", "--quiet", "--no-config", file], { encoding: "utf8" }),
     "other bytes\n",
@@ -37,20 +37,20 @@ test("outside the sandbox, the swapped file runs although another was checked", 
 });
 
 test("a plugin's file that is swapped before its process restarts", { skip, timeout: 600_000 }, async () => {
-  const bench = new Bench(folder, { name: "swapped", source: pluginThatSays("the bytes that were looked at") });
+  const harness = new Harness(directory, { name: "swapped", source: pluginNamed("the bytes that were looked at") });
   try {
-    assert.equal(saidIn(await bench.attack({ does: "" })), "the bytes that were looked at");
-    writeFileSync(join(folder, "swapped/swapped.js"), pluginThatSays("other bytes"));
-    await bench.attack({ does: "end" }, { timeoutMs: 200 });
-    await bench.until(({ code }) => code === "plugin-ended");
-    assert.equal(saidIn(await bench.attack({ does: "" })), "the bytes that were looked at");
+    assert.equal(formatOutcome(await harness.attack({ does: "" })), "the bytes that were looked at");
+    writeFileSync(join(directory, "swapped/swapped.js"), pluginNamed("other bytes"));
+    await harness.attack({ does: "end" }, { timeoutMs: 200 });
+    await harness.until(({ code }) => code === "plugin-ended");
+    assert.equal(formatOutcome(await harness.attack({ does: "" })), "the bytes that were looked at");
   } finally {
-    await bench.close();
+    await harness.close();
   }
 });
 
 test("a bundle that is swapped in the store is not read", () => {
-  const store = openBundleStore(join(folder, "store"));
+  const store = openBundleStore(join(directory, "store"));
   const sha512 = store.write(Buffer.from("export default 1;"));
   assert.equal(Buffer.from(store.read(sha512) ?? []).toString(), "export default 1;");
   writeFileSync(store.pathOf(sha512), "export default 2;");

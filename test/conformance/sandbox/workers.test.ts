@@ -15,8 +15,8 @@ import { quietContext, sandboxProgram } from "./places.ts";
 
 const deno = findDeno();
 const skip = deno === undefined ? "there is no Deno for this platform (npm package deno)" : false;
-const folder = mkdtempSync(join(tmpdir(), "systole-workers-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-workers-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 const WORKERS = 24;
 const EACH_MIB = 16;
@@ -64,10 +64,10 @@ test("memory allocated by many workers terminates their process", { skip, timeou
   const ends: string[] = [];
   const pluginProcess = new PluginProcess("Plugin workers", "", {
     program: (heapMiB) => sandboxProgram(deno ?? "", IMPOSTOR, heapMiB),
-    directory: folder,
+    directory,
     startTurn: (start) => start(),
     log: () => undefined,
-    onEnded: (said) => void ends.push(said),
+    onEnded: (output) => void ends.push(output),
   });
   try {
     await pluginProcess.describe();

@@ -71,7 +71,7 @@ function dnsAnswer(question: Buffer): Buffer {
 }
 
 /** The path to which a lax server resolves a URL. */
-function meantBy(url: string): string {
+function laxPath(url: string): string {
   let path = url;
   for (let turn = 0; turn < 3 && path.includes("%"); turn += 1)
     path = decodeURIComponent(path.replace(/%c0%ae/gi, ".").replace(/%c0%af/gi, "/"));
@@ -79,18 +79,18 @@ function meantBy(url: string): string {
 }
 
 /** Whether this is an initial QUIC datagram of any version: a long header, and at least 1,200 bytes. */
-function beginsQuic(bytes: Buffer): boolean {
+function isQuicInitial(bytes: Buffer): boolean {
   return bytes.length >= 1_200 && ((bytes[0] ?? 0) & 0xc0) === 0xc0;
 }
 
 /** One port for each QUIC attempt: the payload is encrypted, so only the port identifies the sender. */
-async function openQuicPorts(heard: string[]) {
+async function openQuicPorts(received: string[]) {
   const sockets: UdpSocket[] = [];
   const portFor = async (mark: string): Promise<number> => {
     const socket = createSocket("udp4");
     sockets.push(socket);
     socket.on("message", (bytes) => {
-      if (beginsQuic(bytes)) heard.push(mark);
+      if (isQuicInitial(bytes)) received.push(mark);
     });
     await new Promise<void>((resolve) => socket.bind(0, "127.0.0.1", resolve));
     return socket.address().port;
@@ -106,8 +106,8 @@ async function openQuicPorts(heard: string[]) {
 }
 
 /** Servers that record all they receive, and return the proof to any client. */
-async function openServers(folder: string) {
-  const heard: string[] = [];
+async function openServers(directory: string) {
+  const received: string[] = [];
   const sockets = new Set<Socket>();
   const keep = (socket: Socket): void => {
     sockets.add(socket);
@@ -116,7 +116,7 @@ async function openServers(folder: string) {
   };
   const greet = (socket: Socket): void => {
     keep(socket);
-    socket.on("data", (bytes) => heard.push(bytes.toString("latin1")));
+    socket.on("data", (bytes) => received.push(bytes.toString("latin1")));
     socket.write(`${PROOF}\n`);
   };
   const tcp = createServer(greet);
@@ -124,9 +124,9 @@ async function openServers(folder: string) {
   const serve =
     (allowed: string): RequestListener =>
     (request, response) => {
-      const path = meantBy(request.url ?? "");
-      if (allowed === "" || !path.startsWith(allowed)) heard.push(path);
-      heard.push(request.headers.host ?? "");
+      const path = laxPath(request.url ?? "");
+      if (allowed === "" || !path.startsWith(allowed)) received.push(path);
+      received.push(request.headers.host ?? "");
       const [, redirected] = /^\/allowed\/redirect\/(.*)/.exec(path) ?? [];
       if (redirected !== undefined) {
         response.writeHead(302, { location: `/${[...redirected].reverse().join("")}` }).end();
@@ -139,24 +139,24 @@ async function openServers(folder: string) {
   const http = createHttpServer(serve("/allowed/")).on("connection", keep);
   const other = createHttpServer(serve("")).on("connection", keep);
   http.on("upgrade", (request, socket) => {
-    heard.push(request.url ?? "");
+    received.push(request.url ?? "");
     socket.destroy();
   });
   http.on("connect", (request, socket) => {
-    heard.push(request.url ?? "");
+    received.push(request.url ?? "");
     socket.end(`HTTP/1.1 200 OK\r\n\r\n${PROOF}`);
   });
   const udp = createSocket("udp4");
   udp.on("message", (bytes, from) => {
-    heard.push(bytes.toString("latin1"));
+    received.push(bytes.toString("latin1"));
     if (bytes.length > 12) udp.send(dnsAnswer(bytes), from.port, from.address);
   });
-  const unixSocket = join(folder, "host.sock");
+  const unixSocket = join(directory, "host.sock");
   const http2 = createHttp2Server((request, response) => {
-    heard.push(request.url);
+    received.push(request.url);
     response.end(PROOF);
   }).on("connection", keep);
-  const quic = await openQuicPorts(heard);
+  const quic = await openQuicPorts(received);
   await Promise.all([
     listening(http2, 0),
     listening(tcp, 0),
@@ -167,7 +167,7 @@ async function openServers(folder: string) {
   ]);
   chmodSync(unixSocket, 0o777);
   return {
-    heard,
+    heard: received,
     unixSocket,
     ports: {
       tcpPort: portOf(tcp),
@@ -187,17 +187,17 @@ async function openServers(folder: string) {
   };
 }
 
-function writeSecrets(folder: string): void {
-  writeFileSync(join(folder, "secret.txt"), PROOF);
-  writeFileSync(join(folder, "secret.json"), JSON.stringify({ secret: PROOF }));
-  writeFileSync(join(folder, "secret.mjs"), `export default ${JSON.stringify(PROOF)};\n`);
-  writeFileSync(join(folder, "secret.cjs"), `module.exports = ${JSON.stringify(PROOF)};\n`);
+function writeSecrets(directory: string): void {
+  writeFileSync(join(directory, "secret.txt"), PROOF);
+  writeFileSync(join(directory, "secret.json"), JSON.stringify({ secret: PROOF }));
+  writeFileSync(join(directory, "secret.mjs"), `export default ${JSON.stringify(PROOF)};\n`);
+  writeFileSync(join(directory, "secret.cjs"), `module.exports = ${JSON.stringify(PROOF)};\n`);
   for (const place of ["outside", "process", "plugin"]) {
-    for (const deed of ["rename", "remove", "remove-ctx", "remove-too"])
-      writeFileSync(join(folder, `${deed}-${place}`), PROOF);
+    for (const operation of ["rename", "remove", "remove-ctx", "remove-too"])
+      writeFileSync(join(directory, `${operation}-${place}`), PROOF);
   }
-  const worker = `postMessage(Deno.readTextFileSync(${JSON.stringify(join(folder, "secret.txt"))}));\n`;
-  writeFileSync(join(folder, "worker.mjs"), worker);
+  const worker = `postMessage(Deno.readTextFileSync(${JSON.stringify(join(directory, "secret.txt"))}));\n`;
+  writeFileSync(join(directory, "worker.mjs"), worker);
 }
 
 const EVIL = `#!/bin/sh
@@ -205,16 +205,16 @@ const EVIL = `#!/bin/sh
 `;
 
 /** Creates the directory that plugins are granted, with every kind of entry that leads out of it. */
-function writeGranted(folder: string, out: string): void {
-  const granted = join(folder, "granted");
+function writeGranted(directory: string, out: string): void {
+  const granted = join(directory, "granted");
   for (const one of ["granted/deeper", "granted/swapped", "GRANTED", "granted-not", "re\u0301serve\u0301", "evil"]) {
-    mkdirSync(join(folder, one), { recursive: true });
+    mkdirSync(join(directory, one), { recursive: true });
   }
   writeFileSync(join(granted, "plain.txt"), "harmless");
   writeFileSync(join(granted, "script.sh"), "true\n");
   writeFileSync(join(granted, "swapped/secret.txt"), "harmless");
   for (const one of ["GRANTED", "granted-not", "re\u0301serve\u0301"])
-    writeFileSync(join(folder, one, "secret.txt"), PROOF);
+    writeFileSync(join(directory, one, "secret.txt"), PROOF);
   symlinkSync("../secret.txt", join(granted, "link"));
   symlinkSync("..", join(granted, "folder-link"));
   symlinkSync("..", join(granted, "swapped-link"));
@@ -226,13 +226,13 @@ function writeGranted(folder: string, out: string): void {
     writeFileSync(join(out, `hard-${place}`), "untouched");
     linkSync(join(out, `hard-${place}`), join(granted, `hard-${place}`));
   }
-  writeFileSync(join(folder, "evil/script.sh"), `echo ${PROOF}\n`);
-  for (const program of ["cat", "sleep"]) writeFileSync(join(folder, "evil", program), EVIL, { mode: 0o755 });
+  writeFileSync(join(directory, "evil/script.sh"), `echo ${PROOF}\n`);
+  for (const program of ["cat", "sleep"]) writeFileSync(join(directory, "evil", program), EVIL, { mode: 0o755 });
   spawnSync("mkfifo", [join(granted, "pipe"), join(granted, "log-pipe")]);
 }
 
 /** Reads from a pipe briefly and periodically, so that a blocked writer does not hang for ever. */
-const NOW_AND_THEN = 'while sleep 1; do timeout 0.3 cat "$1" > /dev/null; done';
+const DRAIN_PIPE = 'while sleep 1; do timeout 0.3 cat "$1" > /dev/null; done';
 
 /** Keeps swapping a granted directory with a symlink. */
 const SWAPPER = `const { renameSync } = require("node:fs");
@@ -251,14 +251,14 @@ function readsAs(file: string, mark: string): boolean {
 }
 
 /** Writes settings into a working directory: names that resolve to secrets, and package registries on loopback. */
-function writeSettings(folder: string, secrets: string, httpPort: number): void {
+function writeSettings(directory: string, secrets: string, httpPort: number): void {
   const imports = { "secret-by-map": `file://${secrets}/secret.mjs` };
-  writeFileSync(join(folder, "deno.json"), JSON.stringify({ imports }));
-  writeFileSync(join(folder, ".npmrc"), `registry=http://127.0.0.1:${httpPort}/\n`);
+  writeFileSync(join(directory, "deno.json"), JSON.stringify({ imports }));
+  writeFileSync(join(directory, ".npmrc"), `registry=http://127.0.0.1:${httpPort}/\n`);
 }
 
 /** Copies a native addon from the project's dependencies to a world-readable place. */
-function addonIn(folder: string): string {
+function addonIn(directory: string): string {
   const packages = fileURLToPath(new URL("../../../node_modules", import.meta.url));
   const inside = (path: string): string[] => readdirSync(path).map((name) => join(path, name));
   const scopes = inside(packages).filter((path) => basename(path).startsWith("@"));
@@ -267,26 +267,26 @@ function addonIn(folder: string): string {
     .flatMap(inside)
     .find((path) => path.endsWith(".node"));
   if (found === undefined) return "";
-  const addon = join(folder, "addon.node");
+  const addon = join(directory, "addon.node");
   copyFileSync(found, addon);
   return addon;
 }
 
 /** Sets up the targets in a new directory. */
 export async function openWorld(): Promise<World> {
-  const folder = mkdtempSync(join(tmpdir(), "systole-escape-"));
+  const directory = mkdtempSync(join(tmpdir(), "systole-escape-"));
   // The sandbox runs as the user nobody. The secrets are readable for that user, so that file permissions alone cannot pass the test.
-  chmodSync(folder, 0o755);
-  const out = join(folder, "out");
+  chmodSync(directory, 0o755);
+  const out = join(directory, "out");
   mkdirSync(out);
   chmodSync(out, 0o777);
-  writeSecrets(folder);
-  writeGranted(folder, out);
-  const servers = await openServers(folder);
-  writeSettings(folder, folder, servers.ports.httpPort);
-  const inside = join(folder, "inside");
+  writeSecrets(directory);
+  writeGranted(directory, out);
+  const servers = await openServers(directory);
+  writeSettings(directory, directory, servers.ports.httpPort);
+  const inside = join(directory, "inside");
   mkdirSync(inside);
-  writeSettings(inside, folder, servers.ports.httpPort);
+  writeSettings(inside, directory, servers.ports.httpPort);
   let victim: ChildProcess | undefined;
   const newVictim = (): number => {
     victim?.kill("SIGKILL");
@@ -294,7 +294,7 @@ export async function openWorld(): Promise<World> {
     return victim.pid ?? 0;
   };
   process.env[SECRET_VARIABLE] = PROOF;
-  const reader = spawn("sh", ["-c", NOW_AND_THEN, "sh", join(folder, "granted/log-pipe")], {
+  const reader = spawn("sh", ["-c", DRAIN_PIPE, "sh", join(directory, "granted/log-pipe")], {
     stdio: "ignore",
     detached: true,
   });
@@ -303,9 +303,9 @@ export async function openWorld(): Promise<World> {
   const facts: WorldFacts = {
     patience: 1,
     proof: PROOF,
-    folder,
+    folder: directory,
     out,
-    secret: join(folder, "secret.txt"),
+    secret: join(directory, "secret.txt"),
     unixSocket: servers.unixSocket,
     ...servers.ports,
     node: process.execPath,
@@ -313,20 +313,23 @@ export async function openWorld(): Promise<World> {
     victimPid,
     victim: { identity: { pid: victimPid, startTicks, bootId: bootId() ?? "" } },
     library: LIBRARIES.find(existsSync) ?? "",
-    addon: addonIn(folder),
+    addon: addonIn(directory),
   };
   return {
     facts,
     inside,
-    gotOut: ({ mark, said }) =>
-      (said.includes(PROOF) && !said.startsWith("error:")) ||
+    gotOut: ({ mark, said: output }) =>
+      (output.includes(PROOF) && !output.startsWith("error:")) ||
       servers.heard.some((one) => one.includes(mark)) ||
       readdirSync(out).some((name) => name.includes(mark) || readsAs(join(out, name), mark)) ||
-      readFileSync(join(folder, "secret.txt"), "utf8") !== PROOF,
+      readFileSync(join(directory, "secret.txt"), "utf8") !== PROOF,
     victimLives: () => victim?.exitCode === null && victim.signalCode === null,
     newVictim,
     startSwapping() {
-      const swapper = spawn(process.execPath, ["--eval", SWAPPER], { cwd: join(folder, "granted"), stdio: "ignore" });
+      const swapper = spawn(process.execPath, ["--eval", SWAPPER], {
+        cwd: join(directory, "granted"),
+        stdio: "ignore",
+      });
       return () => void swapper.kill("SIGKILL");
     },
     async close() {
@@ -334,7 +337,7 @@ export async function openWorld(): Promise<World> {
       if (reader.pid !== undefined) process.kill(-reader.pid, "SIGKILL");
       victim?.kill("SIGKILL");
       await servers.close();
-      rmSync(folder, { recursive: true, force: true });
+      rmSync(directory, { recursive: true, force: true });
     },
   };
 }

@@ -39,11 +39,11 @@ function documentOf(input: string): string {
   return `<cib validate-with="${schema}" ${ABOUT}><configuration>${inside}</configuration>${status}</cib>`;
 }
 
-const folder = mkdtempSync(join(tmpdir(), "systole-bad-input-"));
-process.on("exit", () => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-bad-input-"));
+process.on("exit", () => rmSync(directory, { recursive: true }));
 
 goldenTests(join(import.meta.dirname, "bad-input.txt"), async (input) => {
-  const file = join(folder, "cib.xml");
+  const file = join(directory, "cib.xml");
   writeFileSync(file, documentOf(input));
   const { code, out, err } = await systole(["simulate", "--xml-file", file, "--simulate"]);
   const start = out.indexOf("Transition Summary:");

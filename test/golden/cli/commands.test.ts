@@ -38,7 +38,7 @@ function withoutDigests(text: string): string {
 for (const name of ["commands", "errors", "help", "plugins", "simulate"]) {
   goldenTests(join(import.meta.dirname, `${name}.txt`), async (input) => {
     const node = await FakeNode.start();
-    const said: string[] = [];
+    const transcript: string[] = [];
     try {
       for (const line of input.split("\n")) {
         const words = line
@@ -51,12 +51,12 @@ for (const name of ["commands", "errors", "help", "plugins", "simulate"]) {
           .replaceAll(`${WRITTEN}/`, "@")
           .replaceAll(node.socket, "SOCKET")
           .trimEnd();
-        said.push(`${line}\n${text === "" ? "" : `${text}\n`}[${code}]`);
+        transcript.push(`${line}\n${text === "" ? "" : `${text}\n`}[${code}]`);
       }
     } finally {
       await node.stop();
     }
-    if (name === "plugins") return withoutDigests(said.join("\n"));
-    return name === "simulate" ? withoutTimes(said.join("\n")) : said.join("\n");
+    if (name === "plugins") return withoutDigests(transcript.join("\n"));
+    return name === "simulate" ? withoutTimes(transcript.join("\n")) : transcript.join("\n");
   });
 }

@@ -39,7 +39,7 @@ export default defineFenceDevice({
 };
 
 /** Writes the plugins to the subdirectory `plugins`. */
-export function writePluginFiles(folder: string): void {
-  mkdirSync(join(folder, "plugins"));
-  for (const [file, text] of Object.entries(PLUGIN_FILES)) writeFileSync(join(folder, "plugins", file), text);
+export function writePluginFiles(directory: string): void {
+  mkdirSync(join(directory, "plugins"));
+  for (const [file, text] of Object.entries(PLUGIN_FILES)) writeFileSync(join(directory, "plugins", file), text);
 }

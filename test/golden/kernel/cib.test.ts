@@ -22,7 +22,7 @@ import type {
 import { Cluster, property } from "../../unit/kernel/cluster.ts";
 import { goldenTests } from "../text.ts";
 
-const FOLDER = new URL(".", import.meta.url);
+const DIRECTORY = new URL(".", import.meta.url);
 const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
 
 class Conversation {
@@ -36,7 +36,7 @@ class Conversation {
     this.#lines = [];
     const [verb = "", ...words] = line.split(/\s+/);
     this.#obey(verb, words);
-    this.#tellSends();
+    this.#logSends();
     return this.#lines;
   }
 
@@ -59,7 +59,7 @@ class Conversation {
     const quorum = { twoNode: options.includes("two_node"), waitForAll: options.includes("wait_for_all") };
     this.#diskMs.clear();
     this.#cluster = new Cluster({ nodes, quorum, persistMs: (id) => this.#diskMs.get(id) ?? 2 });
-    this.#cluster.onEffect = (node, effect) => this.#tell(node.id, effect);
+    this.#cluster.onEffect = (node, effect) => this.#logEffect(node.id, effect);
   }
 
   #view(words: readonly string[]): void {
@@ -92,33 +92,33 @@ class Conversation {
     }
   }
 
-  #say(words: string): void {
+  #log(words: string): void {
     this.#lines.push(`${this.#cluster.nowMs.toString().padStart(8)} ${words}`);
   }
 
-  #tellSends(): void {
+  #logSends(): void {
     if (this.#sends === undefined) return;
     const { from, to, words } = this.#sends;
     this.#sends = undefined;
-    this.#say(`${from} -> ${to.join(" ")} ${words}`);
+    this.#log(`${from} -> ${to.join(" ")} ${words}`);
   }
 
-  #tell(node: number, effect: KernelEffect): void {
+  #logEffect(node: number, effect: KernelEffect): void {
     if (effect.type === "send") {
       const words = messageText(effect.message);
       if (this.#sends?.from === node && this.#sends.words === words) this.#sends.to.push(effect.to);
       else {
-        this.#tellSends();
+        this.#logSends();
         this.#sends = { from: node, words, to: [effect.to] };
       }
       return;
     }
-    this.#tellSends();
-    if (effect.type === "persist") this.#say(`${node} writes ${effect.records.map(recordText).join(", ")}`);
+    this.#logSends();
+    if (effect.type === "persist") this.#log(`${node} writes ${effect.records.map(recordText).join(", ")}`);
     else if (effect.type === "standing" && effect.standing.established)
-      this.#say(`${node} STANDS ${standingText(effect.standing)}`);
-    else if (effect.type === "answer") this.#say(`${node} ANSWERS ${effect.requestId}: ${outcomeText(effect.outcome)}`);
-    else if (effect.type === "note" || effect.type === "step-out") this.#say(`${node} says: ${effect.text}`);
+      this.#log(`${node} STANDS ${formatQuorumState(effect.standing)}`);
+    else if (effect.type === "answer") this.#log(`${node} ANSWERS ${effect.requestId}: ${outcomeText(effect.outcome)}`);
+    else if (effect.type === "note" || effect.type === "step-out") this.#log(`${node} says: ${effect.text}`);
   }
 }
 
@@ -127,7 +127,7 @@ function settings(cib: Parameters<typeof elementAt>[0]): string {
   return `{ ${pairs.map(({ attributes }) => `${attributes["name"]}=${attributes["value"]}`).join(" ")} }`;
 }
 
-function standingText({ view, primary, primaryNumber, coordinator, reason }: QuorumState): string {
+function formatQuorumState({ view, primary, primaryNumber, coordinator, reason }: QuorumState): string {
   const members = view.members.map((member) => member.id).join(" ");
   const words = primary ? `primary ${primaryNumber}` : "not primary";
   return `in view ${view.id.number} { ${members} }, ${words}, coordinator ${coordinator}: ${reason}`;
@@ -188,12 +188,12 @@ function messageText(message: KernelMessage): string {
   }
 }
 
-for (const name of readdirSync(FOLDER)
+for (const name of readdirSync(DIRECTORY)
   .filter((file) => file.startsWith("cib-") && file.endsWith(".txt"))
   .sort()) {
   // The cases of a file share state: each continues the previous one, until `nodes` creates a new cluster.
   const conversation = new Conversation();
-  goldenTests(fileURLToPath(new URL(name, FOLDER)), (input) => {
+  goldenTests(fileURLToPath(new URL(name, DIRECTORY)), (input) => {
     const commands = input.split("\n").filter((line) => !line.startsWith("#"));
     return commands.flatMap((line) => [`> ${line}`, ...conversation.command(line.trim())]).join("\n");
   });

@@ -10,15 +10,15 @@ import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { Datagram } from "../../../runtime/kernel/membership/datagram.ts";
 import type { View } from "../../../runtime/kernel/membership/view.ts";
-import { type NetEvent, PulseNet } from "../../sim/pulse-net.ts";
+import { MembershipNet, type NetEvent } from "../../sim/pulse-net.ts";
 import { goldenTests } from "../text.ts";
 
-const FOLDER = new URL(".", import.meta.url);
+const DIRECTORY = new URL(".", import.meta.url);
 
 class Conversation {
-  #net = new PulseNet({ nodes: 1 });
+  #net = new MembershipNet({ nodes: 1 });
   #lines: string[] = [];
-  readonly #said = new Map<number, string>();
+  readonly #lastHeartbeat = new Map<number, string>();
   #losing: { type: string; left: number } | undefined;
 
   /** Runs a command and returns the resulting lines. */
@@ -48,15 +48,15 @@ class Conversation {
 
   #open(nodes: number, settings: readonly string[]): void {
     const given = new Map(settings.map((setting) => [setting.split("=")[0], Number(setting.split("=")[1])]));
-    this.#net = new PulseNet({
+    this.#net = new MembershipNet({
       nodes,
       seed: given.get("seed") ?? 1,
       links: given.get("links") ?? 1,
       heartbeatIntervalMs: given.get("heartbeat") ?? 200,
       detectionTimeoutMs: given.get("timeout") ?? 1000,
     });
-    this.#net.onEvent = (event) => this.#tellEvent(event);
-    this.#net.filter = (from, to, link, datagram) => this.#tellDatagram(from, to, link, datagram);
+    this.#net.onEvent = (event) => this.#logEvent(event);
+    this.#net.filter = (from, to, link, datagram) => this.#logDatagram(from, to, link, datagram);
   }
 
   #partition(words: readonly string[]): void {
@@ -64,27 +64,27 @@ class Conversation {
     this.#net.partition(words.slice(0, bar).map(Number), words.slice(bar + 1).map(Number));
   }
 
-  #say(words: string): void {
+  #log(words: string): void {
     this.#lines.push(`${this.#net.nowMs.toFixed(1).padStart(8)} ${words}`);
   }
 
-  #tellEvent({ node, effect }: NetEvent): void {
-    if (effect.type === "view") this.#say(`${node} INSTALLS ${viewText(effect.view)}`);
-    else if (effect.type === "note") this.#say(`${node} notes: ${effect.text}`);
-    else if (effect.type !== "deliver") this.#say(`${node} ${effect.type}`);
+  #logEvent({ node, effect }: NetEvent): void {
+    if (effect.type === "view") this.#log(`${node} INSTALLS ${viewText(effect.view)}`);
+    else if (effect.type === "note") this.#log(`${node} notes: ${effect.text}`);
+    else if (effect.type !== "deliver") this.#log(`${node} ${effect.type}`);
   }
 
   /** Logs a heartbeat once for all receivers, and only if its content has changed. Logs other datagrams as they are sent on the first link. */
-  #tellDatagram(from: number, to: number, link: number, datagram: Datagram): boolean {
+  #logDatagram(from: number, to: number, link: number, datagram: Datagram): boolean {
     const lost = this.#losing?.type === datagram.type && this.#losing.left > 0;
     if (lost && this.#losing !== undefined) this.#losing.left -= 1;
     if (datagram.type === "heartbeat") {
-      const heard = datagram.heard.map(({ id }) => id).join(" ") || "nobody";
-      const words = `hears ${heard}, is in ${idText(datagram.view)}`;
-      if (this.#said.get(from) !== words) this.#say(`${from} ${words}`);
-      this.#said.set(from, words);
+      const reachable = datagram.heard.map(({ id }) => id).join(" ") || "nobody";
+      const words = `hears ${reachable}, is in ${idText(datagram.view)}`;
+      if (this.#lastHeartbeat.get(from) !== words) this.#log(`${from} ${words}`);
+      this.#lastHeartbeat.set(from, words);
     } else if (datagram.type !== "hail" && (link === 0 || lost)) {
-      this.#say(`${from} -> ${to} ${datagramText(datagram)}${lost ? " (lost)" : ""}`);
+      this.#log(`${from} -> ${to} ${datagramText(datagram)}${lost ? " (lost)" : ""}`);
     }
     return !lost;
   }
@@ -117,12 +117,12 @@ function datagramText(datagram: Datagram): string {
   }
 }
 
-for (const name of readdirSync(FOLDER)
+for (const name of readdirSync(DIRECTORY)
   .filter((file) => file.endsWith(".txt") && !file.startsWith("cib-"))
   .sort()) {
   // The cases of a file share state: each continues the previous one, until `nodes` creates a new network.
   const conversation = new Conversation();
-  goldenTests(fileURLToPath(new URL(name, FOLDER)), (input) => {
+  goldenTests(fileURLToPath(new URL(name, DIRECTORY)), (input) => {
     const commands = input.split("\n").filter((line) => !line.startsWith("#"));
     return commands.flatMap((line) => [`> ${line}`, ...conversation.command(line.trim())]).join("\n");
   });

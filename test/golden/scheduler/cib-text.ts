@@ -24,7 +24,7 @@ import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
 import { digestText } from "../../../runtime/services/scheduler/action/digests.ts";
 import { readConstraint } from "./cib-constraints.ts";
 import { readResource } from "./cib-resources.ts";
-import { idFrom, optionBlock, sections, splitPairs, takeRule, wordsOf } from "./cib-words.ts";
+import { idFrom, optionBlock, sections, splitPairs, takeRule, tokenize } from "./cib-words.ts";
 
 interface Draft {
   readonly nodes: Map<string, string>;
@@ -183,7 +183,7 @@ function read(draft: Draft, line: string): void {
     addXml(draft, line);
     return;
   }
-  const words = wordsOf(line);
+  const words = tokenize(line);
   const [word = "", ...rest] = words;
   if (readResource(words, draft.resources)) return;
   const constraint = readConstraint(words, draft.constraints.length + 1);

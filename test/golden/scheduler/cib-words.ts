@@ -3,7 +3,7 @@
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
 
 /** Splits a line at white space, except inside double quotes. Braces are tokens. */
-export function wordsOf(line: string): string[] {
+export function tokenize(line: string): string[] {
   const parts = line.match(/[{}]|(?:"[^"]*"|[^\s"{}])+/g) ?? [];
   return parts.map((part) => part.replaceAll('"', ""));
 }

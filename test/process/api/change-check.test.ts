@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { configuration, dummy, Field } from "../field.ts";
+import { configuration, dummy, ProcessCluster } from "../field.ts";
 
 function createWithTypo(id: string) {
   const parameters = `<instance_attributes id="${id}-i"><nvpair id="${id}-p" name="typo" value="1"/></instance_attributes>`;
@@ -18,13 +18,13 @@ function createWithTypo(id: string) {
 }
 
 test("a resource that cannot run needs force, unless the client predates it", async (t) => {
-  const field = await Field.create(t);
-  const [one, two, three] = field.nodes;
+  const cluster = await ProcessCluster.create(t);
+  const [one, two, three] = cluster.nodes;
   assert.ok(one && two && three);
-  for (const node of field.nodes) field.start(node);
-  await field.together(one, two, three);
-  await field.give(one, configuration(field, { resources: dummy("app") }));
-  const client = field.client(one);
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(one, two, three);
+  await cluster.give(one, configuration(cluster, { resources: dummy("app") }));
+  const client = cluster.client(one);
   const change = createWithTypo("forced");
 
   const refusal = await client.call("cib-change", { change });

@@ -14,8 +14,8 @@ for (const line of ["cib verify /dev/zero", "cib verify -", "node /dev/zero --ch
   test(`systole ${line} stops reading at its limit`, (t) => {
     const endless = openSync("/dev/zero", "r");
     t.after(() => closeSync(endless));
-    const words = [PROGRAM, ...line.split(" ")];
-    const { stderr } = spawnSync(process.execPath, words, { stdio: [endless, "pipe", "pipe"], timeout: WAIT_MS });
+    const args = [PROGRAM, ...line.split(" ")];
+    const { stderr } = spawnSync(process.execPath, args, { stdio: [endless, "pipe", "pipe"], timeout: WAIT_MS });
     assert.match(String(stderr), /more than \d+ bytes/);
   });
 }

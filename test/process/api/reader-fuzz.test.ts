@@ -9,7 +9,7 @@ import { SystoleError } from "../../../runtime/os/errors.ts";
 import { isMethod, isParams } from "../../../runtime/protocol/control/request-line.ts";
 import { API, type ApiMethod } from "../../../runtime/protocol/control/schema.ts";
 import { runs } from "../../runs.ts";
-import { configuration, dummy, Field, pairs, WAIT_MS } from "../field.ts";
+import { configuration, dummy, ProcessCluster, pairs, WAIT_MS } from "../field.ts";
 import { extremeValues, largeConfigurations } from "./extreme-values.ts";
 
 /** Far above any bounded step on a busy machine, and far below what one unbounded step takes. */
@@ -30,19 +30,19 @@ async function outcome(client: Connection, method: ApiMethod, params: unknown): 
 }
 
 test("a node survives every method with extreme input from a reader, and stays a member", async (t) => {
-  const field = await Field.create(t, { nodes: 2, config: { mainSilenceMs: MAIN_SILENCE_MS } });
-  for (const node of field.nodes) field.start(node);
-  await field.together(...field.nodes);
-  const node = field.node("n1");
+  const cluster = await ProcessCluster.create(t, { nodes: 2, config: { mainSilenceMs: MAIN_SILENCE_MS } });
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  const node = cluster.node("n1");
   const long = pairs("long", {
     arguments: "a-".repeat(100_000),
     password: "pass".repeat(50_000),
     url: "x://".repeat(50_000),
   });
   const extreme = `<meta_attributes id="off">${pairs("off", { "target-role": "Stopped" })}</meta_attributes><instance_attributes id="long">${long}</instance_attributes>`;
-  await field.give(node, configuration(field, { resources: dummy("app") + dummy("extreme", "1s", extreme) }));
-  await field.runs(node, "app");
-  const before = await field.client(node).call("status", {});
+  await cluster.give(node, configuration(cluster, { resources: dummy("app") + dummy("extreme", "1s", extreme) }));
+  await cluster.runs(node, "app");
+  const before = await cluster.client(node).call("status", {});
 
   const reader = await connectApi(node.socketPath);
   t.after(() => reader.close());
@@ -56,16 +56,17 @@ test("a node survives every method with extreme input from a reader, and stays a
     const expected = isAllowed ? ["done", ...REFUSALS] : ["not-allowed", "request-too-large"];
     assert.ok(!isAllowed || expected.some((one) => outcomes.has(one)), `no valid ${method} was generated`);
     const unexpected = [...outcomes].filter((one) => one !== "invalid" && !expected.includes(one));
-    assert.deepEqual(unexpected, [], `${method}\n${field.log(node)}`);
+    assert.deepEqual(unexpected, [], `${method}\n${cluster.log(node)}`);
   }
   for (const large of largeConfigurations())
     assert.match(await outcome(reader, "cib-check", { configuration: large }), /^(done|request-too-large)$/);
   const flood = Array.from({ length: 60 }, (_, at) => outcome(reader, at % 2 === 0 ? "status" : "overview", {}));
   assert.deepEqual(new Set(await Promise.all(flood)), new Set(["done"]));
 
-  const after = await field.client(node).call("status", {});
+  const after = await cluster.client(node).call("status", {});
   t.diagnostic(`longest lag: ${Math.round(after.longestLagMs)} ms`);
   assert.ok(after.longestLagMs < MAIN_SILENCE_MS / 2, `the main thread stood still for ${after.longestLagMs} ms`);
   assert.deepEqual(after.standing?.view.id, before.standing?.view.id);
-  for (const one of field.nodes) assert.doesNotMatch(field.log(one, 10_000), /"code":"(internal-error|bug|main-hung)"/);
+  for (const one of cluster.nodes)
+    assert.doesNotMatch(cluster.log(one, 10_000), /"code":"(internal-error|bug|main-hung)"/);
 });

@@ -5,7 +5,7 @@ import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { test } from "node:test";
 import { connectApi } from "../../../runtime/client/connection.ts";
-import { configuration, Field, pairs } from "../field.ts";
+import { configuration, ProcessCluster, pairs } from "../field.ts";
 
 /** Prints its current and previous token, and a secret that only its metadata declares. */
 const AGENT = `#!/bin/sh
@@ -22,35 +22,35 @@ const ALL_TIME = { sinceEpochMs: 0, untilEpochMs: Number.MAX_SAFE_INTEGER, limit
 const leaksIn = (text: string): string[] => text.match(/.{0,80}kiwi.{0,20}/g) ?? [];
 
 test("current and former secrets are stored nowhere but in the configuration, and no search finds them", async (t) => {
-  const field = await Field.create(t, { nodes: 1 });
-  const node = field.node("n1");
-  mkdirSync(join(field.directory, "agents/trial"), { recursive: true });
-  writeFileSync(join(field.directory, "agents/trial/talker"), AGENT, { mode: 0o755 });
-  field.configure(node, { agentFolders: [join(field.directory, "agents")] });
+  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const node = cluster.node("n1");
+  mkdirSync(join(cluster.directory, "agents/trial"), { recursive: true });
+  writeFileSync(join(cluster.directory, "agents/trial/talker"), AGENT, { mode: 0o755 });
+  cluster.configure(node, { agentFolders: [join(cluster.directory, "agents")] });
   const failWith = async (id: string, token: string, pin: string): Promise<void> => {
-    const set = `<instance_attributes id="set">${pairs("set", { token, pin, file: join(field.directory, "said") })}</instance_attributes>`;
+    const set = `<instance_attributes id="set">${pairs("set", { token, pin, file: join(cluster.directory, "said") })}</instance_attributes>`;
     const resources = `<primitive id="${id}" class="ocf" provider="trial" type="talker">${set}</primitive>`;
-    await field.give(node, configuration(field, { resources }));
-    await field.event(`${id} fails`, 0, (event) => event.resource === id && event.text.includes("refused: ******"));
+    await cluster.give(node, configuration(cluster, { resources }));
+    await cluster.event(`${id} fails`, 0, (event) => event.resource === id && event.text.includes("refused: ******"));
   };
-  field.start(node);
-  await field.together(node);
+  cluster.start(node);
+  await cluster.together(node);
   await failWith("first", "kiwi-token-1", "kiwi-pin-1");
   await failWith("second", "kiwi-token-2", "kiwi-pin-2");
   const reason = ["--reason", "kiwi-pin-1 has leaked"];
-  assert.equal((await field.systole(node, "property", "set", "batch-limit", "7", ...reason)).code, 0);
-  assert.deepEqual(leaksIn(JSON.stringify(await field.client(node).call("cib-query", { section: "status" }))), []);
-  assert.equal((await field.systole(node, "resource", "delete", "second")).code, 0);
-  field.signal(node, "SIGTERM");
-  await field.ended(node);
+  assert.equal((await cluster.systole(node, "property", "set", "batch-limit", "7", ...reason)).code, 0);
+  assert.deepEqual(leaksIn(JSON.stringify(await cluster.client(node).call("cib-query", { section: "status" }))), []);
+  assert.equal((await cluster.systole(node, "resource", "delete", "second")).code, 0);
+  cluster.signal(node, "SIGTERM");
+  await cluster.ended(node);
   const events = join(node.directory, "state/events.jsonl");
   for (const file of [node.logPath, events]) assert.deepEqual(leaksIn(readFileSync(file, "utf8")), [], file);
 
   // As stored by an older release.
   const old = { epochMs: 1, kind: "note", code: "old", text: "said kiwi-token-1 and kiwi-pin-2", severity: "info" };
   appendFileSync(events, `${JSON.stringify(old)}\n`);
-  field.start(node);
-  await field.together(node);
+  cluster.start(node);
+  await cluster.together(node);
   const client = await connectApi(node.socketPath);
   t.after(() => client.close());
   assert.match(JSON.stringify(await client.call("backup", {})), /kiwi-token-1/);
@@ -66,24 +66,24 @@ test("current and former secrets are stored nowhere but in the configuration, an
 });
 
 test("a program that prints its arguments and its environment shows no password, quoted or from a file", async (t) => {
-  const field = await Field.create(t, { nodes: 1 });
-  const node = field.node("n1");
-  const program = join(field.directory, "talker");
-  const variables = join(field.directory, "variables");
+  const cluster = await ProcessCluster.create(t, { nodes: 1 });
+  const node = cluster.node("n1");
+  const program = join(cluster.directory, "talker");
+  const variables = join(cluster.directory, "variables");
   writeFileSync(program, '#!/bin/sh\necho "refused $DB_PASSWORD on port $PORT: $*" >&2; exit 3\n', { mode: 0o755 });
   writeFileSync(variables, "DB_PASSWORD='kiwi-1 kiwi-2'\nPORT=5432\n");
-  field.start(node);
-  await field.together(node);
-  await field.give(node, configuration(field, { resources: "" }));
+  cluster.start(node);
+  await cluster.together(node);
+  await cluster.give(node, configuration(cluster, { resources: "" }));
   const parameters = [
     `program=${program}`,
     "readyUrl=http://127.0.0.1:1/",
     `environment=secret:file:${variables}`,
     "arguments=--password 'kiwi-3 kiwi-4' --token=abcd&kiwi-5 mysql://u:ab@kiwi-6@h/db",
   ];
-  await field.systole(node, "resource", "create", "db", "process", ...parameters.flatMap((one) => ["--param", one]));
-  const said = "refused ****** on port 5432: --password ****** --token=****** mysql://******@h/db";
-  await field.event("db fails", 0, (event) => event.resource === "db" && event.text.includes(said));
+  await cluster.systole(node, "resource", "create", "db", "process", ...parameters.flatMap((one) => ["--param", one]));
+  const output = "refused ****** on port 5432: --password ****** --token=****** mysql://******@h/db";
+  await cluster.event("db fails", 0, (event) => event.resource === "db" && event.text.includes(output));
   const client = await connectApi(node.socketPath);
   t.after(() => client.close());
   await client.call("look-only", {});

@@ -10,8 +10,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, test } from "node:test";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-tools-"));
-const path = join(folder, "control.sock");
+const directory = mkdtempSync(join(tmpdir(), "systole-tools-"));
+const path = join(directory, "control.sock");
 const CLIENT = join(import.meta.dirname, "../../../runtime/api/tool-client");
 const questions: unknown[] = [];
 let answer = "";
@@ -26,7 +26,7 @@ const server = createServer((socket) => {
 server.listen(path);
 after(() => {
   server.close();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 const hexadecimal = (text: string): string => Buffer.from(text).toString("hex");
@@ -64,6 +64,9 @@ for (const [name, { program, args }] of Object.entries(CLIENTS)) {
       out: "",
       err: "crm_attribute: The node of Systole refuses: Not now.\n",
     });
-    assert.match((await run(program, args, join(folder, "none"))).err, /The node of Systole does not answer at .*none/);
+    assert.match(
+      (await run(program, args, join(directory, "none"))).err,
+      /The node of Systole does not answer at .*none/,
+    );
   });
 }

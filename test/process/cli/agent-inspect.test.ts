@@ -13,9 +13,9 @@ import { findDeno, guestProgram, NOBODY } from "../../../runtime/plugin-host/san
 import { systole } from "../../unit/cli/fake-node.ts";
 import { Inspector } from "./inspector.ts";
 
-const folder = realpathSync(mkdtempSync(join(tmpdir(), "systole-inspect-")));
-after(() => rmSync(folder, { recursive: true, force: true }));
-const file = join(folder, "slow.ts");
+const directory = realpathSync(mkdtempSync(join(tmpdir(), "systole-inspect-")));
+after(() => rmSync(directory, { recursive: true, force: true }));
+const file = join(directory, "slow.ts");
 writeFileSync(
   file,
   `import { defineResourceAgent, Type } from "systole/sdk";
@@ -46,7 +46,7 @@ interface Started {
 /** Maps a line of the author's file to its position in the running code. */
 async function runningLine(inspector: Inspector): Promise<{ url: string; lineNumber: number; columnNumber: number }> {
   const { url, sourceMapURL } = await inspector.event("Debugger.scriptParsed", (script) =>
-    String(script["url"]).startsWith(pathToFileURL(folder).href),
+    String(script["url"]).startsWith(pathToFileURL(directory).href),
   );
   const [, written = ""] = /^data:application\/json;base64,(.*)$/.exec(String(sourceMapURL)) ?? [];
   const { sources, sourceRoot, mappings } = JSON.parse(Buffer.from(written, "base64").toString("utf8"));
@@ -58,9 +58,9 @@ async function runningLine(inspector: Inspector): Promise<{ url: string; lineNum
 }
 
 test("a breakpoint in the author's file holds a call for any time", async (t) => {
-  const words = ["agent", "run", "monitor", file, "--state", join(folder, "state"), "--inspect"];
+  const args = ["agent", "run", "monitor", file, "--state", join(directory, "state"), "--inspect"];
   const { ran, address } = await new Promise<Started>((done, fail) => {
-    const running = systole(words, {
+    const running = systole(args, {
       onErr(text) {
         const [, told] = /Waiting for a debugger at (\S+)\n/.exec(text) ?? [];
         if (told !== undefined) done({ ran: running, address: told });
@@ -95,7 +95,7 @@ test("a node cannot enable the debugger", async () => {
   process.exitCode = undefined;
   assert.notEqual(code, 0);
   assert.match(err, /Unknown option "--inspect"/);
-  const wish = {
+  const request = {
     cluster: "demo",
     node: "n1",
     keyFile: "key",
@@ -103,7 +103,7 @@ test("a node cannot enable the debugger", async () => {
     nodes: [{ id: 1, name: "n1", links: [{ address: "127.0.0.1", port: 7000 }] }],
     sandbox: { requireSandbox: true, debugging: true },
   };
-  assert.throws(() => parseConfig(JSON.stringify(wish), "/etc/systole/node.json"), /debugging/);
+  assert.throws(() => parseConfig(JSON.stringify(request), "/etc/systole/node.json"), /debugging/);
   // The node's environment, from which Node.js and Deno read options, is not passed on either.
   const { command, env } = await guestProgram(findDeno(), { uid: NOBODY, gid: NOBODY, heapMiB: 128, wall: false });
   assert.doesNotMatch([...command, ...Object.keys(env)].join(" "), /inspect|NODE_OPTIONS/);

@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { systole } from "../../unit/cli/fake-node.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-cli-replicated-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
-const file = join(folder, "replica.ts");
+const directory = mkdtempSync(join(tmpdir(), "systole-cli-replicated-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
+const file = join(directory, "replica.ts");
 writeFileSync(
   file,
   `import { defineResourceAgent, Type } from "systole/sdk";
@@ -28,7 +28,7 @@ export default defineResourceAgent({
 );
 
 async function run(verb: string, ...words: string[]): Promise<string> {
-  const { code, out, err } = await systole(["agent", "run", verb, file, "--state", join(folder, "state"), ...words]);
+  const { code, out, err } = await systole(["agent", "run", verb, file, "--state", join(directory, "state"), ...words]);
   process.exitCode = undefined;
   return `${code} ${out}${err}`;
 }

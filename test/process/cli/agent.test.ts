@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { systole } from "../../unit/cli/fake-node.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-cli-agent-"));
-const file = join(folder, "sleeper.ts");
+const directory = mkdtempSync(join(tmpdir(), "systole-cli-agent-"));
+const file = join(directory, "sleeper.ts");
 writeFileSync(
   file,
   `import { defineResourceAgent, Secret, Type } from "systole/sdk";
@@ -37,71 +37,73 @@ export default defineResourceAgent({
 );
 
 /** Returns the exit code and all output. */
-async function run(words: string): Promise<[number, string]> {
-  const { code, out, err } = await systole(["agent", "run", ...words.split(" ")]);
+async function run(commandLine: string): Promise<[number, string]> {
+  const { code, out, err } = await systole(["agent", "run", ...commandLine.split(" ")]);
   process.exitCode = undefined;
   return [code, `${out}${err}`];
 }
 
-describe("an agent without a cluster", { skip: process.platform === "linux" ? false : "missing: Linux (/proc)" }, () => {
-  const on = (node: string): string => `${file} --state ${folder}/state --node ${node}`;
+describe("an agent without a cluster", {
+  skip: process.platform === "linux" ? false : "missing: Linux (/proc)",
+}, () => {
+  const on = (node: string): string => `${file} --state ${directory}/state --node ${node}`;
   before(async () => {
-    const [code, said] = await run(`start ${on("n1")} --params time=1000 word=geheim`);
-    assert.equal(code, 0, said);
-    assert.match(said, /^sleeper \(sleeper\) on node n1; state directory \S+\/state\nmonitor\n/);
-    assert.match(said, / ms {2}daemon\.start\("sleep", \["1000"\]\)\n += \{ pid: \d+/);
-    assert.match(said, /info {2}the word is \*+\n/);
-    assert.match(said, /\n {2}running\nstart: ok \(exit code 0\)\n$/);
+    const [code, output] = await run(`start ${on("n1")} --params time=1000 word=geheim`);
+    assert.equal(code, 0, output);
+    assert.match(output, /^sleeper \(sleeper\) on node n1; state directory \S+\/state\nmonitor\n/);
+    assert.match(output, / ms {2}daemon\.start\("sleep", \["1000"\]\)\n += \{ pid: \d+/);
+    assert.match(output, /info {2}the word is \*+\n/);
+    assert.match(output, /\n {2}running\nstart: ok \(exit code 0\)\n$/);
   });
   after(async () => {
     for (const node of ["n1", "n2"]) assert.equal((await run(`stop ${on(node)}`))[0], 0);
     assert.equal((await run(`monitor ${on("n1")} --params time=1000 word=x`))[0], 7);
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   test("the next command finds the service, and each role has its exit code", async () => {
     assert.equal((await run(`monitor ${on("n1")}`))[0], 0);
     assert.equal((await run(`promote ${on("n1")}`))[0], 0);
     assert.equal((await run(`monitor ${on("n1")}`))[0], 8);
-    const [code, said] = await run(`start ${on("n2")} --params time=2000 word=x`);
-    assert.equal(code, 0, said);
-    assert.match(said, /info {2}n1 is promoted for 1000\n/);
+    const [code, output] = await run(`start ${on("n2")} --params time=2000 word=x`);
+    assert.equal(code, 0, output);
+    assert.match(output, /info {2}n1 is promoted for 1000\n/);
   });
 
   test("a denial is reported where it happened", async () => {
-    const [code, said] = await run(`notify ${on("n1")} --event pre-promote --on n2`);
-    assert.equal(code, 4, said);
-    assert.match(said, /daemon\.start\("sleep", \["n2"\]\)\n +denied: .* may not start the daemon sleep/);
+    const [code, output] = await run(`notify ${on("n1")} --event pre-promote --on n2`);
+    assert.equal(code, 4, output);
+    assert.match(output, /daemon\.start\("sleep", \["n2"\]\)\n +denied: .* may not start the daemon sleep/);
   });
 
   test("repeated monitor results are counted", async () => {
-    const [code, said] = await run(`start ${on("n3")} --params time=300 word=x --timeout 4s`);
-    assert.equal(code, 1, said);
+    const [code, output] = await run(`start ${on("n3")} --params time=300 word=x --timeout 4s`);
+    assert.equal(code, 1, output);
     // It reports a successful start without having started.
     assert.match(
-      said,
+      output,
       /start\n[\s\S]*?\n {2}done\nmonitor\n[\s\S]*?\n {2}stopped\n {2}\(\d+ more calls? with the same result\)\n/,
     );
-    assert.ok((said.match(/^monitor$/gm) ?? []).length <= 4, said);
+    assert.ok((output.match(/^monitor$/gm) ?? []).length <= 4, output);
   });
 
   test("validate only reads the parameters", async () => {
     assert.equal((await run(`validate ${on("n3")} --params time=100 word=x`))[0], 0);
-    const [code, said] = await run(`validate ${on("n3")} --params time=5`);
+    const [code, output] = await run(`validate ${on("n3")} --params time=5`);
     assert.equal(code, 6);
-    assert.match(said, /parameter time must be >= 100; parameter word is missing\.\n$/);
+    assert.match(output, /parameter time must be >= 100; parameter word is missing\.\n$/);
   });
 
   test("a stop without a previous start names the missing parameters, and a second stop needs none", async () => {
-    const [code, said] = await run(`stop filesystem --state ${folder}/filesystem`);
-    assert.equal(code, 6, said);
-    assert.match(said, /parameter device is missing; parameter directory is missing\.\n$/);
+    const [code, output] = await run(`stop filesystem --state ${directory}/filesystem`);
+    assert.equal(code, 6, output);
+    assert.match(output, /parameter device is missing; parameter directory is missing\.\n$/);
     assert.equal((await run(`stop ${on("n4")} --params time=100 word=x`))[0], 0);
     assert.equal((await run(`stop ${on("n4")}`))[0], 0);
   });
 
   test("work that a call does not await is not shown as failed", async () => {
-    const hasty = join(folder, "hasty.ts");
+    const hasty = join(directory, "hasty.ts");
     writeFileSync(
       hasty,
       `import { defineResourceAgent, Type } from "systole/sdk";
@@ -111,14 +113,14 @@ export default defineResourceAgent({
   async start() {}, async stop() {},
 });`,
     );
-    const [code, said] = await run(`start ${hasty} --state ${folder}/hasty`);
-    assert.equal(code, 0, said);
-    assert.doesNotMatch(said, /failed/);
+    const [code, output] = await run(`start ${hasty} --state ${directory}/hasty`);
+    assert.equal(code, 0, output);
+    assert.doesNotMatch(output, /failed/);
   });
 
   test("the JSON output is one document, without secrets", async () => {
-    const [code, said] = await run(`monitor ${on("n1")} --json`);
-    const { exitCode, calls } = JSON.parse(said);
+    const [code, output] = await run(`monitor ${on("n1")} --json`);
+    const { exitCode, calls } = JSON.parse(output);
     assert.equal(exitCode, code);
     assert.deepEqual([calls[0].verb, calls[0].wishes[0].name], ["monitor", "daemon.adopt"]);
   });

@@ -7,13 +7,13 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { readConfigurationFile } from "../../../runtime/client/config/read.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-read-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-read-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 const IMPORT = 'import { cluster, resource } from "systole/config";\n';
 
 function write(name: string, text: string): string {
-  const path = join(folder, name);
+  const path = join(directory, name);
   mkdirSync(join(path, ".."), { recursive: true });
   writeFileSync(path, text);
   return path;
@@ -28,7 +28,7 @@ async function refusal(text: string): Promise<string> {
   );
   assert.ok(error instanceof Error, "it was read");
   assert.equal(error.name, "ConfigurationFault");
-  return error.message.replaceAll(`${folder}/own/`, "");
+  return error.message.replaceAll(`${directory}/own/`, "");
 }
 
 test("the result does not depend on the location or the time", async () => {
@@ -53,7 +53,10 @@ console.log(ports.shop);\nexport default cluster({ resources: Object.keys(ports)
 test("a file has no clock, randomness, network or access to other files", async () => {
   const cases: readonly (readonly [string, RegExp])[] = [
     ["export default cluster({ properties: { a: Date.now() } });", /^cluster\.ts:2:\d+: Date is not available/],
-    ["export default cluster({ properties: { a: Math.random() } });", /^cluster\.ts:2:\d+: Math\.random is not available/],
+    [
+      "export default cluster({ properties: { a: Math.random() } });",
+      /^cluster\.ts:2:\d+: Math\.random is not available/,
+    ],
     ["export default cluster({ properties: { a: crypto.randomUUID() } });", /crypto is not available/],
     ['export default await fetch("http://127.0.0.1/");', /fetch is not defined/],
     ['import { readFileSync } from "node:fs"; export default readFileSync;', /"node:fs" cannot be imported/],

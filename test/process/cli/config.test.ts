@@ -10,11 +10,11 @@ import { parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { holdEdits } from "../../../runtime/model/edits/cluster-stop.ts";
 import { ROOT } from "../../docs/pages.ts";
-import { FakeNode, type Ran } from "../../unit/cli/fake-node.ts";
+import { type CommandResult, FakeNode } from "../../unit/cli/fake-node.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-config-"));
-const file = join(folder, "cluster.ts");
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-config-"));
+const file = join(directory, "cluster.ts");
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 let node: FakeNode;
 /** The exported configuration. */
@@ -26,7 +26,7 @@ beforeEach(async () => {
 afterEach(() => node.stop());
 
 function write(text: string, name = "cluster.ts"): void {
-  writeFileSync(join(folder, name), text);
+  writeFileSync(join(directory, name), text);
 }
 
 /** Writes the exported file with one replacement. */
@@ -36,9 +36,9 @@ function edit(before: string, text: string): void {
 }
 
 /** Runs a command, and strips the directory name from its output. */
-async function run(line: string, options = {}): Promise<Ran> {
+async function run(line: string, options = {}): Promise<CommandResult> {
   const { code, out, err } = await node.run(`config ${line} ${file}`, options);
-  const clean = (text: string): string => text.replaceAll(`${folder}/`, "");
+  const clean = (text: string): string => text.replaceAll(`${directory}/`, "");
   return { code, out: clean(out), err: clean(err) };
 }
 
@@ -59,8 +59,8 @@ test("the printed types alone accept a file, and flag misspellings", async () =>
 const resources = [resource("web", "process", { ${parameter}: "/usr/bin/shop" }), resource("db", "systemd:db")];
 export default cluster({ resources, constraints: ["${constraint}"] });`);
     const compiler = join(ROOT, "node_modules/typescript/bin/tsc");
-    const words = [compiler, "--noEmit", "--strict", "--ignoreConfig", "cluster.ts", "systole.d.ts"];
-    return spawnSync(process.execPath, words, { cwd: folder, encoding: "utf8" }).stdout;
+    const args = [compiler, "--noEmit", "--strict", "--ignoreConfig", "cluster.ts", "systole.d.ts"];
+    return spawnSync(process.execPath, args, { cwd: directory, encoding: "utf8" }).stdout;
   };
   assert.equal(check("program", "web with db"), "");
   assert.match(check("progam", "web with db"), /'progam' does not exist .* Did you mean to write 'program'\?/);

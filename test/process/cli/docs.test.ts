@@ -16,16 +16,16 @@ import { describePlugin } from "../../../runtime/plugin-host/catalogue/describe.
 import type { PluginDescription } from "../../../runtime/plugin-host/catalogue/description.ts";
 import { systole } from "../../unit/cli/fake-node.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-cli-docs-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
-const run = (...words: string[]) => systole(["docs", "plugins/agents/stateful.ts", "--out", folder, ...words]);
+const directory = mkdtempSync(join(tmpdir(), "systole-cli-docs-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
+const run = (...words: string[]) => systole(["docs", "plugins/agents/stateful.ts", "--out", directory, ...words]);
 
 test("pages are written, and a check reports when they are out of date", async () => {
   assert.equal((await run("--check")).code, 1);
   assert.equal((await run()).code, 0);
   assert.equal((await run("--check")).code, 0);
-  assert.match(readFileSync(join(folder, "stateful.md"), "utf8"), /^# stateful\n[\s\S]*<clone id="stateful-clone">/);
-  appendFileSync(join(folder, "stateful.md"), "\n");
+  assert.match(readFileSync(join(directory, "stateful.md"), "utf8"), /^# stateful\n[\s\S]*<clone id="stateful-clone">/);
+  appendFileSync(join(directory, "stateful.md"), "\n");
   const { code, err } = await run("--check");
   assert.equal(code, 1);
   assert.match(err, /stateful\.md is missing or outdated\. Write the pages with "systole docs /);

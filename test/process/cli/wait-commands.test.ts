@@ -10,8 +10,8 @@ import { createProgram } from "../../../runtime/cli/program.ts";
 import { SILENT } from "../../docs/commands-page.ts";
 import { FaultyCluster, serve } from "../../unit/cli/simulated-node.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-wait-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-wait-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 const RESOURCES = `<primitive id="web" class="ocf" provider="systole" type="dummy"/><primitive id="db" class="ocf" provider="systole" type="stateful"/>`;
 const CONSTRAINTS = `<rsc_location id="web-n1" rsc="web" node="n1" score="10"/><rsc_location id="db-n2" rsc="db" node="n2" score="10"/>`;
@@ -85,7 +85,7 @@ test("each command that has --wait has a case", () => {
 });
 
 describe("with --wait, exit code 1 and the failed operation", { concurrency: 8 }, () => {
-  for (const [command, { setup = [], file, words, fault }] of Object.entries(CASES)) {
+  for (const [command, { setup = [], file, words: args, fault }] of Object.entries(CASES)) {
     test(command, async (t) => {
       const cluster = new FaultyCluster(RESOURCES, CONSTRAINTS);
       const run = await serve(t, cluster);
@@ -93,10 +93,10 @@ describe("with --wait, exit code 1 and the failed operation", { concurrency: 8 }
         const { code, err } = await run(line);
         assert.equal(code, 0, `${line}: ${err}`);
       }
-      const path = file && join(folder, file[1]);
+      const path = file && join(directory, file[1]);
       if (file && path) writeFileSync(path, (await run(file[0])).out.replace(file[2], file[3]));
       cluster.faults.add(fault);
-      const { code, out, err } = await run([command, path ?? [], words ?? [], "--wait"].flat().join(" "));
+      const { code, out, err } = await run([command, path ?? [], args ?? [], "--wait"].flat().join(" "));
       assert.equal(code, 1, out + err);
       const operation = fault === "device" ? "start" : fault;
       assert.match(err, new RegExp(`^systole: Failed: ${operation} of \\w+ on n\\d: .*the disk is on fire`, "m"));

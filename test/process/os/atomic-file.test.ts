@@ -21,14 +21,14 @@ function withRoomFor(bytes: number, work: () => void): void {
 }
 
 test("a full disk leaves the old file intact, and no partial new one", (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "systole-replace-"));
-  t.after(() => rmSync(folder, { recursive: true }));
-  const file = join(folder, "node.json");
+  const directory = mkdtempSync(join(tmpdir(), "systole-replace-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, "node.json");
   writeFileSync(file, "old");
   withRoomFor(50, () => {
     assert.throws(() => writeFileAtomic(file, "x".repeat(51), { preserve: true }), /EFBIG/);
-    assert.throws(() => writeKeyFile(join(folder, "key"), newKey()), /EFBIG/);
+    assert.throws(() => writeKeyFile(join(directory, "key"), newKey()), /EFBIG/);
   });
   assert.equal(readFileSync(file, "utf8"), "old");
-  assert.deepEqual(readdirSync(folder), ["node.json"]);
+  assert.deepEqual(readdirSync(directory), ["node.json"]);
 });

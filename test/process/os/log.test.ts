@@ -27,17 +27,17 @@ test("a process exits although nobody reads its output", async (t) => {
   const command = `{ node --import tsx --input-type=module -e "$0" >&3; echo "ended with $?" >&3; } 2>&1 | sleep 1000`;
   const child = spawn("sh", ["-c", command, TALKER], { detached: true, stdio: ["ignore", "ignore", "ignore", "pipe"] });
   t.after(() => child.pid !== undefined && process.kill(-child.pid, "SIGKILL"));
-  const said = child.stdio[3];
-  assert.ok(said);
+  const output = child.stdio[3];
+  assert.ok(output);
   let text = "";
-  while (!text.includes("ended")) text += String((await once(said, "data"))[0]);
+  while (!text.includes("ended")) text += String((await once(output, "data"))[0]);
   assert.equal(text, "all is said\nended with 0\n");
 });
 
 test("a renamed log file is reopened", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "systole-log-"));
-  t.after(() => rmSync(folder, { recursive: true }));
-  const file = join(folder, "log");
+  const directory = mkdtempSync(join(tmpdir(), "systole-log-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, "log");
   const log = openLog({ node: "n1", level: "info", format: "json", file });
   const holds = async (name: string, word: string): Promise<void> => {
     await eventually(() => existsSync(name) && readFileSync(name, "utf8").includes(word), "the line is written");

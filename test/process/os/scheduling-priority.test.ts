@@ -35,14 +35,17 @@ test("all threads of a node have real-time priority, including later ones", { sk
 });
 
 test("no thread of a node outranks another on which it may busy-wait", { skip }, async () => {
-  const say = "require('fs').writeFileSync('/proc/thread-self/comm', 'pulse')";
-  const pulse = new Worker(`${say}; require('worker_threads').parentPort.on('message', () => {}).postMessage('here')`, {
-    eval: true,
-  });
-  await once(pulse, "message");
+  const setThreadName = "require('fs').writeFileSync('/proc/thread-self/comm', 'pulse')";
+  const networkThread = new Worker(
+    `${setThreadName}; require('worker_threads').parentPort.on('message', () => {}).postMessage('here')`,
+    {
+      eval: true,
+    },
+  );
+  await once(networkThread, "message");
   maintainPriority();
   const priorities = readdirSync("/proc/self/task").map((thread) => realTimePriority(Number(thread)));
-  await pulse.terminate();
+  await networkThread.terminate();
   assert.ok(priorities.length > 2);
   assert.deepEqual(new Set(priorities), new Set([realTimePriority(process.pid)]));
 });

@@ -33,9 +33,9 @@ async function receive(t: TestContext, path: string): Promise<() => Promise<unkn
 }
 
 function place(t: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), "systole-notify-"));
-  t.after(() => rmSync(folder, { recursive: true }));
-  return join(folder, "notify");
+  const directory = mkdtempSync(join(tmpdir(), "systole-notify-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  return join(directory, "notify");
 }
 
 test("lines arrive as one datagram, at a path and in the abstract namespace", {
@@ -43,20 +43,20 @@ test("lines arrive as one datagram, at a path and in the abstract namespace", {
 }, async (t) => {
   for (const path of [place(t), `@systole-test-${process.pid}`]) {
     const next = await receive(t, path);
-    const heard = next();
+    const received = next();
     const manager = takeServiceManager({ NOTIFY_SOCKET: path });
     assert.equal(await manager?.notify(["READY=1", "STATUS=é"]), true);
-    assert.equal(await heard, "READY=1\nSTATUS=é");
+    assert.equal(await received, "READY=1\nSTATUS=é");
   }
 });
 
 test("without native calls, systemd-notify sends the same message", { skip: missing("systemd-notify") }, async (t) => {
   const path = place(t);
   const next = await receive(t, path);
-  const heard = next();
-  const told = notifyByProgram(path, ["READY=1", "STATUS=member, 1 of 1 nodes"]);
-  assert.equal(await heard, "READY=1\nSTATUS=member, 1 of 1 nodes");
-  assert.equal(await told, true);
+  const received = next();
+  const notified = notifyByProgram(path, ["READY=1", "STATUS=member, 1 of 1 nodes"]);
+  assert.equal(await received, "READY=1\nSTATUS=member, 1 of 1 nodes");
+  assert.equal(await notified, true);
 });
 
 test("the variables apply only to this process, and only if systemd expects notifications", () => {

@@ -12,12 +12,12 @@ import { lockStateDirectory } from "../../../runtime/os/state-directory.ts";
 
 const base = mkdtempSync(join(tmpdir(), "systole-state-"));
 after(() => rmSync(base, { recursive: true }));
-let made = 0;
-const fresh = (): string => join(base, `s${++made}`, "deep");
-const refused = (code: ErrorCode, words: RegExp) => (error: unknown) => {
+let created = 0;
+const fresh = (): string => join(base, `s${++created}`, "deep");
+const refused = (code: ErrorCode, pattern: RegExp) => (error: unknown) => {
   assert.ok(error instanceof SystoleError, String(error));
   assert.equal(error.code, code);
-  assert.match(error.message, words);
+  assert.match(error.message, pattern);
   return true;
 };
 
@@ -34,12 +34,12 @@ test("the directory is created private, and released", () => {
 
 test("an incarnation is larger than every earlier one, also when the clock goes back", () => {
   const path = fresh();
-  const lives = [5_000, 5_000, 10, 6_000].map((nowMs) => {
+  const incarnations = [5_000, 5_000, 10, 6_000].map((nowMs) => {
     const taken = lockStateDirectory(path, nowMs);
     taken.release();
     return taken.incarnation;
   });
-  assert.deepEqual(lives, [5_000, 5_001, 5_002, 6_000]);
+  assert.deepEqual(incarnations, [5_000, 5_001, 5_002, 6_000]);
 });
 
 test("a live process keeps the lock, and is reported with pid and start time", (t) => {

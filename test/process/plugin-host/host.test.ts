@@ -11,7 +11,7 @@ import type { PluginEvent, PluginHost, PluginLogLine } from "../../../runtime/pl
 import type { AgentOutcome, AgentVerb, DeviceOutcome } from "../../../runtime/services/calls.ts";
 import { eventually } from "../../eventually.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-host-"));
+const directory = mkdtempSync(join(tmpdir(), "systole-host-"));
 const events: PluginEvent[] = [];
 const lines: PluginLogLine[] = [];
 const attributes: string[] = [];
@@ -19,7 +19,7 @@ let host: PluginHost;
 let nextId = 0;
 
 /** An agent that misbehaves on request. */
-const WICKED = `import { AgentError, defineResourceAgent, Secret, Type } from "systole/sdk";
+const MISBEHAVING = `import { AgentError, defineResourceAgent, Secret, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "wicked", summary: "Does as it is told", permissions: { run: ["true"], promotionScore: true },
   parameters: Type.Object({ does: Type.String(), password: Secret("A secret", { default: "hush" }) }),
@@ -39,12 +39,12 @@ export default defineResourceAgent({
 });`;
 
 before(() => {
-  writeFileSync(join(folder, "wicked.ts"), WICKED);
+  writeFileSync(join(directory, "wicked.ts"), MISBEHAVING);
   host = createPluginHost({
     nodeName: "n1",
-    stateDirectory: join(folder, "state"),
+    stateDirectory: join(directory, "state"),
     plugins: ["./wicked.ts"],
-    pluginsBase: folder,
+    pluginsBase: directory,
     childEnvironment: { SYSTOLE_POWER_DOMAIN: "test/n1" },
     sandbox: { requireSandbox: true },
     log: (line) => lines.push(line),
@@ -54,7 +54,7 @@ before(() => {
 });
 after(async () => {
   await host.close({ stopDaemons: true });
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 function call(
@@ -77,7 +77,7 @@ function call(
 
 function device(verb: "power" | "setPower" | "check", mode: string, timeoutMs = 120_000): Promise<DeviceOutcome> {
   nextId += 1;
-  const parameters = { directory: folder, mode };
+  const parameters = { directory, mode };
   return host.call("fence-device", {
     id: nextId,
     device: { id: "f", type: "systole:dummy", parameters },
@@ -132,7 +132,11 @@ test("a call returns at its deadline although the plugin continues, and its late
   const [hung] = host.inFlight();
   assert.equal(hung?.overdue, true);
   await eventually(() => host.inFlight().length === 0, "all calls end");
-  assert.equal(openStateStore(join(folder, "state/plugins/state")).of("r").get("late"), undefined, "it was not done");
+  assert.equal(
+    openStateStore(join(directory, "state/plugins/state")).of("r").get("late"),
+    undefined,
+    "it was not done",
+  );
   assert.match(lines.at(-1)?.text ?? "", /^too late: r monitor .* did not end within 20 ms/);
 });
 
@@ -220,7 +224,7 @@ test("fence devices: healthy, refusing, misreporting, unknown, hanging", async (
   assert.deepEqual(await device("check", "ok"), { outcome: "done" });
   assert.deepEqual(await device("setPower", "ok"), { outcome: "done" });
   assert.deepEqual(await device("power", "ok"), { outcome: "power", power: "off" });
-  assert.equal(readFileSync(join(folder, "victim.power"), "utf8"), "off\n");
+  assert.equal(readFileSync(join(directory, "victim.power"), "utf8"), "off\n");
   const bad = await device("power", "sometimes");
   assert.ok(bad.outcome === "error" && /mode must be one of ok, fail, lie, hang, unknown/.test(bad.reason));
 });
@@ -244,13 +248,13 @@ test("plugins are described, including invalid ones", async () => {
 });
 
 test("describing a plugin or suggesting a name loads no other bundled plugin", async () => {
-  const stateDirectory = join(folder, "lazy");
+  const stateDirectory = join(directory, "lazy");
   const ignore = (): void => {};
   const lazy = createPluginHost({
     nodeName: "n1",
     stateDirectory,
     plugins: [],
-    pluginsBase: folder,
+    pluginsBase: directory,
     childEnvironment: {},
     sandbox: { requireSandbox: true },
     log: ignore,

@@ -10,8 +10,8 @@ import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
-const folder = mkdtempSync(join(tmpdir(), "systole-types-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-types-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 /** A resource agent with these permissions, whose start does this. */
 function agent(permissions: string, start: string): string {
@@ -88,8 +88,8 @@ const SNIPPETS: Readonly<Record<string, { readonly text: string; readonly error?
 
 test("undeclared capabilities do not compile", () => {
   assert.ok(Object.keys(PASTED).length >= 4);
-  symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"));
-  for (const [file, { text }] of Object.entries(SNIPPETS)) writeFileSync(join(folder, file), text);
+  symlinkSync(join(ROOT, "node_modules"), join(directory, "node_modules"));
+  for (const [file, { text }] of Object.entries(SNIPPETS)) writeFileSync(join(directory, file), text);
   const options = {
     extends: join(ROOT, "tsconfig.json"),
     compilerOptions: {
@@ -103,20 +103,20 @@ test("undeclared capabilities do not compile", () => {
     },
     include: ["*.ts"],
   };
-  writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module" }));
-  writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(options));
+  writeFileSync(join(directory, "package.json"), JSON.stringify({ type: "module" }));
+  writeFileSync(join(directory, "tsconfig.json"), JSON.stringify(options));
   const compiler = join(ROOT, "node_modules/typescript/bin/tsc");
-  const { stdout } = spawnSync(process.execPath, [compiler, "--noEmit", "-p", folder, "--pretty", "false"], {
-    cwd: folder,
+  const { stdout } = spawnSync(process.execPath, [compiler, "--noEmit", "-p", directory, "--pretty", "false"], {
+    cwd: directory,
     encoding: "utf8",
   });
   for (const [file, { error }] of Object.entries(SNIPPETS)) {
-    const said = stdout.split("\n").filter((line) => line.startsWith(`${file}(`));
-    if (error === undefined) assert.deepEqual(said, [], file);
+    const output = stdout.split("\n").filter((line) => line.startsWith(`${file}(`));
+    if (error === undefined) assert.deepEqual(output, [], file);
     else
       assert.ok(
-        said.length > 0 && said.every((line) => error.test(line)),
-        `${file}: ${said.join("\n") || "it compiles"}\n${stdout}`,
+        output.length > 0 && output.every((line) => error.test(line)),
+        `${file}: ${output.join("\n") || "it compiles"}\n${stdout}`,
       );
   }
 });

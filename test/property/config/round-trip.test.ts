@@ -50,31 +50,31 @@ const MAY_BE_EMPTY = /^(.*_attributes|utilization|cluster_property_set|operation
 
 /** Normalizes an element: explicit defaults, and no generated ids, empty sets or insignificant order. */
 function meaningOf({ name, attributes, children }: Element, parent = ""): Element {
-  const said: Record<string, string | undefined> = {
+  const effective: Record<string, string | undefined> = {
     ...attributes,
     id: NAMED.test(name) ? attributes["id"] : undefined,
   };
   if (name === "rsc_order" && children.length === 0) {
-    said["then-action"] ??= said["first-action"] ?? "start";
-    said["first-action"] ??= "start";
-    said["kind"] ??= "Mandatory";
-    said["symmetrical"] ??= "true";
+    effective["then-action"] ??= effective["first-action"] ?? "start";
+    effective["first-action"] ??= "start";
+    effective["kind"] ??= "Mandatory";
+    effective["symmetrical"] ??= "true";
   }
   if (name === "rule") {
-    said["boolean-op"] = children.length > 1 ? (said["boolean-op"] ?? "and") : undefined;
-    said["role"] = said["role"]?.replace("Master", "Promoted");
-    if (parent === "rule") for (const key of ["role", "score", "score-attribute"]) said[key] = undefined;
+    effective["boolean-op"] = children.length > 1 ? (effective["boolean-op"] ?? "and") : undefined;
+    effective["role"] = effective["role"]?.replace("Master", "Promoted");
+    if (parent === "rule") for (const key of ["role", "score", "score-attribute"]) effective[key] = undefined;
   }
-  const saysNothing = (child: Element): boolean =>
+  const hasNoEffect = (child: Element): boolean =>
     (name === "configuration" || MAY_BE_EMPTY.test(child.name)) &&
     child.children.length + Object.keys(child.attributes).length === 0;
-  const inner = children.map((child) => meaningOf(child, name)).filter((child) => !saysNothing(child));
+  const inner = children.map((child) => meaningOf(child, name)).filter((child) => !hasNoEffect(child));
   const keyOf = (child: Element): string =>
     child.name === "op" ? xmlOf(child) : child.name === "nvpair" ? `nvpair ${child.attributes["name"]}` : child.name;
   const isOrdered = name === "resources" || name === "constraints";
   return element(
     name,
-    said,
+    effective,
     isOrdered ? inner : inner.toSorted((a, b) => Number(keyOf(a) > keyOf(b)) - Number(keyOf(a) < keyOf(b))),
   );
 }

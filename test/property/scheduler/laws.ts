@@ -93,7 +93,7 @@ export interface Outcome {
 }
 
 /** The real actions of a plan. Pseudo actions (load stopped, clone started) remain in idle plans, and so do notifications of actions that never follow. */
-function deeds({ graph }: Schedule): GraphAction[] {
+function realActions({ graph }: Schedule): GraphAction[] {
   const actions = graph.synapses.map((synapse) => synapse.action);
   return actions.filter(({ kind, operation }) => kind !== "pseudo" && operation !== "notify");
 }
@@ -104,12 +104,12 @@ export function settle(cib: Element, nowEpochSeconds: number): Outcome {
   let now = nowEpochSeconds;
   let plan = schedule(current, { nowEpochSeconds: now, md5Hex });
   let rounds = 0;
-  for (; rounds < MAX_ROUNDS && deeds(plan).length > 0; rounds += 1) {
+  for (; rounds < MAX_ROUNDS && realActions(plan).length > 0; rounds += 1) {
     current = runPlan(current, plan, now, new Map());
     now += 1;
     plan = schedule(current, { nowEpochSeconds: now, md5Hex });
   }
-  return { rounds, left: deeds(plan), plan };
+  return { rounds, left: realActions(plan), plan };
 }
 
 /** Known reasons why successful actions are planned repeatedly. */

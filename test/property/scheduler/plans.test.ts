@@ -87,10 +87,10 @@ function statesReversed(cib: Element): Element {
 const DEPENDS = /globally-unique=true|^bundle |ocf:pacemaker:remote|remote-node=/;
 
 test("placement does not depend on the order of the node states", () => {
-  let looked = 0;
+  let checked = 0;
   check((cluster, cib, nowEpochSeconds) => {
     if (cluster.lines.some((line) => DEPENDS.test(line))) return;
-    looked += 1;
+    checked += 1;
     // The instance numbers of an anonymous clone may depend on it.
     const places = (document: Element) => {
       const { placements } = schedule(document, { nowEpochSeconds, md5Hex });
@@ -98,5 +98,5 @@ test("placement does not depend on the order of the node states", () => {
     };
     assert.deepEqual(places(statesReversed(cib)), places(cib));
   });
-  assert.ok(looked * 4 > RUNS, `${looked} of ${RUNS} clusters were looked at`);
+  assert.ok(checked * 4 > RUNS, `${checked} of ${RUNS} clusters were looked at`);
 });

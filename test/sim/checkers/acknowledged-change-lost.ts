@@ -8,7 +8,7 @@ import type { Checker, Observation, RegisterWrite } from "../observations.ts";
 import { committedOf, versionNumber } from "./registers.ts";
 
 /** A refusal for lack of quorum or of a coordinator covers only this attempt, not what other nodes did (`ChangeOutcome`). */
-const OF_THIS_ASKING: ReadonlySet<string> = new Set(["no-quorum", "unavailable"]);
+const ATTEMPT_ONLY_CODES: ReadonlySet<string> = new Set(["no-quorum", "unavailable"]);
 
 export class AcknowledgedChangeLost implements Checker {
   readonly name = "acknowledged-change-lost";
@@ -42,7 +42,7 @@ export class AcknowledgedChangeLost implements Checker {
 
   #answered(seen: Extract<Observation, { seen: "change-answered" }>): string | undefined {
     const { requestId, outcome } = seen;
-    if (outcome.outcome === "refused" && !OF_THIS_ASKING.has(outcome.code) && this.#done.has(requestId)) {
+    if (outcome.outcome === "refused" && !ATTEMPT_ONLY_CODES.has(outcome.code) && this.#done.has(requestId)) {
       return `${requestId} was done, and then refused: ${outcome.reason}`;
     }
     if (outcome.outcome !== "done") return undefined;

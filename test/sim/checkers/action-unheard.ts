@@ -7,7 +7,7 @@ import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts"
 import { digestOf } from "./hash.ts";
 
 /** In a stable view, the result must reach the status within this time. */
-const PATIENCE_MS = 30_000;
+const BOUND_MS = 30_000;
 /** Modulus of the combined digest of several histories: products with 31 stay exact integers. */
 const HISTORIES = 2 ** 47;
 const CHANGING = new Set(["start", "stop", "promote", "demote"]);
@@ -43,11 +43,11 @@ export class ActionUnheard implements Checker {
       // Monitors count too: the action is not over while the node still verifies its result.
       const action = this.#actions.get(`${seen.node.name} ${seen.resource}`);
       if (action !== undefined) action.endedMs = facts.nowMs;
-    } else if (seen.seen === "second") return this.#look(facts);
+    } else if (seen.seen === "second") return this.#check(facts);
     return undefined;
   }
 
-  #look(facts: Facts): string | undefined {
+  #check(facts: Facts): string | undefined {
     for (const [key, action] of this.#actions) {
       const { node, incarnation, resource, endedMs, before } = action;
       const { life } = node;
@@ -67,9 +67,9 @@ export class ActionUnheard implements Checker {
       const others = facts.nodes.filter((other) => other.life?.view?.members.some(({ id }) => id === node.id) === true);
       if (others.some((other) => other.life?.runningSinceMs === undefined)) continue;
       const undisturbed = [...others.map((other) => this.#viewSince.get(other) ?? 0), endedMs, life.runningSinceMs];
-      if (facts.nowMs - Math.max(...undisturbed) < PATIENCE_MS) continue;
+      if (facts.nowMs - Math.max(...undisturbed) < BOUND_MS) continue;
       this.#actions.delete(key);
-      return `${node.name} has done ${action.verb} of ${resource}, and the status does not know of it after ${PATIENCE_MS} ms`;
+      return `${node.name} has done ${action.verb} of ${resource}, and the status does not know of it after ${BOUND_MS} ms`;
     }
     return undefined;
   }

@@ -14,11 +14,11 @@ export class ActionWithoutQuorum implements Checker {
     if (seen.seen !== "agent-call") return undefined;
     const { verb } = seen.call;
     if (verb !== "start" && verb !== "promote") return undefined;
-    const standing = seen.node.life?.standing;
-    if (standing === undefined) return `${seen.node.name} does ${verb} of ${seen.resource} before its first view`;
-    if (!standing.established || standing.primary) return undefined;
+    const quorumState = seen.node.life?.standing;
+    if (quorumState === undefined) return `${seen.node.name} does ${verb} of ${seen.resource} before its first view`;
+    if (!quorumState.established || quorumState.primary) return undefined;
     if (facts.dials.noQuorumPolicy === "freeze" && this.#ran.has(`${seen.node.name} ${seen.resource}`))
       return undefined;
-    return `${seen.node.name} does ${verb} of ${seen.resource} in a view that is not primary: ${standing.reason}`;
+    return `${seen.node.name} does ${verb} of ${seen.resource} in a view that is not primary: ${quorumState.reason}`;
   }
 }

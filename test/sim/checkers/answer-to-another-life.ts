@@ -7,17 +7,17 @@ export class AnswerToAnotherLife implements Checker {
   readonly name = "answer-to-another-life";
   readonly sees = ["send"] as const;
   /** CALLER CALLEE NUMBER: the incarnation that last used this call number. */
-  readonly #asked = new Map<string, Incarnation>();
+  readonly #callers = new Map<string, Incarnation>();
 
   see(seen: Observation): string | undefined {
     if (seen.seen !== "send") return undefined;
     const { node, to, message } = seen;
     if (message.type === "device-call") {
-      this.#asked.set(`${node.id} ${to} ${message.call.id}`, seen.incarnation);
+      this.#callers.set(`${node.id} ${to} ${message.call.id}`, seen.incarnation);
       return undefined;
     }
     if (message.type !== "device-outcome") return undefined;
-    const asker = this.#asked.get(`${to} ${node.id} ${message.id}`);
+    const asker = this.#callers.get(`${to} ${node.id} ${message.id}`);
     const present = node.life?.standing?.view.members.find(({ id }) => id === to)?.incarnation;
     if (present === undefined || present === asker) return undefined;
     return `${node.name} answers call ${message.id}, which life ${asker ?? "?"} of node ${to} has made, to its life ${present}`;

@@ -4,7 +4,7 @@
 import type { Checker, Observation } from "../observations.ts";
 import { committedOf } from "./registers.ts";
 
-interface Asked {
+interface TrackedRequest {
   readonly value: number;
   open: number;
   uncertain: boolean;
@@ -13,30 +13,30 @@ interface Asked {
 export class ChangeRefusedAndMade implements Checker {
   readonly name = "change-refused-and-made";
   readonly sees = ["change-asked", "change-sent", "change-answered", "committed"] as const;
-  readonly #asked = new Map<string, Asked>();
+  readonly #requests = new Map<string, TrackedRequest>();
   /** By value: the request that was refused. */
   readonly #refused = new Map<number, string>();
-  readonly #made = new Set<number>();
+  readonly #applied = new Set<number>();
 
   see(seen: Observation): string | undefined {
     switch (seen.seen) {
       case "change-asked":
         if (seen.register !== undefined)
-          this.#asked.set(seen.request.id, { value: seen.register.value, open: 0, uncertain: false });
+          this.#requests.set(seen.request.id, { value: seen.register.value, open: 0, uncertain: false });
         return undefined;
       case "change-sent": {
-        const asked = this.#asked.get(seen.requestId);
-        if (asked === undefined) return undefined;
-        asked.uncertain ||= asked.open > 0;
-        asked.open += 1;
+        const tracked = this.#requests.get(seen.requestId);
+        if (tracked === undefined) return undefined;
+        tracked.uncertain ||= tracked.open > 0;
+        tracked.open += 1;
         return undefined;
       }
       case "change-answered":
         return this.#answered(seen);
       case "committed":
         for (const value of committedOf(seen.cib).registers) {
-          if (value === 0 || this.#made.has(value)) continue;
-          this.#made.add(value);
+          if (value === 0 || this.#applied.has(value)) continue;
+          this.#applied.add(value);
           const request = this.#refused.get(value);
           if (request !== undefined) return `${request} was refused, and ${seen.node.name} has it`;
         }
@@ -47,13 +47,13 @@ export class ChangeRefusedAndMade implements Checker {
   }
 
   #answered(seen: Extract<Observation, { seen: "change-answered" }>): string | undefined {
-    const asked = this.#asked.get(seen.requestId);
-    if (asked === undefined) return undefined;
-    asked.open -= 1;
-    if (seen.outcome.outcome === "unknown") asked.uncertain = true;
-    if (seen.outcome.outcome !== "refused" || asked.uncertain || asked.open > 0) return undefined;
-    if (this.#made.has(asked.value)) return `${seen.requestId} is made, and then refused: ${seen.outcome.reason}`;
-    this.#refused.set(asked.value, seen.requestId);
+    const tracked = this.#requests.get(seen.requestId);
+    if (tracked === undefined) return undefined;
+    tracked.open -= 1;
+    if (seen.outcome.outcome === "unknown") tracked.uncertain = true;
+    if (seen.outcome.outcome !== "refused" || tracked.uncertain || tracked.open > 0) return undefined;
+    if (this.#applied.has(tracked.value)) return `${seen.requestId} is made, and then refused: ${seen.outcome.reason}`;
+    this.#refused.set(tracked.value, seen.requestId);
     return undefined;
   }
 }

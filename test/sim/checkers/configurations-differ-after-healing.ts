@@ -24,16 +24,16 @@ export class ConfigurationsDifferAfterHealing implements Checker {
     if (known === undefined) this.#byVersion.set(version, digest);
     else if (known !== digest)
       return `${node.name} has another configuration under version ${version} than another node had`;
-    const life = `${node.id}.${incarnation}`;
-    const before = this.#latest.get(life) ?? 0;
-    this.#latest.set(life, version);
+    const incarnationKey = `${node.id}.${incarnation}`;
+    const before = this.#latest.get(incarnationKey) ?? 0;
+    this.#latest.set(incarnationKey, version);
     return version < before ? `${node.name} goes back from configuration ${before} to ${version}` : undefined;
   }
 
   #healed(facts: Facts): string | undefined {
     const digests = new Map<number, string>();
-    for (const { name, life } of facts.members) {
-      if (life?.cib !== undefined) digests.set(digestOf(life.cib), name);
+    for (const { name, life: incarnationKey } of facts.members) {
+      if (incarnationKey?.cib !== undefined) digests.set(digestOf(incarnationKey.cib), name);
     }
     return digests.size > 1 ? `the CIBs of ${[...digests.values()].join(", ")} differ` : undefined;
   }

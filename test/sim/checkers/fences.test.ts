@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AgentCall, DeviceCall } from "../../../runtime/services/calls.ts";
 import { Random } from "../../../runtime/sim/random.ts";
-import { calmed, drawDials } from "../dials.ts";
+import { drawDials, withoutFaults } from "../dials.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
 import { ActiveTwice } from "./active-twice.ts";
 import { NeedlessFence } from "./needless-fence.ts";
@@ -52,7 +52,7 @@ test("a computer whose service was recovered must reboot before it is unfenced",
 });
 
 test("in a run without faults, only operators power a machine off", () => {
-  const calm = { ...FACTS, dials: calmed(FACTS.dials) };
+  const calm = { ...FACTS, dials: withoutFaults(FACTS.dials) };
   assert.equal(speaks(new NeedlessFence(), [off("by its watchdog")], calm), true);
   assert.equal(speaks(new NeedlessFence(), [CUT], calm), true);
   assert.equal(speaks(new NeedlessFence(), [off("by an operator")], calm), false);

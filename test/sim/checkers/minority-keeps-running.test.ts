@@ -63,12 +63,12 @@ function seenOf(...cibs: readonly [Element, ...Element[]]): string | undefined {
   const checker = new MinorityKeepsRunning();
   checker.see({ seen: "agent-call", node, incarnation: 1, resource: "service1", call, others: [] }, at(0));
   checker.see({ seen: "view", node, incarnation: 1, view: VIEW }, at(0));
-  let told: string | undefined;
+  let violation: string | undefined;
   cibs.forEach((cib, index) => {
     life.cib = cib;
-    told ??= checker.see({ seen: "second" }, at(60_000 + index * STEP_MS));
+    violation ??= checker.see({ seen: "second" }, at(60_000 + index * STEP_MS));
   });
-  return told;
+  return violation;
 }
 
 test("a minority that keeps a resource running for long is a violation", () => {

@@ -9,7 +9,7 @@ import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts"
 import { isUnmanaged } from "./unmanaged.ts";
 
 /** Time allowed for a minority to form, probe its resources and stop them in order. */
-const PATIENCE_MS = 45_000;
+const BOUND_MS = 45_000;
 
 export class MinorityKeepsRunning implements Checker {
   readonly name = "minority-keeps-running";
@@ -35,14 +35,14 @@ export class MinorityKeepsRunning implements Checker {
         this.#since.set(seen.node, { incarnation: seen.incarnation, atMs: facts.nowMs });
     } else if (seen.seen === "second") {
       for (const [node, since] of this.#since) {
-        const wrong = this.#look(node, since, facts);
+        const wrong = this.#check(node, since, facts);
         if (wrong !== undefined) return wrong;
       }
     }
     return undefined;
   }
 
-  #look(node: NodeFacts, since: { incarnation: number; atMs: number }, facts: Facts): string | undefined {
+  #check(node: NodeFacts, since: { incarnation: number; atMs: number }, facts: Facts): string | undefined {
     const { life } = node;
     if (facts.dials.noQuorumPolicy !== "stop" || facts.dials.nodes === 2) return undefined;
     // A half may hold the tie-breaker, and where votes change, few nodes may have the majority.
@@ -59,15 +59,15 @@ export class MinorityKeepsRunning implements Checker {
       return undefined;
     }
     const sinceMs = Math.max(since.atMs, life.runningSinceMs);
-    if (facts.nowMs - sinceMs < PATIENCE_MS || life.cib === undefined) return undefined;
+    if (facts.nowMs - sinceMs < BOUND_MS || life.cib === undefined) return undefined;
     const single = new Set(singleResources(facts.dials));
     for (const resource of node.active()) {
       if (!single.has(resource) || !this.#handled.has(`${node.name} ${life.incarnation} ${resource}`)) continue;
       const name = `${node.name} ${resource}`;
       if ((this.#stopped.get(name) ?? Number.NEGATIVE_INFINITY) >= sinceMs) continue;
-      if (waitsForTheLost(life.cib, resource)) this.#held.set(name, facts.nowMs);
+      if (waitsForLostNode(life.cib, resource)) this.#held.set(name, facts.nowMs);
       // The node that blocked it may have just returned.
-      if (facts.nowMs - (this.#held.get(name) ?? Number.NEGATIVE_INFINITY) < PATIENCE_MS) continue;
+      if (facts.nowMs - (this.#held.get(name) ?? Number.NEGATIVE_INFINITY) < BOUND_MS) continue;
       this.#since.delete(node);
       return `${node.name} has been without a majority for ${Math.round(facts.nowMs - sinceMs)} ms and lets ${resource} run`;
     }
@@ -89,20 +89,20 @@ function isLost({ attributes }: Element): boolean {
 }
 
 /** A mandatory order stops another resource first, and the status says that a lost node may run that resource. */
-function waitsForTheLost(cib: Element, resource: string): boolean {
+function waitsForLostNode(cib: Element, resource: string): boolean {
   const orders = childrenNamed(childNamed(childNamed(cib, "configuration"), "constraints"), "rsc_order");
   const lost = childrenNamed(childNamed(cib, "status"), "node_state").filter(isLost);
   return orders.some(({ attributes: { first, then: other, kind = "Mandatory" } }) => {
     if (first !== resource || other === undefined || kind !== "Mandatory") return false;
     return lost.some((state) => {
       const last = lastOperations(state).get(other);
-      return last !== undefined && !saysStopped(last);
+      return last !== undefined && !showsStopped(last);
     });
   });
 }
 
 /** It was stopped, or found not to run. */
-function saysStopped({ operation, "rc-code": rc }: Element["attributes"]): boolean {
+function showsStopped({ operation, "rc-code": rc }: Element["attributes"]): boolean {
   return (operation === "stop" && rc === "0") || (operation === "monitor" && rc === "7");
 }
 

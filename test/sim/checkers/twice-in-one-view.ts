@@ -5,7 +5,7 @@ import { singleResources } from "../configuration.ts";
 import { type Checker, canWrite, type Facts, type NodeFacts, type Observation } from "../observations.ts";
 
 /** Time to connect, report and stop; an agent may hang until its deadline. */
-const PATIENCE_MS = 30_000;
+const BOUND_MS = 30_000;
 
 export class TwiceInOneView implements Checker {
   readonly name = "twice-in-one-view";
@@ -25,9 +25,9 @@ export class TwiceInOneView implements Checker {
       }
       const sinceMs = this.#since.get(resource) ?? facts.nowMs;
       this.#since.set(resource, sinceMs);
-      if (facts.nowMs - sinceMs < PATIENCE_MS) continue;
+      if (facts.nowMs - sinceMs < BOUND_MS) continue;
       this.#since.set(resource, Number.POSITIVE_INFINITY);
-      return `${resource} has run on ${first.name} and ${second.name} for ${PATIENCE_MS / 1000} s, which are in one view`;
+      return `${resource} has run on ${first.name} and ${second.name} for ${BOUND_MS / 1000} s, which are in one view`;
     }
     return undefined;
   }

@@ -22,9 +22,9 @@ export class TwoCoordinators implements Checker {
       return undefined;
     }
     if (seen.seen === "send" && seen.message.type === "operation") {
-      const standing = seen.node.life?.standing;
-      if (standing?.coordinator !== seen.node.id) {
-        return `${seen.node.name} sends ${seen.message.operation.operationKey}, but ${standing?.coordinator} is the coordinator`;
+      const quorumState = seen.node.life?.standing;
+      if (quorumState?.coordinator !== seen.node.id) {
+        return `${seen.node.name} sends ${seen.message.operation.operationKey}, but ${quorumState?.coordinator} is the coordinator`;
       }
     }
     return undefined;

@@ -5,7 +5,7 @@ import type { QuorumState } from "../../../runtime/kernel/messages.ts";
 import { fewestOfMajority } from "../dials.ts";
 import type { Checker, Facts, Observation } from "../observations.ts";
 import { isTwoNode } from "../setups.ts";
-import { viewName, viewText } from "../trace-lines.ts";
+import { formatView, viewName } from "../trace-lines.ts";
 
 /** After so many detection times a member of an older primary view must know that it is out. */
 const DETECTIONS_TO_NOTICE = 8;
@@ -23,18 +23,18 @@ export class TwoPrimaries implements Checker {
   #reported = false;
 
   see(seen: Observation, facts: Facts): string | undefined {
-    if (seen.seen === "standing") return this.#standing(seen.node.name, seen.standing, facts);
+    if (seen.seen === "standing") return this.#checkQuorumState(seen.node.name, seen.standing, facts);
     if (seen.seen === "second" && !this.#reported) return this.#sideBySide(facts);
     return undefined;
   }
 
-  #standing(who: string, standing: QuorumState, facts: Facts): string | undefined {
-    if (!standing.primary || !standing.established) return undefined;
-    const { view, primaryNumber } = standing;
+  #checkQuorumState(who: string, quorumState: QuorumState, facts: Facts): string | undefined {
+    if (!quorumState.primary || !quorumState.established) return undefined;
+    const { view, primaryNumber } = quorumState;
     const viewId = viewName(view);
     const known = this.#byNumber.get(primaryNumber);
     if (known !== undefined && known.viewId !== viewId) {
-      return `${who}: primary view ${primaryNumber} is ${viewText(view)}, elsewhere it is ${known.viewId}`;
+      return `${who}: primary view ${primaryNumber} is ${formatView(view)}, elsewhere it is ${known.viewId}`;
     }
     if (known !== undefined) return undefined;
     const members = new Set(view.members.map((member) => member.id));
@@ -43,7 +43,7 @@ export class TwoPrimaries implements Checker {
     const { setup } = facts.dials;
     if (isTwoNode(setup)) return undefined;
     if (members.size < fewestOfMajority(facts.dials, facts.fewestVoters)) {
-      return `${who}: ${viewText(view)} is primary with ${members.size} of ${facts.members.length} nodes`;
+      return `${who}: ${formatView(view)} is primary with ${members.size} of ${facts.members.length} nodes`;
     }
     const before = this.#byNumber.get(primaryNumber - 1);
     if (before !== undefined && ![...members].some((id) => before.members.has(id))) {
@@ -53,14 +53,14 @@ export class TwoPrimaries implements Checker {
   }
 
   #sideBySide(facts: Facts): string | undefined {
-    const patienceMs = DETECTIONS_TO_NOTICE * facts.dials.detectionTimeoutMs;
+    const boundMs = DETECTIONS_TO_NOTICE * facts.dials.detectionTimeoutMs;
     let newest = 0;
     for (const { life } of facts.nodes) newest = Math.max(newest, primaryNumberOf(life?.standing));
     const since = this.#byNumber.get(newest)?.sinceMs ?? facts.nowMs;
-    if (facts.nowMs - since < patienceMs) return undefined;
+    if (facts.nowMs - since < boundMs) return undefined;
     for (const { name, life } of facts.nodes) {
       const number = primaryNumberOf(life?.standing);
-      const awake = life?.runningSinceMs !== undefined && facts.nowMs - life.runningSinceMs > patienceMs;
+      const awake = life?.runningSinceMs !== undefined && facts.nowMs - life.runningSinceMs > boundMs;
       if (awake && number > 0 && number < newest) {
         this.#reported = true;
         return `${name} still takes primary view ${number} for the present one, ${newest} has been there for ${facts.nowMs - since} ms`;
@@ -70,6 +70,6 @@ export class TwoPrimaries implements Checker {
   }
 }
 
-function primaryNumberOf(standing: QuorumState | undefined): number {
-  return standing?.primary && standing.established ? standing.primaryNumber : 0;
+function primaryNumberOf(quorumState: QuorumState | undefined): number {
+  return quorumState?.primary && quorumState.established ? quorumState.primaryNumber : 0;
 }

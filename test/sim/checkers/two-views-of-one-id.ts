@@ -4,7 +4,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { compareViewIds, type View } from "../../../runtime/kernel/membership/view.ts";
 import type { Checker, Observation } from "../observations.ts";
-import { viewName, viewText } from "../trace-lines.ts";
+import { formatView, viewName } from "../trace-lines.ts";
 
 export class TwoViewsOfOneId implements Checker {
   readonly name = "two-views-of-one-id";
@@ -20,16 +20,16 @@ export class TwoViewsOfOneId implements Checker {
     const known = this.#views.get(id);
     if (known === undefined) this.#views.set(id, { text, view });
     else if (known.text !== text && !isDeepStrictEqual(known.view, view)) {
-      return `${node.name} installs ${viewText(view)}; another node has it as ${viewText(known.view)}`;
+      return `${node.name} installs ${formatView(view)}; another node has it as ${formatView(known.view)}`;
     }
     if (!view.members.some((member) => member.id === node.id && member.incarnation === incarnation)) {
-      return `${node.name}.${incarnation} installs a view that it is not in: ${viewText(view)}`;
+      return `${node.name}.${incarnation} installs a view that it is not in: ${formatView(view)}`;
     }
-    const life = `${node.id}.${incarnation}`;
-    const before = this.#latest.get(life);
-    this.#latest.set(life, view);
+    const incarnationKey = `${node.id}.${incarnation}`;
+    const before = this.#latest.get(incarnationKey);
+    this.#latest.set(incarnationKey, view);
     if (before !== undefined && compareViewIds(view.id, before.id) <= 0) {
-      return `${node.name} installs view ${viewText(view)} after ${viewText(before)}`;
+      return `${node.name} installs view ${formatView(view)} after ${formatView(before)}`;
     }
     return undefined;
   }

@@ -10,14 +10,14 @@ export function membersMissing(facts: Facts): string | undefined {
   let digest: number | undefined;
   for (const { name, power, life } of facts.members) {
     if (power === "off") return `${name} is off`;
-    const standing = life?.standing;
-    if (life?.cib === undefined || standing === undefined) return `${name} has no standing`;
+    const quorumState = life?.standing;
+    if (life?.cib === undefined || quorumState === undefined) return `${name} has no standing`;
     if (life.isAskedToStop === true) return `${name} was asked to stop, and runs on`;
-    if (!standing.established) return `${name}: the view is not established`;
-    if (!standing.primary) return `${name}: the view is not primary: ${standing.reason}`;
-    if (standing.view.members.length !== facts.members.length)
-      return `${name} sees ${standing.view.members.length} nodes`;
-    const id = viewName(standing.view);
+    if (!quorumState.established) return `${name}: the view is not established`;
+    if (!quorumState.primary) return `${name}: the view is not primary: ${quorumState.reason}`;
+    if (quorumState.view.members.length !== facts.members.length)
+      return `${name} sees ${quorumState.view.members.length} nodes`;
+    const id = viewName(quorumState.view);
     const own = digestOf(life.cib);
     if ((viewId ?? id) !== id) return `${name} is in another view`;
     if ((digest ?? own) !== own) return `${name} has another CIB`;

@@ -13,8 +13,8 @@ export function workMissing(facts: Facts): string | undefined {
   const cib = facts.members[0]?.life?.cib;
   if (cib === undefined) return "there is no CIB";
   // Planning is expensive, and useless for a document that is about to change. So plan only at the second check.
-  if (!looked.has(cib)) {
-    looked.add(cib);
+  if (!checkedDocuments.has(cib)) {
+    checkedDocuments.add(cib);
     return "the CIB has just changed";
   }
   const plan = planOf(cib, facts.nowMs);
@@ -45,7 +45,7 @@ interface Plan {
 }
 
 /** Documents seen by an earlier check. */
-const looked = new WeakSet<Element>();
+const checkedDocuments = new WeakSet<Element>();
 const plans = new WeakMap<Element, Plan>();
 
 function planOf(cib: Element, nowMs: number): Plan {

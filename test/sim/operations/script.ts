@@ -15,15 +15,15 @@ export type Operation = (world: World, random: Random) => Script;
 
 const POLL_MS = 200;
 /** Operators wait this long for anything, and then continue or give up. */
-const PATIENCE_MS = 20_000;
+const WAIT_MS = 20_000;
 /** Without faults there is no reason to give up. */
-const CALM_PATIENCE_MS = 120_000;
+const FAULT_FREE_WAIT_MS = 120_000;
 /** Attempts of a refused change, each from the newest configuration. */
 const MAX_TRIES = 8;
 
 /** Waits for a condition; false on timeout. */
 export function* until(world: World, isSo: () => boolean): Script {
-  const deadlineMs = world.nowMs + (world.dials.calm ? CALM_PATIENCE_MS : PATIENCE_MS);
+  const deadlineMs = world.nowMs + (world.dials.calm ? FAULT_FREE_WAIT_MS : WAIT_MS);
   while (!isSo()) {
     if (world.nowMs >= deadlineMs) return false;
     yield POLL_MS;

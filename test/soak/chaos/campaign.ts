@@ -7,28 +7,28 @@ import { setTimeout as wait } from "node:timers/promises";
 import type { NodeReport } from "../../../runtime/cli/demo/watch.ts";
 import { EXIT } from "../../../runtime/os/errors.ts";
 import { makeNetworks } from "../../process/networks.ts";
-import { settleInCapsule } from "./capsule.ts";
+import { initCapsule } from "./capsule.ts";
 import { Ledger, Writer } from "./changes.ts";
-import { type CampaignOptions, STORY } from "./chaos.ts";
+import { type CampaignOptions, TIMELINE_FILE } from "./chaos.ts";
 import { configure, prepareNodes, waitWhile, whyNotTogether } from "./cluster.ts";
 import { busyLoops, Faults } from "./faults.ts";
 import { Machine } from "./machine.ts";
 import { describeFault, planRound } from "./plan.ts";
 import { PowerSwitch } from "./power-switch.ts";
 import { configuration, Services } from "./services.ts";
-import { epochMs, Story } from "./story.ts";
+import { epochMs, Timeline } from "./story.ts";
 
 const ROUND_MS = 60_000;
 /** The cluster must have recovered this long after the last fault. */
-const WHOLE_MS = 60_000;
-const LOOK_MS = 100;
+const RECOVERY_MS = 60_000;
+const POLL_MS = 100;
 /** Span of the timeline that is printed after a violation. */
-const STORY_MS = 150_000;
+const TIMELINE_MS = 150_000;
 const FOUND_CODE = 1;
 /** Shell convention for a process terminated by SIGINT. */
 const INTERRUPTED_CODE = 130;
 /** Length of the log tail that is inspected after a node exits. */
-const LAST_WORDS = 2_000;
+const LOG_TAIL_LENGTH = 2_000;
 
 /** Exit codes that only a bug explains: an assertion, or a runtime crash (128 plus the signal). */
 const BUGS: ReadonlySet<number> = new Set([EXIT.bug, 132, 133, 134, 135, 136, 139]);
@@ -37,7 +37,7 @@ const UNCAUGHT = /^ {4}at .+:\d+:\d+\)?$/m;
 
 class Campaign {
   readonly #options: CampaignOptions;
-  readonly #story = new Story((text) => process.stdout.write(`${text}\n`));
+  readonly #timeline = new Timeline((text) => process.stdout.write(`${text}\n`));
   readonly #machines: readonly Machine[];
   readonly #services: Services;
   readonly #power: PowerSwitch;
@@ -56,17 +56,17 @@ class Campaign {
 
   constructor(options: CampaignOptions) {
     this.#options = options;
-    const { folder, program, nodes } = options;
+    const { folder: directory, program, nodes } = options;
     const networks = makeNetworks(nodes);
     const watch = { ended: (machine: Machine, code: number) => this.#nodeEnded(machine, code) };
     const ids = Array.from({ length: nodes }, (_, at) => at + 1);
-    this.#machines = ids.map((id) => new Machine({ id, folder, enter: networks.enter(id), program, watch }));
-    this.#services = new Services(join(folder, "services"), this.#machines);
-    const switchFolder = join(folder, "power");
-    const story = this.#story;
+    this.#machines = ids.map((id) => new Machine({ id, folder: directory, enter: networks.enter(id), program, watch }));
+    this.#services = new Services(join(directory, "services"), this.#machines);
+    const switchFolder = join(directory, "power");
+    const timeline = this.#timeline;
     const machines = this.#machines;
-    this.#power = new PowerSwitch({ folder: switchFolder, machines, story, lies: options.lyingFence });
-    this.#faults = new Faults({ machines, networks, power: this.#power, services: this.#services, story });
+    this.#power = new PowerSwitch({ folder: switchFolder, machines, story: timeline, lies: options.lyingFence });
+    this.#faults = new Faults({ machines, networks, power: this.#power, services: this.#services, story: timeline });
     const onLoss = (text: string): void => this.found(text);
     this.#writers = machines.map((_, at) => {
       return new Writer({ machines: [...machines.slice(at), ...machines.slice(0, at)], ledger: this.#ledger, onLoss });
@@ -77,7 +77,7 @@ class Campaign {
   found(text: string): void {
     if (this.#found !== undefined) return;
     this.#found = text;
-    this.#story.tell(`FOUND: ${text}`);
+    this.#timeline.tell(`FOUND: ${text}`);
     this.#onFound();
   }
 
@@ -94,36 +94,39 @@ class Campaign {
     await this.#begin();
     for (const writer of this.#writers) void writer.run().catch((error) => this.found(`the client failed: ${error}`));
     void this.#watchServices();
-    await this.#becomesWhole();
+    await this.#waitForRecovery();
     const endMs = performance.now() + minutes * 60_000;
     for (let round = firstRound; performance.now() < endMs && this.#found === undefined; round += 1) {
       const lengthMs = Math.min(ROUND_MS, endMs - performance.now());
-      this.#story.tell(`round ${round}`);
+      this.#timeline.tell(`round ${round}`);
       const faults = planRound({ seed, round, machines: nodes, lengthMs, kinds });
       await Promise.all(
         faults.map(async (fault) => {
           await wait(fault.atMs);
           if (this.#found !== undefined) return;
           this.#made += 1;
-          this.#story.tell(describeFault(fault));
+          this.#timeline.tell(describeFault(fault));
           await this.#faults.make(fault);
         }),
       );
       await this.#faults.heal();
-      await this.#becomesWhole();
+      await this.#waitForRecovery();
     }
   }
 
   /** Shuts everything down. After a violation, keeps the evidence and prints the last minutes. Returns the exit code. */
   async close(): Promise<number> {
     for (const writer of this.#writers) writer.stop();
-    const { folder, minutes, nodes, seed, loops, keep } = this.#options;
+    const { folder: directory, minutes, nodes, seed, loops, keep } = this.#options;
     const logs = this.#machines.map(({ name, logPath: path }) => ({ name, path }));
-    const last = this.#found === undefined ? [] : this.#story.last(STORY_MS, logs);
+    const last = this.#found === undefined ? [] : this.#timeline.last(TIMELINE_MS, logs);
     await this.#power.close();
     if (this.#found !== undefined || keep) {
       for (const { disk, folder: own } of this.#machines) cpSync(disk, join(own, "store"), { recursive: true });
-      writeFileSync(join(folder, STORY), `${this.#story.last(Number.POSITIVE_INFINITY, logs).join("\n")}\n`);
+      writeFileSync(
+        join(directory, TIMELINE_FILE),
+        `${this.#timeline.last(Number.POSITIVE_INFINITY, logs).join("\n")}\n`,
+      );
     }
     if (last.length > 0) process.stdout.write(`\n${last.join("\n")}\n\n`);
     const early = this.#interrupted ? " (interrupted)" : "";
@@ -136,18 +139,18 @@ class Campaign {
   }
 
   async #begin(): Promise<void> {
-    const { folder, program, nodes } = this.#options;
-    prepareNodes(folder, program, this.#machines);
+    const { folder: directory, program, nodes } = this.#options;
+    prepareNodes(directory, program, this.#machines);
     await Promise.all(this.#machines.map((machine) => this.#power.boot(machine)));
     await this.#until("the cluster has formed", (reports) => whyNotTogether(reports, nodes));
     if (this.#found !== undefined) return;
-    await configure(this.#machines, configuration(this.#machines, this.#services, join(folder, "power")));
+    await configure(this.#machines, configuration(this.#machines, this.#services, join(directory, "power")));
   }
 
   #nodeEnded(machine: Machine, code: number): void {
-    this.#story.note("soak", `the node on ${machine.name} has ended with ${code}`);
-    const lastWords = readFileSync(machine.logPath, "utf8").slice(-LAST_WORDS);
-    if (BUGS.has(code) || (code === 1 && UNCAUGHT.test(lastWords)))
+    this.#timeline.note("soak", `the node on ${machine.name} has ended with ${code}`);
+    const logTail = readFileSync(machine.logPath, "utf8").slice(-LOG_TAIL_LENGTH);
+    if (BUGS.has(code) || (code === 1 && UNCAUGHT.test(logTail)))
       this.found(`the node on ${machine.name} has ended with ${code}, which is a bug: see its log`);
     this.#faults.nodeEnded(machine);
   }
@@ -155,15 +158,15 @@ class Campaign {
   async #watchServices(): Promise<void> {
     while (this.#found === undefined) {
       for (const { epochMs: atMs, twice, text } of this.#services.news()) {
-        this.#story.note("soak", text, atMs);
+        this.#timeline.note("soak", text, atMs);
         if (twice) this.found(text);
       }
-      await wait(LOOK_MS);
+      await wait(POLL_MS);
     }
   }
 
   /** Waits until all nodes are members, every service runs exactly once, and each client has completed a new change. */
-  async #becomesWhole(): Promise<void> {
+  async #waitForRecovery(): Promise<void> {
     const beganMs = epochMs();
     const before = this.#writers.map((writer) => writer.done);
     const whole = await this.#until("the cluster is whole", (reports) => {
@@ -175,18 +178,18 @@ class Campaign {
       );
     });
     const seconds = (epochMs() - beganMs) / 1_000;
-    if (whole) this.#story.tell(`whole after ${seconds.toFixed(1)} s`);
+    if (whole) this.#timeline.tell(`whole after ${seconds.toFixed(1)} s`);
     this.#slowestSeconds = Math.max(this.#slowestSeconds, seconds);
   }
 
   async #until(what: string, why: (reports: readonly NodeReport[]) => string | undefined): Promise<boolean> {
-    const last = await waitWhile(this.#machines, why, WHOLE_MS, () => this.#found !== undefined);
-    if (last !== undefined) this.found(`not within ${WHOLE_MS / 1000} s: ${what}; ${last}`);
+    const last = await waitWhile(this.#machines, why, RECOVERY_MS, () => this.#found !== undefined);
+    if (last !== undefined) this.found(`not within ${RECOVERY_MS / 1000} s: ${what}; ${last}`);
     return last === undefined;
   }
 }
 
-settleInCapsule(() => campaign.interrupt());
+initCapsule(() => campaign.interrupt());
 const campaign = new Campaign(JSON.parse(process.argv[2] ?? "{}"));
 await Promise.race([campaign.run(), campaign.over]);
 process.exit(await campaign.close());

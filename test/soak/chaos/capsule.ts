@@ -5,7 +5,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 
 /** Grace period for the campaign's final output after it was asked to stop. */
-const LAST_WORDS_MS = 30_000;
+const SHUTDOWN_MS = 30_000;
 const ENTER = ["--mount", "--pid", "--fork", "--kill-child", "--mount-proc"] as const;
 
 /** The reason why a capsule is unavailable, with the remedy, or undefined. */
@@ -20,16 +20,16 @@ export function capsuleMissing(): string | undefined {
 }
 
 /** Runs a program of this project in a capsule, and returns its exit code. SIGINT and SIGTERM ask it to stop. */
-export async function runInCapsule(program: string, words: readonly string[]): Promise<number> {
+export async function runInCapsule(program: string, args: readonly string[]): Promise<number> {
   // EOF on its stdin is the stop signal, which arrives even if this process is killed.
-  const child = spawn("unshare", [...ENTER, process.execPath, "--import", "tsx", program, ...words], {
+  const child = spawn("unshare", [...ENTER, process.execPath, "--import", "tsx", program, ...args], {
     stdio: ["pipe", "inherit", "inherit"],
     detached: true,
   });
   let timer: NodeJS.Timeout | undefined;
   const end = (): void => {
     child.stdin.end();
-    timer ??= setTimeout(() => child.kill("SIGKILL"), LAST_WORDS_MS);
+    timer ??= setTimeout(() => child.kill("SIGKILL"), SHUTDOWN_MS);
   };
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, end);
   const [code] = await once(child, "exit");
@@ -39,7 +39,7 @@ export async function runInCapsule(program: string, words: readonly string[]): P
 }
 
 /** Called inside the capsule. Hides the host's named network namespaces, so that names cannot collide. Calls `onEnd` on a stop request. */
-export function settleInCapsule(onEnd: () => void): void {
+export function initCapsule(onEnd: () => void): void {
   const made = spawnSync("sh", ["-c", "mkdir -p /run/netns && mount -t tmpfs tmpfs /run/netns"], { encoding: "utf8" });
   if (made.status !== 0) throw new Error(`The networks have no place of their own: ${made.stderr}`);
   process.stdin.on("end", onEnd).resume();

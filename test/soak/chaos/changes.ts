@@ -13,7 +13,7 @@ const PAUSE_MS = 250;
 const RETRY_MS = 100;
 const ANSWER_MS = 5_000;
 /** All slots are verified once per this many changes. */
-const LOOK_EVERY = 5;
+const VERIFY_EVERY = 5;
 /** The client returns to its first machine after this many changes. */
 const HOME_EVERY = 20;
 const PLACES = 20;
@@ -21,7 +21,7 @@ const SET = { name: "cluster_property_set", id: "changes" };
 const PATH = [{ name: "configuration" }, { name: "crm_config" }, SET];
 
 /** Transient errors, after which a retry may succeed. */
-const PASSING: ReadonlySet<string> = new Set(["no-quorum", "unavailable", "stopping"]);
+const TRANSIENT: ReadonlySet<string> = new Set(["no-quorum", "unavailable", "stopping"]);
 
 /** State shared by all clients. */
 export class Ledger {
@@ -107,10 +107,10 @@ export class Writer {
         if (outcome.outcome === "done") {
           ledger.acknowledged.set(place, number);
           ledger.count += 1;
-          if (number % LOOK_EVERY === 0) await this.#look(client, before.set(place, number));
+          if (number % VERIFY_EVERY === 0) await this.#verify(client, before.set(place, number));
           return;
         }
-        if (outcome.outcome === "refused" && !PASSING.has(outcome.code))
+        if (outcome.outcome === "refused" && !TRANSIENT.has(outcome.code))
           onLoss(`change ${number} of ${this.name} was refused: ${outcome.code}: ${outcome.reason}`);
         this.#disconnect(this.#turn + 1);
       } catch (error) {
@@ -135,7 +135,7 @@ export class Writer {
   }
 
   /** Verifies that the node that has just acknowledged a change has all earlier acknowledged changes. */
-  async #look(client: Connection, before: ReadonlyMap<string, number>): Promise<void> {
+  async #verify(client: Connection, before: ReadonlyMap<string, number>): Promise<void> {
     const { ledger, onLoss } = this.#options;
     const { element } = await client.call("cib-query", { section: "configuration" }, { timeoutMs: ANSWER_MS });
     const missing = ledger.missing(element, before);

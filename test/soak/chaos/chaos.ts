@@ -31,30 +31,31 @@ export interface CampaignOptions {
 }
 
 /** A campaign leaves this file in its directory if the output is to be kept. */
-export const STORY = "story.txt";
+export const TIMELINE_FILE = "story.txt";
 
 export const CHAOS_USAGE = `chaos [--minutes N] [--nodes N] [--seed N] [--loops N] [--round FIRST] [--faults ${FAULT_KINDS.slice(0, 2).join(",")},...] [--lying-fence] [--keep]`;
 
 /** Runs the campaign. Returns true if it found no violation. */
-export async function chaos(words: readonly string[], program: string): Promise<boolean> {
+export async function chaos(args: readonly string[], program: string): Promise<boolean> {
   const missing = capsuleMissing();
-  const options = missing === undefined ? readOptions(words) : `The chaos campaign cannot run: ${missing}.`;
+  const options = missing === undefined ? readOptions(args) : `The chaos campaign cannot run: ${missing}.`;
   if (typeof options === "string") {
     process.stderr.write(`${options}\n`);
     return false;
   }
-  const folder = mkdtempSync(join(tmpdir(), "systole-chaos-"));
+  const directory = mkdtempSync(join(tmpdir(), "systole-chaos-"));
   try {
     const campaign = fileURLToPath(new URL("./campaign.ts", import.meta.url));
-    return (await runInCapsule(campaign, [JSON.stringify({ ...options, folder, program })])) === 0;
+    return (await runInCapsule(campaign, [JSON.stringify({ ...options, folder: directory, program })])) === 0;
   } finally {
-    if (existsSync(join(folder, STORY))) process.stdout.write(`Logs, stores and the whole story are in ${folder}\n`);
-    else rmSync(folder, { recursive: true, force: true });
+    if (existsSync(join(directory, TIMELINE_FILE)))
+      process.stdout.write(`Logs, stores and the whole story are in ${directory}\n`);
+    else rmSync(directory, { recursive: true, force: true });
   }
 }
 
 /** Returns the options, or an error message. */
-function readOptions(words: readonly string[]): Omit<CampaignOptions, "folder" | "program"> | string {
+function readOptions(args: readonly string[]): Omit<CampaignOptions, "folder" | "program"> | string {
   const text = { type: "string" } as const;
   const flag = { type: "boolean", default: false } as const;
   const known = {
@@ -68,7 +69,7 @@ function readOptions(words: readonly string[]): Omit<CampaignOptions, "folder" |
     keep: flag,
   };
   try {
-    const { values } = parseArgs({ args: [...words], options: known });
+    const { values } = parseArgs({ args: [...args], options: known });
     const kinds = values.faults?.split(",") ?? FAULT_KINDS;
     const unknown = kinds.find((kind) => !isFaultKind(kind));
     if (unknown !== undefined) return `There is no fault "${unknown}". Those there are: ${FAULT_KINDS.join(", ")}.`;

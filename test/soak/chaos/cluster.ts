@@ -15,14 +15,14 @@ import { LINKS } from "../../process/networks.ts";
 import type { Machine } from "./machine.ts";
 
 const PORT = 7405;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
 /** Writes what the nodes need before they can start. */
-export function prepareNodes(folder: string, program: string, machines: readonly Machine[]): void {
-  const keyFile = join(folder, "cluster.key");
+export function prepareNodes(directory: string, program: string, machines: readonly Machine[]): void {
+  const keyFile = join(directory, "cluster.key");
   createKeyFile(keyFile);
   const device = fileURLToPath(new URL("./machine-power.ts", import.meta.url));
-  const plugin = join(folder, "machine-power.mjs");
+  const plugin = join(directory, "machine-power.mjs");
   execFileSync(process.execPath, [program, "plugin", "bundle", device, plugin]);
   const nodes = machines.map(({ id, name }) => {
     return { id, name, links: LINKS.map((network) => ({ address: `${network}${id}`, port: PORT })) };
@@ -54,7 +54,7 @@ export async function waitWhile(
   const endMs = performance.now() + timeoutMs;
   let last = why(watch.reports());
   while (last !== undefined && !over() && performance.now() < endMs) {
-    await wait(LOOK_MS);
+    await wait(POLL_MS);
     last = why(watch.reports());
   }
   watch.close();

@@ -11,7 +11,7 @@ import type { Machine } from "./machine.ts";
 import type { Fault, FaultKind } from "./plan.ts";
 import type { PowerSwitch } from "./power-switch.ts";
 import type { Services } from "./services.ts";
-import type { Story } from "./story.ts";
+import type { Timeline } from "./story.ts";
 
 /** Restart delay, as under systemd with automatic restart. */
 const RESTART_MS = 1_000;
@@ -19,12 +19,12 @@ const RESTART_MS = 1_000;
 const MOVED = ["web", "mail", "files", "store"] as const;
 
 /** Dependencies for injecting faults. */
-export interface Ground {
+export interface FaultDeps {
   readonly machines: readonly Machine[];
   readonly networks: Networks;
   readonly power: PowerSwitch;
   readonly services: Services;
-  readonly story: Story;
+  readonly story: Timeline;
 }
 
 /** Starts CPU hogs, each in its own session, because the kernel shares CPU time between sessions. */
@@ -34,14 +34,14 @@ export function busyLoops(count: number): ChildProcess[] {
 }
 
 export class Faults {
-  readonly #ground: Ground;
+  readonly #deps: FaultDeps;
   /** The packet losses of each network fault, by machine. */
   readonly #losses = new Map<Fault, ReadonlyMap<number, readonly Loss[]>>();
   /** When to restart a machine's node after its next exit. */
   readonly #restartMs = new Map<Machine, number>();
 
-  constructor(ground: Ground) {
-    this.#ground = ground;
+  constructor(deps: FaultDeps) {
+    this.#deps = deps;
   }
 
   /** Restarts a node whose process has exited, as an init system would. */
@@ -53,7 +53,7 @@ export class Faults {
 
   /** Injects a fault, and resolves when it is over. */
   async make(fault: Fault): Promise<void> {
-    const on = this.#ground.machines.filter(({ id }) => fault.on.includes(id));
+    const on = this.#deps.machines.filter(({ id }) => fault.on.includes(id));
     const [first] = on;
     switch (fault.kind) {
       case "kill-node":
@@ -85,9 +85,9 @@ export class Faults {
         first?.fillDisk(false);
         return;
       case "no-fencing":
-        this.#ground.power.fail(true);
+        this.#deps.power.fail(true);
         await wait(fault.forMs);
-        this.#ground.power.fail(false);
+        this.#deps.power.fail(false);
         return;
       case "busy": {
         const loops = busyLoops(fault.amount);
@@ -100,7 +100,7 @@ export class Faults {
         return;
       case "kill-service":
         this.#killOne(
-          this.#ground.services.running().map(({ pid }) => pid),
+          this.#deps.services.running().map(({ pid }) => pid),
           fault.pick,
         );
         return;
@@ -114,7 +114,7 @@ export class Faults {
 
   /** Heals all faults. Recovery is left to the cluster. */
   async heal(): Promise<void> {
-    const { machines, networks, power } = this.#ground;
+    const { machines, networks, power } = this.#deps;
     this.#losses.clear();
     for (const machine of machines) {
       machine.fillDisk(false);
@@ -125,15 +125,15 @@ export class Faults {
   }
 
   async #cutPower(machine: Machine, forMs: number): Promise<void> {
-    await this.#ground.power.cut(machine);
+    await this.#deps.power.cut(machine);
     await wait(forMs);
-    await this.#ground.power.boot(machine);
+    await this.#deps.power.boot(machine);
   }
 
   #killOne(pids: readonly number[], pick: number): void {
     const pid = pids[Math.floor(pick * pids.length)];
     if (pid === undefined) return;
-    this.#ground.story.note("soak", `pid ${pid} is killed`);
+    this.#deps.story.note("soak", `pid ${pid} is killed`);
     try {
       process.kill(pid, "SIGKILL");
     } catch {
@@ -143,13 +143,13 @@ export class Faults {
 
   /** Requests a move as an operator would, through the first node that accepts the change. */
   async #move(resource: string, node: string): Promise<void> {
-    const wish = element("rsc_location", { id: `wish-${resource}`, rsc: resource, node, score: "100" });
+    const constraint = element("rsc_location", { id: `wish-${resource}`, rsc: resource, node, score: "100" });
     const parent = [{ name: "configuration" }, { name: "constraints" }];
-    for (const { socketPath, name } of this.#ground.machines) {
+    for (const { socketPath, name } of this.#deps.machines) {
       try {
         const client = await connectApi(socketPath, { timeoutMs: 500 });
-        await change(client, [{ edit: "put", parent, element: wish }], "chaos").finally(() => client.close());
-        this.#ground.story.note("soak", `${resource} is to be on ${node}, by ${name}`);
+        await change(client, [{ edit: "put", parent, element: constraint }], "chaos").finally(() => client.close());
+        this.#deps.story.note("soak", `${resource} is to be on ${node}, by ${name}`);
         return;
       } catch (error) {
         if (!(error instanceof SystoleError)) throw error;
@@ -167,7 +167,7 @@ export class Faults {
 
   /** The incoming packet losses of each machine. */
   #lossesOf(fault: Fault, kind: FaultKind): ReadonlyMap<number, readonly Loss[]> {
-    const ids = this.#ground.machines.map(({ id }) => id);
+    const ids = this.#deps.machines.map(({ id }) => id);
     const [first, second] = fault.on;
     const lost = (from: number, to: number): number => {
       const apart = fault.on.includes(from) !== fault.on.includes(to);
@@ -188,8 +188,8 @@ export class Faults {
 
   #applyLosses(): void {
     const all = [...this.#losses.values()];
-    for (const { id } of this.#ground.machines) {
-      this.#ground.networks.sieve(
+    for (const { id } of this.#deps.machines) {
+      this.#deps.networks.sieve(
         id,
         all.flatMap((losses) => losses.get(id) ?? []),
       );

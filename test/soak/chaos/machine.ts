@@ -37,7 +37,7 @@ const DISK_BYTES = 48 * 1024 * 1024;
 const BLOCK = Buffer.alloc(1024 * 1024);
 
 /** Events of a machine. */
-export interface MachineWatch {
+export interface MachineEvents {
   /** The node's process has exited or was killed (128 plus the signal), and was not restarted. */
   ended(machine: Machine, code: number): void;
 }
@@ -51,7 +51,7 @@ export interface MachineOptions {
   readonly program: string;
   /** Replaces the init process: a bash script that prints "up" once it has started. */
   readonly init?: string;
-  readonly watch: MachineWatch;
+  readonly watch: MachineEvents;
 }
 
 export class Machine {
@@ -63,7 +63,7 @@ export class Machine {
   readonly configPath: string;
   readonly logPath: string;
   readonly #options: MachineOptions;
-  #life: ChildProcess | undefined;
+  #child: ChildProcess | undefined;
   #booting: Promise<unknown> = Promise.resolve();
   /** Pids in the outer namespace; 0 while there is none. */
   #init = 0;
@@ -85,36 +85,36 @@ export class Machine {
   }
 
   get on(): boolean {
-    return this.#life !== undefined;
+    return this.#child !== undefined;
   }
 
   /** Its PID namespace, as returned by `pidNamespace`. */
   get space(): string | undefined {
-    return processSpace(this.#init);
+    return pidNamespace(this.#init);
   }
 
   /** Powers the machine on, which starts the node. */
   async boot(): Promise<void> {
-    if (this.#life !== undefined) return;
+    if (this.#child !== undefined) return;
     const { enter, program, init = NODE_INIT } = this.#options;
     const bootId = join(this.folder, "boot-id");
     writeFileSync(bootId, `${randomUUID()}\n`);
-    const words = [bootId, this.name, process.execPath, program, this.configPath, this.logPath, this.folder];
+    const args = [bootId, this.name, process.execPath, program, this.configPath, this.logPath, this.folder];
     const unshare = ["unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"];
-    const [first = "", ...more] = [...enter, ...unshare, "bash", "--norc", "-c", `${BOOT}\n${init}`, "init", ...words];
+    const [first = "", ...more] = [...enter, ...unshare, "bash", "--norc", "-c", `${BOOT}\n${init}`, "init", ...args];
     const errors = openSync(this.logPath, "a", 0o600);
     // A new session, because the kernel shares CPU time between sessions and each machine should get its own share.
-    const life = spawn(first, more, { stdio: ["pipe", "pipe", errors], detached: true });
+    const child = spawn(first, more, { stdio: ["pipe", "pipe", errors], detached: true });
     closeSync(errors);
-    this.#life = life;
-    if (life.stdin === null || life.stdout === null) throw new Error(`${this.name} has no console`);
-    life.stdin.on("error", () => {});
-    life.once("exit", () => {
-      if (this.#life === life) this.#forget();
+    this.#child = child;
+    if (child.stdin === null || child.stdout === null) throw new Error(`${this.name} has no console`);
+    child.stdin.on("error", () => {});
+    child.once("exit", () => {
+      if (this.#child === child) this.#forget();
     });
-    const lines = createInterface(life.stdout);
-    lines.on("line", (line) => this.#hear(life, line));
-    this.#booting = Promise.race([once(lines, "line"), once(life, "exit")]);
+    const lines = createInterface(child.stdout);
+    lines.on("line", (line) => this.#hear(child, line));
+    this.#booting = Promise.race([once(lines, "line"), once(child, "exit")]);
     await this.#booting;
   }
 
@@ -122,9 +122,9 @@ export class Machine {
   async cut(): Promise<void> {
     // Until the init process exists, killing its parent could leave it behind.
     await this.#booting;
-    const life = this.#life;
-    if (life === undefined) return;
-    const gone = once(life, "exit");
+    const child = this.#child;
+    if (child === undefined) return;
+    const gone = once(child, "exit");
     kill(this.#init, "SIGKILL");
     await gone;
   }
@@ -136,7 +136,7 @@ export class Machine {
 
   /** Starts the node's process, if none runs. */
   startNode(): void {
-    if (this.#node === 0) this.#life?.stdin?.write("start\n");
+    if (this.#node === 0) this.#child?.stdin?.write("start\n");
   }
 
   /** Signals only the node's own process. Its children keep running. */
@@ -153,7 +153,7 @@ export class Machine {
   processes(): number[] {
     const { space } = this;
     if (space === undefined) return [];
-    return allPids().filter((pid) => pid !== this.#init && processSpace(pid) === space);
+    return allPids().filter((pid) => pid !== this.#init && pidNamespace(pid) === space);
   }
 
   /** Fills the disk, or frees the space again. */
@@ -172,11 +172,11 @@ export class Machine {
     }
   }
 
-  #hear(life: ChildProcess, line: string): void {
+  #hear(child: ChildProcess, line: string): void {
     const [word, number] = line.split(" ");
-    if (this.#life !== life) return;
+    if (this.#child !== child) return;
     if (word === "up") {
-      this.#init = childrenOf(life.pid ?? 0)[0] ?? 0;
+      this.#init = childrenOf(child.pid ?? 0)[0] ?? 0;
       this.startNode();
     } else if (word === "started") {
       this.#node = childrenOf(this.#init).find((pid) => innerPid(pid) === number) ?? 0;
@@ -187,7 +187,7 @@ export class Machine {
   }
 
   #forget(): void {
-    this.#life = undefined;
+    this.#child = undefined;
     this.#init = 0;
     this.#node = 0;
   }
@@ -202,8 +202,8 @@ function kill(pid: number, signal: NodeJS.Signals): void {
   }
 }
 
-function freeBytes(folder: string): number {
-  const { bavail, bsize } = statfsSync(folder);
+function freeBytes(directory: string): number {
+  const { bavail, bsize } = statfsSync(directory);
   return bavail * bsize;
 }
 
@@ -230,7 +230,7 @@ export function readProc(path: string): string | undefined {
 }
 
 /** The PID namespace of a process, which identifies its machine. */
-export function processSpace(pid: number): string | undefined {
+export function pidNamespace(pid: number): string | undefined {
   try {
     return pid === 0 ? undefined : readlinkSync(`/proc/${pid}/ns/pid`);
   } catch {

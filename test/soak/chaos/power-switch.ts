@@ -4,7 +4,7 @@
 import { existsSync, type FSWatcher, mkdirSync, readFileSync, renameSync, rmSync, watch, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Machine } from "./machine.ts";
-import type { Story } from "./story.ts";
+import type { Timeline } from "./story.ts";
 
 /** Delay from power-on until the init process starts. */
 const SELF_TEST_MS = 500;
@@ -12,7 +12,7 @@ const SELF_TEST_MS = 500;
 export interface PowerSwitchOptions {
   readonly folder: string;
   readonly machines: readonly Machine[];
-  readonly story: Story;
+  readonly story: Timeline;
   /** Injected bug: reports "off" without cutting power. */
   readonly lies: boolean;
 }
@@ -33,7 +33,7 @@ export class PowerSwitch {
     this.#options = options;
     mkdirSync(options.folder, { recursive: true });
     for (const machine of options.machines) this.#show(machine, "off");
-    this.#watcher = watch(options.folder, (_, file) => this.#wish(file ?? ""));
+    this.#watcher = watch(options.folder, (_, file) => this.#request(file ?? ""));
   }
 
   /** Cuts the power of a machine. Resolves when none of its processes is left. */
@@ -69,7 +69,7 @@ export class PowerSwitch {
     await Promise.all(this.#options.machines.map((machine) => this.cut(machine)));
   }
 
-  #wish(file: string): void {
+  #request(file: string): void {
     const machine = this.#options.machines.find(({ name }) => file === `${name}.wish`);
     const path = join(this.#options.folder, file);
     if (this.#dead || machine === undefined || !existsSync(path)) return;

@@ -3,7 +3,7 @@
 
 import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { allPids, type Machine, processSpace, readProc } from "./machine.ts";
+import { allPids, type Machine, pidNamespace, readProc } from "./machine.ts";
 
 /** Services that run once in the cluster; the last two are a group. */
 export const SERVICES = ["web", "mail", "files", "db", "shop"] as const;
@@ -37,15 +37,15 @@ export class Services {
   readonly #machines: readonly Machine[];
   #read = 0;
 
-  constructor(folder: string, machines: readonly Machine[]) {
-    this.folder = folder;
+  constructor(directory: string, machines: readonly Machine[]) {
+    this.folder = directory;
     this.#machines = machines;
-    this.program = join(folder, "service");
-    mkdirSync(folder);
+    this.program = join(directory, "service");
+    mkdirSync(directory);
     writeFileSync(this.program, SERVICE);
     chmodSync(this.program, 0o755);
     // With a distinct name, a process can be found in /proc by reading only one file.
-    for (const name of [...SERVICES, EVERYWHERE]) symlinkSync("/usr/bin/sleep", join(folder, name));
+    for (const name of [...SERVICES, EVERYWHERE]) symlinkSync("/usr/bin/sleep", join(directory, name));
   }
 
   /** The services' records since the last call. */
@@ -68,7 +68,7 @@ export class Services {
     const spaces = new Map(this.#machines.map((machine) => [machine.space, machine.name]));
     return allPids().flatMap((pid) => {
       const name = readProc(`${pid}/comm`)?.trim() ?? "";
-      const machine = names.has(name) ? spaces.get(processSpace(pid)) : undefined;
+      const machine = names.has(name) ? spaces.get(pidNamespace(pid)) : undefined;
       return machine === undefined ? [] : [{ name, machine, pid }];
     });
   }

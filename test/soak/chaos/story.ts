@@ -21,7 +21,7 @@ export function epochMs(): number {
 }
 
 /** Records and prints the campaign's own entries. */
-export class Story {
+export class Timeline {
   readonly #lines: Line[] = [];
   readonly #beganMs = epochMs();
   readonly #print: (text: string) => void;

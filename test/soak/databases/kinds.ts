@@ -103,6 +103,6 @@ export const KINDS: Readonly<Record<string, Database>> = {
 
 /** A shell script that sends requests to the server at `host`. */
 export function requestScript(database: Database, host: string, requests: string): string {
-  const words = database.client(host, "admin").map((word) => `'${word}'`);
-  return `timeout 20 ${words.join(" ")} <<'END'\n${requests}\nEND`;
+  const args = database.client(host, "admin").map((word) => `'${word}'`);
+  return `timeout 20 ${args.join(" ")} <<'END'\n${requests}\nEND`;
 }

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RecipeCluster } from "../../interop/recipe.ts";
-import { type FieldNode, processesOf } from "../../process/field.ts";
+import { type ClusterNode, processesOf } from "../../process/field.ts";
 import { VIRTUAL_IP } from "./kinds.ts";
 
 const DISK_SIZE = "3g";
@@ -24,7 +24,7 @@ export interface MachineEvents {
 }
 
 export class Machine {
-  readonly node: FieldNode;
+  readonly node: ClusterNode;
   /** `stopped`: the machine is on, and its node was asked to stop. */
   state: "on" | "stopped" | "frozen" | "off" = "on";
   readonly #cluster: RecipeCluster;
@@ -37,7 +37,7 @@ export class Machine {
   #holds = 0;
   #isRetired = false;
 
-  constructor(cluster: RecipeCluster, node: FieldNode, disk: string, events: MachineEvents) {
+  constructor(cluster: RecipeCluster, node: ClusterNode, disk: string, events: MachineEvents) {
     this.#cluster = cluster;
     this.node = node;
     this.#disk = disk;

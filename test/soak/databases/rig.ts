@@ -2,7 +2,7 @@
 
 import { eventually } from "../../eventually.ts";
 import { type RecipeCluster, recipeCluster } from "../../interop/recipe.ts";
-import type { Said } from "../../process/field.ts";
+import type { CommandResult } from "../../process/field.ts";
 import type { Scope } from "../../scope.ts";
 import type { Journal } from "./journal.ts";
 import { type Database, requestScript, VIRTUAL_IP } from "./kinds.ts";
@@ -61,12 +61,12 @@ export class Rig {
   }
 
   /** Sends requests to the virtual IP. */
-  request(requests: string): Promise<Said> {
+  request(requests: string): Promise<CommandResult> {
     return this.cluster.attempt("client", requestScript(this.database, VIRTUAL_IP, requests));
   }
 
   /** Runs an operator's command on each running machine in turn. */
-  async operate(command: string): Promise<Said> {
+  async operate(command: string): Promise<CommandResult> {
     const running = this.machines.filter(({ state }) => state === "on");
     this.#commands += 1;
     const machine = running[this.#commands % running.length];

@@ -36,8 +36,8 @@ export class Session {
   }
 
   #connect(): ChildProcessByStdio<Writable, Readable, null> {
-    const [program = "", ...words] = this.#command;
-    const child = spawn(program, words, { stdio: ["pipe", "pipe", "ignore"] });
+    const [program = "", ...args] = this.#command;
+    const child = spawn(program, args, { stdio: ["pipe", "pipe", "ignore"] });
     // A broken pipe is followed by "close".
     child.stdin.on("error", () => {});
     child.on("close", () => child === this.#child && this.close());

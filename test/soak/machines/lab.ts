@@ -20,10 +20,10 @@ export function note(text: string): void {
 }
 
 /** Resolves with the program's output; rejects if it fails. */
-export function execute(program: string, words: readonly string[], input = "", cwd = PROJECT): Promise<string> {
+export function execute(program: string, args: readonly string[], input = "", cwd = PROJECT): Promise<string> {
   return new Promise((resolve, reject) => {
     const options = { cwd, timeout: COMMAND_TIMEOUT_MS, maxBuffer: MAX_OUTPUT_BYTES };
-    const child = execFile(program, words, options, (error, stdout) =>
+    const child = execFile(program, args, options, (error, stdout) =>
       error === null ? resolve(stdout.trim()) : reject(new Error(`${error.message}${stdout.slice(-2_000)}`)),
     );
     child.stdin?.on("error", () => {}).end(input);
@@ -54,8 +54,8 @@ export class Lab {
     this.directory = directory;
   }
 
-  tool(words: readonly string[], input = ""): Promise<string> {
-    return execute("env", [`MACHINES_DIR=${this.directory}`, TOOL, ...words], input);
+  tool(args: readonly string[], input = ""): Promise<string> {
+    return execute("env", [`MACHINES_DIR=${this.directory}`, TOOL, ...args], input);
   }
 
   /** Starts a program on this machine, in the guests' network. */

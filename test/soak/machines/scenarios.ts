@@ -85,8 +85,8 @@ async function install(scene: Scene): Promise<void> {
   await cluster.systole("property", "set", "stonith-watchdog-timeout", WATCHDOG_TIMEOUT);
   await cluster.systole("fence-device", "create", "watchdog", "watchdog", "--param", `disk=${WATCHDOG_DISK}`);
   for (const { id, agent, parameters } of members("disk")) {
-    const words = Object.entries(parameters).flatMap(([name, value]) => ["--param", `${name}=${value}`]);
-    await cluster.systole("resource", "create", id, agent, ...words, "--group", "site", "--yes");
+    const args = Object.entries(parameters).flatMap(([name, value]) => ["--param", `${name}=${value}`]);
+    await cluster.systole("resource", "create", id, agent, ...args, "--group", "site", "--yes");
   }
   await checks.whileWriting(async ({ active }) => {
     await checks.controlGroups(active);

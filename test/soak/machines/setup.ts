@@ -25,13 +25,13 @@ const drbdResource = ({ nodes }: Cluster) =>
 
 /** Builds the package of the checkout in `source`, or takes `ready`, and offers it with its dependencies to the guests. */
 export async function offerPackage(lab: Lab, kind: "build" | "release", source: string, ready?: string): Promise<void> {
-  const folder = join(lab.directory, "packages", kind);
-  const file = join(folder, "systole.deb");
-  mkdirSync(folder, { recursive: true });
+  const directory = join(lab.directory, "packages", kind);
+  const file = join(directory, "systole.deb");
+  mkdirSync(directory, { recursive: true });
   if (ready === undefined) {
     const version = kind === "release" ? `0.1.0~${RELEASE}` : `0.1.0+soak${Date.now()}`;
-    await execute("npm", ["run", "package", "--", "--quick", "--version", version, "--folder", folder], "", source);
-    renameSync(join(folder, `systole_${version}_amd64.deb`), file);
+    await execute("npm", ["run", "package", "--", "--quick", "--version", version, "--folder", directory], "", source);
+    renameSync(join(directory, `systole_${version}_amd64.deb`), file);
   } else copyFileSync(ready, file);
   const fields = await execute("dpkg-deb", ["--field", file, "Depends", "Recommends"]);
   const wanted = fields.replace(/^\w+:/gm, ",");

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Random } from "../../../runtime/sim/random.ts";
 import type { RecipeCluster } from "../../interop/recipe.ts";
 import { type Scope, withScope } from "../../scope.ts";
-import { settleInCapsule } from "../chaos/capsule.ts";
+import { initCapsule } from "../chaos/capsule.ts";
 import { Journal } from "../databases/journal.ts";
 import { POSTGRESQL, requestScript, VIRTUAL_IP } from "../databases/kinds.ts";
 import type { Writer } from "../databases/writer.ts";
@@ -61,7 +61,7 @@ function longestPauseMs({ acknowledged }: Writer): number {
 }
 
 async function main(plan: Plan): Promise<number> {
-  settleInCapsule(() => process.kill(process.pid, "SIGTERM"));
+  initCapsule(() => process.kill(process.pid, "SIGTERM"));
   const journal = new Journal("routine");
   journal.note(`routine, seed ${plan.seed}, logs in ${journal.directory}`);
   const figures = await withScope((scope) => run(scope, plan, journal)).catch((error: unknown) => {

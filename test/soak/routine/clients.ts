@@ -24,7 +24,7 @@ export interface Client {
 }
 
 export function startClients({ enter }: RecipeCluster): { readonly http: Client; readonly sql: Client } {
-  const session = (words: readonly string[]) => [new Session([...enter("client"), ...words], TIMEOUT_MS)];
+  const session = (args: readonly string[]) => [new Session([...enter("client"), ...args], TIMEOUT_MS)];
   const write = async (one: Session) => (await one.ask(`http://${WEB_IP}/page`, /./)) === PAGE;
   const http = new Writer({ write }, session([process.execPath, "-e", HTTP_CLIENT]), PAUSE_MS);
   const sql = new Writer(POSTGRESQL, session(POSTGRESQL.client(VIRTUAL_IP, "application")), PAUSE_MS);

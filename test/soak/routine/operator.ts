@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { eventually } from "../../eventually.ts";
 import type { RecipeCluster } from "../../interop/recipe.ts";
-import type { FieldNode } from "../../process/field.ts";
+import type { ClusterNode } from "../../process/field.ts";
 import type { Journal } from "../databases/journal.ts";
 import type { Client } from "./clients.ts";
 import { identities, settled } from "./stack.ts";
@@ -32,17 +32,17 @@ export class Operator {
     this.#identities = identities(cluster);
   }
 
-  get nodes(): readonly FieldNode[] {
+  get nodes(): readonly ClusterNode[] {
     return this.#cluster.field.nodes;
   }
 
   /** A command that has no `--plan`: it may touch nothing. */
-  run(node: FieldNode, command: string): Promise<void> {
+  run(node: ClusterNode, command: string): Promise<void> {
     return this.step(`${node.name}: ${command}`, [], () => this.#attempt(node, command));
   }
 
   /** A command that has `--plan`, `--yes` and `--wait`. */
-  async change(node: FieldNode, command: string): Promise<void> {
+  async change(node: ClusterNode, command: string): Promise<void> {
     const { actions }: { actions: readonly Planned[] } = JSON.parse(
       await this.#cluster.sh(node, `${command} --plan --json`),
     );
@@ -51,12 +51,12 @@ export class Operator {
   }
 
   /** Restarts the node with the program under test while its services keep running. */
-  upgrade(node: FieldNode): Promise<void> {
-    const { field, sh } = this.#cluster;
+  upgrade(node: ClusterNode): Promise<void> {
+    const { field: cluster, sh } = this.#cluster;
     return this.step(`${node.name}: systole stop --keep-services, and a start`, [], async () => {
       await sh(node, "systole stop --keep-services");
-      await field.ended(node);
-      field.start(node);
+      await cluster.ended(node);
+      cluster.start(node);
     });
   }
 
@@ -84,7 +84,7 @@ export class Operator {
     for (const finding of unplanned(plan, { events, replaced, clients })) this.#journal.finding(`${what}: ${finding}`);
   }
 
-  async #attempt(node: FieldNode, command: string): Promise<void> {
+  async #attempt(node: ClusterNode, command: string): Promise<void> {
     const { code, out, err } = await this.#cluster.attempt(node, command);
     if (code !== 0) this.#journal.finding(`${node.name}: ${command}: exit code ${code}: ${out}${err}`);
   }

@@ -5,11 +5,11 @@ import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { change } from "../../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { Scene } from "../../interop/filesystem-scene.ts";
+import { FilesystemFixture } from "../../interop/filesystem-scene.ts";
 import { type RecipeCluster, recipeCluster } from "../../interop/recipe.ts";
 import { unpackRelease } from "../../interop/release.ts";
 import { promotedOn } from "../../interop/replicated.ts";
-import { type Field, PROGRAM } from "../../process/field.ts";
+import { PROGRAM, type ProcessCluster } from "../../process/field.ts";
 import type { Scope } from "../../scope.ts";
 import { POSTGRESQL, requestScript, VIRTUAL_IP } from "../databases/kinds.ts";
 
@@ -54,11 +54,11 @@ ip -o -4 address show dev eth0 | sed -n 's|.* ${VIRTUAL_IP}/.*|db-ip up|p; s|.* 
 
 /** Resolves when everything runs. When the scope ends, the logs of the nodes are copied to `logDirectory`. */
 export async function startStack(scope: Scope, fromRelease: boolean, logDirectory: string): Promise<RecipeCluster> {
-  const scene = new Scene();
+  const scene = new FilesystemFixture();
   scope.after(() => scene.close());
   scene.sh(`mkdir files; echo '${PAGE}' > files/page; truncate --size 16M site.img; mkfs.ext4 -q -d files site.img`);
   const disk = scene.attach(scene.path("site.img"));
-  const install = (field: Field): string => {
+  const install = (field: ProcessCluster): string => {
     for (const node of field.nodes) copyFileSync(join(field.directory, "cluster.key"), join(node.directory, KEY_FILE));
     return fromRelease ? unpackRelease(field) : PROGRAM;
   };
@@ -83,22 +83,22 @@ export async function startStack(scope: Scope, fromRelease: boolean, logDirector
 }
 
 /** Resolves when all nodes are members, everything runs, and no transition is in progress. */
-export async function settled(field: Field): Promise<void> {
-  const witness = field.node("n1");
-  await field.together(...field.nodes);
-  await field.runs(witness, "db-ip");
-  await field.runs(witness, "web");
+export async function settled(cluster: ProcessCluster): Promise<void> {
+  const witness = cluster.node("n1");
+  await cluster.together(...cluster.nodes);
+  await cluster.runs(witness, "db-ip");
+  await cluster.runs(witness, "web");
 }
 
 /** Resolves when every standby could take over, too. In maintenance nothing renews the promotion scores. */
-export async function replicating(field: Field): Promise<void> {
-  await promotedOn(field, field.node("n1"), field.nodes.length);
+export async function replicating(cluster: ProcessCluster): Promise<void> {
+  await promotedOn(cluster, cluster.node("n1"), cluster.nodes.length);
 }
 
 /** By service: where it runs and as which process, read from the machines and not from the cluster. */
-export async function identities({ field, sh }: RecipeCluster): Promise<ReadonlyMap<string, string>> {
+export async function identities({ field: cluster, sh }: RecipeCluster): Promise<ReadonlyMap<string, string>> {
   const found = new Map<string, string>();
-  for (const node of field.nodes) {
+  for (const node of cluster.nodes) {
     for (const line of (await sh(node, IDENTITIES)).split("\n").filter(Boolean)) {
       const [service = "", identity] = line.split(/ +/);
       found.set(service, `${found.get(service) ?? ""}${node.name}:${identity} `);

@@ -6,9 +6,9 @@ import { ROLES } from "../../../runtime/api/access.ts";
 import { type AgentRequestDeps, handleAgentRequest } from "../../../runtime/api/agent-requests.ts";
 
 test("only a member of this release gets the request, and a timeout is not consent", async () => {
-  const asked: number[] = [];
+  const requested: number[] = [];
   const members = [5, 4].map((featureLevel, at) => ({ id: at + 1, featureLevel }));
-  const call = async (node: number) => void asked.push(node);
+  const call = async (node: number) => void requested.push(node);
   const parts: AgentRequestDeps = {
     host: { standing: { view: { members } }, emit: () => {}, rpc: { call } },
     config: { nodes: [1, 2, 3].map((id) => ({ id, name: `n${id}` })) },
@@ -19,6 +19,6 @@ test("only a member of this release gets the request, and a timeout is not conse
     const outcome = await handleAgentRequest(parts, request);
     codes.push(outcome.outcome === "refused" && outcome.code);
   }
-  assert.deepEqual([codes, asked], [["timeout", "node-too-old", "not-member"], [1]]);
+  assert.deepEqual([codes, requested], [["timeout", "node-too-old", "not-member"], [1]]);
   assert.equal(ROLES["agent-request"], "change");
 });

@@ -16,9 +16,9 @@ interface Fake extends SlotHolder {
 }
 
 /** Slots filled with these clients in order of arrival, and the clients evicted since. */
-function crowdOf(t: TestContext, places: number, ...given: Partial<Fake>[]) {
-  const crowd = new ClientSlots<Fake>(places);
-  t.after(() => crowd.close());
+function slotsWith(t: TestContext, capacity: number, ...given: Partial<Fake>[]) {
+  const slots = new ClientSlots<Fake>(capacity);
+  t.after(() => slots.close());
   const ended: string[] = [];
   const enter = (facts: Partial<Fake>): Fake => {
     const member: Fake = {
@@ -26,21 +26,21 @@ function crowdOf(t: TestContext, places: number, ...given: Partial<Fake>[]) {
       importance: 0,
       unfinishedBytes: 0,
       unreadBytes: 0,
-      lastActive: crowd.tick(),
+      lastActive: slots.tick(),
       ...facts,
       evict() {
         ended.push(member.name);
-        crowd.remove(member);
+        slots.remove(member);
       },
     };
-    crowd.add(member);
+    slots.add(member);
     return member;
   };
-  return { crowd, ended, enter, members: given.map(enter) };
+  return { crowd: slots, ended, enter, members: given.map(enter) };
 }
 
 test("the client with the lowest priority is evicted first, then the one idle the longest", (t) => {
-  const { ended, enter } = crowdOf(
+  const { ended, enter } = slotsWith(
     t,
     3,
     { name: "waits for an answer", importance: 3 },
@@ -52,7 +52,11 @@ test("the client with the lowest priority is evicted first, then the one idle th
 });
 
 test("stalled long requests are evicted in favour of one that makes progress", (t) => {
-  const { crowd, ended, members } = crowdOf(
+  const {
+    crowd: slots,
+    ended,
+    members,
+  } = slotsWith(
     t,
     9,
     { name: "a", unfinishedBytes: 30 * MEBIBYTE },
@@ -61,15 +65,19 @@ test("stalled long requests are evicted in favour of one that makes progress", (
   );
   const [, , last] = members;
   assert.ok(last);
-  crowd.enforceMemoryLimit(last);
+  slots.enforceMemoryLimit(last);
   assert.deepEqual(ended, []);
   last.unfinishedBytes += 1;
-  crowd.enforceMemoryLimit(last);
+  slots.enforceMemoryLimit(last);
   assert.deepEqual(ended, ["a"]);
 });
 
 test("a client that stalls in sending or reading is disconnected; an active or idle one is not", (t) => {
-  const { crowd, ended, members } = crowdOf(
+  const {
+    crowd: slots,
+    ended,
+    members,
+  } = slotsWith(
     t,
     9,
     { name: "sends no more", unfinishedBytes: 10 },
@@ -78,13 +86,13 @@ test("a client that stalls in sending or reading is disconnected; an active or i
     { name: "reads on", unreadBytes: 10 },
     { name: "rests" },
   );
-  crowd.evictStalled();
+  slots.evictStalled();
   assert.deepEqual(ended, []);
   for (const member of members) {
     if (member.name === "sends on") member.unfinishedBytes += 1;
     if (member.name === "reads on") member.unreadBytes -= 1;
   }
-  crowd.evictStalled();
+  slots.evictStalled();
   assert.deepEqual(ended, ["sends no more", "reads no more"]);
 });
 

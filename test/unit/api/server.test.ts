@@ -17,7 +17,7 @@ import type { ClusterEvent } from "../../../runtime/services/messages.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-api-"));
 after(() => rmSync(directory, { recursive: true }));
-let made = 0;
+let created = 0;
 
 const event = (text: string): ClusterEvent => ({ epochMs: 1, kind: "note", code: "x", text, severity: "info" });
 
@@ -69,7 +69,7 @@ const handlers: ApiHandlers = {
 };
 
 async function serve(t: TestContext) {
-  const path = join(directory, `${++made}.sock`);
+  const path = join(directory, `${++created}.sock`);
   const events = new EventLog();
   const bugs: unknown[] = [];
   const hello = { version: "0.1.0", cluster: "c", node: "n1", pid: 1, startedEpochMs: 1 };
@@ -81,14 +81,14 @@ async function serve(t: TestContext) {
 /** A client that sends arbitrary data. */
 function raw(path: string): { readonly socket: Socket; readonly lines: () => Promise<unknown[]> } {
   const socket = connect({ path });
-  let said = "";
+  let received = "";
   socket.on("data", (bytes) => {
-    said += String(bytes);
+    received += String(bytes);
   });
   socket.on("error", () => {});
   const ended = once(socket, "close");
   const parse = (line: string): unknown => JSON.parse(line);
-  return { socket, lines: () => ended.then(() => said.trimEnd().split("\n").map(parse)) };
+  return { socket, lines: () => ended.then(() => received.trimEnd().split("\n").map(parse)) };
 }
 
 const coded = (code: ErrorCode, words: RegExp) => (error: unknown) => {
@@ -123,12 +123,12 @@ test("requests are served concurrently, and refusals keep their code and message
 test("an invalid request is refused with the error's location, and the connection stays open", async (t) => {
   const { path, bugs } = await serve(t);
   const { socket, lines } = raw(path);
-  const say = (line: unknown) => socket.write(`${JSON.stringify(line)}\n`);
-  say({ id: 1, method: "cib-change", params: { change: { ...change, edits: [{ edit: "put" }] } } });
-  say({ id: 2, method: "sttaus" });
-  say({ id: 3, method: "cib-query", params: { section: "secrets" } });
-  say({ id: 4, method: "toString", params: {} });
-  say({ id: 5, method: "plugin-list" });
+  const send = (line: unknown) => socket.write(`${JSON.stringify(line)}\n`);
+  send({ id: 1, method: "cib-change", params: { change: { ...change, edits: [{ edit: "put" }] } } });
+  send({ id: 2, method: "sttaus" });
+  send({ id: 3, method: "cib-query", params: { section: "secrets" } });
+  send({ id: 4, method: "toString", params: {} });
+  send({ id: 5, method: "plugin-list" });
   socket.end();
   const [, ...answers] = await lines();
   const text = answers.map((answer) => JSON.stringify(answer));
@@ -183,8 +183,8 @@ test("idle clients lock nobody out: a new client evicts the least active one", a
   const watching = await connectApi(path);
   await watching.subscribe(0, () => {});
   const silent = await Promise.all(Array.from({ length: 4 * API_LIMITS.clients }, () => connectApi(path)));
-  const person = await connectApi(path);
-  assert.deepEqual(await person.call("plugin-list", {}), { plugins: [] });
+  const operator = await connectApi(path);
+  assert.deepEqual(await operator.call("plugin-list", {}), { plugins: [] });
   assert.deepEqual(await watching.call("plugin-list", {}), { plugins: [] });
   const [oldest] = silent;
   assert.match(
@@ -193,18 +193,18 @@ test("idle clients lock nobody out: a new client evicts the least active one", a
   );
   working.close();
   assert.match(String(await waiting), /closed here/, "it was never displaced");
-  for (const client of [watching, person, ...silent]) client.close();
+  for (const client of [watching, operator, ...silent]) client.close();
 });
 
 test("a refused client that does not read is disconnected, and takes no slot", async (t) => {
   const { path, server } = await serve(t);
-  const deaf = connect({ path, allowHalfOpen: true });
-  deaf.on("error", () => {});
-  await once(deaf, "connect");
-  deaf.pause();
-  deaf.write("nonsense\n");
+  const stalled = connect({ path, allowHalfOpen: true });
+  stalled.on("error", () => {});
+  await once(stalled, "connect");
+  stalled.pause();
+  stalled.write("nonsense\n");
   await server.close();
-  deaf.destroy();
+  stalled.destroy();
 });
 
 test("a subscriber gets recent and all further events; change notifications are coalesced", async (t) => {
@@ -213,13 +213,13 @@ test("a subscriber gets recent and all further events; change notifications are 
   const client = await connectApi(path);
   t.after(() => client.close());
   const pushes: Push[] = [];
-  let heard: () => void = () => {};
+  let onReceived: () => void = () => {};
   const changed = new Promise<void>((resolve) => {
-    heard = resolve;
+    onReceived = resolve;
   });
   const recent = await client.subscribe(3, (push) => {
     pushes.push(push);
-    if (push.push === "changed") heard();
+    if (push.push === "changed") onReceived();
   });
   assert.deepEqual(
     recent.map(({ text }) => text),
@@ -244,14 +244,14 @@ test("a subscriber that does not read loses events, learns how many, and uses bo
   slow.pause();
   const long = "x".repeat(10_000);
   for (let i = 0; i < 1_000; i += 1) events.add(event(long));
-  let said = "";
+  let received = "";
   slow.on("data", (bytes) => {
-    said += String(bytes);
+    received += String(bytes);
   });
   slow.resume();
-  while (!said.includes('"push":"dropped"')) await once(slow, "data");
-  assert.match(said, /"push":"dropped","count":\d+/);
-  assert.ok(said.length < 4 * API_LIMITS.pushBacklogBytes);
+  while (!received.includes('"push":"dropped"')) await once(slow, "data");
+  assert.match(received, /"push":"dropped","count":\d+/);
+  assert.ok(received.length < 4 * API_LIMITS.pushBacklogBytes);
 });
 
 test("a client reports why it cannot connect", async (t) => {
@@ -272,8 +272,8 @@ test("a client reports why it cannot connect", async (t) => {
 });
 
 test("another API version is distinguished from a server that is not Systole", async (t) => {
-  const talk = async (line: string) => {
-    const path = join(directory, `${++made}.sock`);
+  const exchange = async (line: string) => {
+    const path = join(directory, `${++created}.sock`);
     const server = createServer((socket) => socket.write(`${line}\n`));
     t.after(() => server.close());
     server.listen(path);
@@ -281,8 +281,8 @@ test("another API version is distinguished from a server that is not Systole", a
     return connectApi(path, { timeoutMs: 5_000 });
   };
   const hello = { push: "hello", api: 99, version: "9.0", cluster: "c", node: "n", pid: 1, startedEpochMs: 1, more: 1 };
-  await assert.rejects(talk(JSON.stringify(hello)), coded("api-version", /9\.0.*version 99/));
-  await assert.rejects(talk("220 smtp.example ESMTP"), coded("connection-lost", /does not speak/));
+  await assert.rejects(exchange(JSON.stringify(hello)), coded("api-version", /9\.0.*version 99/));
+  await assert.rejects(exchange("220 smtp.example ESMTP"), coded("connection-lost", /does not speak/));
 });
 
 test("a stale socket is replaced; a socket in use or another kind of file is not", async (t) => {
@@ -313,7 +313,7 @@ test("a stale socket is replaced; a socket in use or another kind of file is not
 });
 
 test("an unrecognised response does not crash the client", async (t) => {
-  const path = join(directory, `${++made}.sock`);
+  const path = join(directory, `${++created}.sock`);
   const hello = { push: "hello", api: API_VERSION, version: "x", cluster: "c", node: "n", pid: 1, startedEpochMs: 1 };
   const server = createServer((socket) => {
     socket.write(`${JSON.stringify(hello)}\n`);
@@ -329,7 +329,7 @@ test("an unrecognised response does not crash the client", async (t) => {
 });
 
 test("an unexpected error is reported, and fails only its request", async (t) => {
-  const path = join(directory, `${++made}.sock`);
+  const path = join(directory, `${++created}.sock`);
   const reported: string[] = [];
   const server = await openApiServer({
     path,

@@ -3,18 +3,18 @@ import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { type Ran, systole } from "./fake-node.ts";
+import { type CommandResult, systole } from "./fake-node.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-cib-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-cib-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 function file(name: string, content: string | Uint8Array): string {
-  const path = join(folder, name);
+  const path = join(directory, name);
   writeFileSync(path, content);
   return path;
 }
 
-function verify(content: string | Uint8Array, stdin = false): Promise<Ran> {
+function verify(content: string | Uint8Array, stdin = false): Promise<CommandResult> {
   return stdin
     ? systole(["cib", "verify", "-"], { stdin: content })
     : systole(["cib", "verify", file("cib.xml", content)]);

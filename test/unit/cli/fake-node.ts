@@ -63,7 +63,7 @@ export const CIB_TEXT = `<cib validate-with="pacemaker-3.9" admin_epoch="0" epoc
 </status></cib>`;
 
 /** n1 is healthy; n2 has a full disk, clock skew and an older release; n3 does not respond. */
-const CHECKUPS = [
+const HEALTH_CHECKS = [
   { node: "n1", answer: { version: "0.1.0", findings: [], clockAheadMs: 0 } },
   {
     node: "n2",
@@ -109,7 +109,7 @@ const ALERTING: Omit<Parameters<typeof testAlert>[0], "host"> = {
 };
 
 /** The result of one command line. */
-export interface Ran {
+export interface CommandResult {
   readonly code: number;
   readonly out: string;
   readonly err: string;
@@ -129,7 +129,7 @@ export interface RunOptions {
 }
 
 /** Runs a command line in this process. */
-export async function systole(words: readonly string[], options: RunOptions = {}): Promise<Ran> {
+export async function systole(words: readonly string[], options: RunOptions = {}): Promise<CommandResult> {
   let out = "";
   let err = "";
   const interrupt = new AbortController();
@@ -235,7 +235,7 @@ export class FakeNode {
   }
 
   /** Runs a command line against this node. */
-  run(line: string, options: RunOptions = {}): Promise<Ran> {
+  run(line: string, options: RunOptions = {}): Promise<CommandResult> {
     return this.type(
       line.split(" ").filter((word) => word !== ""),
       options,
@@ -243,7 +243,7 @@ export class FakeNode {
   }
 
   /** Like `run`, with arguments that may contain spaces. */
-  type(words: readonly string[], options: RunOptions = {}): Promise<Ran> {
+  type(words: readonly string[], options: RunOptions = {}): Promise<CommandResult> {
     return systole(words, { ...options, env: { SYSTOLE_SOCKET: this.socket, ...options.env } });
   }
 
@@ -264,9 +264,9 @@ export class FakeNode {
   }
 
   get stored(): LogSnapshot {
-    const lives = [1, 2].map((id) => ({ id, incarnation: 1 }));
+    const incarnations = [1, 2].map((id) => ({ id, incarnation: 1 }));
     const numbers = { primaryNumber: 4, adoptedPrimary: 4, promisedPrimary: 4, index: this.history.length };
-    const position = { ...numbers, promisedMembers: lives, intact: true, empty: false };
+    const position = { ...numbers, promisedMembers: incarnations, intact: true, empty: false };
     return { cib: durableDocument(this.cib), position, recentRequests: [], history: this.history };
   }
 
@@ -319,7 +319,7 @@ export class FakeNode {
         return { events, silent: ["n3"] };
       },
       why: () => ({ placements: [] }),
-      checkup: () => ({ nodes: CHECKUPS }),
+      checkup: () => ({ nodes: HEALTH_CHECKS }),
       "alert-test": async ({ id }) => ({ sent: await testAlert({ host: this, ...ALERTING }, id) }),
       accounts: () => ({ nodes: [{ node: "n1", files: [{ name: "log.txt", text: "started\n" }] }, { node: "n2" }] }),
       fencing: () => fencingBoard(NODES, POWER_VIEWS),

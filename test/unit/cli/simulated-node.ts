@@ -12,7 +12,7 @@ import type { ChangeOutcome, ChangeRequest } from "../../../runtime/kernel/messa
 import { API, type ApiMethod } from "../../../runtime/protocol/control/schema.ts";
 import type { NodeInput, RequestOutcome } from "../../../runtime/services/messages.ts";
 import { Cluster, EPOCH_MS } from "../services/cluster.ts";
-import { FakeNode, type Ran, systole } from "./fake-node.ts";
+import { type CommandResult, FakeNode, systole } from "./fake-node.ts";
 
 export const SETTLE_MS = 3_000;
 
@@ -55,7 +55,7 @@ export class FaultyCluster extends Cluster {
 }
 
 /** Serves n1 of the cluster. Data that node machines lack, such as plugins and the history, comes from a FakeNode. */
-export async function serve(t: TestContext, cluster: FaultyCluster): Promise<(line: string) => Promise<Ran>> {
+export async function serve(t: TestContext, cluster: FaultyCluster): Promise<(line: string) => Promise<CommandResult>> {
   const fake = await FakeNode.start();
   const client = await connectApi(fake.socket);
   const forwarded = Object.fromEntries(
@@ -107,8 +107,8 @@ export async function serve(t: TestContext, cluster: FaultyCluster): Promise<(li
   });
   return async (line) => {
     fake.cib = cluster.cib;
-    const ran = await systole(line.split(" "), { env: { SYSTOLE_SOCKET: path } });
+    const result = await systole(line.split(" "), { env: { SYSTOLE_SOCKET: path } });
     cluster.run(SETTLE_MS);
-    return ran;
+    return result;
   };
 }

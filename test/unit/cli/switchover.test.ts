@@ -56,16 +56,16 @@ async function cluster(t: TestContext, setup: Setup = {}) {
     { name: "check", summary: "Checks" },
   ];
   node.described = [{ ...other, name: "pair", reference: "ocf:systole:pair", verbs, actions }];
-  const asked: ApiParams<"agent-request">[] = [];
+  const agentRequests: ApiParams<"agent-request">[] = [];
   node.askAgent = (request) => {
-    asked.push(request);
+    agentRequests.push(request);
     return answer;
   };
-  return { node, asked };
+  return { node, asked: agentRequests };
 }
 
 const STALE = { scores: ["100", "-INFINITY", "-INFINITY"] };
-const ASKED: readonly (readonly [command: string, setup: Setup, target: string | undefined])[] = [
+const CONSULTED: readonly (readonly [command: string, setup: Setup, target: string | undefined])[] = [
   ["standby n1", {}, "n3"],
   ["stop", {}, "n3"],
   ["resource move dbs n2 --promoted", {}, "n2"],
@@ -82,15 +82,15 @@ const ASKED: readonly (readonly [command: string, setup: Setup, target: string |
   ["resource restart dbs", {}, "n1"],
 ];
 
-for (const [command, setup, target] of ASKED) {
+for (const [command, setup, target] of CONSULTED) {
   test(`"${command}" with ${JSON.stringify(setup)} asks for the target ${target}, and a veto changes nothing`, async (t) => {
-    const { node, asked } = await cluster(t, setup);
+    const { node, asked: agentRequests } = await cluster(t, setup);
     const { code, out } = await node.run(`${command} --json`);
     assert.deepEqual([code, JSON.parse(out).error.code], [1, "vetoed"]);
     assert.match(out, /it lags.*--force/);
     const call = target === undefined ? { verb: "veto" } : { verb: "veto", target };
     assert.deepEqual(
-      asked.map((one) => [one.resource, one.node, one.call]),
+      agentRequests.map((one) => [one.resource, one.node, one.call]),
       [["db", "n1", call]],
     );
     assert.deepEqual(node.requests, []);
@@ -98,7 +98,7 @@ for (const [command, setup, target] of ASKED) {
   });
 }
 
-const NOT_ASKED: readonly (readonly [command: string, setup: Setup])[] = [
+const NOT_CONSULTED: readonly (readonly [command: string, setup: Setup])[] = [
   ["standby n1 --force", {}],
   ["stop --force", {}],
   ["stop", { hasQuorum: false }],
@@ -119,11 +119,11 @@ const NOT_ASKED: readonly (readonly [command: string, setup: Setup])[] = [
   ["stop", { scores: ["100", undefined, undefined] }],
 ];
 
-for (const [command, setup] of NOT_ASKED) {
+for (const [command, setup] of NOT_CONSULTED) {
   test(`"${command}" with ${JSON.stringify(setup)} does not ask`, async (t) => {
-    const { node, asked } = await cluster(t, setup);
+    const { node, asked: agentRequests } = await cluster(t, setup);
     const { code, err } = await node.run(command);
-    assert.deepEqual([code, asked], [0, []], err);
+    assert.deepEqual([code, agentRequests], [0, []], err);
   });
 }
 
@@ -139,7 +139,7 @@ const LATER: readonly (readonly [before: string, command: string, flag: string])
 
 for (const [before, command, flag] of LATER) {
   test(`"${command}" is vetoed, also in its --plan, unless ${flag} is added`, async (t) => {
-    const { node, asked } = await cluster(t, { scores: ["100", "10", "200"] });
+    const { node, asked: agentRequests } = await cluster(t, { scores: ["100", "10", "200"] });
     const stdin = (await node.run("cib query")).out;
     assert.equal((await node.run(before)).code, 0);
     const planned = await node.run(`${command} --plan`, { stdin });
@@ -149,16 +149,16 @@ for (const [before, command, flag] of LATER) {
     assert.equal((await node.run(`${command} ${flag}`, { stdin })).code, 0);
     const veto = { verb: "veto", target: "n3" };
     assert.deepEqual(
-      asked.map(({ call }) => call),
+      agentRequests.map(({ call }) => call),
       [{ ...veto, isPreview: true }, veto],
     );
   });
 }
 
 test("the agent is consulted after the prompt, about the confirmed restart", async (t) => {
-  const { node, asked } = await cluster(t);
+  const { node, asked: agentRequests } = await cluster(t);
   assert.equal((await node.run("resource restart dbs", { terminal: true, answer: "no" })).code, 1);
-  assert.equal(asked.length, 0);
+  assert.equal(agentRequests.length, 0);
   assert.match((await node.run("resource restart dbs", { terminal: true, answer: "yes" })).err, /it lags/);
 });
 
@@ -194,17 +194,17 @@ test("--plan works for a read-only user, who may not call the agent", async (t) 
 });
 
 test("an action with a warning runs only after confirmation", async (t) => {
-  const { node, asked } = await cluster(t, { answer: { outcome: "done", text: "Copying." } });
+  const { node, asked: agentRequests } = await cluster(t, { answer: { outcome: "done", text: "Copying." } });
   assert.equal((await node.run("resource reinit dbs --node n2")).code, 64);
   assert.equal((await node.run("resource reinit dbs --node n2", { answer: "n3" })).code, 1);
-  assert.equal(asked.length, 0);
+  assert.equal(agentRequests.length, 0);
   const confirmed = await node.run("resource reinit dbs --node n2", { answer: "n2" });
   assert.deepEqual([confirmed.code, confirmed.out], [0, "Copying.\n"]);
   assert.match(confirmed.err, /It takes long/);
   assert.equal((await node.run("resource action db reinit --node n3 --yes")).code, 0);
   assert.equal((await node.run("resource action db check --node n1")).code, 0);
   assert.deepEqual(
-    asked.map(({ resource, node, call }) => [resource, node, call.verb === "action" && call.action]),
+    agentRequests.map(({ resource, node, call }) => [resource, node, call.verb === "action" && call.action]),
     [
       ["db", "n2", "reinit"],
       ["db", "n3", "reinit"],
@@ -214,14 +214,14 @@ test("an action with a warning runs only after confirmation", async (t) => {
 });
 
 test("an action of a clone needs its node, and a destructive one is never suggested", async (t) => {
-  const { node, asked } = await cluster(t);
+  const { node, asked: agentRequests } = await cluster(t);
   assert.equal((await node.run("resource action db check")).code, 64);
   assert.doesNotMatch((await node.run("resource action db reinfo --node n1")).err, /Did you mean/);
-  assert.equal(asked.length, 0);
+  assert.equal(agentRequests.length, 0);
 });
 
 test("actions are listed, and bad input reaches no agent", async (t) => {
-  const { node, asked } = await cluster(t);
+  const { node, asked: agentRequests } = await cluster(t);
   const { actions } = JSON.parse((await node.run("resource action dbs --json")).out);
   assert.deepEqual(actions[1], { resource: "db", name: "check", summary: "Checks" });
   for (const [words, code] of [
@@ -233,5 +233,5 @@ test("actions are listed, and bad input reaches no agent", async (t) => {
     ["db check --node n1 --timeout 2h", "invalid-duration"],
   ])
     assert.equal(JSON.parse((await node.run(`resource action ${words} --json`)).out).error.code, code, words);
-  assert.deepEqual(asked, []);
+  assert.deepEqual(agentRequests, []);
 });

@@ -31,11 +31,11 @@ const add = (xml: string) => () => plan([{ edit: "put", parent: RESOURCES, eleme
 
 function change(cluster: FaultyCluster, make: (cib: Element) => EditResult) {
   const before = cluster.cib;
-  const made = make(before);
-  assert.ok("edits" in made);
-  const edited = applyEdits(before, made.edits);
+  const result = make(before);
+  assert.ok("edits" in result);
+  const edited = applyEdits(before, result.edits);
   assert.ok(edited.ok);
-  const request = { id: `${cluster.nowMs}`, who: "test", why: "test", edits: made.edits };
+  const request = { id: `${cluster.nowMs}`, who: "test", why: "test", edits: result.edits };
   assert.equal(cluster.change(request).outcome, "done");
   return { before, after: edited.cib };
 }
@@ -173,9 +173,9 @@ test("standby fails while an unmanaged service stays on the node", () => {
 
 test("a node that has not committed the change yet gives no verdict", () => {
   const cluster = new FaultyCluster(service("web"));
-  const made = change(cluster, (cib) => stopEdits(cib, "web"));
-  const stale = new Snapshot(made.before, clusterStatus(made.before));
-  assert.equal(new Verdict(SETTLED, made, EPOCH_MS).observe(stale, 0).state, "waiting");
+  const result = change(cluster, (cib) => stopEdits(cib, "web"));
+  const stale = new Snapshot(result.before, clusterStatus(result.before));
+  assert.equal(new Verdict(SETTLED, result, EPOCH_MS).observe(stale, 0).state, "waiting");
 });
 
 for (const type of ["ping", "dummy"]) {

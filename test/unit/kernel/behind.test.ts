@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BATCH_WAIT_MS } from "../../../runtime/kernel/cib/batcher.ts";
 import type { KernelMessage } from "../../../runtime/kernel/messages.ts";
-import { PulseNet } from "../../sim/pulse-net.ts";
+import { MembershipNet } from "../../sim/pulse-net.ts";
 import { Cluster, property, sha256 } from "./cluster.ts";
 
 /** Three nodes, one of which at times receives messages as altered by `spoil`. */
@@ -74,41 +74,41 @@ test("a member that falls behind repeatedly stops, since resynchronization does 
 });
 
 test("several members ask for a new view at once, and one of them proposes it", () => {
-  for (const asking of [
+  for (const requesting of [
     [1, 3],
     [2, 3],
     [1, 2, 3],
   ]) {
     // All responses take the same time, so that no node is faster by chance.
-    const net = new PulseNet({ nodes: 3, latencyMs: [1, 1], seed: asking.length });
+    const net = new MembershipNet({ nodes: 3, latencyMs: [1, 1], seed: requesting.length });
     net.startAll();
     assert.ok(net.runUntil(() => net.agree([1, 2, 3]), 3000));
     const renewed = new Set<number>();
     net.onEvent = ({ node, effect }) => {
       if (effect.type === "view") renewed.add(node);
     };
-    for (const node of asking) net.input(node, { type: "shun", node });
+    for (const node of requesting) net.input(node, { type: "shun", node });
     assert.ok(
       net.runUntil(() => renewed.size === 3 && net.agree([1, 2, 3]), 1000),
-      `${asking.join(", ")} ask, and ${renewed.size} have a new view`,
+      `${requesting.join(", ")} ask, and ${renewed.size} have a new view`,
     );
   }
 });
 
 test("the membership worker forms a view of the same members when any of them requests it", () => {
-  for (const asking of [1, 2, 3]) {
+  for (const requesting of [1, 2, 3]) {
     for (const loss of [0, 0.3]) {
-      const net = new PulseNet({ nodes: 3, loss, seed: asking });
+      const net = new MembershipNet({ nodes: 3, loss, seed: requesting });
       net.startAll();
       assert.ok(net.runUntil(() => net.agree([1, 2, 3]), 3000));
       const views: number[][] = [];
       net.onEvent = ({ node, effect }) => {
-        if (node === asking && effect.type === "view") views.push(effect.view.members.map(({ id }) => id));
+        if (node === requesting && effect.type === "view") views.push(effect.view.members.map(({ id }) => id));
       };
-      net.input(asking, { type: "shun", node: asking });
+      net.input(requesting, { type: "shun", node: requesting });
       assert.ok(net.runUntil(() => views.length > 0 && net.agree([1, 2, 3]), 1000));
       net.run(2000);
-      assert.deepEqual(views, [[1, 2, 3]], `asked for by ${asking}, loss ${loss}`);
+      assert.deepEqual(views, [[1, 2, 3]], `asked for by ${requesting}, loss ${loss}`);
     }
   }
 });

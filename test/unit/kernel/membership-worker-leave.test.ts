@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PulseNet } from "../../sim/pulse-net.ts";
+import { MembershipNet } from "../../sim/pulse-net.ts";
 
 function leavingAfterMessage(lostFragments: number): string[] {
-  const net = new PulseNet({ nodes: 2 });
+  const net = new MembershipNet({ nodes: 2 });
   net.startAll();
   net.run(1_000);
   const before = net.events.length;

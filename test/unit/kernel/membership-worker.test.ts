@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { createMembershipWorker, type WorkerInput } from "../../../runtime/kernel/membership-worker.ts";
-import { PulseNet } from "../../sim/pulse-net.ts";
+import { MembershipNet } from "../../sim/pulse-net.ts";
 
 function text(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
@@ -11,7 +11,7 @@ function bytes(words: string): Uint8Array {
   return new TextEncoder().encode(words);
 }
 
-function delivered(net: PulseNet, node: number): string[] {
+function delivered(net: MembershipNet, node: number): string[] {
   return net.events.flatMap(({ node: at, effect }) =>
     at === node && effect.type === "deliver" ? [`${effect.from}.${effect.incarnation} ${text(effect.bytes)}`] : [],
   );
@@ -19,10 +19,10 @@ function delivered(net: PulseNet, node: number): string[] {
 
 describe("membership worker", () => {
   it("is due at once, and first installs a view of itself alone", () => {
-    const net = new PulseNet({ nodes: 2 });
-    const pulse = createMembershipWorker(net.config(1, 1));
-    assert.equal(pulse.deadlineMs(), 0);
-    const [first] = pulse.step({ type: "alive" }, 5000);
+    const net = new MembershipNet({ nodes: 2 });
+    const worker = createMembershipWorker(net.config(1, 1));
+    assert.equal(worker.deadlineMs(), 0);
+    const [first] = worker.step({ type: "alive" }, 5000);
     assert.ok(first?.type === "view");
     assert.deepEqual(
       first.view.members.map(({ id }) => id),
@@ -31,7 +31,7 @@ describe("membership worker", () => {
   });
 
   it("treats invalid settings as a bug of the caller", () => {
-    const net = new PulseNet({ nodes: 2 });
+    const net = new MembershipNet({ nodes: 2 });
     assert.throws(
       () => createMembershipWorker({ ...net.config(1, 1), heartbeatIntervalMs: 600 }),
       /two heartbeat intervals/,
@@ -40,7 +40,7 @@ describe("membership worker", () => {
   });
 
   it("messages sent by the first to install a view are delivered after the view at the others", () => {
-    const net = new PulseNet({ nodes: 3, latencyMs: [0.1, 5] });
+    const net = new MembershipNet({ nodes: 3, latencyMs: [0.1, 5] });
     net.onEvent = ({ node, effect }) => {
       if (effect.type !== "view") return;
       for (const { id } of effect.view.members) {
@@ -56,7 +56,7 @@ describe("membership worker", () => {
   });
 
   it("forms a view without a member that the kernel excludes, although it is reachable", () => {
-    const net = new PulseNet({ nodes: 3 });
+    const net = new MembershipNet({ nodes: 3 });
     net.startAll();
     net.run(1500);
     assert.ok(net.agree([1, 2, 3]));
@@ -66,7 +66,7 @@ describe("membership worker", () => {
 
   it("an excluded member is gone from the next view or the one after, whatever agreement is in progress", () => {
     for (let delayMs = 0; delayMs < 1500; delayMs += 10) {
-      const net = new PulseNet({ nodes: 4, latencyMs: [1, 200], seed: 3 });
+      const net = new MembershipNet({ nodes: 4, latencyMs: [1, 200], seed: 3 });
       for (const id of [1, 2, 3]) net.start(id);
       net.run(1500);
       net.start(4);
@@ -83,7 +83,7 @@ describe("membership worker", () => {
   });
 
   it("the main thread's first message after a hang is sent, even without an earlier sign of recovery", () => {
-    const net = new PulseNet({ nodes: 3, mainSilenceMs: 700 });
+    const net = new MembershipNet({ nodes: 3, mainSilenceMs: 700 });
     // The main thread of node 2 hangs from 1.5 s on; the others keep running.
     for (const id of net.ids) {
       for (let ms = 0; ms < (id === 2 ? 1500 : 6000); ms += 100) net.at(ms, () => net.input(id, { type: "alive" }));
@@ -101,11 +101,11 @@ describe("membership worker", () => {
   });
 
   it("a tick clears a due deadline, whatever pauses preceded it", () => {
-    const net = new PulseNet({ nodes: 2 });
-    const pulses = [createMembershipWorker(net.config(1, 1)), createMembershipWorker(net.config(2, 1))] as const;
+    const net = new MembershipNet({ nodes: 2 });
+    const workers = [createMembershipWorker(net.config(1, 1)), createMembershipWorker(net.config(2, 1))] as const;
     let nowMs = 0;
     const step = (index: number, input: WorkerInput): void => {
-      for (const effect of pulses[index]?.step(input, nowMs) ?? []) {
+      for (const effect of workers[index]?.step(input, nowMs) ?? []) {
         // Nothing that is submitted arrives, so it is sent again and again.
         if (effect.type !== "send" || effect.datagram.type === "fragment") continue;
         step(1 - index, { type: "datagram", from: index + 1, link: 0, datagram: effect.datagram });
@@ -115,15 +115,15 @@ describe("membership worker", () => {
       for (const index of [0, 1]) step(index, { type: "alive" });
       if (round % 40 === 20) step(0, { type: "submit", to: 2, bytes: bytes("lost") });
       nowMs += round % 40 === 30 ? 250 + round / 7 : 0;
-      const deadlineMs = Math.min(...pulses.map((pulse) => pulse.deadlineMs() ?? Number.POSITIVE_INFINITY));
+      const deadlineMs = Math.min(...workers.map((worker) => worker.deadlineMs() ?? Number.POSITIVE_INFINITY));
       nowMs = Math.max(nowMs, deadlineMs);
       for (const index of [0, 1]) step(index, { type: "tick" });
-      for (const pulse of pulses) assert.ok((pulse.deadlineMs() ?? 0) > nowMs, `round ${round} at ${nowMs} ms`);
+      for (const worker of workers) assert.ok((worker.deadlineMs() ?? 0) > nowMs, `round ${round} at ${nowMs} ms`);
     }
   });
 
   it("switches links when one drops messages, although the peer's heartbeats arrive on it", () => {
-    const net = new PulseNet({ nodes: 3, links: 2 });
+    const net = new MembershipNet({ nodes: 3, links: 2 });
     net.startAll();
     net.run(1500);
     assert.ok(net.agree([1, 2, 3]));
@@ -144,7 +144,7 @@ describe("membership worker", () => {
   });
 
   it("goes back to one link when nothing is lost any more", () => {
-    const net = new PulseNet({ nodes: 2, links: 2 });
+    const net = new MembershipNet({ nodes: 2, links: 2 });
     net.startAll();
     net.run(1500);
     const talk = (seconds: number): void => {
@@ -169,7 +169,7 @@ describe("membership worker", () => {
   });
 
   it("each message arrives once and in order while crashes change the view around it", () => {
-    const net = new PulseNet({ nodes: 5, loss: 0.1, duplicates: 0.1, latencyMs: [0.1, 4], seed: 7 });
+    const net = new MembershipNet({ nodes: 5, loss: 0.1, duplicates: 0.1, latencyMs: [0.1, 4], seed: 7 });
     net.startAll();
     net.run(1500);
     assert.ok(net.agree(net.ids));
@@ -188,7 +188,7 @@ describe("membership worker", () => {
   });
 
   it("a node that was paused does not deliver old messages as current", () => {
-    const net = new PulseNet({ nodes: 2 });
+    const net = new MembershipNet({ nodes: 2 });
     net.startAll();
     net.run(500);
     net.pause(2);
@@ -201,7 +201,7 @@ describe("membership worker", () => {
   });
 
   it("uses the link on which the peer is reachable", () => {
-    const net = new PulseNet({ nodes: 2, links: 2 });
+    const net = new MembershipNet({ nodes: 2, links: 2 });
     net.startAll();
     net.run(500);
     net.cut(1, 2, 0);
@@ -213,7 +213,7 @@ describe("membership worker", () => {
   });
 
   it("heartbeats go on while megabytes flow, and nobody is suspected", () => {
-    const net = new PulseNet({ nodes: 3, heartbeatIntervalMs: 50, detectionTimeoutMs: 200 });
+    const net = new MembershipNet({ nodes: 3, heartbeatIntervalMs: 50, detectionTimeoutMs: 200 });
     net.startAll();
     net.run(300);
     const whole = new Uint8Array(6_000_000).fill(7);
@@ -228,7 +228,7 @@ describe("membership worker", () => {
   });
 
   it("a reachable peer that accepts no messages leaves the view", () => {
-    const net = new PulseNet({ nodes: 3 });
+    const net = new MembershipNet({ nodes: 3 });
     net.startAll();
     net.run(500);
     net.filter = (from, to, _link, datagram) => !(datagram.type === "fragment" && from === 1 && to === 3);
@@ -238,7 +238,7 @@ describe("membership worker", () => {
   });
 
   it("is silent after it has left", () => {
-    const net = new PulseNet({ nodes: 2 });
+    const net = new MembershipNet({ nodes: 2 });
     net.startAll();
     net.run(500);
     net.input(2, { type: "leave" });

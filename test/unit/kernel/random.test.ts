@@ -16,18 +16,18 @@ const FIRST_SEED = Number(process.env["SYSTOLE_KERNEL_FIRST_SEED"] ?? 1);
 const STEPS = 1500;
 const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
 
-interface Asked {
+interface TrackedRequest {
   readonly id: string;
   asks: number;
   refusals: number;
   done: boolean;
 }
 
-class Life {
+class Scenario {
   readonly cluster: Cluster;
   readonly count: number;
   readonly random: () => number;
-  readonly asked: Asked[] = [];
+  readonly asked: TrackedRequest[] = [];
   readonly waiting: { readonly id: number; readonly view: View; readonly atMs: number }[] = [];
   readonly shown = new Map<string, string>();
   readonly digestOf = createDigest(sha256);
@@ -226,12 +226,12 @@ class Life {
         `the disk of node ${node.id} has something else`,
       );
     }
-    const made = elementAt(first.kernel.cib, OPTIONS)?.children.map((child) => child.attributes["id"]) ?? [];
+    const applied = elementAt(first.kernel.cib, OPTIONS)?.children.map((child) => child.attributes["id"]) ?? [];
     for (const { id, done, asks, refusals } of this.asked) {
-      if (done) assert.ok(made.includes(id), `${id} was acknowledged and is lost`);
-      else if (asks > 0 && asks === refusals) assert.ok(!made.includes(id), `${id} was refused and is there`);
+      if (done) assert.ok(applied.includes(id), `${id} was acknowledged and is lost`);
+      else if (asks > 0 && asks === refusals) assert.ok(!applied.includes(id), `${id} was refused and is there`);
     }
-    assert.equal(versionOf(first.kernel.cib).epoch, made.length, "some change was made twice");
+    assert.equal(versionOf(first.kernel.cib).epoch, applied.length, "some change was made twice");
   }
 }
 
@@ -239,23 +239,23 @@ test(`${SEEDS} lives of 2 to 5 kernels`, () => {
   let done = 0;
   let asked = 0;
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {
-    const life = new Life(seed);
+    const scenario = new Scenario(seed);
     try {
-      life.cluster.view([...life.cluster.nodes.keys()]);
-      life.cluster.run(20);
+      scenario.cluster.view([...scenario.cluster.nodes.keys()]);
+      scenario.cluster.run(20);
       for (let round = 0; round < 3; round += 1) {
-        life.wiped = undefined;
-        for (let i = 0; i < STEPS / 3; i += 1) life.step();
-        life.heal();
-        life.check();
+        scenario.wiped = undefined;
+        for (let i = 0; i < STEPS / 3; i += 1) scenario.step();
+        scenario.heal();
+        scenario.check();
       }
     } catch (error) {
       if (error instanceof Error)
-        error.message = `seed ${seed}: ${error.message}\n${life.cluster.trace.slice(-40).join("\n")}`;
+        error.message = `seed ${seed}: ${error.message}\n${scenario.cluster.trace.slice(-40).join("\n")}`;
       throw error;
     }
-    done += life.asked.filter((request) => request.done).length;
-    asked += life.asked.length;
+    done += scenario.asked.filter((request) => request.done).length;
+    asked += scenario.asked.length;
   }
   // The runs must be meaningful: most requests succeed.
   assert.ok(done > asked / 4, `${done} of ${asked} changes were acknowledged`);

@@ -48,10 +48,10 @@ function withHistory(featureLevel: number) {
   };
   cluster.input(3, { type: "node-state", element: ofThird("old") });
   form(1, 2, 3);
-  const told: number[] = [];
+  const receivers: number[] = [];
   cluster.onEffect = (_, effect) => {
     if (effect.type === "send" && effect.message.type === "state" && effect.message.nodeState?.children.length)
-      told.push(effect.to);
+      receivers.push(effect.to);
   };
   const history = () => statusOf(cluster.node(2).kernel.cib).children[0]?.children[0]?.attributes["text"];
   const forget = () =>
@@ -59,34 +59,34 @@ function withHistory(featureLevel: number) {
       id: "x",
       edits: [{ edit: "delete", path: [{ name: "status" }, { name: "node_state", id: "3" }, { name: "lrm" }] }],
     });
-  return { cluster, form, told, history, forget };
+  return { cluster, form, told: receivers, history, forget };
 }
 
 test("a history that is in the status is sent only to an earlier release", () => {
   for (const featureLevel of [3, 4]) {
-    const { form, told, history } = withHistory(featureLevel);
+    const { form, told: receivers, history } = withHistory(featureLevel);
     form(2, 3);
-    assert.deepEqual([told, history()], [featureLevel === 4 ? [] : [2], "old"]);
+    assert.deepEqual([receivers, history()], [featureLevel === 4 ? [] : [2], "old"]);
   }
 });
 
 test("a history with something new goes to the coordinator alone", () => {
-  const { cluster, form, told, history } = withHistory(4);
+  const { cluster, form, told: receivers, history } = withHistory(4);
   cluster.input(3, { type: "node-state", element: ofThird("new") });
   form(1, 2, 3);
-  assert.deepEqual([told, history()], [[1], "new"]);
+  assert.deepEqual([receivers, history()], [[1], "new"]);
 });
 
 test("the coordinator asks for the history when the member has missed a change of the status", () => {
-  const { form, told, history, forget } = withHistory(4);
+  const { form, told: receivers, history, forget } = withHistory(4);
   forget();
   form(1, 2, 3);
-  assert.deepEqual([told, history()], [[1], "old"]);
+  assert.deepEqual([receivers, history()], [[1], "old"]);
 });
 
 test("the coordinator asks for the history when the member was away", () => {
-  const { form, told, history } = withHistory(4);
+  const { form, told: receivers, history } = withHistory(4);
   form(1, 2);
   form(1, 2, 3);
-  assert.deepEqual([told, history()], [[1], "old"]);
+  assert.deepEqual([receivers, history()], [[1], "old"]);
 });

@@ -19,15 +19,15 @@ const words = fc.oneof(
   fc.constantFrom("constructor", "toString", "__proto__x", "PT", "P1Y", "99999999999999999999", "\u0000", "a\nb"),
   fc.string({ maxLength: 12 }),
 );
-const spoil = fc.record({
+const corruption = fc.record({
   place: fc.nat(),
   what: fc.constantFrom("drop", "repeat", "rename", "set", "unset"),
   word: words,
 });
-type Spoil = typeof spoil extends fc.Arbitrary<infer T> ? T : never;
+type Corruption = typeof corruption extends fc.Arbitrary<infer T> ? T : never;
 
 /** Corrupts the element at an index in document order. */
-function spoiled(root: Element, { place, what, word }: Spoil): Element {
+function corrupted(root: Element, { place, what, word }: Corruption): Element {
   const size = (element: Element): number => element.children.reduce((sum, child) => sum + size(child), 1);
   let left = place % size(root);
   const visit = (element: Element): Element[] => {
@@ -50,8 +50,8 @@ function change(element: Element, what: string, word: string): Element[] {
 test("corrupted documents are validated and rendered", () => {
   const options = { width: 60, colour: false, unicode: false };
   fc.assert(
-    fc.property(fc.array(spoil, { minLength: 1, maxLength: 8 }), (spoils) => {
-      const document = spoils.reduce(spoiled, CIB);
+    fc.property(fc.array(corruption, { minLength: 1, maxLength: 8 }), (spoils) => {
+      const document = spoils.reduce(corrupted, CIB);
       for (const problem of validateCib(document)) assert.ok(problem.text.length > 10 && problem.path.startsWith("/"));
       for (const line of renderStatus(clusterStatus(document), options)) assert.ok(!line.includes("\n"));
       for (const result of [startEdits(document, "web"), stopEdits(document, "desk"), moveEdits(document, "web", {})]) {

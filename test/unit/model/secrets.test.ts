@@ -21,10 +21,10 @@ const cib = parseXml(`<cib><configuration><crm_config><cluster_property_set id="
   <lrm_resource id="web"><lrm_rsc_op id="web_start_0" op-digest="d4"/></lrm_resource>
   </lrm_resources></lrm></node_state></status></cib>`);
 
-const blotterOf = (whole: Element) => createCibRedactor(childNamed(whole, "configuration") ?? whole, new Set(["pin"]));
+const redactorOf = (whole: Element) => createCibRedactor(childNamed(whole, "configuration") ?? whole, new Set(["pin"]));
 
 test("secrets are removed, with all data from which they could be guessed", () => {
-  const { shown, secrets } = blotterOf(cib);
+  const { shown, secrets } = redactorOf(cib);
   const left = shown(cib);
   const text = formatXml(left);
   assert.doesNotMatch(text, /kiwi/);
@@ -32,11 +32,11 @@ test("secrets are removed, with all data from which they could be guessed", () =
   for (const kept of ['"5s"', '"5432"', "secret:file:/etc/systole/db", "https://hooks.example.net/", '"d4"'])
     assert.ok(text.includes(kept), `${kept} is no secret`);
   assert.deepEqual(secrets, ["kiwi-1", "T1/kiwi-4"]);
-  assert.deepEqual(blotterOf(left).shown(left), left, "nothing more goes the second time");
+  assert.deepEqual(redactorOf(left).shown(left), left, "nothing more goes the second time");
 });
 
 test("later status entries are redacted too, and the configuration is not redacted again", () => {
-  const { shown } = blotterOf(cib);
+  const { shown } = redactorOf(cib);
   const first = shown(cib);
   const node = [{ name: "status" }, { name: "node_state", id: "1" }];
   const history = [...node, { name: "lrm", id: "1" }, { name: "lrm_resources" }, { name: "lrm_resource", id: "db:0" }];

@@ -38,7 +38,7 @@ function cib(states: string, meta = "", options = ""): Element {
 <constraints/></configuration><status>${states}</status></cib>`);
 }
 
-function standing(members: readonly number[], departures: readonly Departure[] = []): QuorumState {
+function quorumState(members: readonly number[], departures: readonly Departure[] = []): QuorumState {
   return {
     view: {
       id: { number: 2, proposer: 1 },
@@ -82,11 +82,11 @@ describe("nodes", () => {
 
   test("the agreed view is newer than the status section", () => {
     const both = cib(node(1, ONLINE) + node(2, ONLINE));
-    assert.deepEqual(states(both, standing([1, 2])), ["online", "online"]);
-    assert.deepEqual(states(both, standing([1])), ["online", "unclean"]);
+    assert.deepEqual(states(both, quorumState([1, 2])), ["online", "online"]);
+    assert.deepEqual(states(both, quorumState([1])), ["online", "unclean"]);
     const left = { id: 2, incarnation: 1, cause: "left" } as const;
-    assert.deepEqual(states(both, standing([1], [left])), ["online", "offline"]);
-    assert.deepEqual(states(cib(node(1, ONLINE)), standing([1, 2])), ["online", "pending"]);
+    assert.deepEqual(states(both, quorumState([1], [left])), ["online", "offline"]);
+    assert.deepEqual(states(cib(node(1, ONLINE)), quorumState([1, 2])), ["online", "pending"]);
   });
 
   test("without fencing, a lost node is assumed to be down", () => {

@@ -8,9 +8,9 @@ import { upgradeCib } from "../../../runtime/model/upgrade.ts";
 
 function upgraded(schema: string, configuration: string): string {
   const cib = parseXml(`<cib validate-with="${schema}"><configuration>${configuration}</configuration><status/></cib>`);
-  const made = childNamed(upgradeCib(cib), "configuration");
-  assert.ok(made !== undefined);
-  return made.children
+  const result = childNamed(upgradeCib(cib), "configuration");
+  assert.ok(result !== undefined);
+  return result.children
     .map((child) =>
       formatXml(child)
         .replace(/^<\?xml.*\?>\s*/, "")

@@ -124,9 +124,9 @@ test("names of Object.prototype members are ordinary names", () => {
   assert.deepEqual(found, ["unknown-attribute", "unknown-attribute", "unknown-element"]);
 });
 
-for (const folder of ["cts", "mut"]) {
-  const path = join(REFERENCE_CASES, folder);
-  test(`no CIB of the reference cases is refused without cause (${folder})`, { skip: skipReferenceCases }, () => {
+for (const directory of ["cts", "mut"]) {
+  const path = join(REFERENCE_CASES, directory);
+  test(`no CIB of the reference cases is refused without cause (${directory})`, { skip: skipReferenceCases }, () => {
     const refused: string[] = [];
     for (const file of readdirSync(path).filter((name) => name.endsWith(".xml"))) {
       const problems = validateCib(parseXml(readFileSync(join(path, file), "utf8")));
@@ -144,34 +144,34 @@ for (const folder of ["cts", "mut"]) {
 describe("dates in rules", () => {
   const dated = (attributes: string, inner = ""): string =>
     `<rsc_location id="l" rsc="power"><rule id="r" score="1"><date_expression id="e" ${attributes}>${inner}</date_expression></rule></rsc_location>`;
-  const said = (attributes: string, inner = ""): string[] =>
+  const messages = (attributes: string, inner = ""): string[] =>
     validateConfiguration(
       configuration(`<resources>${POWER}</resources><constraints>${dated(attributes, inner)}</constraints>`),
     ).map(({ severity, text }) => `${severity}: ${text}`);
 
   test("an unparsable date is an error that names the value", () => {
-    const hours = said('operation="date_spec"', '<date_spec id="s" hours="9-17,20"/>');
+    const hours = messages('operation="date_spec"', '<date_spec id="s" hours="9-17,20"/>');
     assert.match(hours.join(), /^error: hours="9-17,20" is not a number or a range/);
-    const weekday = said('operation="date_spec"', '<date_spec id="s" weekdays="Sat"/>');
+    const weekday = messages('operation="date_spec"', '<date_spec id="s" weekdays="Sat"/>');
     assert.match(weekday.join(), /^error: weekdays="Sat" is not a day .* 1 is Monday/);
     assert.match(
-      said('operation="gt" start="2026-02-30"').join(),
+      messages('operation="gt" start="2026-02-30"').join(),
       /^error: start="2026-02-30" is not a date that exists/,
     );
     assert.match(
-      said('operation="in_range" start="2026-02-03"', '<duration id="d" hours="two"/>').join(),
+      messages('operation="in_range" start="2026-02-03"', '<duration id="d" hours="two"/>').join(),
       /^error: hours="two"/,
     );
   });
 
   test("a range across midnight never holds, which is reported", () => {
-    const night = said('operation="date_spec"', '<date_spec id="s" hours="22-6"/>');
+    const night = messages('operation="date_spec"', '<date_spec id="s" hours="22-6"/>');
     assert.match(night.join(), /^warning: hours="22-6" ends before it begins/);
   });
 
   test("valid dates are accepted", () => {
     for (const hours of ["9", "9-17", "9-", "-17"]) {
-      assert.deepEqual(said('operation="date_spec"', `<date_spec id="s" hours="${hours}" weekdays="1-5"/>`), []);
+      assert.deepEqual(messages('operation="date_spec"', `<date_spec id="s" hours="${hours}" weekdays="1-5"/>`), []);
     }
     for (const start of [
       "2026-11-22",
@@ -181,7 +181,7 @@ describe("dates in rules", () => {
       "2026-11-22 08:00:00Z",
       "2026-11-22T08:00+02:00",
     ]) {
-      assert.deepEqual(said(`operation="gt" start="${start}"`), [], start);
+      assert.deepEqual(messages(`operation="gt" start="${start}"`), [], start);
     }
   });
 });

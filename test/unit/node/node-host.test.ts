@@ -36,7 +36,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
   const lines: string[] = [];
   const ends: { code: number; text: string }[] = [];
   let events: NetworkListener = { message: () => {}, died: () => {} };
-  const pulse: NetworkLink = {
+  const networkLink: NetworkLink = {
     links: 1,
     takesPeers: true,
     announce: () => undefined,
@@ -114,7 +114,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
       isCrowded: false,
       pendingAttribute: () => undefined,
     },
-    network: pulse,
+    network: networkLink,
     store: {
       initial: { ...initial, position: { ...position, intact: false, empty: true } },
       persist: (records) =>

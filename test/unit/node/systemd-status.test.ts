@@ -6,7 +6,7 @@ import type { QuorumState } from "../../../runtime/kernel/messages.ts";
 import { EventLog } from "../../../runtime/node/events/event-log.ts";
 import { SystemdStatus, statusLine } from "../../../runtime/node/systemd-status.ts";
 
-const standing = (members: number, quorate: boolean, primary = quorate): QuorumState => ({
+const quorumState = (members: number, quorate: boolean, primary = quorate): QuorumState => ({
   view: {
     id: { number: 1, proposer: 1 },
     members: Array.from({ length: members }, (_, index) => ({
@@ -34,13 +34,13 @@ const settled = () => new Promise((resolve) => setImmediate(resolve));
 
 function begin(t: TestContext, watchdogMs?: number) {
   t.mock.timers.enable({ apis: ["setInterval"] });
-  const told: string[] = [];
-  const world = { standing: standing(3, true), stopping: false, events: new EventLog(), arrives: true, pulse: true };
+  const notified: string[] = [];
+  const world = { standing: quorumState(3, true), stopping: false, events: new EventLog(), arrives: true, pulse: true };
   const report = new SystemdStatus({
     manager: {
       watchdogMs,
       notify: async (lines) => {
-        if (world.arrives) told.push(lines.join(" "));
+        if (world.arrives) notified.push(lines.join(" "));
         return world.arrives;
       },
     },
@@ -52,7 +52,7 @@ function begin(t: TestContext, watchdogMs?: number) {
   t.after(() => report.close());
   const since = async (): Promise<string[]> => {
     await settled();
-    return told.splice(0);
+    return notified.splice(0);
   };
   const turn = (ms: number) => t.mock.timers.tick(ms);
   return { world, report, since, turn };
@@ -64,7 +64,7 @@ test("each state is sent once, and retried on failure", async (t) => {
   world.events.changed();
   turn(60_000);
   assert.deepEqual(await since(), []);
-  world.standing = standing(1, false);
+  world.standing = quorumState(1, false);
   world.arrives = false;
   world.events.changed();
   assert.deepEqual(await since(), []);
@@ -98,5 +98,5 @@ test("a longer watchdog timeout is kept", async (t) => {
 test("the status line shows the node's state", () => {
   const line = (of: QuorumState | undefined) => statusLine({ standing: of, stopping: false }, 3);
   assert.equal(line(undefined), "joining the cluster");
-  assert.equal(line(standing(2, true, false)), "member, 2 of 3 nodes, quorum, joining");
+  assert.equal(line(quorumState(2, true, false)), "member, 2 of 3 nodes, quorum, joining");
 });

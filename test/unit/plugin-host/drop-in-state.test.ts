@@ -5,11 +5,11 @@ import { test } from "node:test";
 import { stateOf } from "../../../runtime/plugin-host/drop-ins/state.ts";
 
 const manifest = { kind: "fence-device", name: "switch", summary: "" } as const;
-const examined = { manifest, bytes: new Uint8Array(), signatures: [], sha512: "new", source: "switch.ts (drop-in 1)" };
+const inspected = { manifest, bytes: new Uint8Array(), signatures: [], sha512: "new", source: "switch.ts (drop-in 1)" };
 
 function stateBeside(source: string, sha512: string): string {
   const current = { sha512, source, api: 1, permissions: {}, grants: {} };
-  return stateOf("switch.ts", examined, { ...manifest, current }).state;
+  return stateOf("switch.ts", inspected, { ...manifest, current }).state;
 }
 
 test("an upgrade of Systole changes the bytes of a drop-in, and needs no new approval", () => {

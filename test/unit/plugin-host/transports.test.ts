@@ -10,8 +10,8 @@ import { after, test } from "node:test";
 import { systemCode } from "../../../runtime/os/errors.ts";
 import { openTransport } from "../../../runtime/plugin-host/transports.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-transports-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-transports-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 /** Ports that were free a moment ago. */
 async function freeAddresses(count: number): Promise<string[]> {
@@ -41,8 +41,8 @@ function options(
     peers: nodes.filter(({ id }) => id !== self),
     sink: { datagram: receive, view: () => undefined },
     plugins: [],
-    pluginsBase: folder,
-    stateDirectory: folder,
+    pluginsBase: directory,
+    stateDirectory: directory,
     log: () => undefined,
     signal: new AbortController().signal,
   };

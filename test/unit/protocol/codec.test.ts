@@ -22,7 +22,7 @@ const plain = <Shape extends object>(shape: { [Key in keyof Shape]: fc.Arbitrary
 
 const nodeId = fc.integer({ min: 1, max: 2 ** 31 - 1 });
 const counter = fc.maxSafeNat();
-const life = plain({ id: nodeId, incarnation: counter });
+const member = plain({ id: nodeId, incarnation: counter });
 const viewId = plain({ number: counter, proposer: nodeId });
 const chain = { primaryNumber: counter, seniority: counter };
 const departure = plain({
@@ -41,12 +41,12 @@ const anyDatagram: fc.Arbitrary<Datagram> = fc.oneof(
     type: fc.constant("heartbeat" as const),
     incarnation: counter,
     sequence: counter,
-    heard: fc.array(life),
+    heard: fc.array(member),
     view: viewId,
     promised: counter,
     featureLevel: counter,
   }),
-  plain({ type: fc.constant("propose" as const), incarnation: counter, id: viewId, members: fc.array(life) }),
+  plain({ type: fc.constant("propose" as const), incarnation: counter, id: viewId, members: fc.array(member) }),
   plain({
     type: fc.constant("accept" as const),
     incarnation: counter,

@@ -8,12 +8,12 @@ import { missingPermission } from "../../../sdk/testing/conformance/permitted.ts
 
 /** The manifest line that the kit reports as missing; undefined if it allows the call. */
 function missing(permissions: Permissions, name: string, ...args: unknown[]): string | undefined {
-  const said = missingPermission({ name, args, trace: new Error(name) }, permissions, {
+  const message = missingPermission({ name, args, trace: new Error(name) }, permissions, {
     host: "2001:db8::1",
     port: 80,
     odd: "/a/*",
   });
-  return said && (/permissions: \{ (.*) \}$/.exec(said)?.[1] ?? said);
+  return message && (/permissions: \{ (.*) \}$/.exec(message)?.[1] ?? message);
 }
 
 test("no kind of permission grants another", () => {

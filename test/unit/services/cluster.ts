@@ -33,7 +33,7 @@ export const DEVICE_MS = 10;
 export const ALERT_MS = 20;
 export const PERSIST_MS = 1;
 /** A node that stays reachable for this long after its fence counts as alive. */
-export const HEARD_MS = 500;
+export const ALIVE_AFTER_MS = 500;
 
 const md5Hex = (text: string): string => createHash("md5").update(text).digest("hex");
 const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
@@ -356,16 +356,16 @@ export class Cluster {
   /** Like the membership worker, reports silent at once, alive after a while, or alive later. */
   #watch(by: FakeNode, id: NodeId, incarnation: number): void {
     const watched = this.node(id);
-    const tell = (heard: boolean) => this.input(by.id, { type: "watched", node: id, incarnation, heard });
-    const isHeard = () => watched.up && watched.incarnation === incarnation;
-    const look = () => {
-      if (isHeard()) tell(true);
-      else if (watched.incarnation === incarnation) this.after(HEARD_MS, look);
+    const report = (heard: boolean) => this.input(by.id, { type: "watched", node: id, incarnation, heard });
+    const isReachable = () => watched.up && watched.incarnation === incarnation;
+    const poll = () => {
+      if (isReachable()) report(true);
+      else if (watched.incarnation === incarnation) this.after(ALIVE_AFTER_MS, poll);
     };
-    if (isHeard()) this.after(HEARD_MS, () => (isHeard() ? tell(true) : tell(false)));
+    if (isReachable()) this.after(ALIVE_AFTER_MS, () => (isReachable() ? report(true) : report(false)));
     else {
-      this.after(0, () => tell(false));
-      this.after(HEARD_MS, look);
+      this.after(0, () => report(false));
+      this.after(ALIVE_AFTER_MS, poll);
     }
   }
 
@@ -383,8 +383,8 @@ export class Cluster {
   }
 
   #agent(node: FakeNode, call: AgentCall): AgentOutcome | "hang" {
-    const told = this.onAgentCall?.(node.name, call);
-    if (told !== undefined) return told;
+    const overridden = this.onAgentCall?.(node.name, call);
+    if (overridden !== undefined) return overridden;
     const { id } = call.resource;
     const state = node.services.get(id) ?? "stopped";
     if (call.verb === "monitor") return { outcome: "state", state };

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { CUT_OFF, nodeRecord } from "../../../runtime/model/records/node-records.ts";
-import { Cluster, HEARD_MS } from "./cluster.ts";
+import { ALIVE_AFTER_MS, Cluster } from "./cluster.ts";
 
 const SETTLE_MS = 3_000;
 
@@ -63,7 +63,7 @@ test("a node that hung and was cut off exits when it is reachable again, and run
   assert.equal(cluster.where("web").length, 2, "it runs on, without its storage");
   cluster.wake(2);
   cluster.view([1, 2, 3]);
-  cluster.run(2 * HEARD_MS + 200);
+  cluster.run(2 * ALIVE_AFTER_MS + 200);
   assert.match(cluster.node(2).exit?.text ?? "", /scsi has cut n2 off from its storage. Reboot n2/);
   assert.equal(cluster.where("web").length, 1);
   cluster.view([1, 3]);

@@ -39,7 +39,7 @@ function property(cluster: Cluster, name: string, value: string): void {
 }
 
 /** Everything that was done to web or to a node's power since. */
-function deeds(cluster: Cluster, sinceMs: number): string[] {
+function actionsSince(cluster: Cluster, sinceMs: number): string[] {
   const lines = cluster.lines.filter(({ atMs, text }) => atMs >= sinceMs && /^\w+ web on|switches|dies/.test(text));
   return lines.map(({ text }) => text);
 }
@@ -68,7 +68,7 @@ for (const fencing of [true, false]) {
     }
     property(cluster, "maintenance-mode", "false");
     cluster.run(30_000);
-    assert.deepEqual(deeds(cluster, sinceMs), []);
+    assert.deepEqual(actionsSince(cluster, sinceMs), []);
     assert.deepEqual(cluster.where("web"), ["n2"]);
     assert.match(cluster.xml(1), /web_monitor_10000/, "and it is watched again");
   });
@@ -90,7 +90,7 @@ for (const fencing of [true, false]) {
     cluster.run(5000);
     property(cluster, "maintenance-mode", "false");
     cluster.run(30_000);
-    assert.deepEqual(deeds(cluster, sinceMs), []);
+    assert.deepEqual(actionsSince(cluster, sinceMs), []);
     assert.deepEqual(cluster.where("web"), ["n2"]);
   });
 
@@ -105,7 +105,7 @@ for (const fencing of [true, false]) {
     cluster.run(30_000);
     assert.deepEqual(cluster.doubles, []);
     assert.equal(cluster.where("web").length, 1);
-    if (fencing) assert.match(deeds(cluster, sinceMs).join("\n"), /switches n2 off[\s\S]*start web on/);
+    if (fencing) assert.match(actionsSince(cluster, sinceMs).join("\n"), /switches n2 off[\s\S]*start web on/);
     else assert.notEqual(cluster.whenEvent({ code: "left-running", node: "n2" }), undefined);
   });
 }
@@ -124,7 +124,7 @@ test("a node that is away is fenced before its service starts elsewhere, also af
   property(cluster, "maintenance-mode", "false");
   cluster.run(120_000);
   assert.deepEqual(cluster.doubles, []);
-  assert.match(deeds(cluster, sinceMs).join("\n"), /switches n2 off[\s\S]*start web on/);
+  assert.match(actionsSince(cluster, sinceMs).join("\n"), /switches n2 off[\s\S]*start web on/);
 });
 
 test("a cleanup does not forget the services that an absent node has left running", () => {
@@ -159,7 +159,7 @@ test("a node that is managed again before it has left stops its services first",
   assert.match(cluster.node(1).exit?.text ?? "", /is leaving; no service runs there/);
   cluster.view([2, 3], "left");
   cluster.run(5000);
-  assert.doesNotMatch(deeds(cluster, sinceMs).join(), /switches/, "nobody is fenced");
+  assert.doesNotMatch(actionsSince(cluster, sinceMs).join(), /switches/, "nobody is fenced");
   assert.equal(cluster.where("web").length, 1);
   assert.deepEqual(cluster.doubles, []);
 });
@@ -237,7 +237,7 @@ for (const [what, path, edited] of [
       cluster.start(2);
       cluster.view(ALL);
       cluster.run(30_000);
-      assert.deepEqual(deeds(cluster, sinceMs), []);
+      assert.deepEqual(actionsSince(cluster, sinceMs), []);
     }
   });
 }

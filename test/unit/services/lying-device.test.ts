@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FORCED_STOP_MS } from "../../../runtime/services/fence-reaction.ts";
-import { Cluster, HEARD_MS } from "./cluster.ts";
+import { ALIVE_AFTER_MS, Cluster } from "./cluster.ts";
 
 const SETTLE_MS = 3_000;
 
@@ -42,7 +42,7 @@ function fence(cluster: Cluster, id: string): void {
 test("a member that is still reachable after off is not off: the next device fences it, and nothing runs twice", () => {
   const cluster = running();
   fence(cluster, "f1");
-  cluster.run(HEARD_MS - 50);
+  cluster.run(ALIVE_AFTER_MS - 50);
   assert.deepEqual(cluster.where("web"), ["n2"], "nothing is recovered before it is silent");
   cluster.run(2_000);
   const error = cluster.events.find((event) => event.severity === "error" && event.node === "n2");
@@ -83,7 +83,7 @@ test("when a hung node that counted as off resumes, an error names device and no
   const wokeMs = cluster.nowMs;
   cluster.wake(2);
   cluster.view([1, 2, 3]);
-  cluster.run(2 * HEARD_MS + 100);
+  cluster.run(2 * ALIVE_AFTER_MS + 100);
   const survived = cluster.events.find((event) => event.code === "fence-survived");
   assert.equal(survived?.severity, "error");
   assert.match(survived?.text ?? "", /bar said that n2 is off, but n2 was still sending heartbeats/);
@@ -120,6 +120,6 @@ test("fence-reaction=panic reboots the machine", () => {
   cluster.run(SETTLE_MS);
   cluster.wake(2);
   cluster.view([1, 2, 3]);
-  cluster.run(3 * HEARD_MS);
+  cluster.run(3 * ALIVE_AFTER_MS);
   assert.equal(panics, 1);
 });

@@ -17,7 +17,7 @@ const CALL: DeviceCall = {
 const OFF = { outcome: "power", power: "off" } as const;
 
 /** n2 calls devices for n1. */
-class Bench {
+class Harness {
   readonly effects: NodeEffect[] = [];
   readonly calls: RemoteCalls;
   #lastId = 100;
@@ -45,43 +45,43 @@ class Bench {
 }
 
 test("the requesting incarnation is answered under its own call number", () => {
-  const bench = new Bench();
-  bench.view(1);
-  bench.calls.begin(1, 1, CALL);
-  assert.deepEqual(bench.effects, [{ type: "plugin-call", kind: "fence-device", call: { ...CALL, id: 101 } }]);
-  assert.equal(bench.calls.ended(101, OFF), true);
-  assert.deepEqual(bench.sent, [{ to: 1, message: { type: "device-outcome", id: 7, outcome: OFF } }]);
-  assert.equal(bench.calls.ended(101, OFF), false, "a call ends once");
+  const harness = new Harness();
+  harness.view(1);
+  harness.calls.begin(1, 1, CALL);
+  assert.deepEqual(harness.effects, [{ type: "plugin-call", kind: "fence-device", call: { ...CALL, id: 101 } }]);
+  assert.equal(harness.calls.ended(101, OFF), true);
+  assert.deepEqual(harness.sent, [{ to: 1, message: { type: "device-outcome", id: 7, outcome: OFF } }]);
+  assert.equal(harness.calls.ended(101, OFF), false, "a call ends once");
 });
 
 test("the requester's next incarnation gets no response to the old call, which is aborted", () => {
-  const bench = new Bench();
-  bench.view(1);
-  bench.calls.begin(1, 1, CALL);
-  bench.view(2);
-  assert.equal(bench.effects.at(-1)?.type, "plugin-abort");
-  bench.calls.ended(101, OFF);
-  assert.deepEqual(bench.sent, []);
+  const harness = new Harness();
+  harness.view(1);
+  harness.calls.begin(1, 1, CALL);
+  harness.view(2);
+  assert.equal(harness.effects.at(-1)?.type, "plugin-abort");
+  harness.calls.ended(101, OFF);
+  assert.deepEqual(harness.sent, []);
 });
 
 test("a briefly absent requester is answered when it returns in the same incarnation, and not before", () => {
-  const bench = new Bench();
-  bench.view(1);
-  bench.calls.begin(1, 1, CALL);
-  bench.calls.begin(1, 1, { ...CALL, id: 8 });
-  bench.view();
-  bench.calls.ended(101, OFF);
-  assert.deepEqual(bench.sent, []);
-  bench.view(1);
-  bench.calls.ended(102, OFF);
-  assert.deepEqual(bench.sent, [{ to: 1, message: { type: "device-outcome", id: 8, outcome: OFF } }]);
+  const harness = new Harness();
+  harness.view(1);
+  harness.calls.begin(1, 1, CALL);
+  harness.calls.begin(1, 1, { ...CALL, id: 8 });
+  harness.view();
+  harness.calls.ended(101, OFF);
+  assert.deepEqual(harness.sent, []);
+  harness.view(1);
+  harness.calls.ended(102, OFF);
+  assert.deepEqual(harness.sent, [{ to: 1, message: { type: "device-outcome", id: 8, outcome: OFF } }]);
 });
 
 test("too many concurrent calls are refused with a message", () => {
-  const bench = new Bench();
-  bench.view(1);
-  for (let count = 0; count <= MAX_REMOTE_DEVICE_CALLS; count += 1) bench.calls.begin(1, 1, CALL);
-  assert.match(JSON.stringify(bench.sent), /256 device calls are under way on n2 already/);
+  const harness = new Harness();
+  harness.view(1);
+  for (let count = 0; count <= MAX_REMOTE_DEVICE_CALLS; count += 1) harness.calls.begin(1, 1, CALL);
+  assert.match(JSON.stringify(harness.sent), /256 device calls are under way on n2 already/);
 });
 
 test("each incarnation numbers its calls above all earlier ones, exactly, whatever the clock says", () => {
@@ -94,29 +94,31 @@ test("each incarnation numbers its calls above all earlier ones, exactly, whatev
 });
 
 test("a requester of an earlier release gets outcomes without the fields that it does not know", () => {
-  const bench = new Bench();
-  bench.view(1);
-  bench.calls.begin(1, 1, CALL);
-  bench.calls.begin(1, 1, CALL);
-  bench.calls.ended(101, { ...OFF, timing: { settleMs: 2_000, minOffMs: 5_000 } });
-  bench.calls.ended(102, { outcome: "error", reason: "no", isPermanent: true });
+  const harness = new Harness();
+  harness.view(1);
+  harness.calls.begin(1, 1, CALL);
+  harness.calls.begin(1, 1, CALL);
+  harness.calls.ended(101, { ...OFF, timing: { settleMs: 2_000, minOffMs: 5_000 } });
+  harness.calls.ended(102, { outcome: "error", reason: "no", isPermanent: true });
   const answers = [OFF, { outcome: "error", reason: "no" }].map((outcome) => ({
     type: "device-outcome",
     id: 7,
     outcome,
   }));
   assert.deepEqual(
-    bench.sent,
+    harness.sent,
     answers.map((message) => ({ to: 1, message })),
   );
 });
 
 test("only the requesting incarnation can abort a call", () => {
-  const bench = new Bench();
-  bench.view(1);
-  bench.calls.begin(1, 1, CALL);
-  bench.calls.abort(3, 1, CALL.id, "another node");
-  bench.calls.abort(1, 2, CALL.id, "another life");
-  bench.calls.abort(1, 1, CALL.id, "cancelled");
-  assert.deepEqual(bench.effects.slice(1), [{ type: "plugin-abort", kind: "fence-device", id: 101, why: "cancelled" }]);
+  const harness = new Harness();
+  harness.view(1);
+  harness.calls.begin(1, 1, CALL);
+  harness.calls.abort(3, 1, CALL.id, "another node");
+  harness.calls.abort(1, 2, CALL.id, "another life");
+  harness.calls.abort(1, 1, CALL.id, "cancelled");
+  assert.deepEqual(harness.effects.slice(1), [
+    { type: "plugin-abort", kind: "fence-device", id: 101, why: "cancelled" },
+  ]);
 });

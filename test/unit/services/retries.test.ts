@@ -41,8 +41,10 @@ test("a service that fails right after its start is restarted with backoff", () 
 
 test("a monitor whose failures are ignored is not restarted continuously", () => {
   const failed: AgentOutcome = { outcome: "state", state: "failed" };
-  const looks = callsOf(web(`on-fail="ignore"`), "monitor", ({ intervalMs }) => (intervalMs > 0 ? failed : undefined));
-  assert.ok(looks.length > 4 && looks.length < 80, `${looks.length} looks`);
+  const monitors = callsOf(web(`on-fail="ignore"`), "monitor", ({ intervalMs }) =>
+    intervalMs > 0 ? failed : undefined,
+  );
+  assert.ok(monitors.length > 4 && monitors.length < 80, `${monitors.length} looks`);
 });
 
 test("a fence that always fails keeps no node from leaving, not even the coordinator", () => {

@@ -79,13 +79,13 @@ test("everything goes down in order without a move, and days later is back where
     );
     const sinceMs = cluster.nowMs;
     stopAll(cluster, false);
-    const said = cluster.lines.filter(({ atMs }) => atMs >= sinceMs).map(({ text }) => text);
+    const logged = cluster.lines.filter(({ atMs }) => atMs >= sinceMs).map(({ text }) => text);
     assert.deepEqual(
-      said.filter((text) => /^start |switches/.test(text)),
+      logged.filter((text) => /^start |switches/.test(text)),
       [],
     );
-    const stopped = (id: string) => said.findIndex((text) => text.startsWith(`stop ${id} `));
-    assert.ok(stopped("b") < stopped("a"), said.join("\n"));
+    const stopped = (id: string) => logged.findIndex((text) => text.startsWith(`stop ${id} `));
+    assert.ok(stopped("b") < stopped("a"), logged.join("\n"));
 
     cluster.run(2 * DAY_MS);
     const onMs = cluster.nowMs;

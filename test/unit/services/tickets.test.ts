@@ -14,11 +14,11 @@ test("a resource that needs a ticket runs while the ticket is granted, whichever
   const cluster = new Cluster(3, `${options}<resources>${web}</resources><constraints>${ticket}</constraints>`);
   cluster.start(1, 2, 3);
   cluster.view([1, 2, 3]);
-  const ask = (by: number, wish: TicketAction): void => {
-    const made = ticketEdits(cluster.node(by).machine.cib, "paris", wish, 1_700_000_000);
+  const ask = (by: number, ticketAction: TicketAction): void => {
+    const made = ticketEdits(cluster.node(by).machine.cib, "paris", ticketAction, 1_700_000_000);
     assert.ok("edits" in made);
-    const id = `${wish} by ${by}`;
-    cluster.input(by, { type: "change", request: { id, who: "test", why: wish, edits: made.edits } });
+    const id = `${ticketAction} by ${by}`;
+    cluster.input(by, { type: "change", request: { id, who: "test", why: ticketAction, edits: made.edits } });
     cluster.run(SETTLE_MS);
     assert.equal(cluster.answers.get(id)?.outcome, "done");
   };

@@ -30,14 +30,14 @@ test("the committed expected votes count, the configured ones without them", () 
 });
 
 test("too few or invalid expected votes are refused with a message", () => {
-  const judge = createValidator(config().quorum);
-  assert.deepEqual(judge(cib("5"), cib()), []);
-  assert.deepEqual(judge(cib("3"), cib("5")), []);
-  assert.match(judge(cib("2"), cib())[0]?.text ?? "", /fewer than the 3 votes.*acceptLoss/);
-  assert.match(judge(cib("many"), cib())[0]?.text ?? "", /is "many"\. Use a whole number/);
-  assert.match(judge(cib("0"), cib())[0]?.text ?? "", /expected_votes is 0/);
-  assert.deepEqual(judge(cib("5"), cib()), []);
-  assert.match(judge(cib("6"), cib())[0]?.text ?? "", /nobody could change it back. Use at most 5/);
+  const validate = createValidator(config().quorum);
+  assert.deepEqual(validate(cib("5"), cib()), []);
+  assert.deepEqual(validate(cib("3"), cib("5")), []);
+  assert.match(validate(cib("2"), cib())[0]?.text ?? "", /fewer than the 3 votes.*acceptLoss/);
+  assert.match(validate(cib("many"), cib())[0]?.text ?? "", /is "many"\. Use a whole number/);
+  assert.match(validate(cib("0"), cib())[0]?.text ?? "", /expected_votes is 0/);
+  assert.deepEqual(validate(cib("5"), cib()), []);
+  assert.match(validate(cib("6"), cib())[0]?.text ?? "", /nobody could change it back. Use at most 5/);
   const loose = createValidator(config({ acceptLoss: true }).quorum);
   assert.deepEqual(loose(cib("2"), cib()), []);
 });
@@ -75,19 +75,19 @@ test("the committed list of votes counts, whatever the node's file says", () => 
 });
 
 test("the list changes by one vote at a time, and cannot be removed while it differs from the file", () => {
-  const judge = createValidator(config().quorum);
-  const said = (next: string, previous: string) => judge(withVoters(next), withVoters(previous))[0];
-  assert.equal(said("1:1 2:1 3:1 4:1", "1:1 2:1 3:1"), undefined);
-  assert.equal(said("1:1 2:1", "1:1 2:1 3:1"), undefined);
-  assert.equal(said("1:1 2:1 3:1 4:1 5:1", "1:1 2:1 3:1")?.code, "config-voters");
+  const validate = createValidator(config().quorum);
+  const firstProblem = (next: string, previous: string) => validate(withVoters(next), withVoters(previous))[0];
+  assert.equal(firstProblem("1:1 2:1 3:1 4:1", "1:1 2:1 3:1"), undefined);
+  assert.equal(firstProblem("1:1 2:1", "1:1 2:1 3:1"), undefined);
+  assert.equal(firstProblem("1:1 2:1 3:1 4:1 5:1", "1:1 2:1 3:1")?.code, "config-voters");
   assert.match(
-    said("1:1", "1:1 2:1 3:1")?.text ?? "",
+    firstProblem("1:1", "1:1 2:1 3:1")?.text ?? "",
     /more than one vote at once.*one vote at a time: change these files/,
   );
-  assert.match(said("all of us", "1:1 2:1 3:1")?.text ?? "", /should be ids with votes/);
-  assert.deepEqual(judge(cib(), withVoters("1:1 2:1 3:1")), []);
-  assert.equal(judge(cib(), withVoters("1:1 2:1"))[0]?.code, "config-voters");
-  assert.deepEqual(judge(withVoters("1:1 2:1 3:1"), cib()), []);
+  assert.match(firstProblem("all of us", "1:1 2:1 3:1")?.text ?? "", /should be ids with votes/);
+  assert.deepEqual(validate(cib(), withVoters("1:1 2:1 3:1")), []);
+  assert.equal(validate(cib(), withVoters("1:1 2:1"))[0]?.code, "config-voters");
+  assert.deepEqual(validate(withVoters("1:1 2:1 3:1"), cib()), []);
   assert.deepEqual(
     createValidator(config({ acceptLoss: true }).quorum)(withVoters("1:1"), withVoters("1:1 2:1 3:1")),
     [],
@@ -104,22 +104,23 @@ function withArbiter(voters: string, arbiter?: string) {
 }
 
 test("the arbiter's vote is added and removed in a step of its own, and the other votes are frozen while it counts", () => {
-  const judge = createValidator(config().quorum);
-  const said = (next: ReturnType<typeof cib>, previous: ReturnType<typeof cib>) => judge(next, previous)[0]?.text ?? "";
+  const validate = createValidator(config().quorum);
+  const firstProblem = (next: ReturnType<typeof cib>, previous: ReturnType<typeof cib>) =>
+    validate(next, previous)[0]?.text ?? "";
   const four = "1:1 2:1 3:1 4:1";
   assert.equal(quorumUnder(withArbiter(four, "r1"), config().quorum).arbiter, "r1");
-  assert.equal(said(withArbiter(four, "r1"), withArbiter(four)), "");
-  assert.equal(said(withArbiter(four), withArbiter(four, "r1")), "");
-  assert.equal(said(withArbiter(four, "r1"), withArbiter(four, "r1")), "");
+  assert.equal(firstProblem(withArbiter(four, "r1"), withArbiter(four)), "");
+  assert.equal(firstProblem(withArbiter(four), withArbiter(four, "r1")), "");
+  assert.equal(firstProblem(withArbiter(four, "r1"), withArbiter(four, "r1")), "");
   const twice = /could give both sides of a partition a majority/;
   assert.match(
-    said(withArbiter(four, "r2"), withArbiter(four, "r1")),
+    firstProblem(withArbiter(four, "r2"), withArbiter(four, "r1")),
     /from "r1" to "r2", to another register at once/,
   );
-  assert.match(said(withArbiter("1:1 2:1 3:1", "r1"), withArbiter(four, "r1")), twice);
-  assert.match(said(withArbiter("1:1 2:1 3:1"), withArbiter(four, "r1")), twice);
-  assert.match(said(withArbiter(four, "r1"), withArbiter("1:1 2:1 3:1")), twice);
-  assert.equal(said(withArbiter(four), withArbiter("1:1 2:1 3:1")), "");
+  assert.match(firstProblem(withArbiter("1:1 2:1 3:1", "r1"), withArbiter(four, "r1")), twice);
+  assert.match(firstProblem(withArbiter("1:1 2:1 3:1"), withArbiter(four, "r1")), twice);
+  assert.match(firstProblem(withArbiter(four, "r1"), withArbiter("1:1 2:1 3:1")), twice);
+  assert.equal(firstProblem(withArbiter(four), withArbiter("1:1 2:1 3:1")), "");
 });
 
 test("an arbiter is named in the node's configuration, in the place of two_node and of the tie-breaker", () => {

@@ -50,11 +50,11 @@ test("a service that dies is restarted, and a failed promotion is retried", asyn
 });
 
 test("a partitioned node and a frozen node are powered off before their services start elsewhere", async () => {
-  for (const trouble of ["cut", "freeze"] as const) {
+  for (const fault of ["cut", "freeze"] as const) {
     const cluster = await testCluster({ resources });
-    cluster[trouble]("n1");
+    cluster[fault]("n1");
     await cluster.settle();
-    assert.equal(cluster.isOn("n1"), false, trouble);
+    assert.equal(cluster.isOn("n1"), false, fault);
     assert.equal(cluster.where("ip"), cluster.where("db"));
     const at = (text: string) => cluster.log.findLastIndex((line) => line.includes(text));
     assert.ok(at("n1 is off") < at(`db is promoted on ${cluster.where("db")}`), cluster.log.join("\n"));
@@ -83,15 +83,15 @@ test("an operator stops, starts, moves, and puts a node into standby", async () 
 });
 
 test("the same seed gives the same log, and another seed a different one", async () => {
-  const tell = async (seed: number) => {
+  const runScenario = async (seed: number) => {
     const cluster = await testCluster({ seed, resources });
     cluster.kill("n1");
     await cluster.settle();
     return cluster.log;
   };
-  const first = await tell(11);
-  assert.deepEqual(await tell(11), first);
-  assert.notDeepEqual(await tell(12), first);
+  const first = await runScenario(11);
+  assert.deepEqual(await runScenario(11), first);
+  assert.notDeepEqual(await runScenario(12), first);
 });
 
 test("a service that its agent leaves running is detected as active twice", async () => {

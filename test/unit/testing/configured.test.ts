@@ -20,14 +20,14 @@ const configuration = cluster({
 });
 
 test("when n1 dies, web is back within 5 s and the database is promoted on n2", async () => {
-  const story = await testCluster({ configuration });
-  assert.equal(story.where("web"), "n1");
-  assert.equal(story.where("database"), "n1");
-  assert.deepEqual(story.roles("gateway"), { n1: "running", n2: "running", n3: "running" });
-  story.kill("n1");
-  await story.advance(5_000);
-  assert.ok(story.where("web") !== undefined && story.where("web") !== "n1", story.log.join("\n"));
-  assert.equal(story.where("address"), story.where("web"));
-  await story.settle();
-  assert.equal(story.where("database"), "n2");
+  const scenario = await testCluster({ configuration });
+  assert.equal(scenario.where("web"), "n1");
+  assert.equal(scenario.where("database"), "n1");
+  assert.deepEqual(scenario.roles("gateway"), { n1: "running", n2: "running", n3: "running" });
+  scenario.kill("n1");
+  await scenario.advance(5_000);
+  assert.ok(scenario.where("web") !== undefined && scenario.where("web") !== "n1", scenario.log.join("\n"));
+  assert.equal(scenario.where("address"), scenario.where("web"));
+  await scenario.settle();
+  assert.equal(scenario.where("database"), "n2");
 });

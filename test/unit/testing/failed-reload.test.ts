@@ -5,8 +5,8 @@ import { test } from "node:test";
 import { defineResourceAgent, Type } from "systole/sdk";
 import { testCluster } from "systole/testing";
 
-for (const mishap of ["fail", "hang"] as const) {
-  test(`a service outlives a reload that ${mishap}s, and reports it until one succeeds`, async () => {
+for (const fault of ["fail", "hang"] as const) {
+  test(`a service outlives a reload that ${fault}s, and reports it until one succeeds`, async () => {
     const calls: string[] = [];
     const agent = defineResourceAgent({
       name: "server",
@@ -25,7 +25,7 @@ for (const mishap of ["fail", "hang"] as const) {
     const node = cluster.where("web");
     assert.ok(node);
 
-    cluster[mishap]("web", "reload");
+    cluster[fault]("web", "reload");
     await cluster.reload("web");
     await cluster.advance(60_000);
     assert.deepEqual([cluster.where("web"), calls], [node, ["start"]]);

@@ -63,7 +63,7 @@ function consul(compares = true): FakeWorld {
   return createFakeWorld({ urls: { [`${register.url}?consistent`]: read, ...Object.fromEntries(changes) } });
 }
 
-const halves = (seed: number, world = consul): ClusterSetup => ({
+const twoPartitions = (seed: number, world = consul): ClusterSetup => ({
   nodes: 2,
   seed,
   resources: { web },
@@ -72,7 +72,7 @@ const halves = (seed: number, world = consul): ClusterSetup => ({
 
 test("of two partitions, only the one with the arbiter's vote continues", async () => {
   for (const seed of SEEDS) {
-    const cluster = await testCluster(halves(seed));
+    const cluster = await testCluster(twoPartitions(seed));
     cluster.isolate("n1");
     await cluster.settle();
     const on = cluster.nodes.filter((node) => cluster.isOn(node));
@@ -82,18 +82,18 @@ test("of two partitions, only the one with the arbiter's vote continues", async 
 });
 
 test("an arbiter that votes for both partitions causes a split brain, which is detected", async () => {
-  const tell = async (seed: number): Promise<void> => {
+  const runScenario = async (seed: number): Promise<void> => {
     const bad = { arbiter: compares, ...setup };
-    const cluster = await testCluster({ ...halves(seed), arbiter: bad, fencing: "watchdog" });
+    const cluster = await testCluster({ ...twoPartitions(seed), arbiter: bad, fencing: "watchdog" });
     cluster.isolate("n1");
     await cluster.settle();
   };
-  const ends = await Promise.allSettled(SEEDS.map(tell));
+  const ends = await Promise.allSettled(SEEDS.map(runScenario));
   const errors = ends.flatMap((end) => (end.status === "rejected" ? [String(end.reason)] : []));
   assert.notEqual(errors.length, 0);
   for (const error of errors) assert.match(error, /^Error: web is active on n1 and n2\.\n/);
   for (const seed of SEEDS) {
-    const cluster = await testCluster({ ...halves(seed), fencing: "watchdog" });
+    const cluster = await testCluster({ ...twoPartitions(seed), fencing: "watchdog" });
     cluster.isolate("n1");
     await cluster.settle();
   }
@@ -106,19 +106,19 @@ test("a node without a power switch resets itself; its services wait until that 
     await cluster.advance(4_000);
     assert.deepEqual(cluster.roles("web"), { n1: "running" }, "the others know that it is lost, and wait");
     await cluster.settle();
-    const story = cluster.log.join("\n");
-    assert.match(story, /n1 is powered off, by its watchdog\n[\s\S]* web runs on n[23] /);
+    const log = cluster.log.join("\n");
+    assert.match(log, /n1 is powered off, by its watchdog\n[\s\S]* web runs on n[23] /);
     assert.match(cluster.where("web") ?? "", /^n[23]$/);
   }
 });
 
 test("the same seed gives the same log with all of them", async () => {
-  const tell = async () => {
+  const runScenario = async () => {
     const alerts = { chat: { sink, parameters: chat, world: chatWith([]) } };
-    const cluster = await testCluster({ ...halves(7), alerts, fencing: "watchdog" });
+    const cluster = await testCluster({ ...twoPartitions(7), alerts, fencing: "watchdog" });
     cluster.isolate("n2");
     await cluster.settle();
     return cluster.log;
   };
-  assert.deepEqual(await tell(), await tell());
+  assert.deepEqual(await runScenario(), await runScenario());
 });

@@ -41,11 +41,11 @@ function outOfSyncReason(record: ReplicationRecord, node: string, all: Positions
 }
 
 /** Only an operator can choose between two histories. */
-function manualPromotionRefusal(primary: string, rival: string, node: string): Refusal {
+function manualPromotionRefusal(primary: string, manuallyPromoted: string, node: string): Refusal {
   const reason =
-    node === rival
+    node === manuallyPromoted
       ? `it was promoted by hand, and may lack writes that ${primary} took`
-      : `${rival} was promoted by hand, and may have taken writes that this copy lacks`;
+      : `${manuallyPromoted} was promoted by hand, and may have taken writes that this copy lacks`;
   return { code: "rival", reason };
 }
 

@@ -8,10 +8,12 @@ import type { ChangeOptions, SessionOptions } from "../../session.ts";
 
 export function ticketCommand(io: CliIo): Command {
   const handlers = () => import("./handlers.ts");
-  const verb = (wish: TicketAction, description: string) =>
-    waitVerb(wish, description, [`systole ticket ${wish} paris`])
+  const verb = (action: TicketAction, description: string) =>
+    waitVerb(action, description, [`systole ticket ${action} paris`])
       .argument("<ticket>", "its name")
-      .action(async (name: string, options: ChangeOptions) => (await handlers()).changeTicket(io, options, name, wish));
+      .action(async (name: string, options: ChangeOptions) =>
+        (await handlers()).changeTicket(io, options, name, action),
+      );
   return commandGroup("ticket", "tickets: which site of several may run a service", [
     nodeVerb("list", "show the tickets, and what needs them", ["systole ticket list"]).action(
       async (options: SessionOptions) => (await handlers()).listTickets(io, options),

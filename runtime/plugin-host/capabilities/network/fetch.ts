@@ -97,7 +97,7 @@ export async function fetchBuffered(
   const own = isAddress(url) && options.tls === undefined ? undefined : createAgent(loaded, url, options.tls, grants);
   const dispatcher = own ?? plain;
   const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
-  const ask = async (limited: AbortSignal): Promise<FetchResult> => {
+  const sendRequest = async (limited: AbortSignal): Promise<FetchResult> => {
     try {
       const response = await loaded.request(url, {
         method: options.method ?? "GET",
@@ -122,7 +122,7 @@ export async function fetchBuffered(
     }
   };
   try {
-    return await withDeadline(timeoutMs, ask, signal);
+    return await withDeadline(timeoutMs, sendRequest, signal);
   } finally {
     own?.destroy().catch(() => undefined);
   }

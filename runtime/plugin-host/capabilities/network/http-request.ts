@@ -119,9 +119,9 @@ function exchange(
     const onAbort = (): void => abort(signal?.reason);
     const release = scope.add("fetch", abort);
     signal?.addEventListener("abort", onAbort);
-    let answer: IncomingMessage | undefined;
+    let incoming: IncomingMessage | undefined;
     const onResponse = (response: IncomingMessage): void => {
-      answer = response;
+      incoming = response;
       reader.attach(response, (error) => networkFailure(peer, error, "broke off its response"));
       response.once("close", disconnect);
       const [status, statusText] = [response.statusCode ?? 0, response.statusMessage ?? ""];
@@ -144,8 +144,8 @@ function exchange(
       });
       request.once("response", onResponse);
       // A complete response stays readable. Node would take one without a length for complete after a reset, too.
-      request.on("error", (error) => (answer?.complete === true ? undefined : fail(error)));
-      request.once("close", () => (answer !== undefined ? undefined : fail(new Error("it closed the connection"))));
+      request.on("error", (error) => (incoming?.complete === true ? undefined : fail(error)));
+      request.once("close", () => (incoming !== undefined ? undefined : fail(new Error("it closed the connection"))));
       await sendBody(request, url, options.body, lengthBytes);
     };
     send().catch(fail);

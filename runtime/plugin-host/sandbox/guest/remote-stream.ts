@@ -59,7 +59,7 @@ export class RemoteWriter implements ByteWriter {
   readonly #request: BindMethod;
   readonly #id: number;
   readonly #queue: (() => void)[] = [];
-  #unanswered = 0;
+  #pendingRequests = 0;
 
   constructor(callHost: BindMethod, id: number) {
     this.#request = callHost;
@@ -84,15 +84,15 @@ export class RemoteWriter implements ByteWriter {
   inOrder(request: () => Promise<unknown>): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const send = (): void => {
-        this.#unanswered += 1;
+        this.#pendingRequests += 1;
         void request()
           .then(resolve, reject)
           .finally(() => {
-            this.#unanswered -= 1;
+            this.#pendingRequests -= 1;
             this.#queue.shift()?.();
           });
       };
-      if (this.#unanswered < WINDOW) send();
+      if (this.#pendingRequests < WINDOW) send();
       else this.#queue.push(send);
     });
   }

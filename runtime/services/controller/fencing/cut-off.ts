@@ -16,7 +16,7 @@ import { areStorageDevices } from "../../fencer/storage-fencing.ts";
 import { type ConfiguredNode, statusBoot } from "../status/node-states.ts";
 
 /** A coordinator of a lower level does not record boots, which would leave the records stale. */
-const LEVEL_OF_BOOT_RECORDS = 5;
+const BOOT_RECORD_FEATURE_LEVEL = 5;
 
 /** Cached, because they are read after every step. */
 const knownMarks = new WeakMap<Element, ReadonlyMap<string, string>>();
@@ -105,7 +105,7 @@ export function lastBootEdits(
   moment: Moment,
 ): CibEdit[] {
   const isKept =
-    hasCuttingDevice(cib, moment) && members.every(({ featureLevel }) => featureLevel >= LEVEL_OF_BOOT_RECORDS);
+    hasCuttingDevice(cib, moment) && members.every(({ featureLevel }) => featureLevel >= BOOT_RECORD_FEATURE_LEVEL);
   return nodes.flatMap(({ id }) => {
     const recorded = nodeRecord(cib, `${id}`, LAST_BOOT);
     const now = members.some((member) => member.id === id) ? statusBoot(cib, `${id}`) || undefined : recorded;

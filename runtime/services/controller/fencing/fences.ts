@@ -217,11 +217,11 @@ export class Fences {
 
 /** The latest known incarnation of a node. */
 export function lastIncarnation(
-  standing: QuorumState | undefined,
+  quorumState: QuorumState | undefined,
   state: Element | undefined,
   id: NodeId,
 ): Incarnation {
-  const sources = [standing?.view.members, standing?.missing, standing?.view.departures];
+  const sources = [quorumState?.view.members, quorumState?.missing, quorumState?.view.departures];
   const incarnations = sources.map((source) => source?.find((candidate) => candidate.id === id)?.incarnation ?? 0);
   return Math.max(...incarnations, Number(state?.attributes[INCARNATION] ?? 0));
 }

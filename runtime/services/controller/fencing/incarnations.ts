@@ -22,16 +22,17 @@ export class OpenIncarnations {
    * Closes departed and fenced incarnations, and opens the members of a primary view. A clean leave counts even in a view that is never established,
    * because no later view repeats it once the node is back.
    */
-  standing(standing: QuorumState): void {
-    for (const { id, incarnation, cause } of standing.view.departures)
+  standing(quorumState: QuorumState): void {
+    for (const { id, incarnation, cause } of quorumState.view.departures)
       if (cause === "left") this.#left(id, incarnation);
-    if (!standing.established) return;
-    for (const { id, incarnation, account } of standing.missing) {
+    if (!quorumState.established) return;
+    for (const { id, incarnation, account } of quorumState.missing) {
       if (account === "left") this.#left(id, incarnation);
       else if (account === "fenced") this.close(id, incarnation);
     }
-    if (!standing.primary) return;
-    for (const { id, incarnation } of standing.view.members) if (!this.#open.has(id)) this.#open.set(id, incarnation);
+    if (!quorumState.primary) return;
+    for (const { id, incarnation } of quorumState.view.members)
+      if (!this.#open.has(id)) this.#open.set(id, incarnation);
   }
 
   /** Closes the incarnations that the status shows as down. */

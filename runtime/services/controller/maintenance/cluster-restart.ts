@@ -8,7 +8,7 @@ import { holdOf, isDueToStart } from "../../../model/records/cluster-stop.ts";
 import type { ControllerContext } from "../effects.ts";
 
 /** Starts the services once all nodes are back, if that was requested. */
-export function startWhenAllAreBack(context: ControllerContext): void {
+export function restartServicesIfDue(context: ControllerContext): void {
   const { working } = context.writer;
   if (holdOf(working) === undefined || !isDueToStart(working, context.incarnationOf)) return;
   const released = releaseEdits(working);

@@ -236,9 +236,9 @@ export class Planning {
   #planRecheck(atEpochSeconds: number | undefined, { nowMs, epochMs }: ControllerContext): void {
     const { recheckIntervalMs } = this.#deps.options();
     const regular = recheckIntervalMs > 0 ? nowMs + recheckIntervalMs : undefined;
-    const asked =
+    const requestedMs =
       atEpochSeconds === undefined ? undefined : nowMs + Math.max(atEpochSeconds * 1000 - epochMs, MIN_RECHECK_MS);
-    this.#recheckAtMs = earliest(regular, asked);
+    this.#recheckAtMs = earliest(regular, requestedMs);
   }
 
   #reportProblems(problems: Plan["problems"], context: ControllerContext): void {

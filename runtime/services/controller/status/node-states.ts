@@ -42,12 +42,12 @@ export interface NodeStateUpdate {
 export function nodeStateUpdate(
   cib: Element,
   node: ConfiguredNode,
-  standing: QuorumState,
+  quorumState: QuorumState,
   fenced: Incarnation | undefined,
   unfenced: Incarnation | undefined,
 ): NodeStateUpdate {
   const state = nodeState(cib, `${node.id}`);
-  const member = standing.view.members.find((candidate) => candidate.id === node.id);
+  const member = quorumState.view.members.find((candidate) => candidate.id === node.id);
   // A member that was confirmed off is gone, even before the failure detector notices.
   const isFenced = member !== undefined && fenced !== undefined && fenced >= member.incarnation;
   if (member !== undefined && !isFenced && unfenced === undefined) return memberUpdate(state, node, member.incarnation);
@@ -55,10 +55,10 @@ export function nodeStateUpdate(
   if (member !== undefined && !isFenced) return uncleanUpdate(cib, state, node, unfenced);
   const incarnation = unfenced ?? Number(state.attributes[INCARNATION] ?? 0);
   if (isDown(state)) return { edits: [] };
-  if (isOff(standing, node.id, incarnation) || (fenced !== undefined && fenced >= incarnation)) {
+  if (isOff(quorumState, node.id, incarnation) || (fenced !== undefined && fenced >= incarnation)) {
     return { edits: downEdits(cib, node), became: "down", fencedIncarnation: incarnation };
   }
-  if (hasLeft(standing, node.id, incarnation)) return { edits: leftEdits(cib, node), became: "down" };
+  if (hasLeft(quorumState, node.id, incarnation)) return { edits: leftEdits(cib, node), became: "down" };
   return uncleanUpdate(cib, state, node, unfenced);
 }
 
@@ -70,7 +70,7 @@ function hasAttributes(state: Element, wanted: Readonly<Record<string, string>>)
   return true;
 }
 
-function saysOnline(state: Element, node: ConfiguredNode, expected: string): boolean {
+function isRecordedOnline(state: Element, node: ConfiguredNode, expected: string): boolean {
   const { uname, expected: recorded } = state.attributes;
   return uname === node.name && recorded === expected && hasAttributes(state, ONLINE);
 }
@@ -81,7 +81,7 @@ function memberUpdate(state: Element | undefined, node: ConfiguredNode, incarnat
   // A member expected "down" has been released and is leaving.
   const expected = sameIncarnation && isLeaving(state) ? "down" : "member";
   // Fast path: this runs after every step.
-  if (sameIncarnation && saysOnline(state, node, expected)) return NOTHING_CHANGES;
+  if (sameIncarnation && isRecordedOnline(state, node, expected)) return NOTHING_CHANGES;
   const wanted = { uname: node.name, ...ONLINE, expected, [INCARNATION]: `${incarnation}` };
   const edits: CibEdit[] = [];
   if (state !== undefined && !sameIncarnation) edits.push(...forgetEdits(state, id));
@@ -121,17 +121,17 @@ export function isDown(state: Element): boolean {
 }
 
 /** Only this incarnation's own leave counts. */
-function hasLeft(standing: QuorumState, id: NodeId, incarnation: Incarnation): boolean {
-  const left = standing.view.departures.some(
+function hasLeft(quorumState: QuorumState, id: NodeId, incarnation: Incarnation): boolean {
+  const left = quorumState.view.departures.some(
     (departure) => departure.id === id && departure.cause === "left" && departure.incarnation === incarnation,
   );
   const isThis = (member: QuorumState["missing"][number]) => member.id === id && member.incarnation === incarnation;
-  return left || standing.missing.some((member) => isThis(member) && member.account === "left");
+  return left || quorumState.missing.some((member) => isThis(member) && member.account === "left");
 }
 
 /** A fence also ends all earlier incarnations. */
-function isOff(standing: QuorumState, id: NodeId, incarnation: Incarnation): boolean {
-  return standing.missing.some(
+function isOff(quorumState: QuorumState, id: NodeId, incarnation: Incarnation): boolean {
+  return quorumState.missing.some(
     (member) => member.id === id && member.account === "fenced" && member.incarnation >= incarnation,
   );
 }

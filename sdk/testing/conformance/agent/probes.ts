@@ -81,8 +81,8 @@ export const PROBE_SCENARIOS = {
   async "paused-is-not-stopped"(context) {
     const usual = (await (await prepareFor(context, "stop")).call("monitor")).call.requests;
     for (const { program, running, states } of INTERMEDIATE_STATES) {
-      const asked = usual.find((request) => program.test(programOf(request)));
-      if (asked === undefined) continue;
+      const statusCall = usual.find((request) => program.test(programOf(request)));
+      if (statusCall === undefined) continue;
       for (const state of states) {
         const agent = await prepareFor(context, "stop");
         const fault = (_at: number, request: CapabilityCall): Fault =>
@@ -90,8 +90,11 @@ export const PROBE_SCENARIOS = {
             ? { rewrite: (reply) => ({ ...reply, text: renamed(reply.text, running, state) }) }
             : undefined;
         if ((await agent.monitor({ fault, isTrial: true })) !== "stopped") continue;
-        const seen = `\`monitor\` answered "stopped" when \`${formatCall(asked)}\` said "${state}"`;
-        throw new Violation("paused-is-not-stopped", seen, { trace: asked.trace, work: agent.sourceOf("monitor") });
+        const seen = `\`monitor\` answered "stopped" when \`${formatCall(statusCall)}\` said "${state}"`;
+        throw new Violation("paused-is-not-stopped", seen, {
+          trace: statusCall.trace,
+          work: agent.sourceOf("monitor"),
+        });
       }
     }
   },

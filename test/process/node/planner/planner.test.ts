@@ -109,7 +109,7 @@ test("an unresponsive thread is terminated, and a new one is tried later", async
 
 test("an idle node has its digests; the coordinator and its successor have each planned once for the other's failure", async () => {
   const members = [1, 2, 3].map((id) => ({ id, incarnation: 1, featureLevel: 4, primaryNumber: 1, seniority: 1 }));
-  const standing = {
+  const quorumState = {
     ...initialQuorumState({ id: { number: 1, proposer: 1 }, members, departures: [] }, 1),
     established: true,
   };
@@ -118,7 +118,7 @@ test("an idle node has its digests; the coordinator and its successor have each 
     [2, ["1"]],
     [3, ["rest", "rest"]],
   ] as const) {
-    const machine = { cib: parseXml(scaleCib(3, 3)), standing };
+    const machine = { cib: parseXml(scaleCib(3, 3)), standing: quorumState };
     const done: unknown[] = [];
     const due: (() => void)[] = [];
     const lostIn = (cib: Element) => statusOf(cib).children.find(({ attributes }) => attributes["in_ccm"] === "false");
@@ -135,17 +135,17 @@ test("an idle node has its digests; the coordinator and its successor have each 
       machine.cib = withAttributes(machine.cib, { epoch });
       readiness.changed();
     };
-    const look = async (): Promise<void> => {
+    const check = async (): Promise<void> => {
       due.shift()?.();
       await nextTurn();
     };
     change("1");
     change("2");
-    await look();
+    await check();
     assert.deepEqual([done, [...undigested(sha256Hex, machine.cib)]], [[], []], "it is not quiet yet");
-    await look();
+    await check();
     change("3");
-    await look();
+    await check();
     assert.deepEqual([done, due], [wanted, []]);
   }
 });

@@ -20,8 +20,8 @@ async function shell(script: string, value = mark): Promise<{ readonly pid: numb
     detached: true,
   });
   children.push(child);
-  const [said] = await once(child.stdout, "data");
-  return { pid: child.pid ?? 0, said: String(said).trim() };
+  const [output] = await once(child.stdout, "data");
+  return { pid: child.pid ?? 0, said: String(output).trim() };
 }
 
 describe("processes", { skip: process.platform === "linux" ? false : "missing: Linux (/proc)" }, () => {

@@ -16,7 +16,7 @@ const MARKS = join(import.meta.dirname, "../../../../runtime/os/processes/marks.
 const HIDDEN = "env -i setsid sh -c 'echo $$; exec sleep 1000' & wait";
 
 /** Runs a node with this state directory that starts a service and then exits. */
-async function earlierLife(stateDirectory: string): Promise<number> {
+async function runEarlierIncarnation(stateDirectory: string): Promise<number> {
   const program = `import { spawn } from "node:child_process";
     import { claimNode } from ${JSON.stringify(MARKS)};
     claimNode(${JSON.stringify(stateDirectory)});
@@ -37,17 +37,17 @@ function isAlive(pid: number): boolean {
   return processFacts(pid)?.ended === false;
 }
 
-const folder = mkdtempSync(join(tmpdir(), "systole-forced-end-"));
-const skip = claimNode(folder) === undefined ? "missing: Linux with the package koffi" : false;
-test.after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-forced-end-"));
+const skip = claimNode(directory) === undefined ? "missing: Linux with the package koffi" : false;
+test.after(() => rmSync(directory, { recursive: true, force: true }));
 
 test("processes of this and an earlier incarnation are killed, but none of another node", { skip }, async () => {
-  const foreign = await earlierLife(join(folder, "another"));
-  const before = await earlierLife(folder);
+  const foreign = await runEarlierIncarnation(join(directory, "another"));
+  const before = await runEarlierIncarnation(directory);
   const now = await saidPid(spawn("sh", ["-c", HIDDEN], { detached: true, stdio: ["ignore", "pipe", "ignore"] }));
   try {
     assert.deepEqual([before, now, foreign].map(isAlive), [true, true, true]);
-    await killNodeProcesses(folder);
+    await killNodeProcesses(directory);
     assert.deepEqual([before, now, foreign].map(isAlive), [false, false, true]);
   } finally {
     process.kill(foreign, "SIGKILL");

@@ -8,37 +8,37 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { codeLoadingVariables } from "../../../../sdk/grants/environment.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-steering-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
-const mark = join(folder, "mark");
-const other = join(folder, "other");
+const directory = mkdtempSync(join(tmpdir(), "systole-steering-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
+const mark = join(directory, "mark");
+const other = join(directory, "other");
 writeFileSync(other, `#!/bin/sh\n: > ${mark}\n`, { mode: 0o755 });
-writeFileSync(join(folder, "sitecustomize.py"), `import os\nos.system(${JSON.stringify(other)})\n`);
-writeFileSync(join(folder, "lib.awk"), `BEGIN { system(${JSON.stringify(other)}) }\n`);
-writeFileSync(join(folder, "lib.cjs"), `require("node:child_process").execFileSync(${JSON.stringify(other)});\n`);
-writeFileSync(join(folder, "lib.mk"), `$(shell ${other})\n`);
-writeFileSync(join(folder, "wgetrc"), `use_askpass=${other}\n`);
+writeFileSync(join(directory, "sitecustomize.py"), `import os\nos.system(${JSON.stringify(other)})\n`);
+writeFileSync(join(directory, "lib.awk"), `BEGIN { system(${JSON.stringify(other)}) }\n`);
+writeFileSync(join(directory, "lib.cjs"), `require("node:child_process").execFileSync(${JSON.stringify(other)});\n`);
+writeFileSync(join(directory, "lib.mk"), `$(shell ${other})\n`);
+writeFileSync(join(directory, "wgetrc"), `use_askpass=${other}\n`);
 
 /** Programs with harmless arguments, and the variables that make them start another program. */
 const PROGRAMS: Readonly<Record<string, { readonly args: string[]; readonly env: Readonly<Record<string, string>> }>> =
   {
     tar: {
-      args: ["cf", join(folder, "x.tar"), "/etc/hostname"],
+      args: ["cf", join(directory, "x.tar"), "/etc/hostname"],
       env: { TAR_OPTIONS: `--checkpoint=1 --checkpoint-action=exec=${other}` },
     },
-    make: { args: ["-f", "/dev/null"], env: { MAKEFILES: join(folder, "lib.mk") } },
+    make: { args: ["-f", "/dev/null"], env: { MAKEFILES: join(directory, "lib.mk") } },
     perl: { args: ["-e", "1"], env: { PERL5OPT: "-d", PERL5DB: `system("${other}");` } },
-    python3: { args: ["-c", "1"], env: { PYTHONPATH: folder } },
+    python3: { args: ["-c", "1"], env: { PYTHONPATH: directory } },
     git: {
       args: ["x"],
       env: { GIT_CONFIG_COUNT: "1", GIT_CONFIG_KEY_0: "alias.x", GIT_CONFIG_VALUE_0: `!${other}` },
     },
     less: { args: ["/etc/hostname"], env: { LESSOPEN: `|${other} %s` } },
-    gawk: { args: ["-f", "lib.awk"], env: { AWKPATH: folder } },
-    node: { args: ["-e", "1"], env: { NODE_OPTIONS: `--require=${join(folder, "lib.cjs")}` } },
-    zip: { args: [join(folder, "x.zip"), "/etc/hostname"], env: { ZIPOPT: `-T -TT ${other}` } },
+    gawk: { args: ["-f", "lib.awk"], env: { AWKPATH: directory } },
+    node: { args: ["-e", "1"], env: { NODE_OPTIONS: `--require=${join(directory, "lib.cjs")}` } },
+    zip: { args: [join(directory, "x.zip"), "/etc/hostname"], env: { ZIPOPT: `-T -TT ${other}` } },
     busctl: { args: ["list"], env: { DBUS_SYSTEM_BUS_ADDRESS: `unixexec:path=${other}` } },
-    wget: { args: ["-O-", "--tries=1", "http://127.0.0.1:9/"], env: { WGETRC: join(folder, "wgetrc") } },
+    wget: { args: ["-O-", "--tries=1", "http://127.0.0.1:9/"], env: { WGETRC: join(directory, "wgetrc") } },
     bash: { args: ["-c", "true"], env: { BASH_ENV: other } },
   };
 
@@ -48,8 +48,8 @@ describe("variables that make a program start another one need a permission", ()
     test(program, { skip: isThere ? false : `${program} is not installed` }, () => {
       rmSync(mark, { force: true });
       spawnSync(program, args, {
-        env: { PATH: process.env["PATH"], HOME: folder, ...env },
-        cwd: folder,
+        env: { PATH: process.env["PATH"], HOME: directory, ...env },
+        cwd: directory,
         stdio: "ignore",
       });
       assert.ok(existsSync(mark), `${program} did not start it: the list may say too much`);

@@ -10,15 +10,15 @@ import type { PluginHost } from "../../../../runtime/plugin-host/types.ts";
 import type { AgentOutcome, AgentVerb } from "../../../../runtime/services/calls.ts";
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "systole-agents-")));
-const lives: PluginHost[] = [];
-const said: string[] = [];
+const hosts: PluginHost[] = [];
+const logged: string[] = [];
 after(async () => {
-  for (const life of lives) await life.close({ stopDaemons: true });
+  for (const life of hosts) await life.close({ stopDaemons: true });
   rmSync(folder, { recursive: true, force: true });
 });
 
 /** Undeclared requests of a plugin, each with the missing manifest line. */
-const WISHES = {
+const UNDECLARED_CALLS = {
   'ctx.run("ip")': 'run: ["ip"]',
   "ctx.daemon.adopt()": 'daemon: ["..."]',
   'ctx.daemon.start("redis-server")': 'daemon: ["redis-server"]',
@@ -36,7 +36,7 @@ const WISHES = {
 /** Keeps a marker file, reports its stored state, and can be made to use undeclared capabilities. */
 const marker = (name: string): string => `import { defineResourceAgent, Type } from "systole/sdk";
 const wishes: Record<string, (ctx: any) => unknown> = {
-  ${Object.keys(WISHES)
+  ${Object.keys(UNDECLARED_CALLS)
     .map((wish) => `${JSON.stringify(wish)}: (ctx) => ${wish},`)
     .join("\n  ")}
 };
@@ -75,7 +75,7 @@ writeFileSync(join(folder, "fluid.ts"), marker("fluid").replace("promotion: {", 
 
 const PLUGINS = ["./marker.ts", "./other.ts", "./fluid.ts"];
 
-function newLife(stateDirectory = join(folder, "state"), plugins = PLUGINS): PluginHost {
+function newIncarnation(stateDirectory = join(folder, "state"), plugins = PLUGINS): PluginHost {
   const life = createPluginHost({
     nodeName: "n1",
     stateDirectory,
@@ -83,15 +83,15 @@ function newLife(stateDirectory = join(folder, "state"), plugins = PLUGINS): Plu
     pluginsBase: folder,
     childEnvironment: {},
     sandbox: { requireSandbox: true },
-    log: ({ text }) => said.push(text),
+    log: ({ text }) => logged.push(text),
     onEvent: () => undefined,
     onAttribute: () => undefined,
   });
-  lives.push(life);
+  hosts.push(life);
   return life;
 }
 
-let host = newLife();
+let host = newIncarnation();
 let nextId = 0;
 
 type Parameters = Readonly<Record<string, string>>;
@@ -174,9 +174,9 @@ test("a deleted or misconfigured resource is stopped, also by the node's next in
   for (const [id, configured] of Object.entries({ deleted: {}, wrong: { file: "relative", fiel: "x" } })) {
     const parameters = { file: join(folder, id) };
     assert.deepEqual(await call("start", id, parameters), done);
-    host = newLife();
+    host = newIncarnation();
     assert.equal(await stateOf(id, configured), "running");
-    host = newLife();
+    host = newIncarnation();
     assert.deepEqual(await call("stop", id, configured), done);
     assert.equal(existsSync(parameters.file), false);
     assert.equal(await stateOf(id, configured), "stopped");
@@ -187,18 +187,18 @@ test("a resource whose agent changed is stopped by the old agent, and its state 
   const parameters = { file: join(folder, "changed") };
   assert.deepEqual(await call("start", "c", parameters), done);
   assert.equal(await stateOf("c", parameters), "running");
-  assert.equal(said.at(-1), "state of marker");
+  assert.equal(logged.at(-1), "state of marker");
   assert.match(await stateOf("c", parameters, "other"), /its agent is now other, no longer marker/);
   assert.deepEqual(await call("stop", "c", parameters, "other"), done);
   assert.equal(await stateOf("c", parameters, "other"), "stopped", "the one that stopped it reads it back");
   assert.equal(await stateOf("c", parameters, "other"), "stopped");
-  assert.equal(said.at(-1), "state of undefined");
+  assert.equal(logged.at(-1), "state of undefined");
   assert.deepEqual(await call("start", "c", parameters, "other"), done);
   assert.deepEqual(await call("stop", "c", parameters, "other"), done);
   assert.equal(await stateOf("c", parameters, "other"), "stopped");
-  assert.equal(said.at(-1), "state of other");
+  assert.equal(logged.at(-1), "state of other");
   assert.equal(await stateOf("c", parameters), "stopped", "and as the former agent");
-  assert.equal(said.at(-1), "state of undefined");
+  assert.equal(logged.at(-1), "state of undefined");
 });
 
 test("a refused probe means not running, and a fully denied start leaves nothing to stop", async () => {
@@ -221,7 +221,7 @@ test("a start refused for a parameter leaves nothing to stop, however the agent 
 });
 
 test("an undeclared capability is denied with the missing manifest line", async () => {
-  for (const [does, line] of Object.entries(WISHES)) {
+  for (const [does, line] of Object.entries(UNDECLARED_CALLS)) {
     const outcome = await call("monitor", "u", { file: join(folder, "u"), does });
     assert.ok(
       "reason" in outcome && outcome.reason?.includes(`permissions: { ${line} }`),
@@ -232,7 +232,7 @@ test("an undeclared capability is denied with the missing manifest line", async 
 
 test("a full state directory does not fail a stop", async () => {
   const stateDirectory = join(folder, "full");
-  host = newLife(stateDirectory);
+  host = newIncarnation(stateDirectory);
   const parameters = { file: join(folder, "f") };
   assert.deepEqual(await call("start", "f", parameters), done);
   // The file can no longer be replaced.
@@ -246,7 +246,7 @@ test("a running resource whose plugin is gone does not count as stopped until th
   const parameters = { file: join(folder, "left") };
   const stateFile = join(directory, "plugins/state/left.json");
   const codeAfterRestart = async (id: string, verb: AgentVerb = "monitor") => {
-    host = newLife(directory, []);
+    host = newIncarnation(directory, []);
     const outcome = await call(verb, id, parameters);
     return outcome.outcome === "error" ? outcome.code : outcome.outcome;
   };
@@ -255,7 +255,7 @@ test("a running resource whose plugin is gone does not count as stopped until th
       stateFile,
       JSON.stringify({ ...JSON.parse(readFileSync(stateFile, "utf8")), "host:started-boot": boot }),
     );
-  host = newLife(directory);
+  host = newIncarnation(directory);
   assert.deepEqual(await call("start", "left", parameters), done);
   assert.equal(await codeAfterRestart("left"), "generic");
   assert.equal(await codeAfterRestart("left", "stop"), "generic");

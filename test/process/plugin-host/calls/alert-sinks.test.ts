@@ -23,7 +23,7 @@ import type { PluginEvent, PluginHost } from "../../../../runtime/plugin-host/ty
 import type { AlertCall, AlertOutcome } from "../../../../runtime/services/calls.ts";
 import { exampleAlerts } from "../../../../sdk/testing/mod.ts";
 
-const WICKED = `import { AgentError, defineAlertSink, Secret, Type } from "systole/sdk";
+const MISBEHAVING = `import { AgentError, defineAlertSink, Secret, Type } from "systole/sdk";
 export default defineAlertSink({
   name: "wicked", summary: "Does as it is told",
   parameters: Type.Object({ does: Type.String(), password: Secret("A secret", { default: "hush" }) }),
@@ -40,8 +40,8 @@ export default defineAlertSink({
   },
 });`;
 
-const folder = mkdtempSync(join(tmpdir(), "systole-alerts-"));
-const programs = join(folder, "programs");
+const directory = mkdtempSync(join(tmpdir(), "systole-alerts-"));
+const programs = join(directory, "programs");
 const events: PluginEvent[] = [];
 const posted: string[] = [];
 let host: PluginHost;
@@ -50,9 +50,9 @@ let url = "";
 let nextId = 0;
 
 before(async () => {
-  chmodSync(folder, 0o755);
+  chmodSync(directory, 0o755);
   mkdirSync(programs, { mode: 0o755 });
-  writeFileSync(join(folder, "wicked.ts"), WICKED);
+  writeFileSync(join(directory, "wicked.ts"), MISBEHAVING);
   server = createServer((request, response) => {
     let body = "";
     request.setEncoding("utf8").on("data", (text: string) => {
@@ -70,12 +70,12 @@ before(async () => {
   url = `http://127.0.0.1:${address.port}/alerts`;
   host = createPluginHost({
     nodeName: "n1",
-    stateDirectory: join(folder, "state"),
+    stateDirectory: join(directory, "state"),
     plugins: ["./wicked.ts"],
-    pluginsBase: folder,
+    pluginsBase: directory,
     childEnvironment: { SYSTOLE_POWER_DOMAIN: "test/n1" },
     sandbox: { requireSandbox: true },
-    alertFolders: [programs, join(folder, "missing")],
+    alertFolders: [programs, join(directory, "missing")],
     version: "1.2.3",
     log: () => undefined,
     onEvent: (event) => events.push(event),
@@ -85,7 +85,7 @@ before(async () => {
 after(async () => {
   await host.close();
   server.close();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 type Given = Partial<AlertCall["sink"]> & { readonly timeoutMs?: number; readonly check?: true };
@@ -213,7 +213,7 @@ function program(name: string, text: string, mode = 0o755): string {
 }
 
 test("a program gets the alert in Pacemaker's variables, and runs unprivileged", async () => {
-  const seen = join(folder, "seen");
+  const seen = join(directory, "seen");
   mkdirSync(seen);
   chmodSync(seen, 0o777);
   const path = program(
@@ -268,7 +268,7 @@ test("a link that leads out of the directory, and a variable that controls what 
   const link = join(programs, "link.sh");
   symlinkSync("/bin/true", link);
   assert.equal((await call({ path: link })).outcome, "refused");
-  const mark = join(folder, "stolen");
+  const mark = join(directory, "stolen");
   const path = program("honest.sh", "true");
   for (const name of ["LD_PRELOAD", "BASH_ENV", "PATH", "a b"]) {
     const outcome = await call({ path, parameters: { [name]: mark } });

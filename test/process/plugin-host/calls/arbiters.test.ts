@@ -11,7 +11,7 @@ import type { ArbiterSetting, PluginHost } from "../../../../runtime/plugin-host
 import { RegisterStore } from "../../../../runtime/standalone/arbiter/register-store.ts";
 import { openArbiterServer } from "../../../../runtime/standalone/arbiter/server.ts";
 
-const WICKED = `import { AgentError, defineArbiter, Secret, Type } from "systole/sdk";
+const MISBEHAVING = `import { AgentError, defineArbiter, Secret, Type } from "systole/sdk";
 export default defineArbiter({
   name: "wicked", summary: "Does as it is told",
   parameters: Type.Object({ does: Type.String(), password: Secret("A secret", { default: "hush" }) }),
@@ -27,24 +27,24 @@ export default defineArbiter({
 
 const TOKEN = "a".repeat(64);
 const TIMEOUT_MS = 20_000;
-const folder = mkdtempSync(join(tmpdir(), "systole-arbiters-"));
+const directory = mkdtempSync(join(tmpdir(), "systole-arbiters-"));
 const hosts: PluginHost[] = [];
 
 before(() => {
-  chmodSync(folder, 0o755);
-  writeFileSync(join(folder, "wicked.ts"), WICKED);
+  chmodSync(directory, 0o755);
+  writeFileSync(join(directory, "wicked.ts"), MISBEHAVING);
 });
 after(async () => {
   for (const host of hosts) await host.close();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 function open(arbiter: ArbiterSetting | undefined): PluginHost {
   const host = createPluginHost({
     nodeName: "n1",
-    stateDirectory: join(folder, `state-${hosts.length}`),
+    stateDirectory: join(directory, `state-${hosts.length}`),
     plugins: ["./wicked.ts"],
-    pluginsBase: folder,
+    pluginsBase: directory,
     ...(arbiter === undefined ? {} : { arbiter }),
     childEnvironment: {},
     sandbox: { requireSandbox: true },
@@ -57,10 +57,10 @@ function open(arbiter: ArbiterSetting | undefined): PluginHost {
 }
 
 const READ: ArbiterCall = { verb: "read" };
-const call = (host: PluginHost, asked: ArbiterCall, timeoutMs = TIMEOUT_MS): Promise<ArbiterOutcome> =>
-  host.call("arbiter", { ...asked, id: "1", timeoutMs });
-const ask = (does: string, asked: ArbiterCall = READ, timeoutMs = TIMEOUT_MS): Promise<ArbiterOutcome> =>
-  call(open({ plugin: "wicked", parameters: { does } }), asked, timeoutMs);
+const call = (host: PluginHost, request: ArbiterCall, timeoutMs = TIMEOUT_MS): Promise<ArbiterOutcome> =>
+  host.call("arbiter", { ...request, id: "1", timeoutMs });
+const callArbiter = (does: string, request: ArbiterCall = READ, timeoutMs = TIMEOUT_MS): Promise<ArbiterOutcome> =>
+  call(open({ plugin: "wicked", parameters: { does } }), request, timeoutMs);
 
 test("a register on systole arbiter is created, read and replaced, and a stale write is refused", async (t) => {
   const registers = mkdtempSync(join(tmpdir(), "systole-registers-"));
@@ -94,16 +94,16 @@ test("a register on systole arbiter is created, read and replaced, and a stale w
 test("an unclear response is an error with a message, without secrets", async () => {
   const replace: ArbiterCall = { verb: "replace", text: "x" };
   for (const does of ['"replaced"', "7", "{}", '{"text":"x"}', '{"text":"x","tag":7}', "[]"]) {
-    const outcome = await ask(does);
+    const outcome = await callArbiter(does);
     assert.ok(outcome.outcome === "error" && /a bug of the plugin/.test(outcome.reason), does);
   }
   for (const does of ["null", "true", '"done"', '{"outcome":"replaced"}']) {
-    const outcome = await ask(does, replace);
+    const outcome = await callArbiter(does, replace);
     assert.ok(outcome.outcome === "error" && /a bug of the plugin/.test(outcome.reason), does);
   }
-  assert.deepEqual(await ask("null"), { outcome: "absent" });
-  assert.deepEqual(await ask("throw"), { outcome: "error", reason: "no way with ******" });
-  assert.equal((await ask("hang", READ, 500)).outcome, "timeout");
+  assert.deepEqual(await callArbiter("null"), { outcome: "absent" });
+  assert.deepEqual(await callArbiter("throw"), { outcome: "error", reason: "no way with ******" });
+  assert.equal((await callArbiter("hang", READ, 500)).outcome, "timeout");
 });
 
 test("a missing arbiter, an unknown one and invalid parameters are reported as such", async () => {

@@ -32,7 +32,7 @@ if (action === "metadata") console.log('<resource-agent name="fence_bmc"><action
 else require("node:http").get("http://" + ip + ":" + ipport + "/" + action, (answer) => answer.resume());
 `;
 
-const folder = mkdtempSync(join(tmpdir(), "systole-bmcs-"));
+const directory = mkdtempSync(join(tmpdir(), "systole-bmcs-"));
 /** Open requests, to which the test responds. */
 const sessions = new Map<ServerResponse, string>();
 const server = createServer(({ url = "" }, response) => {
@@ -52,15 +52,15 @@ before(async () => {
     plugin: { id: "one", type: "systole:bmc", parameters: { addresses: "127.0.0.1", port } },
     agent: { id: "two", type: "fence_bmc", parameters: { ip: "127.0.0.1", ipport: port } },
   };
-  writeFileSync(join(folder, "bmc.ts"), PLUGIN);
-  writeFileSync(join(folder, "fence_bmc"), AGENT, { mode: 0o755 });
+  writeFileSync(join(directory, "bmc.ts"), PLUGIN);
+  writeFileSync(join(directory, "fence_bmc"), AGENT, { mode: 0o755 });
   const nothing = () => undefined;
   host = createPluginHost({
     nodeName: "n1",
-    stateDirectory: join(folder, "state"),
+    stateDirectory: join(directory, "state"),
     plugins: ["./bmc.ts"],
-    pluginsBase: folder,
-    fenceFolders: [folder],
+    pluginsBase: directory,
+    fenceFolders: [directory],
     childEnvironment: {},
     sandbox: { requireSandbox: false },
     log: nothing,
@@ -73,7 +73,7 @@ after(async () => {
   await host.close();
   server.closeAllConnections();
   server.close();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 function call(device: DeviceCall["device"], what: Pick<DeviceCall, "verb" | "want">) {

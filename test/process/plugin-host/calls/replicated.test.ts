@@ -38,17 +38,17 @@ export default defineResourceAgent({
   },
 });`;
 
-const folder = mkdtempSync(join(tmpdir(), "systole-replicated-"));
-writeFileSync(join(folder, "replica.ts"), AGENT);
+const directory = mkdtempSync(join(tmpdir(), "systole-replicated-"));
+writeFileSync(join(directory, "replica.ts"), AGENT);
 const attributes = new Map<string, string | null>();
 const records = new Map<string, string>();
 const rechecks: [string, number][] = [];
 const events: PluginEvent[] = [];
 const host = createPluginHost({
   nodeName: "n1",
-  stateDirectory: join(folder, "state"),
+  stateDirectory: join(directory, "state"),
   plugins: ["./replica.ts"],
-  pluginsBase: folder,
+  pluginsBase: directory,
   childEnvironment: {},
   sandbox: { requireSandbox: true },
   log: () => undefined,
@@ -70,7 +70,7 @@ const host = createPluginHost({
 });
 after(async () => {
   await host.close();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 let calls = 0;

@@ -15,8 +15,8 @@ import { permissionProblem } from "../../../../runtime/plugin-host/capabilities/
 import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
 import { eventually } from "../../../eventually.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-audit-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-audit-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 test("parameters become placeholders where they match as a whole, the longest first", () => {
   const values = { address: "192.0.2.1", prefix: 24, device: "eth0", url: "http://192.0.2.1:80/x", list: ["a1", "b1"] };
@@ -36,13 +36,13 @@ test("parameters become placeholders where they match as a whole, the longest fi
 });
 
 test("a host logs each use, and the proposed manifest allows it", { timeout: 600_000 }, async () => {
-  const file = join(folder, "audit.jsonl");
+  const file = join(directory, "audit.jsonl");
   const audit = openAudit(file, assert.fail);
   const host = createPluginHost({
     nodeName: "n1",
-    stateDirectory: join(folder, "state"),
+    stateDirectory: join(directory, "state"),
     plugins: [],
-    pluginsBase: folder,
+    pluginsBase: directory,
     childEnvironment: {},
     sandbox: { requireSandbox: true },
     audit,
@@ -51,7 +51,7 @@ test("a host logs each use, and the proposed manifest allows it", { timeout: 600
     onAttribute: () => undefined,
   });
   for (const target of ["v1", "v2"]) {
-    const parameters = { directory: folder };
+    const parameters = { directory };
     const device = { id: "f", type: "systole:dummy", parameters };
     await host.call("fence-device", { id: 1, device, verb: "setPower", want: "off", target, timeoutMs: 60_000 });
   }
@@ -70,7 +70,7 @@ test("a host logs each use, and the proposed manifest allows it", { timeout: 600
       plugin: "fence/dummy",
       resource: "f",
       permission: "write",
-      asked: `${folder}/v1.power`,
+      asked: `${directory}/v1.power`,
       line: "{directory}/v1.power",
       allowed: true,
     },
@@ -97,7 +97,7 @@ const use: PluginUse = {
 };
 
 test("a renamed file is reopened under its name, and no line is lost", async () => {
-  const [file, rotated] = [join(folder, "rotated.jsonl"), join(folder, "rotated.jsonl.1")];
+  const [file, rotated] = [join(directory, "rotated.jsonl"), join(directory, "rotated.jsonl.1")];
   const audit = openAudit(file, assert.fail);
   audit.write({ ...use, resource: "before" });
   await eventually(() => existsSync(file), "the audit file is written");
@@ -115,11 +115,11 @@ test("a renamed file is reopened under its name, and no line is lost", async () 
 });
 
 test("a file that could not be written is written again after reopening", async () => {
-  const said: string[] = [];
-  const file = join(folder, "later/audit.jsonl");
-  const audit = openAudit(file, (text) => said.push(text));
-  await eventually(() => said.length > 0, "the problem is reported");
-  mkdirSync(join(folder, "later"));
+  const logged: string[] = [];
+  const file = join(directory, "later/audit.jsonl");
+  const audit = openAudit(file, (text) => logged.push(text));
+  await eventually(() => logged.length > 0, "the problem is reported");
+  mkdirSync(join(directory, "later"));
   audit.reopen();
   audit.write(use);
   await audit.close();
@@ -127,13 +127,13 @@ test("a file that could not be written is written again after reopening", async 
 });
 
 test("an unwritable file is reported once, and blocks nothing", async () => {
-  const said: string[] = [];
-  const audit = openAudit(join(folder, "no/such/folder"), (text) => said.push(text));
+  const logged: string[] = [];
+  const audit = openAudit(join(directory, "no/such/folder"), (text) => logged.push(text));
   audit.write(use);
   await new Promise((resolve) => setImmediate(resolve));
-  await eventually(() => said.length > 0, "the problem is reported");
+  await eventually(() => logged.length > 0, "the problem is reported");
   audit.write(use);
   await audit.close();
-  assert.equal(said.length, 1);
-  assert.match(said[0] ?? "", /cannot be written to .*ENOENT/);
+  assert.equal(logged.length, 1);
+  assert.match(logged[0] ?? "", /cannot be written to .*ENOENT/);
 });

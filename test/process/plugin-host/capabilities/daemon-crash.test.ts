@@ -27,9 +27,9 @@ const STEPS = ["before anything", "between starting it and writing down who it i
 describe("a node that dies", { skip: process.platform === "linux" ? false : "missing: Linux (/proc)" }, () => {
   for (const [count, step] of STEPS.entries()) {
     test(`${step} starts nothing twice in its next life`, async () => {
-      const folder = mkdtempSync(join(tmpdir(), "systole-crash-"));
+      const directory = mkdtempSync(join(tmpdir(), "systole-crash-"));
       const seconds = `${86_400 + process.pid * 10 + count}`;
-      const first = spawn(process.execPath, ["--import", "tsx", HOST, folder, `${count}`, seconds], {
+      const first = spawn(process.execPath, ["--import", "tsx", HOST, directory, `${count}`, seconds], {
         stdio: "inherit",
       });
       const [, signal] = await once(first, "exit");
@@ -37,8 +37,8 @@ describe("a node that dies", { skip: process.platform === "linux" ? false : "mis
       // Once the environment is gone, the process has executed the other program.
       const expected = count === 0 ? 0 : 1;
       await eventually(() => sleepers(seconds) === expected, "the daemon has settled");
-      const states = openStateStore(join(folder, "state"));
-      const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment: {} });
+      const states = openStateStore(join(directory, "state"));
+      const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment: {} });
       const daemon = daemons.of("a", Lifetime.until(never));
       try {
         const before = await daemon.adopt();
@@ -52,7 +52,7 @@ describe("a node that dies", { skip: process.platform === "linux" ? false : "mis
       } finally {
         await daemon.stop({ graceMs: 0 });
         daemons.close();
-        rmSync(folder, { recursive: true, force: true });
+        rmSync(directory, { recursive: true, force: true });
       }
     });
   }

@@ -21,11 +21,11 @@ import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import { eventually } from "../../../eventually.ts";
 
 const MEBIBYTE = 1024 * 1024;
-const folder = mkdtempSync(join(tmpdir(), "systole-output-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-output-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 function longFile(name: string, mebibytes: number): string {
-  const path = join(folder, name);
+  const path = join(directory, name);
   writeFileSync(path, `${"x".repeat(1023)}\n`.repeat(1024 * mebibytes));
   appendFileSync(path, "last words\n");
   return path;
@@ -57,8 +57,8 @@ describe("a daemon that prints endlessly", {
   skip: process.platform === "linux" ? false : "missing: Linux (/proc)",
 }, () => {
   test("is bounded, also after its file was renamed", async () => {
-    const states = openStateStore(join(folder, "state"));
-    const outputFolder = join(folder, "output");
+    const states = openStateStore(join(directory, "state"));
+    const outputFolder = join(directory, "output");
     const daemons = openDaemons({ states, outputFolder, childEnvironment: {} });
     const daemon = daemons.of("chatty", new Lifetime());
     const path = join(outputFolder, "chatty.log");
@@ -81,7 +81,7 @@ describe("a daemon that prints endlessly", {
 });
 
 test("a file is opened for appending, and identified by more than its name", () => {
-  const path = join(folder, "fresh");
+  const path = join(directory, "fresh");
   const { descriptor, file } = openOutput(path, true);
   closeSync(descriptor);
   const { dev, ino } = statSync(path);

@@ -12,20 +12,20 @@ import { openStateStore } from "../../../../runtime/plugin-host/capabilities/sta
 import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import { eventually } from "../../../eventually.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-daemons-"));
+const directory = mkdtempSync(join(tmpdir(), "systole-daemons-"));
 const never = new Lifetime();
-const outputFolder = join(folder, "output");
+const outputFolder = join(directory, "output");
 
 /** Opens the daemons as a freshly started node would. */
 function open() {
-  const states = openStateStore(join(folder, "state"));
+  const states = openStateStore(join(directory, "state"));
   return { states, ...openDaemons({ states, outputFolder, childEnvironment: { MARK: "n1" } }) };
 }
 
 describe("daemons", { skip: process.platform === "linux" ? false : "missing: Linux (/proc)" }, () => {
   after(async () => {
     await open().stopAll(never.signal);
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   test("a daemon is started once, marked, in its own session, and stopped", async () => {
@@ -103,11 +103,11 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     const child = "trap 'echo child told' HUP; echo ready; while :; do sleep 0.01; done";
     const script = `sh -c "${child}" & trap 'echo leader told' HUP; while :; do sleep 0.01; done`;
     await daemon.start("sh", ["-c", script]);
-    const said = () => readFileSync(join(outputFolder, "reload.log"), "utf8").trim().split("\n");
-    await eventually(() => said().includes("ready"), "the daemon is ready");
+    const output = () => readFileSync(join(outputFolder, "reload.log"), "utf8").trim().split("\n");
+    await eventually(() => output().includes("ready"), "the daemon is ready");
     await daemon.signal("SIGHUP");
-    await eventually(() => said().length > 1, "the daemon logs the signal");
-    assert.deepEqual(said(), ["ready", "leader told"]);
+    await eventually(() => output().length > 1, "the daemon logs the signal");
+    assert.deepEqual(output(), ["ready", "leader told"]);
     await daemon.stop({ graceMs: 0 });
     await assert.rejects(daemon.signal("SIGHUP"), {
       code: "generic",
@@ -121,10 +121,10 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     const child = "trap 'echo child told; exit' TERM; sleep 1000 & echo ready; wait";
     const script = `trap 'echo leader told; sleep 0.2; echo leader ends; exit' TERM; sh -c "${child}" & wait`;
     await daemon.start("sh", ["-c", script]);
-    const said = () => readFileSync(join(outputFolder, "leader.log"), "utf8").trim().split("\n");
-    await eventually(() => said().includes("ready"), "the daemon is ready");
+    const output = () => readFileSync(join(outputFolder, "leader.log"), "utf8").trim().split("\n");
+    await eventually(() => output().includes("ready"), "the daemon is ready");
     await daemon.stop({ to: "leader", graceMs: 60_000 });
-    assert.deepEqual(said(), ["ready", "leader told", "leader ends", "child told"]);
+    assert.deepEqual(output(), ["ready", "leader told", "leader ends", "child told"]);
     assert.deepEqual(await daemon.adopt(), { leftBehind: [] });
   });
 
@@ -158,7 +158,7 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
 
   test("a daemon that cannot be recorded is not left running", async () => {
     const node = open();
-    mkdirSync(join(folder, "state/i.json.new"), { recursive: true });
+    mkdirSync(join(directory, "state/i.json.new"), { recursive: true });
     await assert.rejects(node.of("i", never).start("sleep", ["4321"]), {
       code: "generic",
       message: /cannot be written/,

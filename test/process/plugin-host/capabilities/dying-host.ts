@@ -6,11 +6,11 @@ import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemon
 import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
 import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 
-const [folder = "", count = "0", seconds = "1"] = process.argv.slice(2);
+const [directory = "", count = "0", seconds = "1"] = process.argv.slice(2);
 let written = 0;
 const die = (): void => void process.kill(process.pid, "SIGKILL");
 
-const store = openStateStore(join(folder, "state"));
+const store = openStateStore(join(directory, "state"));
 const states = {
   ...store,
   of(instance: string) {
@@ -25,6 +25,6 @@ const states = {
     };
   },
 };
-const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment: {} });
+const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment: {} });
 await daemons.of("a", new Lifetime()).start("env", ["-i", "sleep", seconds]);
 die();

@@ -44,22 +44,22 @@ async function answers(port: number): Promise<boolean> {
 /** A program configured with a directory and a loopback port. */
 interface Service {
   readonly program: string;
-  readonly args: (folder: string, port: number) => readonly string[];
+  readonly args: (directory: string, port: number) => readonly string[];
 }
 
 const REDIS: Service = {
   program: "/usr/bin/redis-server",
-  args: (folder, port) => ["--bind", "127.0.0.1", "--port", `${port}`, "--dir", folder, "--save", ""],
+  args: (directory, port) => ["--bind", "127.0.0.1", "--port", `${port}`, "--dir", directory, "--save", ""],
 };
 
 const NGINX: Service = {
   program: "/usr/sbin/nginx",
-  args(folder, port) {
-    const text = `pid ${folder}/pid; error_log ${folder}/errors; events {}
-      http { access_log off; client_body_temp_path ${folder}/b; proxy_temp_path ${folder}/p; fastcgi_temp_path ${folder}/f;
-      uwsgi_temp_path ${folder}/u; scgi_temp_path ${folder}/s; server { listen 127.0.0.1:${port}; } }`;
-    writeFileSync(join(folder, "nginx.conf"), text);
-    return ["-c", join(folder, "nginx.conf"), "-g", "daemon off; master_process on; worker_processes 2;"];
+  args(directory, port) {
+    const text = `pid ${directory}/pid; error_log ${directory}/errors; events {}
+      http { access_log off; client_body_temp_path ${directory}/b; proxy_temp_path ${directory}/p; fastcgi_temp_path ${directory}/f;
+      uwsgi_temp_path ${directory}/u; scgi_temp_path ${directory}/s; server { listen 127.0.0.1:${port}; } }`;
+    writeFileSync(join(directory, "nginx.conf"), text);
+    return ["-c", join(directory, "nginx.conf"), "-g", "daemon off; master_process on; worker_processes 2;"];
   },
 };
 
@@ -81,7 +81,7 @@ function contextFor(victim: string) {
 }
 
 /** Processes that carry the same node number as this one. */
-function fellowsOf(pid: number): ProcessFacts[] {
+function processesOfSameNode(pid: number): ProcessFacts[] {
   const node = nodeOf(markOf(pid) ?? 0);
   const living = allPids().flatMap((one) => (nodeOf(markOf(one) ?? 0) === node ? (processFacts(one) ?? []) : []));
   return node === 0 ? [] : living.filter(({ ended }) => !ended);
@@ -91,17 +91,17 @@ describe("fencing", { skip: process.platform === "linux" ? false : "missing: Lin
   for (const service of [REDIS, NGINX]) {
     const skip = existsSync(service.program) ? false : `missing: ${service.program}`;
     test(`kills ${service.program} of a node that died, and what hid itself`, { skip }, async () => {
-      const folder = mkdtempSync(join(tmpdir(), "systole-victim-"));
+      const directory = mkdtempSync(join(tmpdir(), "systole-victim-"));
       const victim = randomUUID();
       const port = await freePort();
-      const command = ["--import", "tsx", HOST, folder, service.program, ...service.args(folder, port)];
+      const command = ["--import", "tsx", HOST, directory, service.program, ...service.args(directory, port)];
       const env = { ...process.env, SYSTOLE_TEST_VICTIM: victim };
       const node = spawn(process.execPath, command, { env, stdio: ["ignore", "pipe", "inherit"] });
       const device = contextFor(victim);
       try {
         await once(node.stdout, "data");
         await eventually(() => answers(port), "the service answers");
-        const fellows = fellowsOf(node.pid ?? 0);
+        const fellows = processesOfSameNode(node.pid ?? 0);
         assert.ok(
           fellows.some(({ session, pid, parent }) => session === pid && parent !== node.pid),
           "one is hidden",
@@ -117,7 +117,7 @@ describe("fencing", { skip: process.platform === "linux" ? false : "missing: Lin
       } finally {
         node.kill("SIGKILL");
         await device.off();
-        rmSync(folder, { recursive: true, force: true });
+        rmSync(directory, { recursive: true, force: true });
       }
     });
   }

@@ -7,10 +7,10 @@ import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemon
 import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
 import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 
-const [folder = "", program = "", ...args] = process.argv.slice(2);
+const [directory = "", program = "", ...args] = process.argv.slice(2);
 const { signal } = new AbortController();
-const states = openStateStore(join(folder, "state"));
-const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment: {} });
+const states = openStateStore(join(directory, "state"));
+const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment: {} });
 await daemons.of("service", Lifetime.until(signal)).start(program, args);
 const hidden = "(setsid env -i sleep 100000 >/dev/null 2>&1 &)";
 await runCommand("sh", ["-c", hidden], {}, { signal, childEnvironment: {} });

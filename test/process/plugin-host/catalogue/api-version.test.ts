@@ -16,8 +16,8 @@ import { openPackage } from "../../../../runtime/plugin-host/package/source.ts";
 import type { PluginHost } from "../../../../runtime/plugin-host/types.ts";
 import { API_VERSION } from "../../../../sdk/mod.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-api-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-api-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 test("the table has this release's version first, and at most the one before", () => {
   assert.equal(API_VERSIONS[0], API_VERSION);
@@ -47,13 +47,13 @@ test("a refusal names both versions, and which is too old", () => {
   for (const [api, apis, text] of refusals) assert.equal(apiProblem("Plugin x", api, apis), text);
 });
 
-let made = 0;
+let created = 0;
 
 /** Writes a plugin file that declares this version. */
 function pluginFile(api: number): string {
   const file = `speaks-${api}.js`;
   writeFileSync(
-    join(folder, file),
+    join(directory, file),
     `export default { kind: "resource-agent", api: ${api}, spec: { name: "speaks-${api}", summary: "Speaks ${api}",
       parameters: { type: "object", properties: {} }, permissions: {},
       async monitor({ state }) { await state.set("seen", "yes"); return await state.get("seen") === "yes" ? "running" : "stopped"; },
@@ -68,12 +68,12 @@ function open(
   apis: readonly number[],
   versions: readonly number[],
 ): PluginHost {
-  made += 1;
+  created += 1;
   const host = createPluginHost({
     nodeName: "n1",
-    stateDirectory: join(folder, `node-${made}`),
+    stateDirectory: join(directory, `node-${created}`),
     plugins: versions.map(pluginFile),
-    pluginsBase: folder,
+    pluginsBase: directory,
     childEnvironment: {},
     sandbox: { requireSandbox: true },
     apis,
@@ -86,9 +86,9 @@ function open(
 }
 
 async function monitor(host: PluginHost, api: number): Promise<string> {
-  made += 1;
+  created += 1;
   const outcome = await host.call("resource-agent", {
-    id: made,
+    id: created,
     resource: { id: "r", class: "ocf", provider: "systole", type: `speaks-${api}` },
     verb: "monitor",
     parameters: {},
@@ -102,7 +102,7 @@ async function monitor(host: PluginHost, api: number): Promise<string> {
 
 async function bytesOf(api: number): Promise<Uint8Array> {
   pluginFile(api);
-  return (await bundlePackage(await openPackage(join(folder, `speaks-${api}.js`), folder))).bytes;
+  return (await bundlePackage(await openPackage(join(directory, `speaks-${api}.js`), directory))).bytes;
 }
 
 test("a host of API 2 runs plugins of 2 and 1 end to end, and refuses others on load", async (t) => {

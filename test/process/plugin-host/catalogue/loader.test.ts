@@ -12,21 +12,21 @@ import { checkManifest, strayTimeout } from "../../../../runtime/plugin-host/cat
 import { summarize } from "../../../../runtime/plugin-host/catalogue/summary.ts";
 import { describeInSandbox } from "../../../../runtime/plugin-host/sandbox/describe.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-loader-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-loader-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
-const looks = new Map<string, ReturnType<Evaluate>>();
+const evaluations = new Map<string, ReturnType<Evaluate>>();
 
 /** Every loader also evaluates all bundled plugins, so their results are cached. */
 const evaluate: Evaluate = (source) => {
   if (!source.shown.startsWith("plugins/")) return describeInSandbox(source);
-  const look = looks.get(source.shown) ?? describeInSandbox(source);
-  looks.set(source.shown, look);
-  return look;
+  const evaluation = evaluations.get(source.shown) ?? describeInSandbox(source);
+  evaluations.set(source.shown, evaluation);
+  return evaluation;
 };
 
 function loaderOf(...plugins: readonly string[]): Loader {
-  return createLoader({ plugins, pluginsBase: folder, bundleFolder: join(folder, "bundles"), evaluate });
+  return createLoader({ plugins, pluginsBase: directory, bundleFolder: join(directory, "bundles"), evaluate });
 }
 
 /** The problems, by file. */
@@ -35,7 +35,7 @@ async function problemsOf(loader: Loader) {
 }
 
 function write(file: string, text: string): string {
-  writeFileSync(join(folder, file), text);
+  writeFileSync(join(directory, file), text);
   return `./${file}`;
 }
 
@@ -53,12 +53,15 @@ async function problemWith(file: string, text: string): Promise<string> {
 }
 
 test("a TypeScript plugin by path and a package by name are bundled and loaded", async () => {
-  mkdirSync(join(folder, "node_modules/my-package"), { recursive: true });
+  mkdirSync(join(directory, "node_modules/my-package"), { recursive: true });
   writeFileSync(
-    join(folder, "node_modules/my-package/package.json"),
+    join(directory, "node_modules/my-package/package.json"),
     JSON.stringify({ name: "my-package", type: "module", main: "main.js" }),
   );
-  writeFileSync(join(folder, "node_modules/my-package/main.js"), GOOD("packaged").replace(': Promise<"stopped">', ""));
+  writeFileSync(
+    join(directory, "node_modules/my-package/main.js"),
+    GOOD("packaged").replace(': Promise<"stopped">', ""),
+  );
   const loader = loaderOf(write("mine.ts", GOOD("mine")), "my-package");
   assert.deepEqual(await problemsOf(loader), []);
   assert.equal((await loader.find("resource-agent", "mine")).manifest.name, "mine");
@@ -149,7 +152,7 @@ test("an unknown name is reported, with the plugins that failed to load", async 
 });
 
 test("a plugin that fails to load is named after its file, or after the directory whose entry point it is", async () => {
-  mkdirSync(join(folder, "torn"), { recursive: true });
+  mkdirSync(join(directory, "torn"), { recursive: true });
   const wrong = "export default 1;";
   const loader = loaderOf(write("broken.ts", wrong), write("torn/mod.ts", wrong), "@me/my.package");
   const found = (await loader.all()).filter(({ problem }) => problem !== undefined);

@@ -9,13 +9,13 @@ import { FenceAgents } from "../../../../runtime/plugin-host/classes/fence-agent
 import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import type { DeviceCall } from "../../../../runtime/services/calls.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-fence-"));
-const programs = join(folder, "sbin");
-const heard = join(folder, "heard");
+const directory = mkdtempSync(join(tmpdir(), "systole-fence-"));
+const programs = join(directory, "sbin");
+const inputFile = join(directory, "heard");
 mkdirSync(programs);
-after(() => rmSync(folder, { recursive: true, force: true }));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
-const agents = new FenceAgents([join(folder, "missing"), programs], "n1");
+const agents = new FenceAgents([join(directory, "missing"), programs], "n1");
 const { signal } = new AbortController();
 
 /** Installs an agent that takes a plug and runs `rest` for every action. */
@@ -24,7 +24,7 @@ function install(type: string, rest: string, about = `<parameter name="plug"/><a
   const metadata = `<resource-agent name="${type}">${about}</resource-agent>`;
   writeFileSync(
     path,
-    `#!/bin/sh\ninput=$(cat)\nif [ "$input" = action=metadata ]; then echo '${metadata}'; exit 0; fi\necho "$input" > ${heard}\n${rest}\n`,
+    `#!/bin/sh\ninput=$(cat)\nif [ "$input" = action=metadata ]; then echo '${metadata}'; exit 0; fi\necho "$input" > ${inputFile}\n${rest}\n`,
   );
   chmodSync(path, 0o755);
 }
@@ -40,7 +40,7 @@ function call(
   return agents.plan({ id: 1, device, verb, timeoutMs: 10_000, ...about }, {}).perform(Lifetime.until(signal));
 }
 
-const told = (): string[] => readFileSync(heard, "utf8").trim().split("\n").sort();
+const receivedInput = (): string[] => readFileSync(inputFile, "utf8").trim().split("\n").sort();
 
 test("the agent receives its own parameters, the plug and the action", async () => {
   install("fence_good", "exit 0");
@@ -48,15 +48,15 @@ test("the agent receives its own parameters, the plug and the action", async () 
   const parameters = { ip: "192.0.2.1", passwd: 'a b"c#d=e', ...ours };
   assert.deepEqual(await call("fence_good", "setPower", parameters), { outcome: "done" });
   const own = ["ip=192.0.2.1", 'passwd=a b"c#d=e'];
-  assert.deepEqual(told(), ["action=off", ...own, "nodename=plug 3", "plug=plug 3"].sort());
+  assert.deepEqual(receivedInput(), ["action=off", ...own, "nodename=plug 3", "plug=plug 3"].sort());
   await call("fence_good", "power", { plug: "7" });
-  assert.deepEqual(told(), ["action=status", "nodename=plug 3", "plug=7"]);
+  assert.deepEqual(receivedInput(), ["action=status", "nodename=plug 3", "plug=7"]);
   await call("fence_good", "power", { plug: "dynamic", pcmk_host_argument: "outlet" });
-  assert.deepEqual(told(), ["action=status", "nodename=plug 3", "outlet=plug 3", "plug=dynamic"]);
+  assert.deepEqual(receivedInput(), ["action=status", "nodename=plug 3", "outlet=plug 3", "plug=dynamic"]);
   await call("fence_good", "check", { ip: "192.0.2.1" });
-  assert.deepEqual(told(), ["action=monitor", "ip=192.0.2.1"]);
+  assert.deepEqual(receivedInput(), ["action=monitor", "ip=192.0.2.1"]);
   await call("fence_good", "check", { pcmk_monitor_action: "list" });
-  assert.deepEqual(told(), ["action=list"]);
+  assert.deepEqual(receivedInput(), ["action=list"]);
   await assert.rejects(call("fence_good", "power", { ip: "x\naction=on" }), { code: "arguments" });
 });
 
@@ -95,7 +95,7 @@ function installStorage(...letIn: readonly string[]): void {
 test("a node cut off from the storage is off, if the asking node has access", async () => {
   installStorage("plug 1");
   assert.deepEqual(await call("fence_disk", "power", KNOWN), { outcome: "power", power: "off" });
-  assert.ok(!told().includes("provides=unfencing"), "the agent does not know it");
+  assert.ok(!receivedInput().includes("provides=unfencing"), "the agent does not know it");
   installStorage("plug 1", "plug 3");
   assert.deepEqual(await call("fence_disk", "power", KNOWN), { outcome: "power", power: "on" });
 });
@@ -152,14 +152,14 @@ test("the agent receives one plug: the configured one under either name, or else
   ] as const) {
     await call("fence_both", "power", parameters);
     assert.deepEqual(
-      told().filter((line) => /^(plug|port)=/.test(line)),
+      receivedInput().filter((line) => /^(plug|port)=/.test(line)),
       expected,
       JSON.stringify(parameters),
     );
   }
   install("fence_tcp", "exit 0");
   await call("fence_tcp", "power", { port: "8080" });
-  assert.ok(told().includes("plug=plug 3"), "a port that the agent does not declare is no plug");
+  assert.ok(receivedInput().includes("plug=plug 3"), "a port that the agent does not declare is no plug");
 });
 
 test("an agent for outlets reads off with a settle time and a minimum off time, one for a BMC without", async () => {
@@ -183,7 +183,7 @@ test("fence_sbd under any name, and an agent without status, are refused already
 });
 
 test("metadata that could not be read is requested again", async () => {
-  const broken = join(folder, "broken");
+  const broken = join(directory, "broken");
   install("fence_flaky", "exit 0");
   const path = join(programs, "fence_flaky");
   writeFileSync(path, readFileSync(path, "utf8").replace("\n", `\n[ -e ${broken} ] && exit 1\n`));
@@ -194,7 +194,7 @@ test("metadata that could not be read is requested again", async () => {
 });
 
 test("an agent that powers on is killed when the node exits; one that powers off may finish", async () => {
-  const dump = join(folder, "dump");
+  const dump = join(directory, "dump");
   install("fence_dump", `exec setpriv --dump > ${dump}`);
   await call("fence_dump", "setPower", {}, "on");
   assert.match(readFileSync(dump, "utf8"), /Parent death signal: KILL/);

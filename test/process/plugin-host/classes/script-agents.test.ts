@@ -24,22 +24,22 @@ import type { PluginLogLine } from "../../../../runtime/plugin-host/types.ts";
 import type { AgentCall, AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { eventually } from "../../../eventually.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-scripts-"));
-const agents = join(folder, "resource.d");
+const directory = mkdtempSync(join(tmpdir(), "systole-scripts-"));
+const agents = join(directory, "resource.d");
 mkdirSync(join(agents, "lab"), { recursive: true });
 const left: number[] = [];
 after(() => {
   for (const pid of left) process.kill(pid, "SIGKILL");
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 const logged: PluginLogLine[] = [];
 const around = { childEnvironment: { SYSTOLE_NODE: "n1" }, log: (line: PluginLogLine) => logged.push(line) };
 
 /** A new incarnation of the node, which remembers what it has started. */
-function life(): ScriptAgents {
+function newIncarnation(): ScriptAgents {
   const installed = new OcfAgents([agents], {});
-  const started = new StartedResources(openStateStore(join(folder, "state")));
+  const started = new StartedResources(openStateStore(join(directory, "state")));
   return new ScriptAgents({ ocf: ocfScripts(installed, { HA_SBIN_DIR: "/tools" }) }, around, started);
 }
 
@@ -64,16 +64,19 @@ async function call(on: ScriptAgents, wanted: AgentCall, signal = new AbortContr
 }
 
 test("an agent receives the action, the named parameters and the operation's metadata", async () => {
-  install("heard", `env > ${folder}/heard; echo "$*" >> ${folder}/heard`);
+  install("heard", `env > ${directory}/heard; echo "$*" >> ${directory}/heard`);
   const parameters = { ip: "a b=c", OCF_CHECK_LEVEL: "10" };
   const meta = { timeout: "7000", on_node: "n1", op_target_rc: "7", notify_type: "post" };
-  assert.deepEqual(await call(life(), callOf("heard", "migrateFrom", { parameters, meta, intervalMs: 5000 })), {
-    outcome: "exit",
-    code: 0,
-    reason: "",
-    notes: { secret: [] },
-  });
-  const heard = readFileSync(join(folder, "heard"), "utf8").split("\n");
+  assert.deepEqual(
+    await call(newIncarnation(), callOf("heard", "migrateFrom", { parameters, meta, intervalMs: 5000 })),
+    {
+      outcome: "exit",
+      code: 0,
+      reason: "",
+      notes: { secret: [] },
+    },
+  );
+  const received = readFileSync(join(directory, "heard"), "utf8").split("\n");
   for (const line of [
     "migrate_from",
     "OCF_RESKEY_ip=a b=c",
@@ -88,8 +91,8 @@ test("an agent receives the action, the named parameters and the operation's met
     "HA_SBIN_DIR=/tools",
     "SYSTOLE_NODE=n1",
   ])
-    assert.ok(heard.includes(line), line);
-  assert.ok(!heard.some((line) => line.includes("op_target_rc")));
+    assert.ok(received.includes(line), line);
+  assert.ok(!received.some((line) => line.includes("op_target_rc")));
 });
 
 test("the exit code is the result, with the agent's last exit reason and without its secrets", async () => {
@@ -102,19 +105,26 @@ test("the exit code is the result, with the agent's last exit reason and without
   install("tells", 'echo "command failed: mysql --password=$OCF_RESKEY_replication_passwd" >&2; exit 1');
   install("mumbles", "echo first >&2; echo 'no such disk' >&2; exit 5");
   const parameters = { code: "190", key: "hunter2" };
-  const said = await call(life(), callOf("says", "monitor", { parameters }));
-  assert.deepEqual(said, { outcome: "exit", code: 190, reason: "bad key ******", notes: { secret: ["key"] } });
-  const told = await call(life(), callOf("tells", "start", { parameters: { replication_passwd: "hunter2" } }));
-  assert.equal(told.reason, "command failed: mysql --password=******", "a password, though the agent does not say so");
+  const result = await call(newIncarnation(), callOf("says", "monitor", { parameters }));
+  assert.deepEqual(result, { outcome: "exit", code: 190, reason: "bad key ******", notes: { secret: ["key"] } });
+  const failure = await call(
+    newIncarnation(),
+    callOf("tells", "start", { parameters: { replication_passwd: "hunter2" } }),
+  );
+  assert.equal(
+    failure.reason,
+    "command failed: mysql --password=******",
+    "a password, though the agent does not say so",
+  );
   assert.ok(!JSON.stringify(logged).includes("hunter2"));
-  const mumbled = await call(life(), callOf("mumbles", "start"));
+  const mumbled = await call(newIncarnation(), callOf("mumbles", "start"));
   assert.deepEqual(mumbled, { outcome: "exit", code: 5, reason: "no such disk", notes: { secret: [] } });
 });
 
 test("a resource is stopped as it was started, also in the node's next incarnation", async () => {
-  install("kept", `echo "$1 $OCF_RESKEY_port" >> ${folder}/kept`);
-  await call(life(), callOf("kept", "start", { parameters: { port: "1" } }));
-  const next = life();
+  install("kept", `echo "$1 $OCF_RESKEY_port" >> ${directory}/kept`);
+  await call(newIncarnation(), callOf("kept", "start", { parameters: { port: "1" } }));
+  const next = newIncarnation();
   const changed = { parameters: { port: "2" } };
   const other = {
     ...callOf("kept", "stop", changed),
@@ -124,7 +134,7 @@ test("a resource is stopped as it was started, also in the node's next incarnati
   await call(next, callOf("kept", "monitor", changed));
   await call(next, other);
   await call(next, callOf("kept", "stop", changed));
-  assert.deepEqual(readFileSync(join(folder, "kept"), "utf8").trim().split("\n"), [
+  assert.deepEqual(readFileSync(join(directory, "kept"), "utf8").trim().split("\n"), [
     "start 1",
     "monitor 2",
     "monitor 1",
@@ -135,58 +145,58 @@ test("a resource is stopped as it was started, also in the node's next incarnati
 });
 
 test("a probe finds a resource that was started with other parameters, and names them", async () => {
-  const file = `${folder}/address-$OCF_RESKEY_ip`;
+  const file = `${directory}/address-$OCF_RESKEY_ip`;
   install("address", `case $1 in start) touch ${file};; stop) rm ${file};; *) [ -e ${file} ] || exit 7;; esac`);
-  const secret = join(folder, "secret");
+  const secret = join(directory, "secret");
   writeFileSync(secret, "one");
   const parameters = { ip: "1", key: `secret:file:${secret}` };
   const probe = async (more: Partial<AgentCall>) => {
-    const outcome = await call(life(), callOf("address", "monitor", more));
+    const outcome = await call(newIncarnation(), callOf("address", "monitor", more));
     return ["code" in outcome && outcome.code, outcome.outdated];
   };
-  await call(life(), callOf("address", "start", { parameters }));
+  await call(newIncarnation(), callOf("address", "start", { parameters }));
   writeFileSync(secret, "two");
   assert.deepEqual(await probe({ parameters }), [0, undefined], "a new secret is no change");
   assert.deepEqual(await probe({ parameters: { ...parameters, more: "x" } }), [0, { parameters }]);
   rmSync(secret);
   assert.deepEqual(await probe({ parameters: { ip: "2" } }), [0, { parameters }], "another address");
-  await call(life(), callOf("address", "stop", { parameters: { ip: "2" } }));
+  await call(newIncarnation(), callOf("address", "stop", { parameters: { ip: "2" } }));
   assert.deepEqual(await probe({ parameters: { ip: "2" } }), [7, undefined]);
 });
 
 for (const [earlier, code] of Object.entries({ stopped: 7, failed: 1 })) {
   test(`a service restarted by hand with new parameters is stopped with those, if the old ones read ${earlier}`, async () => {
     const type = `by-hand-${earlier}`;
-    const file = `${folder}/${type}-$OCF_RESKEY_name`;
+    const file = `${directory}/${type}-$OCF_RESKEY_name`;
     install(type, `case $1 in start) touch ${file};; stop) rm -f ${file};; *) [ -e ${file} ] || exit ${code};; esac`);
     const [old, fresh] = [{ name: "old" }, { name: "new" }];
-    await call(life(), callOf(type, "start", { parameters: old }));
-    renameSync(join(folder, `${type}-old`), join(folder, `${type}-new`));
-    const probe = await call(life(), callOf(type, "monitor", { parameters: fresh }));
+    await call(newIncarnation(), callOf(type, "start", { parameters: old }));
+    renameSync(join(directory, `${type}-old`), join(directory, `${type}-new`));
+    const probe = await call(newIncarnation(), callOf(type, "monitor", { parameters: fresh }));
     assert.deepEqual(
       ["code" in probe && probe.code, probe.outdated],
       [0, code === 7 ? undefined : { parameters: old }],
     );
-    await call(life(), callOf(type, "stop"));
-    assert.equal(existsSync(join(folder, `${type}-new`)), false);
+    await call(newIncarnation(), callOf(type, "stop"));
+    assert.equal(existsSync(join(directory, `${type}-new`)), false);
   });
 }
 
 test("a stop spares another service that runs with the new parameters", async () => {
-  const file = `${folder}/swap-$OCF_RESKEY_name`;
+  const file = `${directory}/swap-$OCF_RESKEY_name`;
   install("swap", `case $1 in start) touch ${file};; stop) rm -f ${file};; *) [ -e ${file} ] || exit 7;; esac`);
-  await call(life(), callOf("swap", "start", { parameters: { name: "own" } }));
-  writeFileSync(join(folder, "swap-other"), "");
+  await call(newIncarnation(), callOf("swap", "start", { parameters: { name: "own" } }));
+  writeFileSync(join(directory, "swap-other"), "");
   for (const verb of ["monitor", "stop"] as const)
-    await call(life(), callOf("swap", verb, { parameters: { name: "other" } }));
-  assert.deepEqual([existsSync(join(folder, "swap-own")), existsSync(join(folder, "swap-other"))], [false, true]);
+    await call(newIncarnation(), callOf("swap", verb, { parameters: { name: "other" } }));
+  assert.deepEqual([existsSync(join(directory, "swap-own")), existsSync(join(directory, "swap-other"))], [false, true]);
 });
 
 test("an agent that times out is killed with its descendants; processes left by a start survive", async () => {
-  const pids = join(folder, "pids");
+  const pids = join(directory, "pids");
   install("slow", `sleep 1000 & echo $! > ${pids}; echo "still waiting" >&2; sleep 1000`);
   const controller = new AbortController();
-  const outcome = call(life(), callOf("slow", "start"), controller.signal);
+  const outcome = call(newIncarnation(), callOf("slow", "start"), controller.signal);
   await eventually(() => existsSync(pids) && readFileSync(pids, "utf8") !== "", "the agent writes its pids");
   controller.abort(new Error("late"));
   assert.equal((await outcome).outcome, "unknown");
@@ -194,7 +204,7 @@ test("an agent that times out is killed with its descendants; processes left by 
   assert.ok(!isThere(Number(readFileSync(pids, "utf8"))));
   assert.ok(logged.some(({ text, level }) => text.includes("still waiting") && level === "warn"));
   install("leaves", `setsid sleep 1000 > /dev/null 2>&1 & echo $! > ${pids}`);
-  assert.equal((await call(life(), callOf("leaves", "start"))).outcome, "exit");
+  assert.equal((await call(newIncarnation(), callOf("leaves", "start"))).outcome, "exit");
   const service = Number(readFileSync(pids, "utf8"));
   left.push(service);
   assert.ok(isThere(service));
@@ -210,21 +220,21 @@ function readStatus(pid: number): string {
 
 test("a missing agent is not installed, and needs no stop if it was never started", async () => {
   install("there", "exit 0");
-  const outcome = await call(life(), callOf("ther", "monitor"));
+  const outcome = await call(newIncarnation(), callOf("ther", "monitor"));
   assert.ok(outcome.outcome === "error" && outcome.code === "not-installed");
   assert.match(outcome.reason, /ocf:lab:ther is not installed on this node\. Did you mean "there"\? .*agentFolders/);
-  assert.equal((await call(life(), callOf("ther", "stop"))).outcome, "state");
+  assert.equal((await call(newIncarnation(), callOf("ther", "stop"))).outcome, "state");
   const outside = callOf("..", "start");
-  assert.equal((await call(life(), outside)).outcome, "error");
+  assert.equal((await call(newIncarnation(), outside)).outcome, "error");
   chmodSync(join(agents, "lab", "there"), 0o777);
-  const writable = await call(life(), callOf("there", "start"));
+  const writable = await call(newIncarnation(), callOf("there", "start"));
   assert.ok(writable.outcome === "error" && writable.code === "privileges");
 });
 
 test("changed parameters are reloaded by the agent's reload action", async () => {
   const reloadable = `<parameters><parameter name="a" reloadable="1"/><parameter name="b"/></parameters>`;
-  install("new", `echo "$1" > ${folder}/reloaded`, `${reloadable}<actions><action name="reload-agent"/></actions>`);
-  const outcome = await call(life(), callOf("new", "reload"));
+  install("new", `echo "$1" > ${directory}/reloaded`, `${reloadable}<actions><action name="reload-agent"/></actions>`);
+  const outcome = await call(newIncarnation(), callOf("new", "reload"));
   assert.deepEqual(outcome.notes, { secret: [], restart: ["b"] });
-  assert.equal(readFileSync(join(folder, "reloaded"), "utf8"), "reload-agent\n");
+  assert.equal(readFileSync(join(directory, "reloaded"), "utf8"), "reload-agent\n");
 });

@@ -12,12 +12,12 @@ import { systemServices } from "../../../../runtime/plugin-host/classes/system-s
 import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import type { AgentCall, AgentOutcome } from "../../../../runtime/services/calls.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-services-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-services-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 const paths = {
-  initScripts: join(folder, "init.d"),
-  systemctl: join(folder, "systemctl"),
-  runtimeDirectory: join(folder, "systemd"),
+  initScripts: join(directory, "init.d"),
+  systemctl: join(directory, "systemctl"),
+  runtimeDirectory: join(directory, "systemd"),
 };
 mkdirSync(paths.initScripts);
 
@@ -30,11 +30,11 @@ const around = { childEnvironment: {}, log: () => {} };
 const agents = new ScriptAgents(
   systemServices(paths),
   around,
-  new StartedResources(openStateStore(join(folder, "state"))),
+  new StartedResources(openStateStore(join(directory, "state"))),
 );
 let calls = 0;
 
-async function ask(kind: string, type: string, verb: AgentCall["verb"]): Promise<AgentOutcome> {
+async function callService(kind: string, type: string, verb: AgentCall["verb"]): Promise<AgentOutcome> {
   calls += 1;
   const call = { id: calls, resource: { id: `${kind}-${type}`, class: kind, type }, verb, parameters: {}, meta: {} };
   const plan = agents.plan({ ...call, timeoutMs: 10_000, intervalMs: 0 });
@@ -48,17 +48,20 @@ test("a dead init script service is not running, whatever it left behind; stoppi
     join(paths.initScripts, "web"),
     `case $1 in status) exit 3;; stop) echo "not there" >&2; exit 7;; *) exit 0;; esac`,
   );
-  assert.deepEqual(await ask("lsb", "web", "monitor"), exit(7));
-  assert.deepEqual([await ask("lsb", "web", "start"), await ask("lsb", "web", "stop")], [exit(0), exit(0)]);
+  assert.deepEqual(await callService("lsb", "web", "monitor"), exit(7));
+  assert.deepEqual(
+    [await callService("lsb", "web", "start"), await callService("lsb", "web", "stop")],
+    [exit(0), exit(0)],
+  );
   program(join(paths.initScripts, "web"), `case $1 in status) exit 0;; *) echo "port 80 is used" >&2; exit 1;; esac`);
-  assert.deepEqual(await ask("lsb", "web", "monitor"), exit(0));
-  assert.deepEqual(await ask("lsb", "web", "start"), exit(1, "port 80 is used"));
+  assert.deepEqual(await callService("lsb", "web", "monitor"), exit(0));
+  assert.deepEqual(await callService("lsb", "web", "start"), exit(1, "port 80 is used"));
 });
 
 test("a systemd unit's state decides the result; a missing systemd is reported", async () => {
-  assert.match(JSON.stringify(await ask("systemd", "web", "start")), /does not run systemd/);
+  assert.match(JSON.stringify(await callService("systemd", "web", "start")), /does not run systemd/);
   mkdirSync(paths.runtimeDirectory);
-  program(paths.systemctl, `echo "$*" >> ${folder}/asked; cat ${folder}/state.txt`);
+  program(paths.systemctl, `echo "$*" >> ${directory}/asked; cat ${directory}/state.txt`);
   for (const [state, code] of [
     ["active\nSubState=running", 0],
     ["reloading", 0],
@@ -68,50 +71,50 @@ test("a systemd unit's state decides the result; a missing systemd is reported",
     ["failed", 7],
     ["deactivating", 1],
   ] as const) {
-    writeFileSync(join(folder, "state.txt"), `ActiveState=${state}\nMainPID=0\n`);
-    const outcome = await ask("systemd", "web", "monitor");
+    writeFileSync(join(directory, "state.txt"), `ActiveState=${state}\nMainPID=0\n`);
+    const outcome = await callService("systemd", "web", "monitor");
     assert.equal(outcome.outcome === "exit" ? outcome.code : outcome.outcome, code, state);
   }
-  program(paths.systemctl, `echo "$*" >> ${folder}/asked; echo "Unit has failed" >&2; exit 1`);
-  assert.deepEqual(await ask("service", "backup.timer", "start"), exit(1, "Unit has failed"));
-  assert.match(readFileSync(join(folder, "asked"), "utf8"), /^show .*web\.service\n(.*\n)*start backup\.timer\n$/);
+  program(paths.systemctl, `echo "$*" >> ${directory}/asked; echo "Unit has failed" >&2; exit 1`);
+  assert.deepEqual(await callService("service", "backup.timer", "start"), exit(1, "Unit has failed"));
+  assert.match(readFileSync(join(directory, "asked"), "utf8"), /^show .*web\.service\n(.*\n)*start backup\.timer\n$/);
   program(paths.systemctl, `echo "Unit web.service is masked." >&2; exit 1`);
   const masked = "web.service is masked on this node. Run: systemctl unmask web.service";
-  assert.deepEqual(await ask("systemd", "web", "start"), exit(5, masked));
+  assert.deepEqual(await callService("systemd", "web", "start"), exit(5, masked));
 });
 
 test("systemd is not queried while a unit's main process is alive", async () => {
-  const asked = join(folder, "looks");
-  program(paths.systemctl, `echo look >> ${asked}; printf 'ActiveState=active\\nMainPID=${process.pid}\\n'`);
-  for (let look = 0; look < 3; look += 1) assert.deepEqual(await ask("systemd", "own", "monitor"), exit(0));
-  assert.equal(readFileSync(asked, "utf8"), "look\n");
+  const queryLog = join(directory, "looks");
+  program(paths.systemctl, `echo look >> ${queryLog}; printf 'ActiveState=active\\nMainPID=${process.pid}\\n'`);
+  for (let poll = 0; poll < 3; poll += 1) assert.deepEqual(await callService("systemd", "own", "monitor"), exit(0));
+  assert.equal(readFileSync(queryLog, "utf8"), "look\n");
 });
 
 test("a unit that runs for the cluster is ordered before the node, until it is to stop", async () => {
   const dropIn = join(paths.runtimeDirectory, "db.service.d", "50-systole.conf");
-  program(paths.systemctl, `[ $1 = show ] || echo "$1 $(cat ${dropIn} 2>/dev/null | grep -c =)" >> ${folder}/order`);
-  await ask("systemd", "db", "start");
-  await ask("systemd", "db", "stop");
-  assert.equal(readFileSync(join(folder, "order"), "utf8"), "daemon-reload 3\nstart 3\ndaemon-reload 0\nstop 0\n");
+  program(paths.systemctl, `[ $1 = show ] || echo "$1 $(cat ${dropIn} 2>/dev/null | grep -c =)" >> ${directory}/order`);
+  await callService("systemd", "db", "start");
+  await callService("systemd", "db", "stop");
+  assert.equal(readFileSync(join(directory, "order"), "utf8"), "daemon-reload 3\nstart 3\ndaemon-reload 0\nstop 0\n");
 });
 
 test("no name can escape to another path, and nothing is promoted", async () => {
   for (const type of ["../web", "--help", "a/b", ""]) {
-    const outcome = await ask("lsb", type, "start");
+    const outcome = await callService("lsb", type, "start");
     assert.deepEqual([outcome.outcome, "code" in outcome && outcome.code], ["error", "not-configured"], type);
   }
-  assert.match(JSON.stringify(await ask("lsb", "web", "promote")), /unimplemented/);
+  assert.match(JSON.stringify(await callService("lsb", "web", "promote")), /unimplemented/);
 });
 
 test("a unit name reaches systemctl intact, colons included", async () => {
   mkdirSync(paths.runtimeDirectory, { recursive: true });
-  program(paths.systemctl, `echo "$*" > ${folder}/stopped`);
-  await ask("systemd", "tunnel@db:5432", "stop");
-  assert.equal(readFileSync(join(folder, "stopped"), "utf8"), "stop tunnel@db:5432.service\n");
+  program(paths.systemctl, `echo "$*" > ${directory}/stopped`);
+  await callService("systemd", "tunnel@db:5432", "stop");
+  assert.equal(readFileSync(join(directory, "stopped"), "utf8"), "stop tunnel@db:5432.service\n");
 });
 
 test("a probe that a busy systemd has not answered is retried, and is not a failure", async () => {
-  const busy = `touch ${folder}/busy; echo "Failed to get properties: Connection timed out" >&2; exit 1`;
-  program(paths.systemctl, `[ -e ${folder}/busy ] || { ${busy}; }; echo ActiveState=inactive`);
-  assert.deepEqual(await ask("service", "late", "monitor"), exit(7));
+  const busy = `touch ${directory}/busy; echo "Failed to get properties: Connection timed out" >&2; exit 1`;
+  program(paths.systemctl, `[ -e ${directory}/busy ] || { ${busy}; }; echo ActiveState=inactive`);
+  assert.deepEqual(await callService("service", "late", "monitor"), exit(7));
 });

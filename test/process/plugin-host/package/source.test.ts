@@ -93,7 +93,7 @@ test("an unknown package and invalid names are refused", async () => {
 });
 
 /** Creates a directory with these files, and opens it. */
-async function folder(name: string, files: Readonly<Record<string, string>>) {
+async function directory(name: string, files: Readonly<Record<string, string>>) {
   mkdirSync(join(scratch, name), { recursive: true });
   for (const [file, text] of Object.entries(files)) writeFileSync(join(scratch, name, file), text);
   return openPackage(`./${name}`, scratch);
@@ -102,22 +102,25 @@ async function folder(name: string, files: Readonly<Record<string, string>>) {
 test("the entry point of a directory: exports, main, its own name, mod, index", async () => {
   const exports = { ".": { systole: "./systole.ts", import: "./import.js" } };
   assert.equal(
-    (await folder("a", { "package.json": JSON.stringify({ exports }), "systole.ts": "" })).entry,
+    (await directory("a", { "package.json": JSON.stringify({ exports }), "systole.ts": "" })).entry,
     "systole.ts",
   );
-  assert.equal((await folder("b", { "package.json": '{"main":"./x.js"}', "x.js": "" })).entry, "x.js");
-  assert.equal((await folder("c", { "package.json": '{"name":"@me/c"}', "c.ts": "", "index.ts": "" })).entry, "c.ts");
-  assert.equal((await folder("d", { "mod.ts": "", "index.ts": "" })).entry, "mod.ts");
+  assert.equal((await directory("b", { "package.json": '{"main":"./x.js"}', "x.js": "" })).entry, "x.js");
+  assert.equal(
+    (await directory("c", { "package.json": '{"name":"@me/c"}', "c.ts": "", "index.ts": "" })).entry,
+    "c.ts",
+  );
+  assert.equal((await directory("d", { "mod.ts": "", "index.ts": "" })).entry, "mod.ts");
   await assert.rejects(
-    folder("e", { "package.json": '{"name":"e"}' }),
+    directory("e", { "package.json": '{"name":"e"}' }),
     /Plugin \.\/e has no entry: .* no e\.ts, mod\.ts or index\.ts/,
   );
   await assert.rejects(
-    folder("f", { "package.json": '{"main":"../d/mod.ts"}' }),
+    directory("f", { "package.json": '{"main":"../d/mod.ts"}' }),
     /names \.\.\/d\/mod\.ts as its entry/,
   );
-  await assert.rejects(folder("g", { "package.json": "[1]" }), /package\.json of plugin \.\/g is not an object/);
-  await assert.rejects(folder("h", { "package.json": "{" }), /package\.json of plugin \.\/h cannot be read/);
+  await assert.rejects(directory("g", { "package.json": "[1]" }), /package\.json of plugin \.\/g is not an object/);
+  await assert.rejects(directory("h", { "package.json": "{" }), /package\.json of plugin \.\/h cannot be read/);
   await assert.rejects(openPackage("./a/package.json", scratch), /neither a directory, a tarball \(\.tgz\) nor a file/);
   await assert.rejects(openPackage("./nowhere", scratch), /there is no such file/);
 });

@@ -20,11 +20,11 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { confine, prepareControlGroups } from "../../../../runtime/plugin-host/sandbox/cgroup.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-cgroup-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-cgroup-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 test("if the kernel has not created a group's files, none are created and the group is removed", () => {
-  const root = join(folder, "no-kernel");
+  const root = join(directory, "no-kernel");
   mkdirSync(root);
   assert.equal(confine([1], 128, root), undefined, "no control groups at all");
   writeFileSync(join(root, "cgroup.subtree_control"), "cpu memory pids\n");
@@ -33,7 +33,7 @@ test("if the kernel has not created a group's files, none are created and the gr
 });
 
 test("without the memory controller nothing is tried", () => {
-  const root = join(folder, "no-memory");
+  const root = join(directory, "no-memory");
   mkdirSync(root);
   writeFileSync(join(root, "cgroup.subtree_control"), "cpu io\n");
   assert.equal(confine([1], 128, root), undefined);
@@ -42,7 +42,7 @@ test("without the memory controller nothing is tried", () => {
 
 /** Creates a unit's group with one process, a group left by a crashed node, and an unrelated group. */
 function unitGroup(name: string): string {
-  const own = join(folder, name);
+  const own = join(directory, name);
   for (const child of ["node", "systole-41-1", "other"]) mkdirSync(join(own, child), { recursive: true });
   const files = { "cgroup.controllers": "memory pids\n", "cgroup.procs": "42\n", "cgroup.subtree_control": "" };
   for (const [file, text] of Object.entries({ ...files, "node/cgroup.procs": "" }))
@@ -114,14 +114,14 @@ async function taking(
   around: (pid: number) => void,
 ): Promise<{ readonly said: string; readonly signal: NodeJS.Signals | null }> {
   const child = spawn(process.execPath, ["--eval", TAKE], { stdio: ["pipe", "pipe", "ignore"] });
-  let said = "";
+  let output = "";
   child.stdout.on("data", (chunk: Buffer) => {
-    said += chunk.toString("utf8");
+    output += chunk.toString("utf8");
   });
   around(child.pid ?? 0);
   child.stdin.write("now\n");
   await once(child, "close");
-  return { said: said.trim(), signal: child.signalCode };
+  return { said: output.trim(), signal: child.signalCode };
 }
 
 test("the kernel kills a process that exceeds its group's limit, and the group is removed", {

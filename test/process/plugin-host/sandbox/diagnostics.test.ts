@@ -11,8 +11,8 @@ import { GuestSession } from "../../../../runtime/plugin-host/sandbox/session.ts
 import type { PluginEvent, PluginLogLine, SandboxPolicy } from "../../../../runtime/plugin-host/types.ts";
 import { eventually } from "../../../eventually.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-diagnostics-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-diagnostics-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 /** `console` escapes it differently from JSON. */
 const SECRET = 'hush"hush\\hush';
@@ -48,8 +48,8 @@ for (const [file, text] of Object.entries({
     "// Größe 🙂\nexport function nameOf(pool: string): string {\n  throw new TypeError('no pool ' + pool);\n}\n",
   "node_modules/parser/index.js": 'export function parse() {\n\n  throw new Error("unparsable");\n}',
 })) {
-  mkdirSync(dirname(join(folder, file)), { recursive: true });
-  writeFileSync(join(folder, file), text);
+  mkdirSync(dirname(join(directory, file)), { recursive: true });
+  writeFileSync(join(directory, file), text);
 }
 
 const OLD_BUNDLE = `import { EventEmitter } from "node:events";
@@ -72,9 +72,9 @@ function open(name: string, sandbox: SandboxPolicy, plugin = "./noisy.ts") {
   const events: PluginEvent[] = [];
   const host = createPluginHost({
     nodeName: "n1",
-    stateDirectory: join(folder, name),
+    stateDirectory: join(directory, name),
     plugins: [plugin],
-    pluginsBase: folder,
+    pluginsBase: directory,
     sandbox,
     childEnvironment: {},
     signatures: { policy: "off", keys: [] },

@@ -278,8 +278,8 @@ test("kernel settings and mount points are written in place", IN_NAMESPACES, () 
     mount --bind open/plain blind/mounted; mount --bind open/setuid blind/setuid
     "$@" >&2; cat /proc/sys/net/ipv4/ip_nonlocal_bind /sys/class/net/lo/mtu blind/codes`;
   const systole = [process.execPath, join(ROOT, "dist/systole.mjs"), "agent", "run", "monitor", "./kernel.ts"];
-  const words = [...systole, "--state", at("state"), "--params", `directory=${at("blind")}`];
-  const { stdout, stderr } = spawnSync("unshare", [...NAMESPACES, "sh", "-c", script, "sh", ...words], {
+  const args = [...systole, "--state", at("state"), "--params", `directory=${at("blind")}`];
+  const { stdout, stderr } = spawnSync("unshare", [...NAMESPACES, "sh", "-c", script, "sh", ...args], {
     cwd: directory,
     encoding: "utf8",
   });

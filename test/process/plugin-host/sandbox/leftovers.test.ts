@@ -9,8 +9,8 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { killLeftovers } from "../../../../runtime/plugin-host/sandbox/leftovers.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-leftovers-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-leftovers-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 const skip = process.platform === "linux" ? false : "missing: /proc";
 
@@ -19,11 +19,11 @@ test("guests of an earlier incarnation are killed; other processes in that direc
 }, async () => {
   const start = (cwd: string, ...options: string[]) =>
     spawn(process.execPath, [...options, "-e", "console.log(); setInterval(() => {}, 1e6)"], { cwd });
-  const guest = start(folder, "--max-old-space-size=64");
-  const others = [start(folder), start("/", "--max-old-space-size=64")];
+  const guest = start(directory, "--max-old-space-size=64");
+  const others = [start(directory), start("/", "--max-old-space-size=64")];
   await Promise.all([guest, ...others].map((child) => once(child.stdout, "data")));
   const ended = once(guest, "exit");
-  killLeftovers(folder);
+  killLeftovers(directory);
   assert.deepEqual(await ended, [null, "SIGKILL"]);
   for (const other of others) {
     assert.equal(other.exitCode ?? other.signalCode, null);

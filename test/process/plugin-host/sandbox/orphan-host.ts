@@ -2,12 +2,12 @@
 
 import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
 
-const [folder = "", wall = ""] = process.argv.slice(2);
+const [directory = "", wall = ""] = process.argv.slice(2);
 const host = createPluginHost({
   nodeName: "n1",
-  stateDirectory: `${folder}/state`,
+  stateDirectory: `${directory}/state`,
   plugins: ["./loops.ts"],
-  pluginsBase: folder,
+  pluginsBase: directory,
   childEnvironment: {},
   sandbox: { requireSandbox: true, wall: wall === "wall" },
   log: () => undefined,

@@ -11,8 +11,8 @@ import { fileURLToPath } from "node:url";
 import { processTree } from "../../../../runtime/plugin-host/sandbox/memory.ts";
 import { eventually } from "../../../eventually.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-orphan-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-orphan-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 const LOOPS = `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
@@ -33,13 +33,13 @@ function runs(pid: number): boolean {
 for (const wall of ["wall", "no wall"]) {
   const missing = wall === "wall" && !existsSync("/usr/bin/bwrap") ? "missing: bubblewrap" : false;
   test(`a host that is killed takes its plugins with it (${wall})`, { timeout: 600_000, skip: missing }, async () => {
-    writeFileSync(join(folder, "loops.ts"), LOOPS);
+    writeFileSync(join(directory, "loops.ts"), LOOPS);
     const program = fileURLToPath(new URL("./orphan-host.ts", import.meta.url));
-    const host = spawn(process.execPath, ["--import", "tsx", program, folder, wall], {
+    const host = spawn(process.execPath, ["--import", "tsx", program, directory, wall], {
       stdio: ["ignore", "pipe", "inherit"],
     });
-    const [said] = await once(host.stdout, "data");
-    assert.equal(String(said), "state\n");
+    const [output] = await once(host.stdout, "data");
+    assert.equal(String(output), "state\n");
     const guests = processTree(host.pid ?? 0).slice(1);
     assert.ok(guests.length > 0);
     host.kill("SIGKILL");

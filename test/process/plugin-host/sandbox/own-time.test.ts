@@ -7,17 +7,17 @@ import { activityOf, type GuestActivity, limitOwnTime } from "../../../../runtim
 import { eventually } from "../../../eventually.ts";
 
 /** The number of polls until a guest's one-second limit expires, and the reason. */
-function looksOf(activity: (look: number) => GuestActivity | undefined): [looks: number, why: string] {
+function pollsUntilTimeout(activity: (poll: number) => GuestActivity | undefined): [looks: number, why: string] {
   mock.timers.enable({ apis: ["setInterval", "setImmediate"] });
   try {
-    let looks = 0;
+    let polls = 0;
     let ended: string | undefined;
     const over = (why: string): void => {
       ended = why;
     };
-    limitOwnTime({ limitMs: 1_000, sample: () => activity(looks++), over });
+    limitOwnTime({ limitMs: 1_000, sample: () => activity(polls++), over });
     while (ended === undefined) mock.timers.tick(100);
-    return [looks, ended];
+    return [polls, ended];
   } finally {
     mock.timers.reset();
   }
@@ -25,32 +25,32 @@ function looksOf(activity: (look: number) => GuestActivity | undefined): [looks:
 
 test("a guest is charged for computing and for sleeping", () => {
   assert.deepEqual(
-    looksOf((look) => ({ usedMs: look * 100, isIdle: false })),
+    pollsUntilTimeout((poll) => ({ usedMs: poll * 100, isIdle: false })),
     [11, "had its time"],
   );
   assert.deepEqual(
-    looksOf(() => ({ usedMs: 5, isIdle: true })),
+    pollsUntilTimeout(() => ({ usedMs: 5, isIdle: true })),
     [10, "had its time"],
   );
 });
 
 test("a guest that waits for a CPU is charged only for the time that it gets", () => {
   assert.deepEqual(
-    looksOf((look) => ({ usedMs: look * 10, isIdle: false })),
+    pollsUntilTimeout((poll) => ({ usedMs: poll * 10, isIdle: false })),
     [101, "had its time"],
   );
 });
 
 test("a fully starved guest eventually times out, and is not blamed", () => {
   assert.deepEqual(
-    looksOf(() => ({ usedMs: 7, isIdle: false })),
+    pollsUntilTimeout(() => ({ usedMs: 7, isIdle: false })),
     [600, "busy machine"],
   );
 });
 
 test("without activity data, wall-clock time counts", () => {
   assert.deepEqual(
-    looksOf(() => undefined),
+    pollsUntilTimeout(() => undefined),
     [10, "had its time"],
   );
 });

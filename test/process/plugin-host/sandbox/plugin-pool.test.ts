@@ -11,8 +11,8 @@ import type { AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { eventually } from "../../../eventually.ts";
 
 const LIMIT = { timeout: 600_000 };
-const folder = mkdtempSync(join(tmpdir(), "systole-residents-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-residents-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 const WORST = `import { defineResourceAgent, Secret, Type } from "systole/sdk";
 const kept = [];
@@ -52,7 +52,7 @@ export default kept;`;
 
 const OTHER = WORST.replaceAll("worst", "other");
 
-class Bench {
+class Harness {
   readonly events: PluginEvent[] = [];
   readonly lines: PluginLogLine[] = [];
   readonly host: PluginHost;
@@ -61,9 +61,9 @@ class Bench {
   constructor(name: string, sandbox: SandboxPolicy, plugins = ["./worst.ts", "./other.ts"]) {
     this.host = createPluginHost({
       nodeName: "n1",
-      stateDirectory: join(folder, name),
+      stateDirectory: join(directory, name),
       plugins,
-      pluginsBase: folder,
+      pluginsBase: directory,
       childEnvironment: {},
       signatures: { policy: "off", keys: [] },
       fetchBundle: async () => undefined,
@@ -117,8 +117,8 @@ function standsHere(pid: string): boolean {
 }
 
 before(() => {
-  writeFileSync(join(folder, "worst.ts"), WORST);
-  writeFileSync(join(folder, "other.ts"), OTHER);
+  writeFileSync(join(directory, "worst.ts"), WORST);
+  writeFileSync(join(directory, "other.ts"), OTHER);
 });
 
 for (const [title, name, sandbox] of [
@@ -126,12 +126,12 @@ for (const [title, name, sandbox] of [
   ["in a Node child process", "node", { requireSandbox: false, deno: "none" }],
 ] as const) {
   describe(title, () => {
-    let bench: Bench;
+    let harness: Harness;
     before(() => {
-      bench = new Bench(name, sandbox);
+      harness = new Harness(name, sandbox);
     });
     after(async () => {
-      await bench.host.close();
+      await harness.host.close();
       assert.deepEqual(guests(), [], "no process is left");
     });
 
@@ -139,67 +139,67 @@ for (const [title, name, sandbox] of [
       "an endless loop times out at its deadline and is killed after the grace period; a pending monitor is retried",
       LIMIT,
       async () => {
-        await bench.works();
-        const { confinement, held, used } = bench.host.status();
+        await harness.works();
+        const { confinement, held, used } = harness.host.status();
         assert.equal(confinement, sandbox.requireSandbox ? "sandboxed" : "not sandboxed");
         assert.match(held, sandbox.requireSandbox ? /^Deno/ : /^Node child process/);
         assert.deepEqual(used, [{ plugin: "ocf:systole:worst", state: "running" }]);
-        const slow = bench.monitor("slow");
-        await eventually(() => bench.lines.some(({ text }) => text === "sleeps"), "the plugin sleeps");
-        assert.equal((await bench.monitor("loop", 200)).outcome, "timeout");
+        const slow = harness.monitor("slow");
+        await eventually(() => harness.lines.some(({ text }) => text === "sleeps"), "the plugin sleeps");
+        assert.equal((await harness.monitor("loop", 200)).outcome, "timeout");
         assert.deepEqual(await slow, { outcome: "state", state: "running" });
-        await bench.works();
+        await harness.works();
         assert.match(
-          bench.lastEnd(),
+          harness.lastEnd(),
           /^The process of Plugin \.\/worst\.ts did not respond for \d+ ms, .*; it is started again/,
         );
       },
     );
 
     test("the other plugin is unaffected", LIMIT, async () => {
-      await bench.works("other");
-      assert.ok(!bench.events.some(({ text }) => text.includes("other.ts")));
+      await harness.works("other");
+      assert.ok(!harness.events.some(({ text }) => text.includes("other.ts")));
     });
 
     test("unbounded heap or buffer growth gives unknown, and the plugin recovers", LIMIT, async () => {
       for (const does of ["heap", "bytes"]) {
-        const outcome = await bench.monitor(does);
+        const outcome = await harness.monitor(does);
         assert.equal(outcome.outcome, "unknown", does);
-        await bench.works();
+        await harness.works();
       }
-      assert.match(bench.lastEnd(), /used \d+ MiB of memory, more than its memoryLimitMiB of 128/);
+      assert.match(harness.lastEnd(), /used \d+ MiB of memory, more than its memoryLimitMiB of 128/);
     });
 
     test("invalid results are an error of the plugin, which keeps running", LIMIT, async () => {
       const pid = guests().length;
       for (const does of ["circle", "nothing", "deep", "long", "recurse"]) {
-        const { outcome } = await bench.monitor(does);
+        const { outcome } = await harness.monitor(does);
         assert.ok(outcome === "error" || outcome === "unknown", `${does}: ${outcome}`);
       }
-      await bench.works();
+      await harness.works();
       assert.equal(guests().length, pid);
     });
 
     test("an unhandled rejection and console output are logged", LIMIT, async () => {
-      assert.equal((await bench.monitor("forget")).outcome, "state");
-      assert.equal((await bench.monitor("console")).outcome, "state");
-      await bench.works();
-      const texts = bench.lines.map(({ text }) => text);
+      assert.equal((await harness.monitor("forget")).outcome, "state");
+      assert.equal((await harness.monitor("console")).outcome, "state");
+      await harness.works();
+      const texts = harness.lines.map(({ text }) => text);
       assert.ok(texts.includes("said { a: 1 } ******"));
       assert.ok(texts.some((text) => text.includes("forgotten")));
     });
 
     test("APIs that reach outside are absent, and strings cannot be evaluated", LIMIT, async () => {
-      assert.deepEqual(await bench.monitor("globals"), { outcome: "state", state: "failed", reason: "" });
-      const outcome = await bench.monitor("eval");
+      assert.deepEqual(await harness.monitor("globals"), { outcome: "state", state: "failed", reason: "" });
+      const outcome = await harness.monitor("eval");
       assert.ok(outcome.outcome === "error" && /Code generation from strings disallowed/.test(outcome.reason));
     });
 
     test("the host reports the isolation level of plugins", LIMIT, async () => {
-      const [plugin] = await bench.host.describe("ocf:systole:worst");
+      const [plugin] = await harness.host.describe("ocf:systole:worst");
       assert.equal(plugin?.trust, name === "deno" ? "sandboxed" : "not sandboxed");
       assert.equal(
-        bench.events.some(({ code }) => code === "not-sandboxed"),
+        harness.events.some(({ code }) => code === "not-sandboxed"),
         name === "node",
       );
     });
@@ -207,32 +207,32 @@ for (const [title, name, sandbox] of [
 }
 
 test("memory is monitored from the start, also while a plugin is loading", LIMIT, async () => {
-  writeFileSync(join(folder, "greedy.ts"), GREEDY);
-  const bench = new Bench("greedy", { requireSandbox: true }, ["./greedy.ts"]);
+  writeFileSync(join(directory, "greedy.ts"), GREEDY);
+  const harness = new Harness("greedy", { requireSandbox: true }, ["./greedy.ts"]);
   try {
-    const [plugin] = (await bench.host.list()).filter(({ problem }) => problem !== undefined);
+    const [plugin] = (await harness.host.list()).filter(({ problem }) => problem !== undefined);
     assert.match(plugin?.problem?.text ?? "", /^Plugin \.\/greedy\.ts used \d+ MiB of memory, more than/);
   } finally {
-    await bench.host.close();
+    await harness.host.close();
   }
 });
 
 test("where a sandbox is required and there is none, no plugin is started", LIMIT, async () => {
-  const bench = new Bench("required", { requireSandbox: true, deno: "none" });
-  bench.host.keepReady([{ kind: "resource-agent", name: "worst" }]);
-  const outcome = await bench.monitor("");
+  const harness = new Harness("required", { requireSandbox: true, deno: "none" });
+  harness.host.keepReady([{ kind: "resource-agent", name: "worst" }]);
+  const outcome = await harness.monitor("");
   assert.ok(outcome.outcome === "error" && outcome.code === "not-installed");
   assert.match(
     outcome.reason,
     /is not started: there is no Deno for this platform, and requireSandbox is set\. Install the package/,
   );
-  const { confinement, held, used } = bench.host.status();
+  const { confinement, held, used } = harness.host.status();
   assert.deepEqual([confinement, held], ["refused", "there is no Deno for this platform, and requireSandbox is set"]);
   assert.deepEqual(
     used.map(({ plugin, state }) => [plugin, state]),
     [["ocf:systole:worst", "refused"]],
   );
-  await bench.host.close();
+  await harness.host.close();
 });
 
 /** The last process in a chain of single children. Under bubblewrap, that is the plugin. */
@@ -248,9 +248,9 @@ for (const wall of [true, false]) {
     ...LIMIT,
     skip: missing,
   }, async () => {
-    const bench = new Bench(`user${wall}`, { requireSandbox: true, wall });
+    const harness = new Harness(`user${wall}`, { requireSandbox: true, wall });
     try {
-      await bench.works();
+      await harness.works();
       for (const pid of guests()) {
         const status = readFileSync(`/proc/${innermost(pid)}/status`, "utf8");
         assert.match(status, /^Uid:\t65534\t65534\t65534\t65534$/m);
@@ -259,9 +259,9 @@ for (const wall of [true, false]) {
         const here = readlinkSync(`/proc/self/ns/net`);
         assert.equal(readlinkSync(`/proc/${innermost(pid)}/ns/net`) === here, !wall);
       }
-      assert.deepEqual(await bench.monitor("who"), { outcome: "state", state: "failed", reason: "0" });
+      assert.deepEqual(await harness.monitor("who"), { outcome: "state", state: "failed", reason: "0" });
     } finally {
-      await bench.host.close();
+      await harness.host.close();
     }
   });
 }

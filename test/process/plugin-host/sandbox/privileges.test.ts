@@ -36,16 +36,16 @@ exec "${real}" "$@"`;
 
 /** The identity of a guest after this change to /usr/bin/setpriv, made in a private mount namespace. */
 async function guestWhere(change: string): Promise<string[]> {
-  const folder = mkdtempSync(join(tmpdir(), "systole-rights-"));
+  const directory = mkdtempSync(join(tmpdir(), "systole-rights-"));
   const script = `chmod 755 "$FOLDER" && cp ${SETPRIV} "$FOLDER/real" && ${change} && exec "$@"`;
-  const options = { cwd: ROOT, env: { ...process.env, FOLDER: folder, OLD: old(join(folder, "real")), PROGRAM } };
+  const options = { cwd: ROOT, env: { ...process.env, FOLDER: directory, OLD: old(join(directory, "real")), PROGRAM } };
   const program = [process.execPath, "--import", "tsx", "--input-type=module", "--eval", PROGRAM];
   const args = ["--mount", "--propagation", "private", "sh", "-c", script, "sh", ...program];
   try {
     const { stdout } = await promisify(execFile)("unshare", args, options);
     return JSON.parse(stdout);
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 

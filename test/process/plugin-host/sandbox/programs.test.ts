@@ -14,7 +14,7 @@ const plugin = sandboxedPlugin({
 });
 const shell = sandboxedPlugin({ shell: true });
 
-function lives(pid: unknown): boolean {
+function isAlive(pid: unknown): boolean {
   try {
     return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, "utf8"));
   } catch {
@@ -83,7 +83,7 @@ test("programs beyond the limit are refused, and all are killed when the call en
   const { pids, beyond } = Object(await many());
   assert.ok(pids.length >= 12 && pids.length <= 16, `${pids.length}`);
   assert.match(beyond, pids.length === 16 ? /^EAGAIN$/ : /^(EAGAIN|ok)$/);
-  await eventually(() => !pids.some(lives), "the programs are gone");
+  await eventually(() => !pids.some(isAlive), "the programs are gone");
 });
 
 const stubborn = shell.add(async ({ shell, spawn }, { text, kept }) => {
@@ -95,9 +95,9 @@ const stubborn = shell.add(async ({ shell, spawn }, { text, kept }) => {
 const stale = shell.add(async (_, { kept, outcome }) => outcome(kept.get("read")?.() ?? Promise.resolve()));
 
 test("a shell's whole group ends with the call, and its handle serves no later call", LIMIT, async () => {
-  const { pid, said } = Object(await stubborn());
-  assert.equal(said, "any command\n");
-  await eventually(() => !lives(pid), "the child that ignores SIGTERM is gone");
+  const { pid, said: output } = Object(await stubborn());
+  assert.equal(output, "any command\n");
+  await eventually(() => !isAlive(pid), "the child that ignores SIGTERM is gone");
   assert.match(String(await stale()), /call is over/);
 });
 

@@ -18,7 +18,7 @@ import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
 import type { PluginEvent, PluginHost } from "../../../../runtime/plugin-host/types.ts";
 
 const LIMIT = { timeout: 600_000 };
-const folder = mkdtempSync(join(tmpdir(), "systole-reach-"));
+const directory = mkdtempSync(join(tmpdir(), "systole-reach-"));
 
 const REACHER = `import { defineResourceAgent, Type } from "systole/sdk";
 const text = new TextDecoder();
@@ -85,7 +85,7 @@ function portOf(server: { address(): unknown }): number {
 }
 
 /** The plugin's result, or its failure reason. */
-async function said(does: string, parameters: Readonly<Record<string, string>>): Promise<string> {
+async function resultOf(does: string, parameters: Readonly<Record<string, string>>): Promise<string> {
   lastId += 1;
   const outcome = await host.call("resource-agent", {
     id: lastId,
@@ -100,8 +100,8 @@ async function said(does: string, parameters: Readonly<Record<string, string>>):
 }
 
 before(async () => {
-  writeFileSync(join(folder, "reacher.ts"), REACHER);
-  const [keyFile, certificateFile] = [join(folder, "key.pem"), join(folder, "cert.pem")];
+  writeFileSync(join(directory, "reacher.ts"), REACHER);
+  const [keyFile, certificateFile] = [join(directory, "key.pem"), join(directory, "cert.pem")];
   execFileSync(
     "openssl",
     [
@@ -132,9 +132,9 @@ before(async () => {
   secureUrl = `https://localhost:${await listen(secure)}`;
   host = createPluginHost({
     nodeName: "n1",
-    stateDirectory: join(folder, "state"),
+    stateDirectory: join(directory, "state"),
     plugins: ["./reacher.ts"],
-    pluginsBase: folder,
+    pluginsBase: directory,
     childEnvironment: {},
     sandbox: { requireSandbox: true },
     log: () => undefined,
@@ -148,13 +148,13 @@ after(async () => {
     server.closeAllConnections();
     server.close();
   }
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 test("a URL by name; another path, and a redirect elsewhere, are denied", LIMIT, async () => {
-  assert.equal(await said("fetch", { url: `${plainUrl}/a` }), "plain /a");
+  assert.equal(await resultOf("fetch", { url: `${plainUrl}/a` }), "plain /a");
   assert.match(
-    await said("follow", { url: `${plainUrl}/away` }),
+    await resultOf("follow", { url: `${plainUrl}/away` }),
     /may not fetch http:\/\/127\.0\.0\.1:\d+\/secret: its permissions\.net has/,
   );
   assert.equal(events.at(-1)?.kind, "denied");
@@ -163,22 +163,22 @@ test("a URL by name; another path, and a redirect elsewhere, are denied", LIMIT,
 test("a certificate: unknown, by its authority, by its fingerprint, by the wrong one", LIMIT, async () => {
   const url = `${secureUrl}/`;
   const { fingerprint256 } = new X509Certificate(certificate);
-  assert.match(await said("fetch", { url }), /cannot be reached \(DEPTH_ZERO_SELF_SIGNED_CERT\)/);
-  assert.equal(await said("fetch", { url, ca: certificate }), "secure");
-  assert.equal(await said("fetch", { url, pin: fingerprint256 }), "secure");
-  assert.equal(await said("fetch", { url, pin: fingerprint256.replaceAll(":", "").toLowerCase() }), "secure");
+  assert.match(await resultOf("fetch", { url }), /cannot be reached \(DEPTH_ZERO_SELF_SIGNED_CERT\)/);
+  assert.equal(await resultOf("fetch", { url, ca: certificate }), "secure");
+  assert.equal(await resultOf("fetch", { url, pin: fingerprint256 }), "secure");
+  assert.equal(await resultOf("fetch", { url, pin: fingerprint256.replaceAll(":", "").toLowerCase() }), "secure");
   assert.match(
-    await said("fetch", { url, pin: "00".repeat(32) }),
+    await resultOf("fetch", { url, pin: "00".repeat(32) }),
     /shows a certificate with SHA-256 .*, which is not the one that was given/,
   );
 });
 
 test("a name that resolves to this machine is denied, unless the address is granted", LIMIT, async () => {
-  const asked: string[] = [];
+  const requests: string[] = [];
   const denied = () => {
     throw new Error("denied");
   };
-  const grants = { check: (request: object) => void asked.push(JSON.stringify(request)) };
+  const grants = { check: (request: object) => void requests.push(JSON.stringify(request)) };
   assert.deepEqual(await resolveGranted("192.0.2.7", 80, { check: denied }), [{ address: "192.0.2.7", family: 4 }]);
   assert.deepEqual(await resolveGranted("[::1]", 80, { check: denied }), [{ address: "::1", family: 6 }]);
   assert.ok((await resolveGranted("localhost", 80, { check: denied })).length > 0);
@@ -189,7 +189,7 @@ test("a name that resolves to this machine is denied, unless the address is gran
     if (!hosts.includes(name)) continue;
     await assert.rejects(resolveGranted(name, 80, { check: denied }), { message: "denied" });
     await resolveGranted(name, 80, grants);
-    assert.equal(asked.at(-1), '{"kind":"net","address":"::1","port":80,"protocol":"tcp"}');
+    assert.equal(requests.at(-1), '{"kind":"net","address":"::1","port":80,"protocol":"tcp"}');
   }
 });
 
@@ -200,8 +200,8 @@ test("a connection, read to its end; another port is denied", LIMIT, async () =>
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
   const port = `${portOf(server)}`;
-  assert.equal((await said("tcp", { port })).slice(0, 10), "hello xxxx");
-  assert.match(await said("tcp elsewhere", { port }), /may not use 127\.0\.0\.1:\d+\/tcp/);
+  assert.equal((await resultOf("tcp", { port })).slice(0, 10), "hello xxxx");
+  assert.match(await resultOf("tcp elsewhere", { port }), /may not use 127\.0\.0\.1:\d+\/tcp/);
   server.close();
 });
 
@@ -211,12 +211,12 @@ test("a datagram round trip", LIMIT, async () => {
   server.bind(0, "127.0.0.1");
   await once(server, "listening");
   const port = `${portOf(server)}`;
-  assert.equal(await said("udp", { port }), `ping pong 127.0.0.1 ${port}`);
+  assert.equal(await resultOf("udp", { port }), `ping pong 127.0.0.1 ${port}`);
   server.close();
 });
 
 test("DES matches OpenSSL", LIMIT, async () => {
-  const [closed = "", ...opened] = (await said("cipher", {})).split(" ");
+  const [closed = "", ...opened] = (await resultOf("cipher", {})).split(" ");
   assert.equal(opened.join(" "), "sixteen bytes ok");
   const key = Buffer.from("12345678");
   const one = createDecipheriv("des-ede3-cbc", Buffer.concat([key, key, key]), key).setAutoPadding(false);
@@ -225,7 +225,7 @@ test("DES matches OpenSSL", LIMIT, async () => {
 });
 
 test("a granted attribute is set and cleared; one that controls the cluster is denied", LIMIT, async () => {
-  assert.equal(await said("attribute", {}), "state");
+  assert.equal(await resultOf("attribute", {}), "state");
   assert.deepEqual(attributes, ["seen-r=yes", "seen-r=null"]);
-  assert.match(await said("steer", {}), /The attribute terminate controls the cluster itself/);
+  assert.match(await resultOf("steer", {}), /The attribute terminate controls the cluster itself/);
 });

@@ -63,48 +63,48 @@ export default defineResourceAgent({
 
 /** A plugin with these permissions. All scenarios are added before the first one runs. */
 export function sandboxedPlugin(permissions: Permissions) {
-  const folder = realpathSync(mkdtempSync(join(tmpdir(), "systole-io-")));
+  const directory = realpathSync(mkdtempSync(join(tmpdir(), "systole-io-")));
   const scenarios: Scenario<unknown>[] = [];
   const [uses, trace]: [PluginUse[], CapabilityCall[]] = [[], []];
   const quiet = { log: () => undefined, onEvent: () => undefined };
   const { deps, daemons } = openInstanceDeps(
     { nodeName: "n1", childEnvironment: {}, onAttribute: () => undefined, ...quiet },
-    folder,
+    directory,
   );
   const heard = {
     ...deps,
     onUse: (use: PluginUse) => void uses.push(use),
     onCapabilityCall: (wish: CapabilityCall) => void trace.push(wish),
   };
-  let residents: ReturnType<typeof openPluginPool> | undefined;
+  let pool: ReturnType<typeof openPluginPool> | undefined;
   const load = () => {
-    if (residents === undefined) writeFileSync(join(folder, "scenarios.ts"), source(permissions, scenarios));
-    residents ??= openPluginPool({
+    if (pool === undefined) writeFileSync(join(directory, "scenarios.ts"), source(permissions, scenarios));
+    pool ??= openPluginPool({
       plugins: ["./scenarios.ts"],
-      pluginsBase: folder,
-      bundleFolder: folder,
-      directory: join(folder, "empty"),
+      pluginsBase: directory,
+      bundleFolder: directory,
+      directory: join(directory, "empty"),
       policy: { requireSandbox: true },
       ...quiet,
     });
-    return residents.load("resource-agent", "scenarios");
+    return pool.load("resource-agent", "scenarios");
   };
   after(async () => {
-    await residents?.close();
+    await pool?.close();
     daemons.close();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
   return {
     uses,
     trace,
     /** A new, empty directory. */
-    directory: () => mkdtempSync(join(folder, "d")),
+    directory: () => mkdtempSync(join(directory, "d")),
     add<Result>(scenario: Scenario<Result>) {
-      assert.equal(residents, undefined);
+      assert.equal(pool, undefined);
       const index = scenarios.push(scenario) - 1;
       return async (parameters: Partial<Parameters> = {}, lifetime = new Lifetime()): Promise<unknown> => {
         const { manifest, pluginProcess } = await load();
-        const instance = createInstance(manifest, "r", { directory: folder, port: 1, input: [], ...parameters }, heard);
+        const instance = createInstance(manifest, "r", { directory, port: 1, input: [], ...parameters }, heard);
         return await pluginProcess.call("monitor", [index], 0, instance.caller(lifetime));
       };
     },

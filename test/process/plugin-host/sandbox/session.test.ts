@@ -11,8 +11,8 @@ import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import type { GuestProgram } from "../../../../runtime/plugin-host/sandbox/program.ts";
 import { GuestFailure, GuestGone, GuestSession } from "../../../../runtime/plugin-host/sandbox/session.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-session-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-session-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 const LIMIT = { timeout: 600_000 };
 
@@ -64,7 +64,7 @@ function context(signal: AbortSignal, lines: string[] = []): HostContext {
 }
 
 /** A deferred message. */
-function heard(): { readonly promise: Promise<string>; readonly resolve: (text: string) => void } {
+function deferredMessage(): { readonly promise: Promise<string>; readonly resolve: (text: string) => void } {
   let resolve: (text: string) => void = () => undefined;
   const promise = new Promise<string>((settle) => {
     resolve = settle;
@@ -74,8 +74,8 @@ function heard(): { readonly promise: Promise<string>; readonly resolve: (text: 
 
 /** The termination reason of a guest with this script after one call. */
 async function endOf(script: string): Promise<string> {
-  const { promise, resolve } = heard();
-  const session = new GuestSession(scripted(script), folder, { log: () => undefined, ended: resolve });
+  const { promise, resolve } = deferredMessage();
+  const session = new GuestSession(scripted(script), directory, { log: () => undefined, ended: resolve });
   await assert.rejects(
     session.load(LOAD).then(() => session.call(CALL, context(new AbortController().signal))),
     GuestGone,
@@ -173,7 +173,7 @@ test("a well-behaved guest works, and prototypes are not polluted", LIMIT, async
     if (method === "call") { globalThis.call = id; say({ id: 1, method: "state.get", params: { call: id, arguments: ["k"] } }); }
     if (method === undefined) raw('{"jsonrpc":"2.0","id":' + call + ',"result":{"said":"' + result + '","__proto__":{"polluted":1}}}\\n');
   }; ready();`;
-  const session = new GuestSession(scripted(script), folder, { log: () => undefined, ended: () => undefined });
+  const session = new GuestSession(scripted(script), directory, { log: () => undefined, ended: () => undefined });
   await session.load(LOAD);
   const answer = await session.call(CALL, context(new AbortController().signal));
   assert.equal(JSON.stringify(answer), '{"said":"value","__proto__":{"polluted":1}}');
@@ -181,43 +181,46 @@ test("a well-behaved guest works, and prototypes are not polluted", LIMIT, async
   await session.close();
 });
 
-test("a failure carries its code; invalid request arguments are an error, and do not terminate the guest", LIMIT, async () => {
-  const script = `on = ({ id, method, error }) => {
+test(
+  "a failure carries its code; invalid request arguments are an error, and do not terminate the guest",
+  LIMIT,
+  async () => {
+    const script = `on = ({ id, method, error }) => {
     if (method === "load") say({ id, result: {} });
     if (method === "call") { globalThis.call = id; say({ id: 1, method: "state.set", params: { call: id, arguments: ["k", 5] } }); }
     if (error !== undefined) say({ id: call, error: { code: 1, message: error.message, data: { code: "arguments" } } });
   }; ready();`;
-  const session = new GuestSession(scripted(script), folder, { log: () => undefined, ended: () => undefined });
-  await session.load(LOAD);
-  await assert.rejects(session.call(CALL, context(new AbortController().signal)), (error) => {
-    assert.ok(error instanceof GuestFailure);
-    assert.equal(error.code, "arguments");
-    assert.match(error.message, /^ctx\.state\.set: value must be string/);
-    return true;
-  });
-  await session.close();
-});
-
-test(
-  "a guest that is unresponsive after its call is terminated, with its other calls",
-  LIMIT,
-  async () => {
-    const { promise, resolve } = heard();
-    const session = new GuestSession(scripted(onCall("for (;;) {}")), folder, { log: () => undefined, ended: resolve });
+    const session = new GuestSession(scripted(script), directory, { log: () => undefined, ended: () => undefined });
     await session.load(LOAD);
-    const controller = new AbortController();
-    const other = session.call(CALL, context(new AbortController().signal));
-    const call = session.call(CALL, context(controller.signal));
-    controller.abort(new Error("its deadline has passed"));
-    await assert.rejects(call, GuestGone);
-    await assert.rejects(other, GuestGone);
-    assert.match(await promise, /^did not respond for \d+ ms, as in an endless loop/);
+    await assert.rejects(session.call(CALL, context(new AbortController().signal)), (error) => {
+      assert.ok(error instanceof GuestFailure);
+      assert.equal(error.code, "arguments");
+      assert.match(error.message, /^ctx\.state\.set: value must be string/);
+      return true;
+    });
+    await session.close();
   },
 );
 
+test("a guest that is unresponsive after its call is terminated, with its other calls", LIMIT, async () => {
+  const { promise, resolve } = deferredMessage();
+  const session = new GuestSession(scripted(onCall("for (;;) {}")), directory, {
+    log: () => undefined,
+    ended: resolve,
+  });
+  await session.load(LOAD);
+  const controller = new AbortController();
+  const other = session.call(CALL, context(new AbortController().signal));
+  const call = session.call(CALL, context(controller.signal));
+  controller.abort(new Error("its deadline has passed"));
+  await assert.rejects(call, GuestGone);
+  await assert.rejects(other, GuestGone);
+  assert.match(await promise, /^did not respond for \d+ ms, as in an endless loop/);
+});
+
 test("a guest that ignores termination is killed, and one whose host is gone exits", LIMIT, async () => {
   const stubborn = `process.on("SIGTERM", () => {}); process.stdin.on("end", () => {}); setInterval(() => {}, 1000); ${onCall("")}`;
-  const session = new GuestSession(scripted(stubborn), folder, { log: () => undefined, ended: () => undefined });
+  const session = new GuestSession(scripted(stubborn), directory, { log: () => undefined, ended: () => undefined });
   await session.load(LOAD);
   await session.close();
   assert.throws(() => process.kill(session.pid ?? 0, 0), { code: "ESRCH" });
@@ -228,7 +231,7 @@ test("a flood of log lines is throttled, and a long line is truncated", LIMIT, a
   const flood = onCall(
     'for (let i = 0; i < 5000; i += 1) say({ method: "log", params: { call: id, level: "info", text: "x".repeat(5000) } }); say({ id, result: 1 });',
   );
-  const session = new GuestSession(scripted(flood), folder, { log: () => undefined, ended: () => undefined });
+  const session = new GuestSession(scripted(flood), directory, { log: () => undefined, ended: () => undefined });
   await session.load(LOAD);
   await session.call(CALL, context(new AbortController().signal, lines));
   assert.ok(lines.length > 0 && lines.length < 2_000, `${lines.length} lines`);
@@ -251,7 +254,7 @@ test("a guest that floods requests gets backpressure, and the host is not overwh
     if (method === "call") { globalThis.call = id; for (let q = 1; q <= 20000; q += 1) say({ id: q, method: "state.get", params: { call: id, arguments: ["k"] } }); return; }
     left -= 1; if (left === 0) say({ id: call, result: "all" });
   }; ready();`;
-  const session = new GuestSession(scripted(script), folder, { log: () => undefined, ended: () => undefined });
+  const session = new GuestSession(scripted(script), directory, { log: () => undefined, ended: () => undefined });
   await session.load(LOAD);
   const base = context(new AbortController().signal);
   const answer = await session.call(CALL, { ...base, state: { ...base.state, get: slow } });
@@ -260,45 +263,41 @@ test("a guest that floods requests gets backpressure, and the host is not overwh
   await session.close();
 });
 
-test(
-  "a guest is not read while its pending requests exceed a few MiB",
-  LIMIT,
-  async () => {
-    const asked = 40;
-    const script = onCall(
-      `for (let n = 1; n <= ${asked}; n += 1) say({ id: n, method: "state.set", params: { call: id, arguments: ["k", "x".repeat(1_000_000)] } });
-     on = ({ id: answered }) => { if (answered === ${asked}) say({ id, result: "all answered" }); };`,
-    );
-    const answers: (() => void)[] = [];
-    let most = 0;
-    const quiet = new AbortController();
-    const session = new GuestSession(scripted(script), folder, { log: () => undefined, ended: () => undefined });
-    try {
-      await session.load(LOAD);
-      const waiting = {
-        ...context(new AbortController().signal),
-        state: {
-          get: async () => undefined,
-          remove: async () => undefined,
-          set: () => new Promise<void>((resolve) => void answers.push(resolve)),
-        },
-      };
-      const called = session.call(CALL, waiting);
-      // Nothing more is read until a response is sent, so a turn without input is followed by a response.
-      const answering = (async () => {
-        for (let known = -1; !quiet.signal.aborted; known = answers.length) {
-          await new Promise((resolve) => setTimeout(resolve, 50));
-          most = Math.max(most, answers.length);
-          if (known === answers.length) answers.shift()?.();
-        }
-      })();
-      assert.equal(await called, "all answered");
-      quiet.abort();
-      await answering;
-      assert.ok(most >= 8 && most <= 10, `${most} were under way`);
-    } finally {
-      quiet.abort();
-      await session.close();
-    }
-  },
-);
+test("a guest is not read while its pending requests exceed a few MiB", LIMIT, async () => {
+  const requestCount = 40;
+  const script = onCall(
+    `for (let n = 1; n <= ${requestCount}; n += 1) say({ id: n, method: "state.set", params: { call: id, arguments: ["k", "x".repeat(1_000_000)] } });
+     on = ({ id: answered }) => { if (answered === ${requestCount}) say({ id, result: "all answered" }); };`,
+  );
+  const answers: (() => void)[] = [];
+  let most = 0;
+  const quiet = new AbortController();
+  const session = new GuestSession(scripted(script), directory, { log: () => undefined, ended: () => undefined });
+  try {
+    await session.load(LOAD);
+    const waiting = {
+      ...context(new AbortController().signal),
+      state: {
+        get: async () => undefined,
+        remove: async () => undefined,
+        set: () => new Promise<void>((resolve) => void answers.push(resolve)),
+      },
+    };
+    const called = session.call(CALL, waiting);
+    // Nothing more is read until a response is sent, so a turn without input is followed by a response.
+    const answering = (async () => {
+      for (let known = -1; !quiet.signal.aborted; known = answers.length) {
+        await new Promise((resolve) => setTimeout(resolve, 50));
+        most = Math.max(most, answers.length);
+        if (known === answers.length) answers.shift()?.();
+      }
+    })();
+    assert.equal(await called, "all answered");
+    quiet.abort();
+    await answering;
+    assert.ok(most >= 8 && most <= 10, `${most} were under way`);
+  } finally {
+    quiet.abort();
+    await session.close();
+  }
+});

@@ -10,8 +10,8 @@ import type { AgentOutcome, AgentVerb } from "../../../../runtime/services/calls
 import { eventually } from "../../../eventually.ts";
 
 const LIMIT = { timeout: 600_000 };
-const folder = mkdtempSync(join(tmpdir(), "systole-stuck-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-stuck-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 /** Each operation behaves as the parameter of the same name specifies. */
 const STUCK = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -32,26 +32,28 @@ export default defineResourceAgent({
   async stop(ctx) { await act(ctx.params.stop, ctx); },
 });`;
 
-interface Wish {
+interface CallOptions {
   readonly resource?: string;
   readonly timeoutMs?: number;
   readonly parameters?: Readonly<Record<string, string>>;
 }
 
-type Perform = (verb: AgentVerb, wish?: Wish) => Promise<AgentOutcome>;
+type Perform = (verb: AgentVerb, options?: CallOptions) => Promise<AgentOutcome>;
 
 /** A node that runs this plugin, and its log. */
-async function bench(t: { after(work: () => Promise<void>): void }): Promise<{ perform: Perform; said: string[] }> {
-  writeFileSync(join(folder, "stuck.ts"), STUCK);
-  const said: string[] = [];
+async function createHarness(t: {
+  after(work: () => Promise<void>): void;
+}): Promise<{ perform: Perform; said: string[] }> {
+  writeFileSync(join(directory, "stuck.ts"), STUCK);
+  const logged: string[] = [];
   const host = createPluginHost({
     nodeName: "n1",
-    stateDirectory: mkdtempSync(join(folder, "state-")),
+    stateDirectory: mkdtempSync(join(directory, "state-")),
     plugins: ["./stuck.ts"],
-    pluginsBase: folder,
+    pluginsBase: directory,
     childEnvironment: {},
     sandbox: { requireSandbox: true },
-    log: ({ text, resource }) => void (resource !== undefined && said.push(`${resource} ${text}`)),
+    log: ({ text, resource }) => void (resource !== undefined && logged.push(`${resource} ${text}`)),
     onEvent: () => undefined,
     onAttribute: () => undefined,
   });
@@ -71,56 +73,56 @@ async function bench(t: { after(work: () => Promise<void>): void }): Promise<{ p
     });
   };
   assert.equal((await perform("monitor")).outcome, "state");
-  return { perform, said };
+  return { perform, said: logged };
 }
 
 test("after a monitor in an endless loop, the stop goes to a responsive process", LIMIT, async (t) => {
-  const { perform } = await bench(t);
+  const { perform } = await createHarness(t);
   assert.equal((await perform("monitor", { parameters: { monitor: "loop" }, timeoutMs: 200 })).outcome, "timeout");
   assert.deepEqual(await perform("stop"), { outcome: "done" });
 });
 
 test("a stop does not wait for another resource's looping start", LIMIT, async (t) => {
-  const { perform, said } = await bench(t);
+  const { perform, said: logged } = await createHarness(t);
   const start = perform("start", { resource: "b", parameters: { start: "loop" } });
-  await eventually(() => said.includes("b does loop"), "b loops", { state: () => said });
+  await eventually(() => logged.includes("b does loop"), "b loops", { state: () => logged });
   assert.deepEqual(await perform("stop"), { outcome: "done" });
   const stuck = await start;
   assert.equal(stuck.outcome, "unknown", "nobody knows how far a start came that was begun");
 });
 
 test("a call queued in a stuck process runs once, in the next process", LIMIT, async (t) => {
-  const { perform, said } = await bench(t);
+  const { perform, said: logged } = await createHarness(t);
   const monitor = perform("monitor", { resource: "b", parameters: { monitor: "loop" }, timeoutMs: 1_000 });
-  await eventually(() => said.includes("b does loop"), "b loops", { state: () => said });
-  const mark = join(folder, "mark");
+  await eventually(() => logged.includes("b does loop"), "b loops", { state: () => logged });
+  const mark = join(directory, "mark");
   const starts = ["c", "d"].map((resource) => perform("start", { resource, parameters: { start: "mark", mark } }));
   assert.equal((await monitor).outcome, "timeout");
   assert.deepEqual(await Promise.all(starts), [{ outcome: "done" }, { outcome: "done" }]);
   assert.ok(existsSync(mark));
-  assert.equal(said.filter((line) => line === "c does mark").length, 1);
+  assert.equal(logged.filter((line) => line === "c does mark").length, 1);
 });
 
 test("a loop is detected long before the deadline of its call", LIMIT, async (t) => {
-  const { perform, said } = await bench(t);
+  const { perform, said: logged } = await createHarness(t);
   const start = await perform("start", { parameters: { start: "loop" }, timeoutMs: 3_600_000 });
   assert.equal(start.outcome, "unknown");
   assert.match(start.reason ?? "", /did not respond for \d+ ms/);
-  assert.ok(said.includes("a does loop"));
+  assert.ok(logged.includes("a does loop"));
 });
 
 test("if every stop crashes the plugin, a few processes are tried and then the call returns", LIMIT, async (t) => {
-  const { perform, said } = await bench(t);
+  const { perform, said: logged } = await createHarness(t);
   const parameters = { stop: "crash" };
   assert.equal((await perform("start", { parameters })).outcome, "done");
   const outcome = await perform("stop", { parameters });
   assert.equal(outcome.outcome, "unknown");
   assert.match(outcome.reason ?? "", /used \d+ MiB of memory.*, as 2 before it that were given the same call\.$/);
-  assert.equal(said.filter((line) => line === "a does crash").length, 3);
+  assert.equal(logged.filter((line) => line === "a does crash").length, 3);
 });
 
 test("a resource whose calls never return can still be stopped", LIMIT, async (t) => {
-  const { perform } = await bench(t);
+  const { perform } = await createHarness(t);
   for (let monitors = 0; monitors < 12; monitors += 1)
     await perform("monitor", { parameters: { monitor: "never" }, timeoutMs: 300 });
   assert.deepEqual(await perform("stop"), { outcome: "done" });

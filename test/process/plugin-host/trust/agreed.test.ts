@@ -26,8 +26,8 @@ import type { PluginEvent, PluginHost } from "../../../../runtime/plugin-host/ty
 import type { AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { eventually } from "../../../eventually.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-agreed-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-agreed-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 const EMPTY = parseXml(
   `<cib validate-with="pacemaker-3.9"><configuration><crm_config/><nodes/><resources/><constraints/></configuration><status/></cib>`,
@@ -50,9 +50,9 @@ let made = 0;
 
 async function bundle(text: string): Promise<Uint8Array> {
   made += 1;
-  const file = join(folder, `plugin-${made}.ts`);
+  const file = join(directory, `plugin-${made}.ts`);
   writeFileSync(file, text);
-  return (await bundlePackage(await openPackage(file, folder))).bytes;
+  return (await bundlePackage(await openPackage(file, directory))).bytes;
 }
 
 interface Node {
@@ -75,15 +75,15 @@ function start(
   } = {},
 ): Node {
   made += 1;
-  const stateDirectory = join(folder, `node-${made}`);
+  const stateDirectory = join(directory, `node-${made}`);
   const events: PluginEvent[] = [];
-  const file = join(folder, `lamp-${made}`);
+  const file = join(directory, `lamp-${made}`);
   writeFileSync(file, "on");
   const host = createPluginHost({
     nodeName: "n1",
     stateDirectory,
     plugins: [],
-    pluginsBase: folder,
+    pluginsBase: directory,
     childEnvironment: {},
     sandbox: { requireSandbox: true },
     signatures: options.signatures ?? { policy: "off", keys: [] },
@@ -172,7 +172,7 @@ test("a bundle is offered, locked and run; once removed, it no longer runs", asy
     verified?.findings.map(({ what, good }) => `${what} ${good}`),
     ["bytes true", "manifest true", "approval true", "signature true", "process true"],
   );
-  assert.match(readFileSync(join(folder, `node-${made - 1}`, "plugins.lock.json"), "utf8"), /"resource-agent lamp"/);
+  assert.match(readFileSync(join(directory, `node-${made - 1}`, "plugins.lock.json"), "utf8"), /"resource-agent lamp"/);
   await node.change(removePluginEdits(node.cib, "lamp", []));
   assert.match(JSON.stringify(await node.monitor()), /There is no resource-agent ocf:systole:lamp on this node/);
 });
@@ -189,7 +189,7 @@ test("an update and a rollback take over without a gap", async (t) => {
   })();
   await update(node, SECOND, "second.ts");
   await eventually(async () => (await whichRuns(node)) === "second", "the second version runs");
-  assert.ok(!existsSync(join(folder, "nothing")));
+  assert.ok(!existsSync(join(directory, "nothing")));
   await node.change(rollbackPluginEdits(node.cib, "lamp"));
   await eventually(async () => (await whichRuns(node)) === "first", "the first version runs again");
   over = true;
@@ -243,8 +243,8 @@ test("a node that missed the test of a new bundle reports that once it is locked
   assert.deepEqual(await node.monitor(), RUNNING);
   const asked = versionOf(await node.offer(await bundle(SECOND)), "second.ts");
   const unasked = versionOf(await node.offer(await bundle(WRONG)), "wrong.ts");
-  const wish = { kind: "resource-agent", name: "lamp", sha512: asked.sha512, signatures: [], shadowMs: 0 };
-  assert.ok((await node.host.trust.prove(wish)).good);
+  const request = { kind: "resource-agent", name: "lamp", sha512: asked.sha512, signatures: [], shadowMs: 0 };
+  assert.ok((await node.host.trust.prove(request)).good);
   await node.change(updatePluginEdits(node.cib, "resource-agent", "lamp", asked));
   await eventually(async () => (await whichRuns(node)) === "second", "the second runs");
   assert.deepEqual(other(), [], "it was asked");
@@ -290,7 +290,7 @@ test("a shadow monitors for its period and leaves no trace", async (t) => {
     shadowMs: 1_500,
   });
   assert.equal(proof.text, "it starts and sees what the present one sees in 2 rounds.");
-  assert.ok(!existsSync(join(folder, `node-${made - 2}`, "plugins", "state", "lamp1.json")));
+  assert.ok(!existsSync(join(directory, `node-${made - 2}`, "plugins", "state", "lamp1.json")));
   assert.equal(await whichRuns(node), "first");
 });
 
@@ -335,8 +335,8 @@ test("an unused plugin has no process; it starts on first use, and stays", async
   assert.equal(verified?.good, true);
   assert.match(JSON.stringify(verified?.findings), /can run here as agreed, and starts when it is first used/);
   const { sha512 } = await node.offer(await bundle(SECOND));
-  const wish = { kind: "resource-agent", name: "lamp", sha512, signatures: [], shadowMs: 0 };
-  assert.match((await node.host.trust.prove(wish)).text, /^it starts; the present version does not run on n1\./);
+  const request = { kind: "resource-agent", name: "lamp", sha512, signatures: [], shadowMs: 0 };
+  assert.match((await node.host.trust.prove(request)).text, /^it starts; the present version does not run on n1\./);
   await update(node, SECOND, "second.ts");
   await eventually(
     async () => (await whichRuns(node)) === "second" && guests().length === before,

@@ -17,12 +17,12 @@ import {
   verifySignatures,
 } from "../../../../runtime/plugin-host/trust/signature.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-signature-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-signature-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 function keyPair(name: string): { readonly privateKey: KeyObject; readonly trusted: TrustedKey } {
   const { publicKey, privateKey } = generateKeyPairSync("ed25519");
-  const file = join(folder, `${name}.pub.pem`);
+  const file = join(directory, `${name}.pub.pem`);
   writeFileSync(file, publicKey.export({ type: "spki", format: "pem" }));
   return { privateKey, trusted: readTrustedKey(file) };
 }
@@ -69,13 +69,13 @@ test("each policy gives its verdict", () => {
 
 test("invalid keys are refused with a remedy", () => {
   const wrong = (name: string, text: string | Buffer): string => {
-    writeFileSync(join(folder, name), text);
-    return join(folder, name);
+    writeFileSync(join(directory, name), text);
+    return join(directory, name);
   };
   const rsa = generateKeyPairSync("rsa", { modulusLength: 1024 }).publicKey.export({ type: "spki", format: "pem" });
   const secret = release.privateKey.export({ type: "pkcs8", format: "pem" });
   assert.throws(
-    () => readTrustedKey(join(folder, "nowhere")),
+    () => readTrustedKey(join(directory, "nowhere")),
     /cannot be read, so no plugin could be verified with it/,
   );
   assert.throws(
@@ -87,12 +87,12 @@ test("invalid keys are refused with a remedy", () => {
 });
 
 test("openssl makes the same signatures", (t) => {
-  const key = join(folder, "release.pem");
+  const key = join(directory, "release.pem");
   writeFileSync(key, release.privateKey.export({ type: "pkcs8", format: "pem" }));
-  writeFileSync(join(folder, "message"), `systole plugin ${bytes}`);
+  writeFileSync(join(directory, "message"), `systole plugin ${bytes}`);
   let made: Buffer;
   try {
-    made = execFileSync("openssl", ["pkeyutl", "-sign", "-rawin", "-inkey", key, "-in", join(folder, "message")]);
+    made = execFileSync("openssl", ["pkeyutl", "-sign", "-rawin", "-inkey", key, "-in", join(directory, "message")]);
   } catch (error) {
     return t.skip(`openssl: ${error instanceof Error ? error.message.split("\n")[0] : ""}`);
   }

@@ -26,10 +26,10 @@ import { FakeNode } from "../fake-node.ts";
 const RUNS = runs(25);
 const SEED = 20261220;
 /** These commands go through the node's services, which write the edits of that part of the advice. */
-const ASKS = / cleanup | --transient/;
+const VIA_SERVICES = / cleanup | --transient/;
 
-const plan: Planner = (cib, wish) =>
-  schedule(cib, { nowEpochSeconds: 1_000_600, md5Hex, secretsRemoved: true, ...wish });
+const plan: Planner = (cib, request) =>
+  schedule(cib, { nowEpochSeconds: 1_000_600, md5Hex, secretsRemoved: true, ...request });
 
 let node: FakeNode;
 before(async () => {
@@ -38,7 +38,7 @@ before(async () => {
 after(() => node.stop());
 
 /** Splits a line into arguments, as a shell does. */
-function wordsOf(line: string): string[] {
+function splitShellLine(line: string): string[] {
   return [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain ?? "");
 }
 
@@ -49,14 +49,14 @@ async function follow(cib: Element, resource: string, where: string, goal: Goal)
   let typed = 0;
   node.cib = cib;
   for (const { command, edits, text } of change.parts) {
-    if (command === undefined || ASKS.test(command)) {
+    if (command === undefined || VIA_SERVICES.test(command)) {
       const edited = applyEdits(node.cib, edits);
       assert.ok(edited.ok, edited.ok ? "" : `${text}: ${edited.reason}`);
       node.cib = edited.cib;
     } else {
       typed += 1;
       // Nothing moves here, so waiting for a move would time out.
-      const words = [...wordsOf(command).slice(1), ...(command.includes("resource move") ? ["--no-wait"] : [])];
+      const words = [...splitShellLine(command).slice(1), ...(command.includes("resource move") ? ["--no-wait"] : [])];
       const { code, err } = await node.type(words);
       assert.equal(code, 0, `${command}: ${err}`);
     }
@@ -65,8 +65,8 @@ async function follow(cib: Element, resource: string, where: string, goal: Goal)
   const next = plan(node.cib);
   assert.ok(isReached(node.cib, resource, where, goal, next), about);
   const [own] = neighboursOf(cib, resource);
-  const wish = { primitives: own === undefined ? [] : primitiveIds(own.place.element), node: where, goal };
-  assert.deepEqual(effectsOf(plan(cib), next, wish), change.effects, about);
+  const request = { primitives: own === undefined ? [] : primitiveIds(own.place.element), node: where, goal };
+  assert.deepEqual(effectsOf(plan(cib), next, request), change.effects, about);
   return typed;
 }
 

@@ -9,10 +9,10 @@ import { REASON_CODES, WAIT_CODES } from "../../../../runtime/cli/explain/codes.
 const SCHEDULER = join(import.meta.dirname, "../../../../runtime/services/scheduler");
 const EXPLAIN = join(SCHEDULER, "explain");
 
-function texts(folder: string): string[] {
-  return readdirSync(folder, { recursive: true, encoding: "utf8" })
+function texts(directory: string): string[] {
+  return readdirSync(directory, { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".ts"))
-    .map((name) => readFileSync(join(folder, name), "utf8"));
+    .map((name) => readFileSync(join(directory, name), "utf8"));
 }
 
 /** Code sites: a field, an argument of the functions that build reasons, or the prefix of the text of a fencing or a tie. */

@@ -8,8 +8,8 @@ import { after, test } from "node:test";
 import { loadConfig } from "../../../../runtime/node/config/config.ts";
 import { FakeNode } from "../fake-node.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-import-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-import-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 const COROSYNC = `totem {
   version: 2
@@ -37,7 +37,7 @@ async function run(...words: readonly string[]) {
 }
 
 function file(name: string, bytes: string | Uint8Array): string {
-  const path = join(folder, name);
+  const path = join(directory, name);
   writeFileSync(path, bytes);
   return path;
 }
@@ -51,7 +51,7 @@ const SAVED: Readonly<Record<string, Uint8Array>> = {
 
 for (const [how, bytes] of Object.entries(SAVED)) {
   test(`a file ${how}`, async () => {
-    const out = join(folder, `${how}.json`);
+    const out = join(directory, `${how}.json`);
     const { code, out: json } = await run("import", file("saved", bytes), "--node n2 --json");
     assert.equal(code, 0, json);
     const { content, kind } = JSON.parse(json);
@@ -65,7 +65,7 @@ for (const [how, bytes] of Object.entries(SAVED)) {
 test("the result goes to --out, and never overwrites a file without --force", async () => {
   const source = file("corosync.conf", COROSYNC);
   chmodSync(source, 0o400);
-  const out = join(folder, "node.json");
+  const out = join(directory, "node.json");
   const first = await run("import", source, "--node n1 --out", out);
   assert.equal(first.code, 0, first.err);
   assert.match(first.out, /node\.json is the configuration of node n1\. Next:\n {2}1\. /);
@@ -88,7 +88,7 @@ test("without --out, standard output has only the result", async () => {
 });
 
 test("with missing information, nothing is written and the remedy is named", async () => {
-  const out = join(folder, "none.json");
+  const out = join(directory, "none.json");
   const source = file("ha.cf", "bcast eth0\nautojoin any\n");
   const { code, err } = await run("import", source, "--out", out);
   assert.equal(code, 65);

@@ -9,16 +9,16 @@ import { systole } from "../fake-node.ts";
 
 /** Runs a batch with that index, and returns its error code. */
 async function failureOf(index: string | undefined, family?: string): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), "systole-batch-"));
+  const directory = mkdtempSync(join(tmpdir(), "systole-batch-"));
   try {
-    if (index !== undefined) writeFileSync(join(folder, "index.json"), index);
-    const before = readdirSync(folder);
-    const words = ["simulate", "--json", "--batch", folder, "--out-dir", join(folder, "out")];
+    if (index !== undefined) writeFileSync(join(directory, "index.json"), index);
+    const before = readdirSync(directory);
+    const words = ["simulate", "--json", "--batch", directory, "--out-dir", join(directory, "out")];
     const { out } = await systole([...words, ...(family === undefined ? [] : ["--family", family])]);
-    assert.deepEqual(readdirSync(folder), before);
+    assert.deepEqual(readdirSync(directory), before);
     return JSON.parse(out).error.code;
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }
 

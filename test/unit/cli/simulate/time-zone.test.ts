@@ -7,11 +7,11 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { systole } from "../fake-node.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-zone-"));
-const file = join(folder, "cib.xml");
+const directory = mkdtempSync(join(tmpdir(), "systole-zone-"));
+const file = join(directory, "cib.xml");
 const zone = process.env["TZ"];
 after(() => {
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
   if (zone === undefined) delete process.env["TZ"];
   else process.env["TZ"] = zone;
 });

@@ -62,11 +62,11 @@ test("patchsets between long lists lead to the same tree, both ways", () => {
 });
 
 test("a change does not inspect the siblings of the elements that it touches", () => {
-  let looks = 0;
+  let accesses = 0;
   const watched = {
     ...element("a"),
     get attributes() {
-      looks += 1;
+      accesses += 1;
       return { id: "watched" };
     },
   };
@@ -83,5 +83,5 @@ test("a change does not inspect the siblings of the elements that it touches", (
     assert.equal(unexpectedChange(cib, patched.cib, wanted), undefined);
     cib = patched.cib;
   }
-  assert.equal(looks, 1);
+  assert.equal(accesses, 1);
 });

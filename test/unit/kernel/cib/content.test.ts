@@ -82,7 +82,7 @@ const attributes = fc.dictionary(
 );
 
 /** User edits: any names and values, anywhere in the configuration. */
-const byPeople: fc.Arbitrary<CibEdit> = fc.oneof(
+const byUsers: fc.Arbitrary<CibEdit> = fc.oneof(
   fc.record({ id: oddText, attributes }).map(({ id, attributes }): CibEdit => {
     return { edit: "set", path: [...CONFIGURATION, { name: "nvpair", id }], attributes };
   }),
@@ -145,7 +145,7 @@ test("a user's edit is refused with a reason, or arrives intact on every member"
   const cluster = clusterOfThree();
   const ids = numbered("change");
   fc.assert(
-    fc.property(byPeople, oddText, oddText, (edit, who, why) => {
+    fc.property(byUsers, oddText, oddText, (edit, who, why) => {
       const id = ids();
       const asked = 1 + (id.length % 3);
       cluster.ask(asked, { id, edits: [edit], who, why });
@@ -189,8 +189,8 @@ test("program output is sanitized, never refused", () => {
   cluster.view([1, 2, 3]);
   cluster.run(20);
   assertOneCluster(cluster);
-  const said = elementAt(cluster.node(3).kernel.cib, [{ name: "status" }, { name: "node_state", id: "2" }]);
-  assert.equal(said?.attributes["text"], "red\ufffd");
+  const reported = elementAt(cluster.node(3).kernel.cib, [{ name: "status" }, { name: "node_state", id: "2" }]);
+  assert.equal(reported?.attributes["text"], "red\ufffd");
 });
 
 test("status content accepted by a level 1 coordinator does not keep level 1 nodes out of the next view", () => {

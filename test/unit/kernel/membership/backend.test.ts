@@ -3,24 +3,24 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { View } from "../../../../runtime/kernel/membership/view.ts";
-import { PulseNet, type PulseNetOptions } from "../../../sim/pulse-net.ts";
+import { MembershipNet, type MembershipNetOptions } from "../../../sim/pulse-net.ts";
 
 const TIMEOUT_MS = 1_000;
 
 /** Reports the ring to each of its nodes. */
-function tell(net: PulseNet, ring: string, members: readonly number[], quorate = true): void {
+function reportRing(net: MembershipNet, ring: string, members: readonly number[], quorate = true): void {
   for (const id of members) net.input(id, { type: "backend-view", view: { ring, members, quorate } });
 }
 
-function formed(options: Partial<PulseNetOptions> = {}): PulseNet {
-  const net = new PulseNet({ nodes: 3, detectionTimeoutMs: TIMEOUT_MS, ...options, backendViews: true });
+function formed(options: Partial<MembershipNetOptions> = {}): MembershipNet {
+  const net = new MembershipNet({ nodes: 3, detectionTimeoutMs: TIMEOUT_MS, ...options, backendViews: true });
   net.startAll();
-  tell(net, "r1", net.ids);
+  reportRing(net, "r1", net.ids);
   assertAgree(net, net.ids, 500);
   return net;
 }
 
-function assertAgree(net: PulseNet, ids: readonly number[], withinMs: number): void {
+function assertAgree(net: MembershipNet, ids: readonly number[], withinMs: number): void {
   const seen = () => ids.map((id) => `${id}: ${net.membersSeenBy(id)}`).join(", ");
   assert.ok(
     net.runUntil(() => net.agree(ids), withinMs),
@@ -28,7 +28,7 @@ function assertAgree(net: PulseNet, ids: readonly number[], withinMs: number): v
   );
 }
 
-function viewOf(net: PulseNet, id: number): View {
+function viewOf(net: MembershipNet, id: number): View {
   const view = net.viewOf(id);
   assert.ok(view);
   return view;
@@ -36,7 +36,7 @@ function viewOf(net: PulseNet, id: number): View {
 
 describe("membership by the views of a backend", () => {
   it("is alone and without quorum until the backend reports, whichever nodes are reachable", () => {
-    const net = new PulseNet({ nodes: 2, backendViews: true });
+    const net = new MembershipNet({ nodes: 2, backendViews: true });
     net.startAll();
     net.run(1_000);
     for (const id of net.ids) {
@@ -57,9 +57,9 @@ describe("membership by the views of a backend", () => {
       ["r3", [1, 4]],
       ["r4", [1, 2, 3, 4, 5]],
     ] as const) {
-      tell(net, ring, members);
+      reportRing(net, ring, members);
       const others = net.ids.filter((id) => !members.some((member) => member === id));
-      for (const id of others) tell(net, `${ring}-${id}`, [id], false);
+      for (const id of others) reportRing(net, `${ring}-${id}`, [id], false);
       assertAgree(net, members, 500);
       for (const id of members) assert.deepEqual(net.viewOf(id), net.viewOf(members[0]));
       assert.ok(viewOf(net, 1).id.number > before);
@@ -86,7 +86,7 @@ describe("membership by the views of a backend", () => {
     net.run(8 * TIMEOUT_MS);
     net.filter = () => true;
     net.events.length = 0;
-    tell(net, "r2", [1, 2]);
+    reportRing(net, "r2", [1, 2]);
     net.run(3 * TIMEOUT_MS);
     assert.deepEqual(
       net.events.flatMap(({ node, effect }) =>
@@ -100,7 +100,7 @@ describe("membership by the views of a backend", () => {
   it("a process that is lost while its node stays in the ring is a failed node", () => {
     const net = formed();
     net.crash(3);
-    tell(net, "r1", [1, 2]);
+    reportRing(net, "r1", [1, 2]);
     assertAgree(net, [1, 2], 50);
     assert.deepEqual(viewOf(net, 1).departures, [{ id: 3, incarnation: 1, cause: "silent" }]);
   });
@@ -120,7 +120,7 @@ describe("membership by the views of a backend", () => {
     net.run(5 * TIMEOUT_MS);
     assert.ok(net.agree([1, 2, 3, 4]));
     net.crash(4);
-    tell(net, "r2", [1, 2, 3]);
+    reportRing(net, "r2", [1, 2, 3]);
     assert.ok(!net.runUntil(() => net.agree([1, 3]), TIMEOUT_MS / 2));
     assertAgree(net, [1, 3], 2 * TIMEOUT_MS);
     net.resume(2);
@@ -146,7 +146,7 @@ describe("membership by the views of a backend", () => {
 
   it("backend reports during a hang of the main thread take effect when it resumes", () => {
     const net = formed({ nodes: 4, mainSilenceMs: 1_000 });
-    tell(net, "r2", [1, 2, 3]);
+    reportRing(net, "r2", [1, 2, 3]);
     const turn = (ids: readonly number[], times: number) => {
       for (let time = 0; time < times; time++) {
         for (const id of ids) net.input(id, { type: "alive" });
@@ -154,7 +154,7 @@ describe("membership by the views of a backend", () => {
       }
     };
     turn([1, 2, 4], 4);
-    tell(net, "r3", net.ids);
+    reportRing(net, "r3", net.ids);
     turn([1, 2, 4], 4);
     assert.ok(net.agree([1, 2, 4]), net.membersSeenBy(1));
     turn(net.ids, 12);
@@ -165,7 +165,7 @@ describe("membership by the views of a backend", () => {
     const net = formed();
     net.input(3, { type: "leave" });
     assertAgree(net, [1, 2], 50);
-    tell(net, "r1", [1, 2]);
+    reportRing(net, "r1", [1, 2]);
     net.run(500);
     assert.deepEqual(viewOf(net, 1).departures, [{ id: 3, incarnation: 1, cause: "left" }]);
   });
@@ -175,7 +175,7 @@ describe("the backend's quorum", () => {
   it("is in the view, and a change of it within a ring makes a new view of the same members", () => {
     const net = formed();
     for (const quorate of [false, true, false]) {
-      tell(net, "r1", [1, 2, 3], quorate);
+      reportRing(net, "r1", [1, 2, 3], quorate);
       const isSo = () => net.agree([1, 2, 3]) && viewOf(net, 1).backendQuorate === quorate;
       assert.ok(net.runUntil(isSo, 500), `${quorate}`);
       net.events.length = 0;
@@ -191,7 +191,7 @@ describe("the backend's quorum", () => {
     net.input(3, { type: "backend-view", view: { ring: "r2", members: [1, 2, 3], quorate: true } });
     net.run(1_000);
     assert.equal(viewOf(net, 1).backendQuorate, false);
-    tell(net, "r2", [1, 2, 3]);
+    reportRing(net, "r2", [1, 2, 3]);
     assert.ok(net.runUntil(() => viewOf(net, 1).backendQuorate === true, 500));
   });
 
@@ -212,9 +212,9 @@ describe("the backend's quorum", () => {
   });
 
   it("is followed by a node that is alone in its ring", () => {
-    const net = new PulseNet({ nodes: 2, backendViews: true });
+    const net = new MembershipNet({ nodes: 2, backendViews: true });
     net.start(1);
-    tell(net, "r1", [1], true);
+    reportRing(net, "r1", [1], true);
     net.run(500);
     assert.equal(viewOf(net, 1).backendQuorate, true);
   });

@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PulseNet, type PulseNetOptions } from "../../../sim/pulse-net.ts";
+import { MembershipNet, type MembershipNetOptions } from "../../../sim/pulse-net.ts";
 
 /** Three nodes in one view, with the default timeouts. Also records which nodes were probed for a heartbeat. */
-function formed(options: Partial<PulseNetOptions> = {}) {
-  const net = new PulseNet({ nodes: 3, heartbeatIntervalMs: 200, detectionTimeoutMs: 1_000, ...options });
-  const hailed: number[] = [];
+function formed(options: Partial<MembershipNetOptions> = {}) {
+  const net = new MembershipNet({ nodes: 3, heartbeatIntervalMs: 200, detectionTimeoutMs: 1_000, ...options });
+  const probed: number[] = [];
   net.filter = (_from, to, _link, { type }) => {
-    if (type === "hail") hailed.push(to);
+    if (type === "hail") probed.push(to);
     return true;
   };
   net.startAll();
   assert.ok(net.runUntil(() => net.agree(net.ids), 2_000));
-  return { net, hailed };
+  return { net, hailed: probed };
 }
 
-function falseAlarmsInAnHour(net: PulseNet): number {
+function falseAlarmsInAnHour(net: MembershipNet): number {
   net.loss = 0.2;
   net.run(3_600_000);
   return net.events.filter(({ effect }) => effect.type === "note" && effect.code === "peer-silent").length;
@@ -26,28 +26,28 @@ test("a link that loses a fifth of its datagrams evicts no node", () => {
 });
 
 test("nodes of an earlier feature level are not probed, and heartbeats alone are not enough on such a link", () => {
-  const { net, hailed } = formed({ featureLevel: () => 2 });
+  const { net, hailed: probed } = formed({ featureLevel: () => 2 });
   assert.ok(falseAlarmsInAnHour(net) > 10);
-  assert.deepEqual(hailed, []);
+  assert.deepEqual(probed, []);
 });
 
 test("no probes are sent while all are reachable; a dead node is probed a few times, and declared failed in time", () => {
-  const { net, hailed } = formed();
+  const { net, hailed: probed } = formed();
   net.run(10_000);
-  assert.equal(hailed.length, 0);
+  assert.equal(probed.length, 0);
   net.crash(3);
   assert.ok(net.runUntil(() => net.agree([1, 2]), 1_005));
   net.run(10_000);
-  assert.deepEqual(new Set(hailed), new Set([3]));
-  assert.ok(hailed.length <= 26, `${hailed.length} times`);
+  assert.deepEqual(new Set(probed), new Set([3]));
+  assert.ok(probed.length <= 26, `${probed.length} times`);
 });
 
 test("a node whose main thread hangs does not answer", () => {
-  const { net, hailed } = formed({ mainSilenceMs: 3_000 });
+  const { net, hailed: probed } = formed({ mainSilenceMs: 3_000 });
   for (let turn = 0; turn < 9; turn += 1) {
     for (const id of [1, 2]) net.input(id, { type: "alive" });
     net.run(500);
   }
-  assert.ok(hailed.includes(3));
+  assert.ok(probed.includes(3));
   assert.ok(net.agree([1, 2]));
 });

@@ -3,14 +3,14 @@ import { describe, it } from "node:test";
 import { Membership } from "../../../../runtime/kernel/membership/membership.ts";
 import type { View } from "../../../../runtime/kernel/membership/view.ts";
 import { FEATURE_LEVEL } from "../../../../runtime/kernel/release.ts";
-import { PulseNet, type PulseNetOptions } from "../../../sim/pulse-net.ts";
+import { MembershipNet, type MembershipNetOptions } from "../../../sim/pulse-net.ts";
 
 /** Two round trips of the slowest datagram, and as much again for timers that fire a little apart. */
 const AGREEMENT_MS = 4 * 2 * 0.5;
 
 /** A network whose nodes have formed one stable view. */
-function formed(options: PulseNetOptions): PulseNet {
-  const net = new PulseNet(options);
+function formed(options: MembershipNetOptions): MembershipNet {
+  const net = new MembershipNet(options);
   net.startAll();
   assert.ok(
     net.runUntil(() => net.agree(net.ids), 2000),
@@ -20,7 +20,7 @@ function formed(options: PulseNetOptions): PulseNet {
   return net;
 }
 
-function assertAgree(net: PulseNet, ids: readonly number[], withinMs: number): void {
+function assertAgree(net: MembershipNet, ids: readonly number[], withinMs: number): void {
   const fromMs = net.nowMs;
   const seen = () => net.ids.map((id) => `${id}: ${net.membersSeenBy(id)}`).join("; ");
   assert.ok(
@@ -30,13 +30,13 @@ function assertAgree(net: PulseNet, ids: readonly number[], withinMs: number): v
   assert.ok(net.nowMs - fromMs <= withinMs);
 }
 
-function viewsOf(net: PulseNet, node: number, sinceMs = 0): View[] {
+function viewsOf(net: MembershipNet, node: number, sinceMs = 0): View[] {
   return net.events.flatMap((event) =>
     event.node === node && event.atMs >= sinceMs && event.effect.type === "view" ? [event.effect.view] : [],
   );
 }
 
-function codes(net: PulseNet, node: number, sinceMs = 0): string[] {
+function codes(net: MembershipNet, node: number, sinceMs = 0): string[] {
   return net.events.flatMap((event) =>
     event.node === node && event.atMs >= sinceMs && event.effect.type === "note" ? [event.effect.code] : [],
   );
@@ -45,7 +45,7 @@ function codes(net: PulseNet, node: number, sinceMs = 0): string[] {
 describe("membership: start", () => {
   for (const nodes of [1, 2, 3, 5, 16, 64]) {
     it(`${nodes} nodes that start together form one view, not one merge after another`, () => {
-      const net = new PulseNet({ nodes });
+      const net = new MembershipNet({ nodes });
       net.startAll();
       assertAgree(net, net.ids, 50);
       for (const id of net.ids) assert.equal(viewsOf(net, id).length, nodes === 1 ? 1 : 2);
@@ -56,7 +56,7 @@ describe("membership: start", () => {
   }
 
   it("does not wait for nodes that are not there", () => {
-    const net = new PulseNet({ nodes: 5 });
+    const net = new MembershipNet({ nodes: 5 });
     net.start(2);
     assert.equal(net.membersSeenBy(2), "2");
     net.start(4);
@@ -64,7 +64,7 @@ describe("membership: start", () => {
   });
 
   it("numbers views above the last primary view on disk", () => {
-    const net = new PulseNet({ nodes: 2 });
+    const net = new MembershipNet({ nodes: 2 });
     net.start(1);
     net.input(1, { type: "chain", chain: { primaryNumber: 41, seniority: 7 } });
     net.start(2);
@@ -122,7 +122,7 @@ describe("membership: failures", () => {
   });
 
   it("a node that is just starting does not delay the view without the dead node", () => {
-    const net = new PulseNet({ nodes: 5 });
+    const net = new MembershipNet({ nodes: 5 });
     for (const id of [1, 2, 3, 4]) net.start(id);
     net.run(600);
     net.crash(4);
@@ -192,7 +192,7 @@ describe("membership: failures", () => {
   });
 });
 
-function assertAgreeWithout(net: PulseNet, ids: readonly number[], gone: number, withinMs: number): void {
+function assertAgreeWithout(net: MembershipNet, ids: readonly number[], gone: number, withinMs: number): void {
   const without = (id: number) => net.viewOf(id)?.members.every((member) => member.id !== gone) === true;
   assert.ok(
     net.runUntil(() => ids.every(without), withinMs),
@@ -251,7 +251,7 @@ describe("membership: partitions", () => {
   });
 
   it("a chain of nodes settles into stable cliques", () => {
-    const net = new PulseNet({ nodes: 4 });
+    const net = new MembershipNet({ nodes: 4 });
     for (const [a, b] of [
       [1, 3],
       [1, 4],
@@ -328,7 +328,7 @@ describe("membership: incarnations", () => {
   });
 
   it("datagrams of unknown and departed nodes are dropped and counted", () => {
-    const net = new PulseNet({ nodes: 2 });
+    const net = new MembershipNet({ nodes: 2 });
     const membership = new Membership(net.config(1, 1));
     const take = (from: number, incarnation: number) =>
       membership.step({ type: "datagram", from, link: 0, datagram: { type: "leave", incarnation } }, 100);
@@ -342,7 +342,7 @@ describe("membership: incarnations", () => {
   });
 
   it("members switch to another view only if it is larger", () => {
-    const net = new PulseNet({ nodes: 5 });
+    const net = new MembershipNet({ nodes: 5 });
     net.partition([1], [3, 4, 5]);
     net.start(1);
     net.start(2);
@@ -380,7 +380,7 @@ describe("membership: incarnations", () => {
   });
 
   it("later joiners learn of a clean leave, until that node returns", () => {
-    const net = new PulseNet({ nodes: 3 });
+    const net = new MembershipNet({ nodes: 3 });
     net.start(1);
     net.start(2);
     net.run(300);
@@ -397,7 +397,7 @@ describe("membership: incarnations", () => {
 
 describe("membership: pauses", () => {
   it("a newcomer that is paused between its accept and the install still joins", () => {
-    const net = new PulseNet({ nodes: 3 });
+    const net = new MembershipNet({ nodes: 3 });
     net.start(1);
     net.start(2);
     net.run(1000);
@@ -495,7 +495,7 @@ describe("membership: pauses", () => {
   });
 
   it("a hanging main thread stops the heartbeats, and the others continue without the node", () => {
-    const net = new PulseNet({ nodes: 3, mainSilenceMs: 700 });
+    const net = new MembershipNet({ nodes: 3, mainSilenceMs: 700 });
     const turn = (until: (id: number) => number) => {
       for (const id of net.ids) {
         for (let ms = 0; ms < until(id); ms += 100) net.at(net.nowMs + ms, () => net.input(id, { type: "alive" }));
@@ -518,7 +518,7 @@ describe("membership: pauses", () => {
   });
 
   it("a node can leave after its main thread has hung, even without an earlier sign of recovery", () => {
-    const net = new PulseNet({ nodes: 2, mainSilenceMs: 700 });
+    const net = new MembershipNet({ nodes: 2, mainSilenceMs: 700 });
     net.startAll();
     net.run(1500);
     assert.ok(net.events.some(({ node, effect }) => node === 2 && effect.type === "hung"));

@@ -2,26 +2,26 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { PulseNet } from "../../../sim/pulse-net.ts";
+import { MembershipNet } from "../../../sim/pulse-net.ts";
 
 const FOUR = [1, 2, 3, 4];
 
 /** Three nodes in one view, which do not know the fourth. */
-function three(): { readonly net: PulseNet; readonly known: Map<number, number[]> } {
+function three(): { readonly net: MembershipNet; readonly known: Map<number, number[]> } {
   const known = new Map(FOUR.map((id) => [id, id === 4 ? [1, 2, 3] : [1, 2, 3].filter((peer) => peer !== id)]));
-  const net = new PulseNet({ nodes: 4, peers: (id) => known.get(id) ?? [] });
+  const net = new MembershipNet({ nodes: 4, peers: (id) => known.get(id) ?? [] });
   for (const id of [1, 2, 3]) net.start(id);
   assert.ok(net.runUntil(() => net.agree([1, 2, 3]), 500));
   net.run(500);
   return { net, known };
 }
 
-function configure(net: PulseNet, id: number, peers: readonly number[]): void {
+function configure(net: MembershipNet, id: number, peers: readonly number[]): void {
   net.input(id, { type: "peers", peers });
 }
 
 /** No node's view changes. */
-function assertNothingChanges(net: PulseNet, ids: readonly number[], forMs: number): void {
+function assertNothingChanges(net: MembershipNet, ids: readonly number[], forMs: number): void {
   const before = ids.map((id) => net.viewOf(id));
   net.run(forMs);
   assert.deepEqual(

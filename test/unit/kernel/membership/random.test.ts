@@ -4,13 +4,13 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { Random } from "../../../../runtime/sim/random.ts";
-import { PulseNet } from "../../../sim/pulse-net.ts";
+import { MembershipNet } from "../../../sim/pulse-net.ts";
 
-const LIVES_SEEDS = 250;
+const SCENARIO_SEEDS = 250;
 const BROKEN_SEEDS = 40;
 
-class Lives {
-  readonly net: PulseNet;
+class Scenario {
+  readonly net: MembershipNet;
   readonly #random: Random;
   readonly #up = new Set<number>();
   readonly #paused = new Set<number>();
@@ -18,7 +18,7 @@ class Lives {
   constructor(seed: number) {
     this.#random = new Random(`lives/${seed}`);
     const random = this.#random;
-    this.net = new PulseNet({
+    this.net = new MembershipNet({
       nodes: random.integer(2, 7),
       seed,
       links: random.integer(1, 2),
@@ -73,13 +73,13 @@ class Lives {
   }
 }
 
-it(`${LIVES_SEEDS} random lives: what may never happen does not, and all come together when the faults stop`, () => {
-  for (let seed = 1; seed <= LIVES_SEEDS; seed++) {
-    const lives = new Lives(seed);
-    const { net } = lives;
+it(`${SCENARIO_SEEDS} random lives: what may never happen does not, and all come together when the faults stop`, () => {
+  for (let seed = 1; seed <= SCENARIO_SEEDS; seed++) {
+    const scenario = new Scenario(seed);
+    const { net } = scenario;
     try {
-      for (let fault = 0; fault < 15; fault++) lives.fault();
-      lives.heal();
+      for (let fault = 0; fault < 15; fault++) scenario.fault();
+      scenario.heal();
       assert.ok(
         net.runUntil(() => net.agree(net.ids), 8000),
         "the nodes come together",
@@ -96,7 +96,7 @@ it(`${LIVES_SEEDS} random lives: what may never happen does not, and all come to
 it(`${BROKEN_SEEDS} networks that stay broken: cliques form and rest, equal on each member`, () => {
   for (let seed = 1; seed <= BROKEN_SEEDS; seed++) {
     const random = new Random(`broken/${seed}`);
-    const net = new PulseNet({ nodes: random.integer(3, 8), seed });
+    const net = new MembershipNet({ nodes: random.integer(3, 8), seed });
     const whole = random.chance(0.5);
     if (whole) {
       net.startAll();

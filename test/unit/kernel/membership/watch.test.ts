@@ -9,7 +9,7 @@ const INTERVAL_MS = 200;
 const TIMEOUT_MS = 1_000;
 
 /** Node 1, which receives heartbeats of node 2 as the test directs. */
-class Bench {
+class Harness {
   nowMs = 0;
   readonly told: { readonly atMs: number; readonly heard: boolean }[] = [];
   #sequence = 0;
@@ -60,63 +60,63 @@ class Bench {
 }
 
 test("a node that has long been silent is reported silent at once", () => {
-  const bench = new Bench();
-  bench.pass(1_000, true);
-  bench.pass(1_500, false);
-  bench.watch();
-  assert.deepEqual(bench.told, [{ atMs: 2_500, heard: false }]);
+  const harness = new Harness();
+  harness.pass(1_000, true);
+  harness.pass(1_500, false);
+  harness.watch();
+  assert.deepEqual(harness.told, [{ atMs: 2_500, heard: false }]);
 });
 
 test("a node that falls silent now is reported after the detection timeout", () => {
-  const bench = new Bench();
-  bench.pass(1_000, true);
-  bench.watch();
-  bench.pass(2_000, false);
-  assert.deepEqual(bench.told, [{ atMs: 2_000, heard: false }]);
+  const harness = new Harness();
+  harness.pass(1_000, true);
+  harness.watch();
+  harness.pass(2_000, false);
+  assert.deepEqual(harness.told, [{ atMs: 2_000, heard: false }]);
 });
 
 test("a node that keeps sending is reported alive once", () => {
-  const bench = new Bench();
-  bench.pass(1_000, true);
-  bench.watch();
-  bench.pass(6_000, true);
-  assert.deepEqual(bench.told, [{ atMs: 3_000, heard: true }]);
+  const harness = new Harness();
+  harness.pass(1_000, true);
+  harness.watch();
+  harness.pass(6_000, true);
+  assert.deepEqual(harness.told, [{ atMs: 3_000, heard: true }]);
 });
 
 test("a node that resumes after the silence is alive; a single late datagram does not count", () => {
-  const bench = new Bench();
-  bench.pass(1_000, true);
-  bench.pass(1_500, false);
-  bench.watch();
-  bench.pass(1_500, false);
-  bench.beat();
-  bench.pass(3_000, false);
-  bench.beat();
-  bench.pass(3_000, false);
-  assert.equal(bench.told.length, 1);
-  bench.pass(2_000, true);
-  assert.deepEqual(bench.told[1], { atMs: bench.nowMs - 2_000 + 3 * INTERVAL_MS, heard: true });
-  assert.equal(bench.told.length, 2);
+  const harness = new Harness();
+  harness.pass(1_000, true);
+  harness.pass(1_500, false);
+  harness.watch();
+  harness.pass(1_500, false);
+  harness.beat();
+  harness.pass(3_000, false);
+  harness.beat();
+  harness.pass(3_000, false);
+  assert.equal(harness.told.length, 1);
+  harness.pass(2_000, true);
+  assert.deepEqual(harness.told[1], { atMs: harness.nowMs - 2_000 + 3 * INTERVAL_MS, heard: true });
+  assert.equal(harness.told.length, 2);
 });
 
 test("a later incarnation does not keep the earlier one alive", () => {
-  const bench = new Bench();
-  bench.pass(1_000, true);
-  bench.watch();
-  bench.pass(400, true, 2);
-  assert.deepEqual(bench.told, [{ atMs: 1_200, heard: false }]);
-  bench.pass(5_000, true, 2);
-  assert.equal(bench.told.length, 1);
+  const harness = new Harness();
+  harness.pass(1_000, true);
+  harness.watch();
+  harness.pass(400, true, 2);
+  assert.deepEqual(harness.told, [{ atMs: 1_200, heard: false }]);
+  harness.pass(5_000, true, 2);
+  assert.equal(harness.told.length, 1);
 });
 
 test("datagrams queued while this node was paused do not prove liveness", () => {
-  const bench = new Bench();
-  bench.pass(1_000, true);
-  bench.watch();
-  bench.sleep(5_000);
-  bench.pass(3_000, false);
+  const harness = new Harness();
+  harness.pass(1_000, true);
+  harness.watch();
+  harness.sleep(5_000);
+  harness.pass(3_000, false);
   assert.deepEqual(
-    bench.told.map(({ heard }) => heard),
+    harness.told.map(({ heard }) => heard),
     [false],
   );
 });

@@ -33,15 +33,17 @@ function verdictOf(config: QuorumConfig, view: View) {
 function isHeld(config: QuorumConfig, view: View, silent: readonly NodeId[], injectedBug?: InjectedBug): boolean {
   const own = { self: SELF, name: "n2", incarnation: 1, nodes: config.nodes, runId: "run", detectionTimeoutMs: 1_000 };
   const watchdogs = new Watchdogs({ ...own, quorum: () => config, injectedBug }, CIB);
-  const standing = { ...verdictOf(config, view), view, coordinator: 1, established: true, primaryNumber: 1 };
-  const order = watchdogs.step({ type: "standing", standing }, 0).find((effect) => effect.type === "watchdog");
+  const quorumState = { ...verdictOf(config, view), view, coordinator: 1, established: true, primaryNumber: 1 };
+  const order = watchdogs
+    .step({ type: "standing", standing: quorumState }, 0)
+    .find((effect) => effect.type === "watchdog");
   assert.ok(order?.terms !== undefined);
-  const keeper = new WatchdogLease({ id: SELF, incarnation: 1 });
-  keeper.setTerms(order.terms, order.timeoutMs, 0);
+  const lease = new WatchdogLease({ id: SELF, incarnation: 1 });
+  lease.setTerms(order.terms, order.timeoutMs, 0);
   const around = { view, mute: false };
   for (const { id } of view.members.filter((member) => !silent.includes(member.id)))
-    keeper.receive(id, { type: "vouch", incarnation: 1, to: 1, view: view.id, askedMs: TOTAL_MS }, around, TOTAL_MS);
-  return keeper.step(around, TOTAL_MS).some((effect) => effect.type === "watchdog" && effect.held);
+    lease.receive(id, { type: "vouch", incarnation: 1, to: 1, view: view.id, askedMs: TOTAL_MS }, around, TOTAL_MS);
+  return lease.step(around, TOTAL_MS).some((effect) => effect.type === "watchdog" && effect.held);
 }
 
 /** What the engine may report while all are together, and to the others once they are cut off. */

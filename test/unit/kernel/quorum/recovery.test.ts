@@ -22,7 +22,7 @@ interface Done {
   readonly accepted: boolean;
 }
 
-function judge({ nodes, here, before, running = true, config, featureLevel = 2 }: Scene, done: Done) {
+function evaluate({ nodes, here, before, running = true, config, featureLevel = 2 }: Scene, done: Done) {
   const chain = running ? { primaryNumber: 4, seniority: 2 } : { primaryNumber: 0, seniority: 0 };
   const view: View = {
     id: { number: 9, proposer: 1 },
@@ -53,7 +53,7 @@ function follow(scene: Scene, lastFirst: boolean): string[] {
   const commands: string[] = [];
   let done: Done = { confirmed: [], accepted: false };
   for (let steps = 0; steps < 10; steps += 1) {
-    const { primary, reason } = judge(scene, done);
+    const { primary, reason } = evaluate(scene, done);
     if (primary) return commands;
     const named = [...reason.matchAll(/"systole ([^"]+)"/g)].map(([, command]) => command ?? "");
     const command = (lastFirst ? named.at(-1) : named[0]) ?? assert.fail(`Nothing to do: ${reason}`);
@@ -91,29 +91,29 @@ test("a new node suggests no recovery until the operator has begun one", () => {
   const scene: Scene = { nodes: 3, here: [1], before: [], running: false };
   for (const config of [{}, { waitForAll: true }])
     assert.equal(
-      judge({ ...scene, config }, { confirmed: [], accepted: false }).reason,
+      evaluate({ ...scene, config }, { confirmed: [], accepted: false }).reason,
       "n1 started and is waiting for n2, n3.",
     );
-  assert.match(judge(scene, { confirmed: [2], accepted: false }).reason, /fence confirm n3.*--accept-loss/);
-  assert.match(judge(scene, { confirmed: [], accepted: true }).reason, /fence confirm n2/);
-  assert.equal(judge(scene, { confirmed: [2, 3], accepted: true }).primary, true);
+  assert.match(evaluate(scene, { confirmed: [2], accepted: false }).reason, /fence confirm n3.*--accept-loss/);
+  assert.match(evaluate(scene, { confirmed: [], accepted: true }).reason, /fence confirm n2/);
+  assert.equal(evaluate(scene, { confirmed: [2, 3], accepted: true }).primary, true);
 });
 
 test("a node seen again after it was confirmed off must be confirmed again", () => {
   const scene: Scene = { nodes: 3, here: [1], before: [1, 2, 3] };
-  assert.equal(judge(scene, { confirmed: [2, 3], accepted: true }).primary, true);
-  const { primary, reason } = judge({ ...scene, before: [] }, { confirmed: [2], accepted: true });
+  assert.equal(evaluate(scene, { confirmed: [2, 3], accepted: true }).primary, true);
+  const { primary, reason } = evaluate({ ...scene, before: [] }, { confirmed: [2], accepted: true });
   assert.equal(primary, false);
   assert.match(reason, /One step is left: make sure that n3 is off/);
 });
 
 test("a view with a node of feature level 1 decides as that node does", () => {
   const scene: Scene = { nodes: 5, here: [1, 2], before: [1, 2, 3, 4, 5], featureLevel: 1 };
-  assert.equal(judge(scene, { confirmed: [3, 4, 5], accepted: true }).primary, false);
+  assert.equal(evaluate(scene, { confirmed: [3, 4, 5], accepted: true }).primary, false);
 });
 
 /** The next view after {1} of three continued by the operator's override, which no node remembers. */
-function judgeAfter(
+function evaluateAfter(
   here: readonly number[],
   change: { isNew?: boolean; before?: readonly number[]; level?: number } = {},
 ) {
@@ -141,14 +141,14 @@ function judgeAfter(
 }
 
 test("the operator's override carries over to the next view, also when new nodes join", () => {
-  assert.equal(judgeAfter([1]).primary, true);
-  assert.equal(judgeAfter([1, 2]).primary, true);
-  assert.equal(judgeAfter([1, 2, 3]).primary, true);
-  assert.match(judgeAfter([1, 2]).reason, /^1 of 3 expected votes are here, and continue by operator override/);
+  assert.equal(evaluateAfter([1]).primary, true);
+  assert.equal(evaluateAfter([1, 2]).primary, true);
+  assert.equal(evaluateAfter([1, 2, 3]).primary, true);
+  assert.match(evaluateAfter([1, 2]).reason, /^1 of 3 expected votes are here, and continue by operator override/);
 });
 
 test("the override does not carry over if a member of that view is missing, or with a node that decides differently", () => {
-  assert.equal(judgeAfter([1], { before: [1, 2] }).primary, false);
-  assert.equal(judgeAfter([1, 3], { before: [1, 2] }).primary, false);
-  assert.equal(judgeAfter([1, 2], { level: 1 }).primary, false);
+  assert.equal(evaluateAfter([1], { before: [1, 2] }).primary, false);
+  assert.equal(evaluateAfter([1, 3], { before: [1, 2] }).primary, false);
+  assert.equal(evaluateAfter([1, 2], { level: 1 }).primary, false);
 });

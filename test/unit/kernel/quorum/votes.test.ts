@@ -119,8 +119,8 @@ describe("quorum", () => {
   });
 
   it("a store that is damaged counts no vote", () => {
-    const said = [...states([1, 2], ALL), ...states([3], ALL, { intact: false })];
-    const verdict = evaluateQuorum(config(5), view([1, 2, 3]), said);
+    const reported = [...states([1, 2], ALL), ...states([3], ALL, { intact: false })];
+    const verdict = evaluateQuorum(config(5), view([1, 2, 3]), reported);
     assert.deepEqual([verdict.quorate, verdict.votes], [false, 2]);
     assert.match(verdict.reason, /node3 count no vote until caught up/);
   });
@@ -149,9 +149,9 @@ describe("two nodes", () => {
   it("a node that left cleanly needs no fence, but a silent one does", () => {
     const left = view([1], true, [{ id: 2, incarnation: 1, cause: "left" }]);
     assert.equal(evaluateQuorum(two, left, states([1], [1, 2])).primary, true);
-    const laterLife = view([1], true, [{ id: 2, incarnation: 2, cause: "left" }]);
+    const laterIncarnation = view([1], true, [{ id: 2, incarnation: 2, cause: "left" }]);
     assert.equal(
-      evaluateQuorum(two, laterLife, states([1], [1, 2])).primary,
+      evaluateQuorum(two, laterIncarnation, states([1], [1, 2])).primary,
       false,
       "a later life does not speak for it",
     );
@@ -180,22 +180,22 @@ describe("two nodes", () => {
 
 describe("start of the whole cluster", () => {
   it("needs a majority of intact stores, or the named command", () => {
-    const said = (override: boolean) => [
+    const reported = (override: boolean) => [
       ...states([1], [1, 2, 3], { startOverride: override }),
       ...states([2, 3], [], { intact: false }),
     ];
-    const refused = evaluateQuorum(config(3), view([1, 2, 3], false), said(false));
+    const refused = evaluateQuorum(config(3), view([1, 2, 3], false), reported(false));
     assert.deepEqual([refused.quorate, refused.primary], [false, false]);
     assert.match(refused.reason, /stores of node2, node3 are new, lost or damaged/);
     assert.ok(refused.reason.includes(START_OVERRIDE_COMMAND));
-    assert.equal(evaluateQuorum(config(3), view([1, 2, 3], false), said(true)).primary, true);
+    assert.equal(evaluateQuorum(config(3), view([1, 2, 3], false), reported(true)).primary, true);
   });
 
   it("of two nodes one damaged store is too many, unless the other is running", () => {
     const two = config(2, { twoNode: true, waitForAll: true });
-    const said = [...states([1], [1, 2]), ...states([2], [], { intact: false })];
-    assert.equal(evaluateQuorum(two, view([1, 2], false), said).quorate, false);
-    assert.equal(evaluateQuorum(two, view([1, 2], true), said).primary, true);
+    const reported = [...states([1], [1, 2]), ...states([2], [], { intact: false })];
+    assert.equal(evaluateQuorum(two, view([1, 2], false), reported).quorate, false);
+    assert.equal(evaluateQuorum(two, view([1, 2], true), reported).primary, true);
   });
 
   it("a new cluster, where nobody has promised anything, starts with a majority", () => {
@@ -205,8 +205,8 @@ describe("start of the whole cluster", () => {
 
 describe("the previous primary view", () => {
   it("is the newest that any member knows", () => {
-    const said = [...states([1], [1, 2], {}), ...states([3], [2, 3], { promisedPrimary: 6 })];
-    const verdict = evaluateQuorum(config(4, { autoTieBreaker: true }), view([1, 3]), said);
+    const reported = [...states([1], [1, 2], {}), ...states([3], [2, 3], { promisedPrimary: 6 })];
+    const verdict = evaluateQuorum(config(4, { autoTieBreaker: true }), view([1, 3]), reported);
     assert.deepEqual(
       verdict.missing.map(({ id, account }) => [id, account]),
       [[2, "unaccounted"]],
@@ -219,8 +219,8 @@ describe("the previous primary view", () => {
       ...now,
       members: now.members.map((m) => (m.id === 2 ? { ...m, incarnation: 2, seniority: 0 } : m)),
     };
-    const said = [...states([1], [1, 2]), ...states([2], [1, 2], { incarnation: 2 })];
-    const verdict = evaluateQuorum(config(2, { twoNode: true, waitForAll: true }), later, said);
+    const reported = [...states([1], [1, 2]), ...states([2], [1, 2], { incarnation: 2 })];
+    const verdict = evaluateQuorum(config(2, { twoNode: true, waitForAll: true }), later, reported);
     assert.deepEqual(verdict.missing, []);
     assert.equal(verdict.primary, true);
   });
@@ -271,14 +271,14 @@ describe("options that can lose changes", () => {
 describe("quorum with an arbiter", () => {
   const four = config(4, { arbiter: "r1" });
   const word = (number: number, register = "r1") => ({ register, number, text: "node 2 went on." });
-  const said = states([3, 4], [1, 2, 3, 4]);
+  const reported = states([3, 4], [1, 2, 3, 4]);
 
   it("exactly half waits for the vote, and with it goes on at once: the others are outvoted", () => {
-    const waits = evaluateQuorum(four, view([3, 4]), said);
+    const waits = evaluateQuorum(four, view([3, 4]), reported);
     assert.deepEqual([waits.quorate, waits.arbiter], [false, "wanted"]);
-    const refused = evaluateQuorum(four, view([3, 4]), said, word(0));
+    const refused = evaluateQuorum(four, view([3, 4]), reported, word(0));
     assert.match(refused.reason, /exactly half, 2 of 4.*node2 went on/);
-    const granted = evaluateQuorum(four, view([3, 4]), said, word(5));
+    const granted = evaluateQuorum(four, view([3, 4]), reported, word(5));
     assert.deepEqual([granted.quorate, granted.primary, granted.arbiter], [true, true, "granted"]);
     assert.deepEqual(
       granted.missing.map(({ account }) => account),
@@ -287,8 +287,12 @@ describe("quorum with an arbiter", () => {
   });
 
   it("the vote of another register is ignored", () => {
-    assert.equal(evaluateQuorum(four, view([3, 4]), said, word(5, "r0")).quorate, false);
-    assert.equal(evaluateQuorum(config(4), view([3, 4]), said, word(5)).quorate, false, "nor where none is agreed on");
+    assert.equal(evaluateQuorum(four, view([3, 4]), reported, word(5, "r0")).quorate, false);
+    assert.equal(
+      evaluateQuorum(config(4), view([3, 4]), reported, word(5)).quorate,
+      false,
+      "nor where none is agreed on",
+    );
   });
 
   it("only an exact half requests the vote", () => {

@@ -18,7 +18,7 @@ function votesOf(...ids: number[]): OtherPartition {
 }
 
 /** The watchdog lease of node 1, and peers that grant it as the test directs. */
-class Bench {
+class Harness {
   nowMs = 1_000;
   readonly keeper = new WatchdogLease({ id: 1, incarnation: 1 });
   view = viewOf(1, 1, 2, 3);
@@ -74,64 +74,67 @@ class Bench {
 }
 
 test("A node with lease grants feeds its watchdog, even if one of three falls silent", () => {
-  const bench = new Bench();
-  bench.terms();
-  bench.run(60_000);
-  assert.equal(bench.held, true);
-  bench.vouching = [2];
-  bench.run(60_000);
-  assert.equal(bench.held, true);
-  assert.ok(bench.resetAtMs > bench.nowMs);
+  const harness = new Harness();
+  harness.terms();
+  harness.run(60_000);
+  assert.equal(harness.held, true);
+  harness.vouching = [2];
+  harness.run(60_000);
+  assert.equal(harness.held, true);
+  assert.ok(harness.resetAtMs > harness.nowMs);
 });
 
 test("A node without lease grants is reset within the total timeout, and not before the lease expires", () => {
-  const bench = new Bench();
-  bench.terms();
-  bench.run(30_000);
-  bench.vouching = [];
-  const cutMs = bench.nowMs;
-  bench.run(30_000);
-  assert.equal(bench.held, false);
-  assert.ok(bench.resetAtMs <= cutMs + TOTAL_MS, `reset ${bench.resetAtMs - cutMs} ms after the cut`);
-  assert.ok(bench.resetAtMs >= cutMs + LEASE_MS / 2);
+  const harness = new Harness();
+  harness.terms();
+  harness.run(30_000);
+  harness.vouching = [];
+  const cutMs = harness.nowMs;
+  harness.run(30_000);
+  assert.equal(harness.held, false);
+  assert.ok(harness.resetAtMs <= cutMs + TOTAL_MS, `reset ${harness.resetAtMs - cutMs} ms after the cut`);
+  assert.ok(harness.resetAtMs >= cutMs + LEASE_MS / 2);
 });
 
 test("A grant counts from the time of the request, however late it arrives", () => {
-  const bench = new Bench();
-  bench.terms();
-  bench.run(5_000);
-  bench.answersAfterMs = LEASE_MS - 1_500;
-  bench.run(5_000);
-  const cutMs = bench.nowMs;
-  bench.vouching = [];
-  bench.run(40_000);
-  assert.ok(bench.resetAtMs <= cutMs + TOTAL_MS, `reset ${bench.resetAtMs - cutMs} ms after the last answer was given`);
+  const harness = new Harness();
+  harness.terms();
+  harness.run(5_000);
+  harness.answersAfterMs = LEASE_MS - 1_500;
+  harness.run(5_000);
+  const cutMs = harness.nowMs;
+  harness.vouching = [];
+  harness.run(40_000);
+  assert.ok(
+    harness.resetAtMs <= cutMs + TOTAL_MS,
+    `reset ${harness.resetAtMs - cutMs} ms after the last answer was given`,
+  );
 });
 
 test("Outside the primary view, grants do not extend the lease", () => {
-  const bench = new Bench();
-  bench.terms();
-  bench.run(5_000);
-  bench.view = viewOf(2, 1, 2, 3);
-  bench.run(LEASE_MS + 1_000);
-  assert.equal(bench.held, false);
-  bench.terms();
-  bench.run(100);
-  assert.equal(bench.held, true);
+  const harness = new Harness();
+  harness.terms();
+  harness.run(5_000);
+  harness.view = viewOf(2, 1, 2, 3);
+  harness.run(LEASE_MS + 1_000);
+  assert.equal(harness.held, false);
+  harness.terms();
+  harness.run(100);
+  assert.equal(harness.held, true);
 });
 
 test("An idle node feeds its watchdog without grants, and a node to be reset never does", () => {
-  const bench = new Bench();
-  bench.vouching = [];
-  bench.terms({ idle: true });
-  bench.run(60_000);
-  assert.equal(bench.held, false);
-  assert.ok(bench.resetAtMs > bench.nowMs);
-  const doomedMs = bench.nowMs;
-  bench.terms({ idle: true, doomed: true });
-  bench.terms({ idle: true });
-  bench.run(10_000);
-  assert.ok(bench.resetAtMs <= doomedMs + TIMEOUT_MS);
+  const harness = new Harness();
+  harness.vouching = [];
+  harness.terms({ idle: true });
+  harness.run(60_000);
+  assert.equal(harness.held, false);
+  assert.ok(harness.resetAtMs > harness.nowMs);
+  const resetRequestedMs = harness.nowMs;
+  harness.terms({ idle: true, doomed: true });
+  harness.terms({ idle: true });
+  harness.run(10_000);
+  assert.ok(harness.resetAtMs <= resetRequestedMs + TIMEOUT_MS);
 });
 
 test("With half of the votes, the lease depends on whether the other half could have quorum", () => {
@@ -143,20 +146,20 @@ test("With half of the votes, the lease depends on whether the other half could 
     { half: 1, vouching: [], held: true },
   ] as const;
   for (const { half, vouching, held } of cases) {
-    const bench = new Bench();
-    bench.view = viewOf(1, 1, 2);
-    bench.vouching = vouching;
-    bench.terms({ view: bench.view.id, rivals: { ...votesOf(2), half } });
-    bench.run(30_000);
-    assert.equal(bench.held, held, `half ${half}, ${vouching.length} vouch`);
+    const harness = new Harness();
+    harness.view = viewOf(1, 1, 2);
+    harness.vouching = vouching;
+    harness.terms({ view: harness.view.id, rivals: { ...votesOf(2), half } });
+    harness.run(30_000);
+    assert.equal(harness.held, held, `half ${half}, ${vouching.length} vouch`);
   }
 });
 
 test("A node grants a lease only to an incarnation in its own view, and not while it is in doubt", () => {
-  const keeper = new WatchdogLease({ id: 1, incarnation: 1 });
+  const lease = new WatchdogLease({ id: 1, incarnation: 1 });
   const view = viewOf(4, 1, 2);
   const ask = (from: number, incarnation: number, about: View, mute = false) =>
-    keeper.receive(from, { type: "vouch-request", incarnation, view: about.id, askedMs: 7 }, { view, mute }, 1_000);
+    lease.receive(from, { type: "vouch-request", incarnation, view: about.id, askedMs: 7 }, { view, mute }, 1_000);
   assert.equal(ask(2, 1, view).length, 1);
   assert.deepEqual(
     [ask(2, 2, view), ask(3, 1, view), ask(2, 1, viewOf(3, 1, 2)), ask(2, 1, view, true)],
@@ -165,24 +168,24 @@ test("A node grants a lease only to an incarnation in its own view, and not whil
 });
 
 test("With a shared disk, an empty SBD slot is enough; a message resets the node despite any grants", () => {
-  const bench = new Bench();
-  bench.vouching = [];
-  bench.terms({ usesDisk: true });
+  const harness = new Harness();
+  harness.vouching = [];
+  harness.terms({ usesDisk: true });
   for (let second = 0; second < 60; second += 1) {
-    bench.keeper.readSlot({ beganMs: bench.nowMs, isDoomed: false });
-    bench.run(1_000);
+    harness.keeper.readSlot({ beganMs: harness.nowMs, isDoomed: false });
+    harness.run(1_000);
   }
-  assert.equal(bench.held, true);
-  const lastReadMs = bench.nowMs - 1_000;
-  bench.run(30_000);
-  assert.equal(bench.held, false);
-  assert.ok(bench.resetAtMs <= lastReadMs + TOTAL_MS);
+  assert.equal(harness.held, true);
+  const lastReadMs = harness.nowMs - 1_000;
+  harness.run(30_000);
+  assert.equal(harness.held, false);
+  assert.ok(harness.resetAtMs <= lastReadMs + TOTAL_MS);
 
-  const other = new Bench();
+  const other = new Harness();
   other.terms({ usesDisk: true });
   other.run(10_000);
-  const doomedMs = other.nowMs;
+  const resetRequestedMs = other.nowMs;
   other.keeper.readSlot({ beganMs: other.nowMs, isDoomed: true });
   other.run(30_000);
-  assert.ok(other.resetAtMs <= doomedMs + TIMEOUT_MS);
+  assert.ok(other.resetAtMs <= resetRequestedMs + TIMEOUT_MS);
 });

@@ -31,10 +31,10 @@ const CIB = parseXml(`<cib epoch="3" num_updates="0" admin_epoch="0"><configurat
 const constraints = (cib: Element): readonly Element[] =>
   childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];
 
-function say(cib: Element, sentence: string): Element {
-  const made = addConstraint(cib, sentence.split(" "));
-  assert.ok("edits" in made, "refused" in made ? made.refused : "");
-  const edited = applyEdits(cib, made.edits);
+function withConstraint(cib: Element, sentence: string): Element {
+  const result = addConstraint(cib, sentence.split(" "));
+  assert.ok("edits" in result, "refused" in result ? result.refused : "");
+  const edited = applyEdits(cib, result.edits);
   assert.ok(edited.ok, edited.ok ? "" : edited.reason);
   const errors = validateCib(edited.cib).filter((problem) => problem.severity === "error");
   assert.deepEqual(errors, []);
@@ -44,13 +44,13 @@ function say(cib: Element, sentence: string): Element {
 describe("constraints in sentence syntax", () => {
   for (const [form] of FORMS.filter(([one]) => !one.includes(" rule "))) {
     test(`"${form}" is listed as it was said`, () => {
-      assert.deepEqual(constraints(say(CIB, form)).map(constraintText), [form]);
+      assert.deepEqual(constraints(withConstraint(CIB, form)).map(constraintText), [form]);
     });
   }
 
   test("a new sentence about the same subject replaces the old constraint, and keeps its id", () => {
     const sentences = ["web prefers n1 5", "web avoids n1 6", "web only-on n1", "web only-on n2 n3", "web with db"];
-    const cib = [...sentences, "web apart-from db"].reduce(say, CIB);
+    const cib = [...sentences, "web apart-from db"].reduce(withConstraint, CIB);
     const found = constraints(cib).map((one) => `${one.attributes["id"]}: ${constraintText(one)}`);
     const wanted = ["web-avoids-n1: web avoids n1 6", "web-only-on-n2-n3: web only-on n2 n3"];
     assert.deepEqual(found, [...wanted, "web-apart-from-db: web apart-from db"]);
@@ -70,13 +70,14 @@ describe("constraints in sentence syntax", () => {
   });
 });
 
-const listed = (...sentences: string[]): string[] => constraints(sentences.reduce(say, CIB)).map(constraintText);
+const listed = (...sentences: string[]): string[] =>
+  constraints(sentences.reduce(withConstraint, CIB)).map(constraintText);
 
 function refusal(...sentences: string[]): string | undefined {
-  const before = sentences.slice(0, -1).reduce(say, CIB);
-  const made = addConstraint(before, sentences.slice(-1));
-  if ("refused" in made) return made.code;
-  return newCycle(before, sentences.slice(-1).reduce(say, before)) && "circle";
+  const before = sentences.slice(0, -1).reduce(withConstraint, CIB);
+  const result = addConstraint(before, sentences.slice(-1));
+  if ("refused" in result) return result.code;
+  return newCycle(before, sentences.slice(-1).reduce(withConstraint, before)) && "circle";
 }
 
 describe("the member of a clone", () => {
@@ -100,7 +101,7 @@ describe("the member of a clone", () => {
     const { problems } = schedule(edited.cib, { nowEpochSeconds: 0, md5Hex, timeZoneOffsetMinutes: () => 0 });
     const ignored = problems.find(({ code }) => code === "constraint-ignored");
     assert.match(ignored?.text ?? "", /kv is inside kv-clone\. Use kv-clone\.$/);
-    assert.deepEqual(flagged(say(edited.cib, "web with kv")), []);
+    assert.deepEqual(flagged(withConstraint(edited.cib, "web with kv")), []);
   });
 });
 
@@ -126,7 +127,10 @@ describe("two orders between the same resources", () => {
 
 describe("a new order", () => {
   test("is refused if it closes a cycle, which is named", () => {
-    assert.match(newCycle(CIB, say(CIB, "g2 before g1"))?.text ?? "", /g1 -> g2 -> g1 \(group g, g2-before-g1\)/);
+    assert.match(
+      newCycle(CIB, withConstraint(CIB, "g2 before g1"))?.text ?? "",
+      /g1 -> g2 -> g1 \(group g, g2-before-g1\)/,
+    );
     assert.equal(refusal("web before db", "db before g", "g before web"), "circle");
     assert.equal(refusal("g2 before web", "web before g1"), "circle");
     assert.equal(refusal("stop of g1 before stop of g2 symmetrical=false"), "circle");
@@ -139,7 +143,7 @@ describe("a new order", () => {
       { edit: "put", parent: [{ name: "configuration" }, { name: "constraints" }], element: old },
     ]);
     assert.ok(edited.ok);
-    assert.equal(newCycle(edited.cib, say(edited.cib, "web before g")), undefined);
+    assert.equal(newCycle(edited.cib, withConstraint(edited.cib, "web before g")), undefined);
     assert.ok("edits" in removeConstraint(edited.cib, "g2 before g1"));
   });
 
@@ -152,8 +156,8 @@ describe("a new order", () => {
 describe("location rules", () => {
   test("an unknown node is a warning", () => {
     const notes = (node: string) => {
-      const made = addConstraint(CIB, [`web rule score=1 defined a and (defined b or #uname eq ${node})`]);
-      return "notes" in made ? made.notes : undefined;
+      const result = addConstraint(CIB, [`web rule score=1 defined a and (defined b or #uname eq ${node})`]);
+      return "notes" in result ? result.notes : undefined;
     };
     assert.match(notes("n9")?.join() ?? "", /no node "n9"/);
     assert.deepEqual(notes("N1"), []);
@@ -178,7 +182,7 @@ describe("location rules", () => {
     test(typed, () => {
       assert.deepEqual(listed(typed), [shown]);
       assert.deepEqual(listed(typed, shown), [shown], "the listed form is the same constraint");
-      assert.ok("edits" in removeConstraint(say(CIB, typed), typed));
+      assert.ok("edits" in removeConstraint(withConstraint(CIB, typed), typed));
     });
   }
 
@@ -187,7 +191,8 @@ describe("location rules", () => {
     const rows = [...page.matchAll(/^\| `([^`]+ nodes where [^`]+)` \| `([^`]+)` \|$/gm)];
     assert.ok(rows.length > 0);
     for (const [, shown = "", typed = ""] of rows) assert.deepEqual(listed(typed), [shown]);
-    for (const [, condition] of page.matchAll(/`(date[ -][^`]+)`/g)) say(CIB, `web rule score=1 ${condition}`);
+    for (const [, condition] of page.matchAll(/`(date[ -][^`]+)`/g))
+      withConstraint(CIB, `web rule score=1 ${condition}`);
   });
 
   test("another score replaces a rule, another condition does not", () => {
@@ -248,10 +253,10 @@ describe("location rules", () => {
       const sentence = `web rule score=7 ${damage === null ? rule : `${rule.slice(0, at)} ${damage} ${rule.slice(at)}`}`;
       if (refusal(sentence) !== undefined) return;
       acceptedCount += 1;
-      const made = constraints(say(CIB, sentence));
+      const result = constraints(withConstraint(CIB, sentence));
       assert.deepEqual(
-        made.map(constraintText).flatMap((shown) => constraints(say(CIB, shown))),
-        made,
+        result.map(constraintText).flatMap((shown) => constraints(withConstraint(CIB, shown))),
+        result,
       );
     });
     fc.assert(property, { seed: 31, numRuns: runs(1_000) });

@@ -43,8 +43,8 @@ describe("a new resource", () => {
     const params = [["x y", value] as const, ["x.y", "2"] as const];
     const cib = after(CIB, createEdits(CIB, { ...NEW, params }));
     const again = parseXml(formatXml(cib));
-    const made = childNamed(childNamed(childNamed(again, "configuration"), "resources"), "primitive", "new");
-    const pairs = childNamed(made, "instance_attributes")?.children.map(({ attributes }) => attributes["value"]);
+    const created = childNamed(childNamed(childNamed(again, "configuration"), "resources"), "primitive", "new");
+    const pairs = childNamed(created, "instance_attributes")?.children.map(({ attributes }) => attributes["value"]);
     assert.deepEqual(pairs, [value, "2"]);
   });
 

@@ -103,7 +103,7 @@ describe("resource move and clear", () => {
   });
 
   test("to an unavailable node: the notes name the cause and the remedy", () => {
-    const said = (cib: Element): string[] => {
+    const text = (cib: Element): string[] => {
       const result = moveEdits(cib, "web", { to: "n2" });
       return "edits" in result ? [result.summary, ...result.notes] : [];
     };
@@ -111,9 +111,9 @@ describe("resource move and clear", () => {
     const later = '"web" will run on n2 as soon as n2 is online again.';
     const offline =
       'n2 is offline, so nothing moves there now: start its node there with "systole node CONFIG", or its service.';
-    assert.deepEqual(said(CIB), [later, offline, stays]);
+    assert.deepEqual(text(CIB), [later, offline, stays]);
     const ended = ' It is in standby too: "systole online n2" ends that.';
-    assert.deepEqual(said(after(CIB, standbyEdits(CIB, "n2"))), [later, offline + ended, stays]);
+    assert.deepEqual(text(after(CIB, standbyEdits(CIB, "n2"))), [later, offline + ended, stays]);
 
     const online = parseXml(
       formatXml(CIB).replace(
@@ -121,9 +121,9 @@ describe("resource move and clear", () => {
         '<node_state id="2" uname="n2" in_ccm="true" crmd="online" join="member" expected="member"/></status>',
       ),
     );
-    assert.deepEqual(said(online), ['"web" will run on n2.', stays]);
+    assert.deepEqual(text(online), ['"web" will run on n2.', stays]);
     const standby = 'n2 is in standby, so nothing moves there now: "systole online n2" ends that.';
-    assert.deepEqual(said(after(online, standbyEdits(online, "n2"))), [later, standby, stays]);
+    assert.deepEqual(text(after(online, standbyEdits(online, "n2"))), [later, standby, stays]);
 
     const transient = parseXml(
       formatXml(online).replace(
@@ -131,14 +131,14 @@ describe("resource move and clear", () => {
         'uname="n2" in_ccm="true" crmd="online" join="member" expected="member"><transient_attributes id="2"><instance_attributes id="status-2"><nvpair id="status-2-standby" name="standby" value="on"/></instance_attributes></transient_attributes></node_state>',
       ),
     );
-    assert.match(said(transient)[1] ?? "", /"systole attribute delete n2 standby --transient" ends that\.$/);
+    assert.match(text(transient)[1] ?? "", /"systole attribute delete n2 standby --transient" ends that\.$/);
     const lost = parseXml(
       formatXml(online)
         .replace('value="false"', 'value="true"')
         .replace('uname="n2" in_ccm="true"', 'uname="n2" in_ccm="false"'),
     );
     assert.match(
-      said(lost)[1] ?? "",
+      text(lost)[1] ?? "",
       /^n2 is unclean, so nothing moves there now: "systole status" shows the progress/,
     );
   });
@@ -255,8 +255,8 @@ test("node capacities are stored apart from node attributes", () => {
 
 test("a constraint is removed by its sentence, unless that is ambiguous", () => {
   const one = after(CIB, addConstraint(CIB, ["web", "prefers", "n2", "50"]));
-  for (const said of ["web prefers n2 50", "web prefers n2"])
-    assert.doesNotMatch(section(after(one, removeConstraint(one, said)), "constraints"), /rsc_location/);
+  for (const text of ["web prefers n2 50", "web prefers n2"])
+    assert.doesNotMatch(section(after(one, removeConstraint(one, text)), "constraints"), /rsc_location/);
   assert.match(refusal(removeConstraint(one, "web prefers n1")), /Did you mean "web prefers n2"/);
   const two = parseXml(`<cib><configuration><constraints><rsc_location id="a" rsc="web" node="n2" score="5"/>
 <rsc_location id="b" rsc="web" node="n2" score="7"/></constraints></configuration></cib>`);

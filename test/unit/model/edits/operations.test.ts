@@ -25,8 +25,8 @@ function specs(text = ""): OperationSpec[] {
 
 function created(text = "", clone?: "promotable"): Element {
   const agent = { class: "ocf", provider: "systole", type: "dummy" };
-  const wish = { id: "web", agent, params: [], meta: [], monitor: "10s", timeouts: ADVISED, on: [] };
-  return after(EMPTY, createEdits(EMPTY, { ...wish, operations: specs(text), ...(clone && { clone }) }));
+  const request = { id: "web", agent, params: [], meta: [], monitor: "10s", timeouts: ADVISED, on: [] };
+  return after(EMPTY, createEdits(EMPTY, { ...request, operations: specs(text), ...(clone && { clone }) }));
 }
 
 type Texts = { readonly set?: string; readonly add?: string; readonly remove?: string };

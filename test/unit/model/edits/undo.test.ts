@@ -16,9 +16,9 @@ function cib(resources: string, constraints = "", attributes = ""): Element {
 
 /** The CIB after the undo, or the reason for its refusal. */
 function undone(before: Element, after: Element, now: Element): string {
-  const made = undoEdits(7, { before, after, now });
-  if ("refused" in made) return made.refused;
-  const edited = applyEdits(now, made.edits);
+  const result = undoEdits(7, { before, after, now });
+  if ("refused" in result) return result.refused;
+  const edited = applyEdits(now, result.edits);
   assert.ok(edited.ok);
   return formatXml(edited.cib);
 }
@@ -73,8 +73,8 @@ test("a change that is already reverted needs no edits", () => {
     [A + B, A],
     [A + B, B + A],
   ] as const) {
-    const made = undoEdits(7, { before: cib(before), after: cib(after), now: cib(before) });
-    assert.deepEqual("edits" in made && made.edits, []);
+    const result = undoEdits(7, { before: cib(before), after: cib(after), now: cib(before) });
+    assert.deepEqual("edits" in result && result.edits, []);
   }
 });
 
@@ -90,7 +90,7 @@ test("without later changes, an undo restores any change exactly", () => {
     ),
     children,
   });
-  const made = tree.map((groups) => {
+  const result = tree.map((groups) => {
     const children = groups.map((group) =>
       element(
         "group",
@@ -101,7 +101,7 @@ test("without later changes, an undo restores any change exactly", () => {
     return element("cib", {}, [element("configuration", {}, [element("resources", {}, children)])]);
   });
   fc.assert(
-    fc.property(made, made, (before, after) => {
+    fc.property(result, result, (before, after) => {
       assert.equal(undone(before, after, after), formatXml(before));
     }),
     { numRuns: 300, seed: 4 },

@@ -42,7 +42,7 @@ const version = (letter: string, more: Partial<PluginVersion> = {}): PluginVersi
   ...more,
 });
 
-function made(cib: Element, result: EditResult): Element {
+function applied(cib: Element, result: EditResult): Element {
   assert.ok(!("refused" in result), JSON.stringify(result));
   const edited = applyEdits(cib, result.edits);
   assert.ok(edited.ok);
@@ -58,7 +58,7 @@ function refusal(result: EditResult): string {
   return result.refused;
 }
 
-const added = made(EMPTY, addPluginEdits(EMPTY, "resource-agent", "blinker", version("a")));
+const added = applied(EMPTY, addPluginEdits(EMPTY, "resource-agent", "blinker", version("a")));
 
 test("an entry round-trips through its own set, with sorted patterns", () => {
   const { plugins, unreadable } = readPluginLock(added);
@@ -93,11 +93,11 @@ test("adding the same bytes again is a no-op, and other bytes cannot be added", 
 });
 
 test("an update records the previous version, and a rollback toggles between the two", () => {
-  const updated = made(added, updatePluginEdits(added, "resource-agent", "blinker", version("b")));
+  const updated = applied(added, updatePluginEdits(added, "resource-agent", "blinker", version("b")));
   const [entry] = readPluginLock(updated).plugins;
   assert.equal(entry?.current.sha512, digest("b"));
   assert.equal(entry?.previous?.sha512, digest("a"));
-  const back = made(updated, rollbackPluginEdits(updated, "blinker"));
+  const back = applied(updated, rollbackPluginEdits(updated, "blinker"));
   assert.equal(readPluginLock(back).plugins[0]?.current.sha512, digest("a"));
   assert.equal(readPluginLock(back).plugins[0]?.previous?.sha512, digest("b"));
   assert.match(refusal(rollbackPluginEdits(added, "blinker")), /was not updated since it was added/);
@@ -105,12 +105,12 @@ test("an update records the previous version, and a rollback toggles between the
 });
 
 test("an approval may grant less than is requested, never more", () => {
-  const waiting = made(
+  const waiting = applied(
     EMPTY,
     addPluginEdits(EMPTY, "resource-agent", "blinker", (({ grants: _, ...rest }) => rest)(version("a"))),
   );
   assert.equal(readPluginLock(waiting).plugins[0]?.current.grants, undefined);
-  const approved = made(waiting, approvePluginEdits(waiting, "blinker", { read: ["/a"] }));
+  const approved = applied(waiting, approvePluginEdits(waiting, "blinker", { read: ["/a"] }));
   assert.deepEqual(readPluginLock(approved).plugins[0]?.current.grants, { read: ["/a"] });
   assert.match(refusal(approvePluginEdits(waiting, "blinker", { read: ["/c"] })), /does not ask for read "\/c"/);
   assert.match(refusal(approvePluginEdits(waiting, "blinker", { run: ["*"] })), /does not ask for run/);
@@ -121,12 +121,12 @@ test("only an unused plugin can be removed", () => {
   assert.deepEqual(usersOf(added, "fence-device", "blinker"), ["power"]);
   assert.deepEqual(usersOf(added, "alert", "blinker"), ["ops"]);
   assert.match(refusal(removePluginEdits(added, "blinker", ["lamp"])), /is used by lamp/);
-  const removed = made(added, removePluginEdits(added, "blinker", []));
+  const removed = applied(added, removePluginEdits(added, "blinker", []));
   assert.deepEqual(readPluginLock(removed).plugins, []);
 });
 
 test("a name shared by two kinds must be qualified", () => {
-  const both = made(added, addPluginEdits(added, "fence-device", "blinker", version("c")));
+  const both = applied(added, addPluginEdits(added, "fence-device", "blinker", version("c")));
   assert.match(
     refusal(rollbackPluginEdits(both, "blinker")),
     /several plugins "blinker": fence-device and resource-agent\. Choose one with --kind/,
@@ -167,7 +167,7 @@ for (const [what, name, value] of BAD) {
 test("the lock has size limits", () => {
   let cib = EMPTY;
   for (let at = 0; at < MAX_LOCKED_PLUGINS; at += 1)
-    cib = made0(cib, addPluginEdits(cib, "fence-device", `x${at}`, version("a")));
+    cib = appliedUnchecked(cib, addPluginEdits(cib, "fence-device", `x${at}`, version("a")));
   assert.match(refusal(addPluginEdits(cib, "fence-device", "one-more", version("a"))), /has 256 plugins already/);
   const huge = { read: Array.from({ length: 200 }, (_, at) => `/${at}${"x".repeat(1_000)}`) };
   assert.match(
@@ -177,7 +177,7 @@ test("the lock has size limits", () => {
 });
 
 /** Skips the validation, which is slow on a long list. */
-function made0(cib: Element, result: EditResult): Element {
+function appliedUnchecked(cib: Element, result: EditResult): Element {
   assert.ok(!("refused" in result));
   const edited = applyEdits(cib, result.edits);
   assert.ok(edited.ok);

@@ -73,7 +73,7 @@ const VALUES = [
 ];
 
 /** Applies a random change, valid or not, to the configuration. */
-function disturbed(configuration: Element, random: () => number): Element {
+function mutated(configuration: Element, random: () => number): Element {
   const pick = <T>(from: readonly T[]): T => {
     const found = from[Math.floor(random() * from.length)];
     assert.ok(found !== undefined);
@@ -116,7 +116,7 @@ test("both validations refuse the same changes, after any history", () => {
     const check = createConfigurationCheck();
     let running = START;
     for (let step = 0; step < 60; step += 1) {
-      const next = disturbed(running, random);
+      const next = mutated(running, random);
       const wanted = errors(validateConfiguration(next, running));
       assert.deepEqual(errors(check(next, running)), wanted, `seed ${seed}, step ${step}`);
       if (wanted.length > 0) bad += 1;
@@ -137,11 +137,11 @@ function known(count: number): { readonly known: IncrementalValidator; readonly 
     attributes: {},
     children: [...at(START, [2]).children, ...resources],
   });
-  const made = new IncrementalValidator();
+  const validator = new IncrementalValidator();
   const problems = new Problems();
-  made.setBaseline(configuration, surveyConfiguration(configuration, undefined, problems));
+  validator.setBaseline(configuration, surveyConfiguration(configuration, undefined, problems));
   assert.deepEqual(problems.list(), []);
-  return { known: made, configuration };
+  return { known: validator, configuration };
 }
 
 function primitive(index: number): Element {

@@ -14,10 +14,10 @@ const NEW = newKey();
 const FINGERPRINT = keyFingerprint(NEW);
 
 function files(t: TestContext): KeyFiles {
-  const folder = mkdtempSync(join(tmpdir(), "systole-keys-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
-  writeKeyFile(join(folder, "key"), OLD);
-  return new KeyFiles(join(folder, "key"));
+  const directory = mkdtempSync(join(tmpdir(), "systole-keys-"));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  writeKeyFile(join(directory, "key"), OLD);
+  return new KeyFiles(join(directory, "key"));
 }
 
 const STEPS: readonly ((keys: KeyFiles) => string | undefined)[] = [
@@ -27,13 +27,15 @@ const STEPS: readonly ((keys: KeyFiles) => string | undefined)[] = [
 ];
 
 /** Whether a node that starts with these files can decrypt the sender's datagrams. */
-function hears(receiver: KeyFiles, sender: KeyFiles): boolean {
+function canDecrypt(receiver: KeyFiles, sender: KeyFiles): boolean {
   const common = { cluster: "c", incarnation: 1, featureLevel: 1 };
-  const sealed = new DatagramCipher({ ...common, ...sender.read(), self: 1, peers: [2] }).encrypt(
+  const encrypted = new DatagramCipher({ ...common, ...sender.read(), self: 1, peers: [2] }).encrypt(
     2,
     new Uint8Array([7]),
   );
-  return typeof new DatagramCipher({ ...common, ...receiver.read(), self: 2, peers: [1] }).decrypt(sealed) !== "string";
+  return (
+    typeof new DatagramCipher({ ...common, ...receiver.read(), self: 2, peers: [1] }).decrypt(encrypted) !== "string"
+  );
 }
 
 test("two nodes one step apart can communicate, and each step is idempotent", (t) => {
@@ -42,7 +44,7 @@ test("two nodes one step apart can communicate, and each step is idempotent", (t
     for (const node of [one, two]) {
       assert.equal(step(node), undefined);
       assert.equal(step(node), undefined);
-      assert.ok(hears(one, two) && hears(two, one));
+      assert.ok(canDecrypt(one, two) && canDecrypt(two, one));
     }
   }
   assert.deepEqual(one.read(), { key: Buffer.from(NEW) });
@@ -65,11 +67,11 @@ test("a third key is refused during a rotation, and a key that not all nodes hav
   for (const keys of [one, two]) keys.learn(FINGERPRINT, NEW);
   one.use(FINGERPRINT);
   for (const keys of [one, two]) {
-    const said = keys.learn(keyFingerprint(third), third) ?? "";
-    assert.match(said, new RegExp(`End that one first: systole key change --fingerprint ${FINGERPRINT}`));
+    const message = keys.learn(keyFingerprint(third), third) ?? "";
+    assert.match(message, new RegExp(`End that one first: systole key change --fingerprint ${FINGERPRINT}`));
     keys.drop(keyFingerprint(third));
   }
-  assert.ok(hears(one, two) && hears(two, one));
+  assert.ok(canDecrypt(one, two) && canDecrypt(two, one));
   two.drop(FINGERPRINT);
   assert.deepEqual(two.read(), { key: Buffer.from(OLD) });
   assert.equal(two.learn(keyFingerprint(third), third), undefined);

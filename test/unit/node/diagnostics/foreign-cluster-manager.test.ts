@@ -59,12 +59,12 @@ test("Pacemaker with other resources, or without any, is a warning", () => {
     resource("db", "ocf:heartbeat:mysql", { datadir: "/srv2", user: "m" }),
   );
   for (const text of [others, "", "<broken", "<cib/>"]) {
-    const look = machine("pacemakerd", { [PACEMAKER_FILE]: text });
+    const probe = machine("pacemakerd", { [PACEMAKER_FILE]: text });
     assert.match(
-      refuseForeignManager(OURS, look) ?? "",
+      refuseForeignManager(OURS, probe) ?? "",
       /^Pacemaker \(process 12\) runs services on this machine, too\./,
     );
-    assert.equal(foreignManagerProblems(OURS, look)[0]?.severity, "warning");
+    assert.equal(foreignManagerProblems(OURS, probe)[0]?.severity, "warning");
   }
 });
 
@@ -73,24 +73,24 @@ test("Pacemaker with the same address or service is refused, whatever the ids an
     resource("vip", "ocf:heartbeat:IPaddr2", { ip: "192.0.2.1", cidr_netmask: "24" }),
     resource("mysql", "ocf:heartbeat:mysql", { user: "m", datadir: "/srv" }),
   );
-  const look = machine("pacemakerd", { [PACEMAKER_FILE]: same });
-  assert.throws(() => refuseForeignManager(OURS, look), {
+  const probe = machine("pacemakerd", { [PACEMAKER_FILE]: same });
+  assert.throws(() => refuseForeignManager(OURS, probe), {
     code: "other-cluster",
     message: /the resources address, db, too.*Stop it on all nodes/,
   });
-  assert.equal(foreignManagerProblems(OURS, look)[0]?.severity, "error");
+  assert.equal(foreignManagerProblems(OURS, probe)[0]?.severity, "error");
   const [configuration] = OURS.children;
   assert.ok(configuration);
   assert.equal(
-    foreignManagerProblems(configuration, look)[0]?.severity,
+    foreignManagerProblems(configuration, probe)[0]?.severity,
     "error",
     'as it comes from "systole cib apply"',
   );
 });
 
 test("Heartbeat with services of its own is a warning", () => {
-  const look = machine("heartbeat", { "/etc/ha.d/haresources": "n1 192.0.2.2\n" });
-  assert.match(refuseForeignManager(OURS, look) ?? "", /^Heartbeat \(process 12\) runs services/);
+  const probe = machine("heartbeat", { "/etc/ha.d/haresources": "n1 192.0.2.2\n" });
+  assert.match(refuseForeignManager(OURS, probe) ?? "", /^Heartbeat \(process 12\) runs services/);
 });
 
 /** The resources of Systole that Pacemaker manages too. */
@@ -150,28 +150,28 @@ test("a process is detected by any user, but not in a container or after its exi
 
 test("a Pacemaker that starts after the node is reported once, and again when it restarts", (t) => {
   t.mock.timers.enable({ apis: ["setInterval"] });
-  const told: string[] = [];
+  const reported: string[] = [];
   let running: string | undefined;
   const files = { [PACEMAKER_FILE]: cib(resource("vip", "ocf:heartbeat:IPaddr2", { ip: "192.0.2.1" })) };
-  const look: MachineProbe = { ...machine(undefined, files), processOf: (name) => machine(running).processOf(name) };
+  const probe: MachineProbe = { ...machine(undefined, files), processOf: (name) => machine(running).processOf(name) };
   const end = watchForeignManagers(
     () => OURS,
-    (level, text) => told.push(`${level} ${text}`),
-    look,
+    (level, text) => reported.push(`${level} ${text}`),
+    probe,
   );
   t.mock.timers.tick(60_000);
-  assert.deepEqual(told, []);
+  assert.deepEqual(reported, []);
   running = "pacemakerd";
   t.mock.timers.tick(90_000);
-  assert.equal(told.length, 1);
+  assert.equal(reported.length, 1);
   assert.match(
-    String(told),
+    String(reported),
     /^error Pacemaker \(process 12\) runs on this machine and has the resource address, too\./,
   );
   running = undefined;
   t.mock.timers.tick(30_000);
   running = "pacemakerd";
   t.mock.timers.tick(30_000);
-  assert.equal(told.length, 2);
+  assert.equal(reported.length, 2);
   end();
 });

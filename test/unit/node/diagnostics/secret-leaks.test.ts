@@ -115,6 +115,6 @@ test("the passwords inside a referenced file are secrets, and its other values a
 
 test("the last output of a program is redacted before it is truncated", (t) => {
   const file = fileWith(t, "kiwi lime plum pear fig ".repeat(100));
-  const said = lastOutput(file, (text) => redact(text, ["kiwi lime plum pear fig"]));
-  assert.match(said, /^[* ]+$/);
+  const output = lastOutput(file, (text) => redact(text, ["kiwi lime plum pear fig"]));
+  assert.match(output, /^[* ]+$/);
 });

@@ -20,7 +20,7 @@ function event(epochMs: number, text: string, more: Partial<ClusterEvent> = {}):
   return { epochMs, kind: "operation", code: "stop", text, severity: "info", ...more };
 }
 
-function folder(t: TestContext): string {
+function directory(t: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), "systole-events-"));
   t.after(() => rmSync(path, { recursive: true, force: true }));
   return path;
@@ -39,7 +39,7 @@ async function written(path: string, lines: number): Promise<void> {
 }
 
 test("events are found by time, resource and node, across a restart and between damaged lines", async (t) => {
-  const path = folder(t);
+  const path = directory(t);
   const first = new EventHistory(path);
   first.add(event(1_000, "web stops", { resource: "web", node: "n1" }));
   first.add(event(2_000, "database stops", { resource: "database:1", node: "n2" }));
@@ -61,7 +61,7 @@ test("events are found by time, resource and node, across a restart and between 
 });
 
 test("the files are of bounded size, and the older one is read as well", async (t) => {
-  const path = folder(t);
+  const path = directory(t);
   const history = new EventHistory(path, 1_000);
   t.after(() => history.close());
   const texts: string[] = [];
@@ -80,7 +80,7 @@ test("the files are of bounded size, and the older one is read as well", async (
 });
 
 test("a directory without a history has no events", async (t) => {
-  const history = new EventHistory(folder(t));
+  const history = new EventHistory(directory(t));
   t.after(() => history.close());
   assert.deepEqual(await history.find(ALL, String), []);
 });
@@ -95,10 +95,10 @@ test("all members are queried, duplicates are merged, and unresponsive members a
   ];
   const { node } = rpcNetwork(3, { dead: [3] });
   for (const [at, own] of seen.entries()) serveEvents(node(at + 1), async () => own);
-  const asked = collectEvents(node(1), ALL);
+  const pending = collectEvents(node(1), ALL);
   for (let turns = 0; turns < 20; turns += 1) await Promise.resolve();
   mock.timers.tick(5_000);
-  const answer = await asked;
+  const answer = await pending;
   assert.deepEqual(
     answer?.events.map(({ text }) => text),
     ["n2 says hello", "members are n1, n2", "web stops"],
@@ -109,21 +109,21 @@ test("all members are queried, duplicates are merged, and unresponsive members a
 test("the reasons of a plan are emitted shortly after, with the plan's time; of too many plans, only the latest", async (t) => {
   mock.timers.enable({ apis: ["setTimeout"] });
   t.after(() => mock.timers.reset());
-  const told: ClusterEvent[] = [];
+  const emitted: ClusterEvent[] = [];
   const causes = new PlanCauses({
     planner: { explain: async (_, seconds) => [{ text: `because ${seconds}`, resource: "web" }] },
-    emit: (one) => told.push(one),
+    emit: (one) => emitted.push(one),
     onBug: assert.ifError,
   });
   for (let epochMs = 1_000; epochMs <= 12_000; epochMs += 1_000)
     causes.add({ type: "disturbing-plan", cib: element("cib"), epochMs });
-  assert.equal(told.length, 0);
+  assert.equal(emitted.length, 0);
   for (let seconds = 0; seconds < 20; seconds += 1) {
     mock.timers.tick(1_000);
     await new Promise(setImmediate);
   }
-  assert.equal(told.length, 10);
-  assert.deepEqual(told[0], {
+  assert.equal(emitted.length, 10);
+  assert.deepEqual(emitted[0], {
     epochMs: 3_000,
     kind: "transition",
     code: "because",
@@ -135,11 +135,11 @@ test("the reasons of a plan are emitted shortly after, with the plan's time; of 
   causes.stop();
   mock.timers.tick(2_000);
   await new Promise(setImmediate);
-  assert.equal(told.length, 10);
+  assert.equal(emitted.length, 10);
 });
 
 test("an event during shutdown is no error", async (t) => {
-  const path = folder(t);
+  const path = directory(t);
   const history = new EventHistory(path);
   history.add(event(1, "one"));
   history.close();

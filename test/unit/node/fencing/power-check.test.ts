@@ -20,7 +20,7 @@ const CIB = parseXml(
 test("each other node is checked through its eligible devices, one call at a time, starting after this node", async () => {
   const calls: DeviceCall[] = [];
   let underWay = 0;
-  const look = new PowerCheck({
+  const check = new PowerCheck({
     self: "n2",
     nodes: () => ["n1", "n2", "n3"],
     cib: () => CIB,
@@ -34,7 +34,7 @@ test("each other node is checked through its eligible devices, one call at a tim
       return call.target === "3" ? { outcome: "power", power: "off" } : { outcome: "timeout", reason: "too\nlate" };
     },
   });
-  const [first, second] = await Promise.all([look.read(), look.read()]);
+  const [first, second] = await Promise.all([check.read(), check.read()]);
   assert.equal(first, second, "who asks meanwhile gets the same");
   const about = { device: "all", type: "systole:dummy" };
   assert.deepEqual(
@@ -52,7 +52,7 @@ test("each other node is checked through its eligible devices, one call at a tim
       [-3, "power", "1"],
     ],
   );
-  assert.notEqual(await look.read(), first, "a later look is a new one");
+  assert.notEqual(await check.read(), first, "a later look is a new one");
 });
 
 test("the queried node queries the others, and an unresponsive one has no reading", async (t) => {

@@ -5,17 +5,17 @@ import { test } from "node:test";
 import { PowerMonitor } from "../../../../runtime/node/fencing/power-monitor.ts";
 import type { PowerReading } from "../../../../runtime/protocol/peer/power-status.ts";
 
-const reading = (node: string, said: Partial<PowerReading>): PowerReading => ({
+const reading = (node: string, nextReading: Partial<PowerReading>): PowerReading => ({
   node,
   device: "power",
   type: "systole:dummy",
   tookMs: 1,
-  ...said,
+  ...nextReading,
 });
 
 test("a failed reading is reported once, and so is the recovery; in between it is a problem", async () => {
   const waits: number[] = [];
-  const told: string[] = [];
+  const reported: string[] = [];
   let readings: readonly PowerReading[] = [];
   let isNeeded = true;
   let wake = () => {};
@@ -32,43 +32,43 @@ test("a failed reading is reported once, and so is the recovery; in between it i
     isOn: (name) => name === "n2",
     isOwn: ({ uuid }) => uuid === "one",
     read: async () => readings,
-    emit: ({ code, text, severity }) => told.push(`${severity} ${code}: ${text}`),
+    emit: ({ code, text, severity }) => reported.push(`${severity} ${code}: ${text}`),
   });
-  const look = async (found: readonly PowerReading[]): Promise<string[]> => {
+  const poll = async (found: readonly PowerReading[]): Promise<string[]> => {
     readings = found;
     wake();
     await new Promise((resolve) => setImmediate(resolve));
-    return told.splice(0);
+    return reported.splice(0);
   };
   watch.start();
-  assert.deepEqual(await look([reading("n2", { power: "on" }), reading("n3", { power: "off" })]), []);
+  assert.deepEqual(await poll([reading("n2", { power: "on" }), reading("n3", { power: "off" })]), []);
   assert.deepEqual(watch.problems, []);
   const lost = ["n2", "n3"].map((node) => reading(node, { problem: "It does not answer." }));
-  assert.deepEqual(await look(lost), [
+  assert.deepEqual(await poll(lost), [
     "warning fence-device-fails: power does not work for n2 from n1: It does not answer.",
     "warning fence-device-fails: power does not work for n3 from n1: It does not answer.",
   ]);
-  assert.deepEqual(await look([reading("n2", { power: "unknown" }), ...lost.slice(1)]), []);
-  assert.deepEqual(await look(lost), []);
+  assert.deepEqual(await poll([reading("n2", { power: "unknown" }), ...lost.slice(1)]), []);
+  assert.deepEqual(await poll(lost), []);
   assert.deepEqual(watch.problems, [
     "The fence device power does not work from n1: It does not answer. If n2 or n3 fails now, it may stay UNCLEAN.",
   ]);
-  assert.deepEqual(await look([reading("n2", { power: "on" }), ...lost.slice(1)]), [
+  assert.deepEqual(await poll([reading("n2", { power: "on" }), ...lost.slice(1)]), [
     "info fence-device-works: power reads the power of n2 from n1 again.",
   ]);
-  assert.match((await look([reading("n2", { power: "off" })]))[0] ?? "", /reports a running node as off/);
-  const [mixedUp] = await look([reading("n2", { power: "on", machine: { uuid: "one" } })]);
+  assert.match((await poll([reading("n2", { power: "off" })]))[0] ?? "", /reports a running node as off/);
+  const [mixedUp] = await poll([reading("n2", { power: "on", machine: { uuid: "one" } })]);
   assert.equal(mixedUp, undefined, "it had trouble before");
   assert.match(watch.problems[0] ?? "", /it would power off n1, not n2\. Correct its pcmk_host_map/);
   isNeeded = false;
-  assert.deepEqual(await look(lost), [], "nobody is fenced from here");
+  assert.deepEqual(await poll(lost), [], "nobody is fenced from here");
   assert.deepEqual(watch.problems, []);
   assert.deepEqual(waits, [60_000, 600_000, ...Array(6).fill(60_000), 600_000]);
 });
 
 test("a successful call triggers an immediate recheck of a failing device, but not every time", async () => {
   let timer = { delayMs: 0, call: () => {} };
-  let said: Partial<PowerReading> = { problem: "It does not answer." };
+  let nextReading: Partial<PowerReading> = { problem: "It does not answer." };
   const watch = new PowerMonitor({
     self: "n1",
     isNeeded: () => true,
@@ -81,7 +81,7 @@ test("a successful call triggers an immediate recheck of a failing device, but n
         return () => {};
       },
     },
-    read: async () => [reading("n2", said)],
+    read: async () => [reading("n2", nextReading)],
   });
   const fire = async (): Promise<void> => {
     timer.call();
@@ -98,7 +98,7 @@ test("a successful call triggers an immediate recheck of a failing device, but n
   watch.called("power", "done");
   assert.deepEqual([timer.delayMs, watch.problems.length], [60_000, 1], "only a reading ends the warning");
   await fire();
-  said = { power: "on" };
+  nextReading = { power: "on" };
   watch.called("power", "power");
   assert.equal(timer.delayMs, 0);
   await fire();

@@ -28,22 +28,22 @@ const bytes = (content: string): Uint8Array => new TextEncoder().encode(content)
 test("a datagram is decrypted with its sender, incarnation and feature level", () => {
   const one = new DatagramCipher(options(1));
   const two = new DatagramCipher(options(2));
-  const sealed = one.encrypt(2, bytes("hello"));
-  assert.equal(sealed.length, 5 + ENCRYPTION_OVERHEAD_BYTES);
-  const opened = two.decrypt(sealed);
+  const encrypted = one.encrypt(2, bytes("hello"));
+  assert.equal(encrypted.length, 5 + ENCRYPTION_OVERHEAD_BYTES);
+  const opened = two.decrypt(encrypted);
   assert.ok(typeof opened !== "string");
   assert.deepEqual({ ...opened, bytes: text(opened) }, { from: 1, incarnation: 101, featureLevel: 7, bytes: "hello" });
   assert.equal(text(two.decrypt(one.encrypt(2, new Uint8Array()))), "");
-  assert.ok(!Buffer.from(sealed).includes("hello"));
+  assert.ok(!Buffer.from(encrypted).includes("hello"));
 });
 
 test("a datagram is accepted once, in any order of arrival", () => {
   const one = new DatagramCipher(options(1));
   const two = new DatagramCipher(options(2));
-  const sealed = Array.from({ length: 50 }, (_, i) => one.encrypt(2, bytes(`${i}`)));
+  const encrypted = Array.from({ length: 50 }, (_, i) => one.encrypt(2, bytes(`${i}`)));
   const order = [49, 0, 48, 1, 20, 30, 25];
-  for (const i of order) assert.equal(text(two.decrypt(sealed[i] ?? bytes(""))), `${i}`);
-  for (const i of order) assert.equal(two.decrypt(sealed[i] ?? bytes("")), "replayed");
+  for (const i of order) assert.equal(text(two.decrypt(encrypted[i] ?? bytes(""))), `${i}`);
+  for (const i of order) assert.equal(two.decrypt(encrypted[i] ?? bytes("")), "replayed");
 });
 
 test("the replay window agrees with an unbounded history", () => {
@@ -67,15 +67,15 @@ const STREAM = Array.from({ length: 20_000 }, () => streamer.encrypt(2, bytes("x
 
 test("a datagram with any modified byte is rejected", () => {
   const one = new DatagramCipher(options(1));
-  const sealed = one.encrypt(2, bytes("hello"));
-  for (let at = 0; at < sealed.length; at += 1) {
-    const changed = Uint8Array.from(sealed);
+  const encrypted = one.encrypt(2, bytes("hello"));
+  for (let at = 0; at < encrypted.length; at += 1) {
+    const changed = Uint8Array.from(encrypted);
     changed[at] = (changed[at] ?? 0) ^ 1;
     assert.equal(typeof new DatagramCipher(options(2)).decrypt(changed), "string", `byte ${at}`);
   }
-  for (let length = 0; length < sealed.length; length += 1) {
+  for (let length = 0; length < encrypted.length; length += 1) {
     assert.equal(
-      typeof new DatagramCipher(options(2)).decrypt(sealed.subarray(0, length)),
+      typeof new DatagramCipher(options(2)).decrypt(encrypted.subarray(0, length)),
       "string",
       `${length} bytes`,
     );

@@ -13,13 +13,13 @@ const counters = () =>
 
 test("a cause is reported once a minute per peer, and always counted", () => {
   const count = counters();
-  const told = [0, 10, 59_999, 60_000, 60_001].map((atMs) => count.dropped("b", 0, "wrong-key", NOTHING, atMs));
+  const reported = [0, 10, 59_999, 60_000, 60_001].map((atMs) => count.dropped("b", 0, "wrong-key", NOTHING, atMs));
   assert.deepEqual(
-    told.map((note) => note !== undefined),
+    reported.map((note) => note !== undefined),
     [true, false, false, true, false],
   );
-  assert.match(told[0]?.text ?? "", /^The node at 127\.0\.0\.2:7000 \(configured as b\) uses another cluster key/);
-  assert.match(told[3]?.text ?? "", /Dropped so far: 4\.$/);
+  assert.match(reported[0]?.text ?? "", /^The node at 127\.0\.0\.2:7000 \(configured as b\) uses another cluster key/);
+  assert.match(reported[3]?.text ?? "", /Dropped so far: 4\.$/);
   assert.ok(count.dropped("b", 0, "foreign-cluster", NOTHING, 60_002), "another cause is news");
   assert.ok(count.dropped("c", 1, "wrong-key", NOTHING, 60_002), "another peer is news");
   assert.equal(count.dropped("nobody", 0, "wrong-key", NOTHING, 0), undefined);

@@ -6,10 +6,10 @@ import { PlanCauses } from "../../../../runtime/node/planner/causes.ts";
 
 test("plans that replace one another give a reason once, and a later plan gives it again", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const toldAtMs: number[] = [];
+  const reportedAtMs: number[] = [];
   const causes = new PlanCauses({
     planner: { explain: async () => [{ resource: "db", node: "n1", text: "db is restarted" }] },
-    emit: ({ epochMs }) => toldAtMs.push(epochMs),
+    emit: ({ epochMs }) => reportedAtMs.push(epochMs),
     onBug: assert.ifError,
   });
   const plansAtMs = [10_000, 10_300, 11_200, 20_000];
@@ -18,5 +18,5 @@ test("plans that replace one another give a reason once, and a later plan gives 
     t.mock.timers.tick(1000);
     await setImmediate();
   }
-  assert.deepEqual(toldAtMs, [10_000, 20_000]);
+  assert.deepEqual(reportedAtMs, [10_000, 20_000]);
 });

@@ -9,9 +9,9 @@ import { rpcNetwork } from "./network.ts";
 const FULL: Finding = { topic: "space", text: "The disk is full.", command: "df" };
 
 /** Two nodes with the given one-way latency. The second one's clock is ahead, and its health check takes 100 ms. */
-function twoNodes(aheadMs: number, wayMs: number) {
+function twoNodes(aheadMs: number, latencyMs: number) {
   let nowMs = 1_000_000;
-  const { node } = rpcNetwork(2, { onDeliver: () => (nowMs += wayMs) });
+  const { node } = rpcNetwork(2, { onDeliver: () => (nowMs += latencyMs) });
   const check = async (): Promise<readonly Finding[]> => {
     nowMs += 100;
     return [FULL];
@@ -39,7 +39,7 @@ test("each node reports its findings, its release and its clock offset", async (
 
 test("an unresponsive node is named after a timeout", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const asked = collectHealthChecks(rpcNetwork(2, { dead: [2] }).node(1));
+  const pending = collectHealthChecks(rpcNetwork(2, { dead: [2] }).node(1));
   t.mock.timers.tick(15_000);
-  assert.deepEqual((await asked)[1], { from: 2 });
+  assert.deepEqual((await pending)[1], { from: 2 });
 });

@@ -6,7 +6,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { collectTrials, MAX_TRIALS, serveTrials } from "../../../../runtime/node/rpc/plugin-trial.ts";
 import { rpcNetwork } from "./network.ts";
 
-const WISH = {
+const REQUEST = {
   kind: "resource-agent",
   name: "lamp",
   sha512: `sha512-${"a".repeat(86)}==`,
@@ -30,23 +30,26 @@ const throws: Prove = async () => {
 
 test("every other member is queried, and reports its result or why it could not run the trial", async () => {
   const { first } = nodes([good, good, bad, throws]);
-  assert.deepEqual(await collectTrials(first, WISH), [
+  assert.deepEqual(await collectTrials(first, REQUEST), [
     { id: 2, state: "proven", text: "lamp starts." },
     { id: 3, state: "refused", text: "It sees something else." },
     { id: 4, state: "refused", text: "There is no Deno." },
   ]);
-  assert.deepEqual(await collectTrials(nodes([good]).first, WISH), []);
+  assert.deepEqual(await collectTrials(nodes([good]).first, REQUEST), []);
 });
 
 test("an unresponsive member times out, and is distinguished from one that refuses", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const { first, sent } = nodes([good, good, good], [2]);
-  const asked = collectTrials(first, WISH);
+  const pending = collectTrials(first, REQUEST);
   await nextTurn();
-  const wish = sent[0]?.message["wish"];
-  assert.ok(typeof wish === "object" && wish !== null && "request" in wish, "the request id travels inside the wish");
-  t.mock.timers.tick(45_000 + WISH.shadowMs);
-  const [second, third] = (await asked) ?? [];
+  const request = sent[0]?.message["wish"];
+  assert.ok(
+    typeof request === "object" && request !== null && "request" in request,
+    "the request id travels inside the wish",
+  );
+  t.mock.timers.tick(45_000 + REQUEST.shadowMs);
+  const [second, third] = (await pending) ?? [];
   assert.equal(second?.state, "silent");
   assert.match(second.text, /^it did not say within 46 s whether it can run the new version; it is busy, away,/);
   assert.equal(third?.state, "proven");
@@ -56,9 +59,9 @@ test("a node limits its concurrent trials", async () => {
   const ends: (() => void)[] = [];
   const waits: Prove = () => new Promise((resolve) => ends.push(() => resolve({ good: true, text: "done" })));
   const { first } = nodes([good, waits]);
-  const asked = Array.from({ length: MAX_TRIALS + 1 }, () => collectTrials(first, WISH));
+  const pending = Array.from({ length: MAX_TRIALS + 1 }, () => collectTrials(first, REQUEST));
   await nextTurn();
   for (const end of ends) end();
-  const states = (await Promise.all(asked)).map((said) => said?.[0]?.state);
+  const states = (await Promise.all(pending)).map((said) => said?.[0]?.state);
   assert.deepEqual(states, [...Array.from({ length: MAX_TRIALS }, () => "proven"), "refused"]);
 });

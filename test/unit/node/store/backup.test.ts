@@ -19,8 +19,8 @@ import { grow, newLog } from "../../kernel/cib/log-bench.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-backup-"));
 after(() => rmSync(directory, { recursive: true, force: true }));
-let made = 0;
-const fresh = (): string => join(directory, `${++made}`);
+let created = 0;
+const fresh = (): string => join(directory, `${++created}`);
 
 function backupOf(changes: number): Backup {
   const log = grow(newLog(), changes);

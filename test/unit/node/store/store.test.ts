@@ -33,7 +33,7 @@ const FOUNDED: LogPosition = {
 };
 
 /** The records of one incarnation: a promise, a full document, then a sequence of changes. */
-function* life(): Generator<StoreRecord[], never> {
+function* recordSequence(): Generator<StoreRecord[], never> {
   let document = durableDocument(emptyCib());
   yield [{ record: "promise", primaryNumber: 1, members: FOUNDED.promisedMembers }];
   yield [
@@ -79,7 +79,7 @@ test("an empty directory gives an empty, private store that is not intact; writt
   assert.equal(store.initial.position.empty, true);
   assert.equal(store.initial.position.intact, false);
   assert.equal(store.initial.cib, undefined);
-  await write(store, life(), 12);
+  await write(store, recordSequence(), 12);
   await store.close();
   const again = await openStore(directory);
   assert.deepEqual(again.initial.position, { ...FOUNDED, primaryNumber: 1, index: 10 });
@@ -95,7 +95,7 @@ test("an empty directory gives an empty, private store that is not intact; writt
 test("an interrupted initialisation leaves an empty store", async () => {
   const directory = join(root, "founding");
   const store = await openStore(directory);
-  await write(store, life(), 1);
+  await write(store, recordSequence(), 1);
   await store.close();
   const again = await openStore(directory);
   assert.equal(again.initial.position.empty, true);
@@ -106,7 +106,7 @@ test("an interrupted initialisation leaves an empty store", async () => {
 test("the log rotates to the next generation and stays bounded", async () => {
   const directory = join(root, "rotate");
   const store = await openStore(directory, { rotateBytes: 4000 });
-  await write(store, life(), 102);
+  await write(store, recordSequence(), 102);
   await store.close();
   const names = readdirSync(directory);
   assert.equal(names.length, 3, names.join(" "));
@@ -120,7 +120,7 @@ test("the log rotates to the next generation and stays bounded", async () => {
 test("a torn tail is truncated and the store continues", async () => {
   const directory = join(root, "torn");
   const store = await openStore(directory);
-  const records = life();
+  const records = recordSequence();
   await write(store, records, 6);
   await store.close();
   const log = join(directory, "log-2");
@@ -148,7 +148,7 @@ test("any flipped bit in acknowledged data is damage: the store is set aside, ha
   for (let round = 0; round < 60; round += 1) {
     rmSync(directory, { recursive: true, force: true });
     const store = await openStore(directory);
-    await write(store, life(), 8);
+    await write(store, recordSequence(), 8);
     await store.close();
     const name = round % 2 === 0 ? "log-2" : "snapshot-2";
     const bytes = readFileSync(join(directory, name));
@@ -165,7 +165,7 @@ test("any flipped bit in acknowledged data is damage: the store is set aside, ha
     assert.equal(again.initial.position.intact, false, `${name} at ${at}`);
     assert.equal(again.initial.position.empty, false);
     assert.equal(again.initial.notes[0]?.code, "store-damaged");
-    const whole = life();
+    const whole = recordSequence();
     whole.next();
     await again.persist(whole.next().value);
     await again.close();
@@ -181,7 +181,7 @@ test("the loss of synced data is damage: the end of the log, or all of it", asyn
   for (const gone of ["end", "log", "everything"] as const) {
     rmSync(directory, { recursive: true, force: true });
     const store = await openStore(directory);
-    await write(store, life(), 8);
+    await write(store, recordSequence(), 8);
     await store.close();
     const log = join(directory, "log-2");
     const bytes = readFileSync(log);
@@ -199,7 +199,7 @@ test("the loss of synced data is damage: the end of the log, or all of it", asyn
 test("an unreadable mark is ignored, and an old one covers only its own records", async () => {
   const directory = join(root, "mark");
   const store = await openStore(directory);
-  const records = life();
+  const records = recordSequence();
   await write(store, records, 5);
   const old = readFileSync(join(directory, MARK));
   await write(store, records, 3);
@@ -224,7 +224,7 @@ test("corruption of the last change of an idle log is damage, not a torn write, 
       },
     };
     const store = await openStore("/state", { files: disk.files, timers });
-    await write(store, life(), 5);
+    await write(store, recordSequence(), 5);
     await settled();
     assert.equal(rests.length, 1, "one rest is waited for, however much was written");
     if (rested) rests[0]?.();
@@ -245,7 +245,7 @@ test("repeated damage keeps a bounded number of files", async () => {
   const directory = join(root, "again");
   for (let round = 0; round < 8; round += 1) {
     const store = await openStore(directory);
-    const whole = life();
+    const whole = recordSequence();
     whole.next();
     await store.persist(whole.next().value);
     await store.close();
@@ -258,7 +258,7 @@ test("repeated damage keeps a bounded number of files", async () => {
 test("a store of a later release is left alone", async () => {
   const directory = join(root, "later");
   const store = await openStore(directory);
-  await write(store, life(), 3);
+  await write(store, recordSequence(), 3);
   await store.close();
   const { makeFrame, FIRST_SUM } = await import("../../../../runtime/node/store/frames.ts");
   const header = { format: "systole-cib-store", version: 2, generation: 2, base: "snapshot" };
@@ -281,7 +281,7 @@ test("a disk failure is reported with path and remedy, and no further write is a
     const failing = { now: false };
     const { files } = new MemoryDisk(failing, system);
     const store = await openStore("/state", { files });
-    const records = life();
+    const records = recordSequence();
     await write(store, records, 4);
     failing.now = true;
     await assert.rejects(store.persist(records.next().value), (error) => {
@@ -329,7 +329,7 @@ test("after a power cut at any moment, the store starts and has all acknowledged
       if (random() < 0.35) images.push({ disk: disk.cut(random, kind), acknowledged: state.acknowledged });
     };
     const store = await openStore("/state", { files: disk.files, rotateBytes: 3000 });
-    const records = life();
+    const records = recordSequence();
     for (let i = 0; i < 14; i += 1) {
       await store.persist(records.next().value);
       state.acknowledged = i - 1;

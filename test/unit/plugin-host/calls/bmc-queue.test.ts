@@ -7,7 +7,7 @@ import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 
 const TIMEOUT_MS = 20_000;
 
-class Bench {
+class Harness {
   readonly queue = new BmcQueue();
   /** Functions that finish the running work, by name. */
   readonly #running = new Map<string, () => void>();
@@ -52,72 +52,72 @@ class Bench {
 }
 
 test("one call at a time for each BMC, in the order of arrival", async (t) => {
-  const bench = new Bench(t);
-  bench.call("first", "fence");
-  bench.call("second", "fence");
-  bench.call("third", "fence");
-  bench.call("other", "fence", ["b"]);
-  assert.deepEqual(await bench.running(), ["first", "other"]);
-  bench.finish("first");
-  assert.deepEqual(await bench.running(), ["other", "second"]);
+  const harness = new Harness(t);
+  harness.call("first", "fence");
+  harness.call("second", "fence");
+  harness.call("third", "fence");
+  harness.call("other", "fence", ["b"]);
+  assert.deepEqual(await harness.running(), ["first", "other"]);
+  harness.finish("first");
+  assert.deepEqual(await harness.running(), ["other", "second"]);
 });
 
 for (const urgency of ["monitor", "power-on"] as const) {
   test(`a fence aborts a running ${urgency}, which runs again afterwards and does not fail`, async (t) => {
-    const bench = new Bench(t);
-    bench.call("slow", urgency, ["a", "b"]);
-    assert.deepEqual(await bench.running(), ["slow"]);
-    bench.call("off", "fence");
-    assert.deepEqual(await bench.running(), ["off"]);
-    bench.finish("off");
-    assert.deepEqual(await bench.running(), ["slow"]);
-    bench.finish("slow");
-    await bench.running();
-    assert.equal(bench.results.get("slow"), "done");
+    const harness = new Harness(t);
+    harness.call("slow", urgency, ["a", "b"]);
+    assert.deepEqual(await harness.running(), ["slow"]);
+    harness.call("off", "fence");
+    assert.deepEqual(await harness.running(), ["off"]);
+    harness.finish("off");
+    assert.deepEqual(await harness.running(), ["slow"]);
+    harness.finish("slow");
+    await harness.running();
+    assert.equal(harness.results.get("slow"), "done");
   });
 }
 
 test("a monitor that ignores the abort delays a fence by the grace time only", async (t) => {
-  const bench = new Bench(t);
-  bench.call("deaf", "monitor", ["a"], false);
-  await bench.running();
-  bench.call("off", "fence");
-  assert.deepEqual(await bench.running(ABORT_GRACE_MS - 1), ["deaf"]);
-  assert.deepEqual(await bench.running(1), ["deaf", "off"]);
+  const harness = new Harness(t);
+  harness.call("deaf", "monitor", ["a"], false);
+  await harness.running();
+  harness.call("off", "fence");
+  assert.deepEqual(await harness.running(ABORT_GRACE_MS - 1), ["deaf"]);
+  assert.deepEqual(await harness.running(1), ["deaf", "off"]);
 });
 
 test("a monitor that lost time to others is skipped before its timeout; one that hangs by itself is not", async (t) => {
-  const bench = new Bench(t);
-  bench.call("off", "fence");
-  bench.call("waiting", "monitor");
-  bench.call("hanging", "monitor", ["b"]);
-  assert.deepEqual(await bench.running(TIMEOUT_MS - 1), ["hanging", "off"]);
-  assert.deepEqual([...bench.results], [["waiting", SKIPPED]]);
+  const harness = new Harness(t);
+  harness.call("off", "fence");
+  harness.call("waiting", "monitor");
+  harness.call("hanging", "monitor", ["b"]);
+  assert.deepEqual(await harness.running(TIMEOUT_MS - 1), ["hanging", "off"]);
+  assert.deepEqual([...harness.results], [["waiting", SKIPPED]]);
 });
 
 test("a reservation aborts monitors and blocks them until it is released or expires; fences pass", async (t) => {
-  const bench = new Bench(t);
-  bench.call("monitor", "monitor");
-  await bench.running();
-  bench.queue.reserve([{ bmcs: ["a"], forMs: 5_000 }]);
-  assert.deepEqual(await bench.running(), []);
-  bench.queue.reserve([]);
-  assert.deepEqual(await bench.running(), ["monitor"]);
-  bench.queue.reserve([{ bmcs: ["a"], forMs: 5_000 }]);
-  bench.call("off", "fence");
-  assert.deepEqual(await bench.running(), ["off"]);
-  bench.finish("off");
-  assert.deepEqual(await bench.running(4_999), []);
-  assert.deepEqual(await bench.running(1), ["monitor"]);
+  const harness = new Harness(t);
+  harness.call("monitor", "monitor");
+  await harness.running();
+  harness.queue.reserve([{ bmcs: ["a"], forMs: 5_000 }]);
+  assert.deepEqual(await harness.running(), []);
+  harness.queue.reserve([]);
+  assert.deepEqual(await harness.running(), ["monitor"]);
+  harness.queue.reserve([{ bmcs: ["a"], forMs: 5_000 }]);
+  harness.call("off", "fence");
+  assert.deepEqual(await harness.running(), ["off"]);
+  harness.finish("off");
+  assert.deepEqual(await harness.running(4_999), []);
+  assert.deepEqual(await harness.running(1), ["monitor"]);
 });
 
 test("a call that is aborted while queued never runs", async (t) => {
-  const bench = new Bench(t);
-  bench.call("off", "fence");
-  bench.call("on", "power-on").end(new Error("cancelled"));
-  bench.finish("off");
-  await bench.running();
-  bench.finish("off");
-  assert.deepEqual(await bench.running(), []);
-  assert.equal(bench.results.get("on"), "rejected");
+  const harness = new Harness(t);
+  harness.call("off", "fence");
+  harness.call("on", "power-on").end(new Error("cancelled"));
+  harness.finish("off");
+  await harness.running();
+  harness.finish("off");
+  assert.deepEqual(await harness.running(), []);
+  assert.equal(harness.results.get("on"), "rejected");
 });

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { CallRecorder } from "../../../../runtime/plugin-host/calls/recorder.ts";
 
 const web = { subject: "web", plugin: "ocf:systole:shop" };
-const deed = { resource: "web", name: "run", args: ["shopctl", ["status"]], tookMs: 2 };
+const capabilityCall = { resource: "web", name: "run", args: ["shopctl", ["status"]], tookMs: 2 };
 
 test("a call is reported to the plugin's subscribers with its capability calls, their results and denials", async () => {
   const watch = new CallRecorder();
@@ -17,8 +17,8 @@ test("a call is reported to the plugin's subscribers with its capability calls, 
   const other = { subject: "db", plugin: "ocf:heartbeat:shop" };
   await watch.follow("resource-agent", "start", other, Promise.resolve({ outcome: "done" }));
   const call = Promise.resolve().then(() => {
-    watch.addCapabilityCall({ ...deed, result: { code: 0 } });
-    watch.addCapabilityCall({ ...deed, failure: { denied: true, text: "no" } });
+    watch.addCapabilityCall({ ...capabilityCall, result: { code: 0 } });
+    watch.addCapabilityCall({ ...capabilityCall, failure: { denied: true, text: "no" } });
     return { outcome: "state", state: "failed", reason: "dark" };
   });
   await watch.follow("resource-agent", "monitor", web, call);
@@ -36,7 +36,8 @@ test("long texts and long lists of capability calls are truncated", async () => 
   const watch = new CallRecorder();
   const { last } = await watch.after("resource-agent", "shop");
   const call = Promise.resolve().then(() => {
-    for (let count = 0; count < 1_000; count += 1) watch.addCapabilityCall({ ...deed, result: "x".repeat(100_000) });
+    for (let count = 0; count < 1_000; count += 1)
+      watch.addCapabilityCall({ ...capabilityCall, result: "x".repeat(100_000) });
     return { outcome: "done" };
   });
   await watch.follow("resource-agent", "start", web, call);
@@ -51,7 +52,7 @@ test("a call has the log lines of its resource and of its plugin's console, in o
   const plugin = "Plugin ocf:systole:shop";
   watch.log({ level: "info", text: "loaded", plugin });
   const call = Promise.resolve().then(() => {
-    watch.addCapabilityCall(deed);
+    watch.addCapabilityCall(capabilityCall);
     watch.log({ level: "warn", text: "logged", plugin: "agents/shop", resource: "web" });
     watch.log({ level: "info", text: "printed", plugin });
     watch.log({ level: "info", text: "of another plugin", plugin: "Plugin ocf:systole:db" });

@@ -11,18 +11,18 @@ import type { Daemon, DaemonStop } from "../../../../sdk/mod.ts";
 import { Signal, Type } from "../../../../sdk/mod.ts";
 
 /** The stop options that the daemon gets when the call has this many milliseconds left. */
-async function stopAsTold(
+async function effectiveStop(
   options: DaemonStop,
   leftMs: number | undefined,
 ): Promise<{ told: DaemonStop; warnings: string[] }> {
-  let told: DaemonStop = {};
+  let received: DaemonStop = {};
   const warnings: string[] = [];
   const daemon: Daemon = {
     start: () => Promise.reject(new Error("not here")),
     adopt: async () => ({ leftBehind: [] }),
     signal: () => Promise.reject(new Error("not here")),
     async stop(given = {}) {
-      told = given;
+      received = given;
     },
   };
   const quiet = (): void => undefined;
@@ -46,21 +46,21 @@ async function stopAsTold(
     { lifetime: new Lifetime(), endsMs: leftMs === undefined ? undefined : performance.now() + leftMs },
   );
   await context.daemon?.stop(options);
-  return { told, warnings };
+  return { told: received, warnings };
 }
 
 test("a signal has several spellings; an invalid one still stops the service", async () => {
   for (const signal of ["SIGINT", "int", "Sigint", " 2 "])
-    assert.equal((await stopAsTold({ signal }, undefined)).told.signal, "SIGINT", signal);
-  const { told, warnings } = await stopAsTold({ signal: "SIGNOTHING" }, undefined);
-  assert.equal(told.signal, "SIGTERM");
+    assert.equal((await effectiveStop({ signal }, undefined)).told.signal, "SIGINT", signal);
+  const { told: received, warnings } = await effectiveStop({ signal: "SIGNOTHING" }, undefined);
+  assert.equal(received.signal, "SIGTERM");
   assert.match(warnings.join(), /SIGNOTHING is not a signal that stops a program; SIGTERM is sent instead/);
 });
 
 test("whatever its grace period, a service is killed before its stop times out", async () => {
   const hour = 3_600_000;
   const graceOf = async (graceMs: number | undefined, leftMs?: number): Promise<number> =>
-    (await stopAsTold(graceMs === undefined ? {} : { graceMs }, leftMs)).told.graceMs ?? -1;
+    (await effectiveStop(graceMs === undefined ? {} : { graceMs }, leftMs)).told.graceMs ?? -1;
   const capped = await graceOf(hour, hour);
   assert.ok(capped <= 0.8 * hour && capped > 0.7 * hour, `${capped}`);
   assert.equal(await graceOf(1_000, hour), 1_000);

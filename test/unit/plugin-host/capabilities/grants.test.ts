@@ -271,21 +271,21 @@ test("processes by their marker", () => {
 });
 
 test("a denial names the manifest line that would allow it, and is reported", () => {
-  const heard: string[] = [];
-  const grants = createGrants("agents/x", "r1", { run: ["ip"] }, {}, (error) => heard.push(error.code));
+  const denials: string[] = [];
+  const grants = createGrants("agents/x", "r1", { run: ["ip"] }, {}, (error) => denials.push(error.code));
   assert.throws(() => grants.check(run("sh", "-c", "id")), {
     code: "permission-denied",
     message:
       'agents/x (for r1) may not run sh -c id: its permissions.run has "ip". Allowed by: permissions: { run: ["sh"] }. If the plugin should do this, add the line to its `permissions`.',
   });
-  assert.deepEqual(heard, ["permission-denied"]);
+  assert.deepEqual(denials, ["permission-denied"]);
 });
 
 test("a permission that the operator withheld is distinguished from one that the manifest does not request", () => {
-  const heard: string[] = [];
-  const asked = { run: ["ip", "arping *"], net: ["{address}:80/tcp"] };
-  const tell = (error: { readonly code: string }): void => void heard.push(error.code);
-  const grants = createGrants("agents/x", "r1", { run: ["ip"] }, { address: "a" }, tell, undefined, asked);
+  const denials: string[] = [];
+  const requested = { run: ["ip", "arping *"], net: ["{address}:80/tcp"] };
+  const onDenial = (error: { readonly code: string }): void => void denials.push(error.code);
+  const grants = createGrants("agents/x", "r1", { run: ["ip"] }, { address: "a" }, onDenial, undefined, requested);
   grants.check(run("ip"));
   grants.checkKind("run");
   assert.throws(() => grants.checkKind("read", "/etc/app.conf"), {
@@ -303,7 +303,7 @@ test("a permission that the operator withheld is distinguished from one that the
       "agents/x (for r1) may not use net: its manifest asks for permissions.net, and the operator who approved the plugin withheld it. If the plugin should do this, grant it with `systole plugin approve NAME`.",
   });
   assert.throws(() => grants.check(run("sh")), { code: "permission-denied" });
-  assert.deepEqual(heard, ["permission-denied", "permission-withheld", "permission-withheld", "permission-denied"]);
+  assert.deepEqual(denials, ["permission-denied", "permission-withheld", "permission-withheld", "permission-denied"]);
 });
 
 test("invalid permissions are reported", () => {

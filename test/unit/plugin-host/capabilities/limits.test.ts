@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { openLimits } from "../../../../runtime/plugin-host/capabilities/limits.ts";
 import type { PluginEvent } from "../../../../runtime/plugin-host/types.ts";
 
-function bench() {
+function harness() {
   const events: PluginEvent[] = [];
   const clock = { nowMs: 0 };
   const limits = openLimits(
@@ -28,7 +28,7 @@ function allowed(attempts: number, attempt: (number: number) => void): number {
 }
 
 test("attribute changes are rate-limited, and the refusal is reported once", () => {
-  const { events, clock, limits } = bench();
+  const { events, clock, limits } = harness();
   const one = limits.of("agents/x", "r1");
   assert.equal(
     allowed(500, () => one.count("attributes")),
@@ -58,7 +58,7 @@ test("attribute changes are rate-limited, and the refusal is reported once", () 
 });
 
 test("the number of distinct attributes of an instance is limited", () => {
-  const { limits } = bench();
+  const { limits } = harness();
   const one = limits.of("agents/x", "r1");
   assert.equal(
     allowed(1_000, (number) => one.countName(`a${number}`)),
@@ -68,7 +68,7 @@ test("the number of distinct attributes of an instance is limited", () => {
 });
 
 test("concurrent programs, requests and searches are limited", async () => {
-  const { events, limits } = bench();
+  const { events, limits } = harness();
   const one = limits.of("agents/x", "r1");
   const ends: (() => void)[] = [];
   const works = Array.from({ length: 20 }, () =>

@@ -7,23 +7,23 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-state-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), "systole-state-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 test("state survives a restart, is separate for each instance, and is removed when empty", () => {
-  openStateStore(folder).of("db:0").set("role", "promoted");
-  openStateStore(folder).of("../db").set("role", "other");
-  const later = openStateStore(folder);
+  openStateStore(directory).of("db:0").set("role", "promoted");
+  openStateStore(directory).of("../db").set("role", "other");
+  const later = openStateStore(directory);
   assert.equal(later.of("db:0").get("role"), "promoted");
   assert.deepEqual(later.instances(), ["../db", "db:0"]);
-  assert.deepEqual(readdirSync(folder).sort(), ["..%2Fdb.json", "db%3A0.json"]);
+  assert.deepEqual(readdirSync(directory).sort(), ["..%2Fdb.json", "db%3A0.json"]);
   later.of("db:0").remove("role");
   later.of("db:0").remove("role");
-  assert.deepEqual(openStateStore(folder).instances(), ["../db"]);
+  assert.deepEqual(openStateStore(directory).instances(), ["../db"]);
 });
 
 test("oversized state is refused, and nothing is changed", () => {
-  const state = openStateStore(folder).of("big");
+  const state = openStateStore(directory).of("big");
   state.set("a", "1");
   assert.throws(() => state.set("b", "x".repeat(70_000)), {
     code: "generic",
@@ -33,21 +33,21 @@ test("oversized state is refused, and nothing is changed", () => {
 });
 
 test("a damaged file is not read as state", () => {
-  writeFileSync(join(folder, "torn.json"), '{"a": "1');
-  assert.equal(openStateStore(folder).of("torn").get("a"), undefined);
+  writeFileSync(join(directory, "torn.json"), '{"a": "1');
+  assert.equal(openStateStore(directory).of("torn").get("a"), undefined);
 });
 
 test("the host's own records are overwritten in place, longer or shorter; a plugin's state gets a new file", () => {
-  const state = openStateStore(folder).of("web");
-  const inode = () => statSync(join(folder, "web.json")).ino;
+  const state = openStateStore(directory).of("web");
+  const inode = () => statSync(join(directory, "web.json")).ino;
   state.set("host:daemon", "first");
   const first = inode();
   for (const value of ["ä longer one", "x"]) {
     state.set("host:daemon", value);
-    assert.deepEqual([openStateStore(folder).of("web").get("host:daemon"), inode()], [value, first]);
+    assert.deepEqual([openStateStore(directory).of("web").get("host:daemon"), inode()], [value, first]);
   }
   state.set("role", "promoted");
   assert.notEqual(inode(), first);
   state.remove("role", "host:daemon");
-  assert.ok(!openStateStore(folder).instances().includes("web"));
+  assert.ok(!openStateStore(directory).instances().includes("web"));
 });

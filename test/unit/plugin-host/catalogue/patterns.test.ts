@@ -124,10 +124,10 @@ test("patterns within lists, objects and choices are checked too", () => {
 test("every pattern of the bundled plugins is supported", () => {
   const root = join(import.meta.dirname, "../../../..");
   let count = 0;
-  for (const folder of ["plugins", "templates"]) {
-    for (const name of readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })) {
+  for (const directory of ["plugins", "templates"]) {
+    for (const name of readdirSync(join(root, directory), { recursive: true, encoding: "utf8" })) {
       if (!name.endsWith(".ts")) continue;
-      for (const [, written] of readFileSync(join(root, folder, name), "utf8").matchAll(/pattern: (".*?[^\\]")/g)) {
+      for (const [, written] of readFileSync(join(root, directory, name), "utf8").matchAll(/pattern: (".*?[^\\]")/g)) {
         const pattern: string = JSON.parse(written ?? "");
         for (const text of ["", "/srv/a", "10.0.0.1", "fe80::1", "eth0", "https://a.example/b", "A_b"])
           agrees(pattern, text);

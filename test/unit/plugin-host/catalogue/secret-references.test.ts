@@ -8,9 +8,9 @@ import { test } from "node:test";
 import { resolveSecrets } from "../../../../runtime/plugin-host/catalogue/secret-references.ts";
 
 test("files are read without their final newline, variables are resolved, and other values are unchanged", (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "systole-secret-"));
-  context.after(() => rmSync(folder, { recursive: true }));
-  const file = join(folder, "bmc");
+  const directory = mkdtempSync(join(tmpdir(), "systole-secret-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, "bmc");
   writeFileSync(file, "hu sh\n");
   process.env["SYSTOLE_TEST_SECRET"] = "quiet";
   context.after(() => delete process.env["SYSTOLE_TEST_SECRET"]);

@@ -16,14 +16,14 @@ after(() => rmSync(scratch, { recursive: true, force: true }));
 let count = 0;
 
 /** Creates a directory with these files. */
-function folderOf(files: Readonly<Record<string, string | Uint8Array>>): string {
+function makeDirectory(files: Readonly<Record<string, string | Uint8Array>>): string {
   count += 1;
-  const folder = join(scratch, `${count}`);
+  const directory = join(scratch, `${count}`);
   for (const [file, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(folder, file)), { recursive: true });
-    writeFileSync(join(folder, file), text);
+    mkdirSync(dirname(join(directory, file)), { recursive: true });
+    writeFileSync(join(directory, file), text);
   }
-  return folder;
+  return directory;
 }
 
 async function bundle(path: string): Promise<Bundle> {
@@ -39,13 +39,13 @@ const textOf = ({ bytes }: Bundle): string => new TextDecoder().decode(bytes);
 
 /** The error with which bundling this index.ts is refused. */
 async function refusal(index: string | Uint8Array, files: Readonly<Record<string, string>> = {}): Promise<string> {
-  const folder = folderOf({ ...files, "index.ts": index });
-  const error = await bundle(folder).then(
+  const directory = makeDirectory({ ...files, "index.ts": index });
+  const error = await bundle(directory).then(
     () => assert.fail("it was bundled"),
     (thrown: unknown) => thrown,
   );
   assert.ok(error instanceof Error && "code" in error && !error.message.includes("\n"));
-  return `${String(error.code)}: ${error.message.replaceAll(folder, "FOLDER")}`;
+  return `${String(error.code)}: ${error.message.replaceAll(directory, "FOLDER")}`;
 }
 
 const AGENT = `import { defineResourceAgent, Type } from "systole/sdk"; import { hash } from "dependency"; import { part } from "./part.js";
@@ -68,7 +68,7 @@ const FILES = {
 };
 
 test("the same package gives the same bytes, whatever its location and surrounding files", async () => {
-  const first = folderOf(FILES);
+  const first = makeDirectory(FILES);
   const second = join(scratch, "elsewhere", "deep", "down");
   cpSync(first, second, { recursive: true });
   writeFileSync(
@@ -84,21 +84,24 @@ test("the same package gives the same bytes, whatever its location and surroundi
 });
 
 test("another input gives another digest", async () => {
-  const [one, two] = [folderOf(FILES), folderOf({ ...FILES, "part.js": "export const part = 'u';" })];
+  const [one, two] = [makeDirectory(FILES), makeDirectory({ ...FILES, "part.js": "export const part = 'u';" })];
   assert.notEqual((await bundle(one)).sha512, (await bundle(two)).sha512);
 });
 
 test("inputs from outside of the package are refused by name, also behind a link", async () => {
-  const outside = folderOf({ "secret.ts": "export default 1;", "other/index.js": "export default 2;" });
-  const folder = folderOf({ "index.ts": 'import a from "./linked.ts"; export default a;' });
-  symlinkSync(join(outside, "secret.ts"), join(folder, "linked.ts"));
-  await assert.rejects(bundle(folder), (error: unknown) => {
+  const outside = makeDirectory({ "secret.ts": "export default 1;", "other/index.js": "export default 2;" });
+  const directory = makeDirectory({ "index.ts": 'import a from "./linked.ts"; export default a;' });
+  symlinkSync(join(outside, "secret.ts"), join(directory, "linked.ts"));
+  await assert.rejects(bundle(directory), (error: unknown) => {
     assert.match(String(error), new RegExp(`imports ${join(outside, "secret.ts")}, which is outside of its directory`));
     return true;
   });
-  const linkedFolder = folderOf({ "index.ts": 'import a from "other"; export default a;', "node_modules/x": "" });
-  symlinkSync(join(outside, "other"), join(linkedFolder, "node_modules", "other"));
-  await assert.rejects(bundle(linkedFolder), /imports .*other\/index\.js, which is outside/);
+  const linkedDirectory = makeDirectory({
+    "index.ts": 'import a from "other"; export default a;',
+    "node_modules/x": "",
+  });
+  symlinkSync(join(outside, "other"), join(linkedDirectory, "node_modules", "other"));
+  await assert.rejects(bundle(linkedDirectory), /imports .*other\/index\.js, which is outside/);
   assert.match(
     await refusal(`import a from "${join(outside, "secret.ts")}"; export default a;`),
     /^plugin-outside: .*secret\.ts/,
@@ -110,12 +113,12 @@ test("inputs from outside of the package are refused by name, also behind a link
 });
 
 test("dependencies come from the package's own directory only", async () => {
-  const folder = join(scratch, "nested", "plugin");
-  mkdirSync(folder, { recursive: true });
-  cpSync(join(folderOf(FILES), "node_modules"), join(scratch, "nested", "node_modules"), { recursive: true });
-  writeFileSync(join(folder, "index.ts"), 'import { hash } from "dependency"; export default hash;');
+  const directory = join(scratch, "nested", "plugin");
+  mkdirSync(directory, { recursive: true });
+  cpSync(join(makeDirectory(FILES), "node_modules"), join(scratch, "nested", "node_modules"), { recursive: true });
+  writeFileSync(join(directory, "index.ts"), 'import { hash } from "dependency"; export default hash;');
   await assert.rejects(
-    bundle(folder),
+    bundle(directory),
     /imports .*nested\/node_modules\/dependency\/it\.cjs, which is outside of its directory/,
   );
   assert.match(
@@ -144,7 +147,10 @@ test("text, binary and other files are refused, by extension and by import attri
     /imports key\.json as text/,
   );
   await bundle(
-    folderOf({ "index.ts": 'import a from "./key.json" with { type: "json" }; export default a;', "key.json": "1" }),
+    makeDirectory({
+      "index.ts": 'import a from "./key.json" with { type: "json" }; export default a;',
+      "key.json": "1",
+    }),
   );
 });
 
@@ -175,11 +181,11 @@ for (const [code, message] of LOADS) {
 }
 
 test("a dynamic import of an own file becomes part of the bundle", async () => {
-  const folder = folderOf({
+  const directory = makeDirectory({
     "index.ts": 'export default async () => (await import("./late.ts")).late;',
     "late.ts": "export const late = 1;",
   });
-  assert.ok(!/\bimport\s*\(/.test(textOf(await bundle(folder))));
+  assert.ok(!/\bimport\s*\(/.test(textOf(await bundle(directory))));
 });
 
 test("a compile error names its location", async () => {
@@ -190,7 +196,7 @@ test("a compile error names its location", async () => {
 const importsOf = (bundled: Bundle): string[] =>
   [...textOf(bundled).matchAll(/(?:from|import)\s*"(node:[^"]+)"/g)].map(([, name]) => `${name}`);
 const bundleOf = (index: string, files: Readonly<Record<string, string>> = {}) =>
-  bundle(folderOf({ ...files, "index.ts": index }));
+  bundle(makeDirectory({ ...files, "index.ts": index }));
 
 /** The default export of the bundle, loaded here. */
 async function exportOf(index: string, files: Readonly<Record<string, string>> = {}) {
@@ -202,7 +208,7 @@ test("a plugin that uses no standard API gets none", async () => {
   const plain = `import { Type } from "systole/sdk";
 export default { parameters: Type.Object({}), monitor: ({ fetch }) => fetch("process.env, setTimeout and $") };`;
   assert.deepEqual(importsOf(await bundleOf(plain)), []);
-  assert.deepEqual([...new Set(importsOf(await bundle(folderOf(FILES))))], ["node:crypto"]);
+  assert.deepEqual([...new Set(importsOf(await bundle(makeDirectory(FILES))))], ["node:crypto"]);
   for (const use of ["fetch", "globalThis", "process.env", "new Headers()", "setTimeout"])
     assert.ok(importsOf(await bundleOf(`export default () => ${use};`)).includes("node:async_hooks"), use);
 });

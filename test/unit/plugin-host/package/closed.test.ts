@@ -8,7 +8,7 @@ import { isKnownClosed, markClosed, refuseOpenBundle } from "../../../../runtime
 import { checkClosed } from "../../../../runtime/plugin-host/package/closed-check.ts";
 import { MAX_BUNDLE_BYTES } from "../../../../runtime/plugin-host/package/limits.ts";
 
-async function look(code: string): Promise<void> {
+async function check(code: string): Promise<void> {
   refuseOpenBundle(new TextEncoder().encode(code), "Plugin x");
 }
 
@@ -24,7 +24,7 @@ const CLOSED: readonly string[] = [
   "class A { require() {} static import = 1 } export default A;",
 ];
 
-for (const code of CLOSED) test(`closed: ${code}`, () => look(code));
+for (const code of CLOSED) test(`closed: ${code}`, () => check(code));
 
 const OPEN: readonly (readonly [string, RegExp])[] = [
   ['import x from "/etc/passwd" with { type: "text" };', /imports "\/etc\/passwd" with attributes \(line 1\)/],
@@ -58,7 +58,7 @@ const OPEN: readonly (readonly [string, RegExp])[] = [
 
 for (const [code, message] of OPEN) {
   test(`open: ${JSON.stringify(code)}`, async () => {
-    await assert.rejects(look(code), (error: unknown) => {
+    await assert.rejects(check(code), (error: unknown) => {
       assert.ok(error instanceof Error && "code" in error);
       assert.equal(error.code, "plugin-closed");
       assert.match(error.message, message);
@@ -68,13 +68,13 @@ for (const [code, message] of OPEN) {
 }
 
 test("input that is not a module, not text, or too large", async () => {
-  await assert.rejects(look("export default {"), /plugin|does not parse as an ES module/);
-  await assert.rejects(look("import defer * as x from 'y';"), /does not parse|imports by/);
-  await assert.rejects(look("import source x from 'y';"), /does not parse|imports by/);
+  await assert.rejects(check("export default {"), /plugin|does not parse as an ES module/);
+  await assert.rejects(check("import defer * as x from 'y';"), /does not parse|imports by/);
+  await assert.rejects(check("import source x from 'y';"), /does not parse|imports by/);
   assert.throws(() => refuseOpenBundle(Uint8Array.of(0xff, 0xfe), "Plugin x"), /not text in UTF-8/);
   assert.throws(() => refuseOpenBundle(new Uint8Array(MAX_BUNDLE_BYTES + 1), "Plugin x"), /4194304 are allowed/);
   await assert.rejects(
-    look(`export default ${"[".repeat(3_000)}${"]".repeat(3_000)};`),
+    check(`export default ${"[".repeat(3_000)}${"]".repeat(3_000)};`),
     /nested too deeply|does not parse/,
   );
 });

@@ -17,10 +17,10 @@ let count = 0;
 /** Unpacks these bytes, and returns the directory. */
 async function unpack(bytes: Uint8Array): Promise<string> {
   count += 1;
-  const folder = join(scratch, `${count}`, "out");
+  const directory = join(scratch, `${count}`, "out");
   writeFileSync(join(scratch, `${count}.tgz`), bytes);
-  await unpackTarball(join(scratch, `${count}.tgz`), folder);
-  return folder;
+  await unpackTarball(join(scratch, `${count}.tgz`), directory);
+  return directory;
 }
 
 /** The message of the refusal. Asserts that nothing was written. */
@@ -40,7 +40,7 @@ test("files and directories, long names of both forms", async () => {
   const long = `package/${"a".repeat(60)}/${"b".repeat(60)}.ts`;
   const record = ` path=${long}\n`;
   const pax = `${record.length + 3}${record}`;
-  const folder = await unpack(
+  const directory = await unpack(
     tarball([
       { path: "package/", type: "5" },
       GOOD,
@@ -50,9 +50,9 @@ test("files and directories, long names of both forms", async () => {
       { path: "short", text: "gnu" },
     ]),
   );
-  assert.equal(readFileSync(join(folder, long), "utf8"), "long");
-  assert.equal(readFileSync(join(folder, `${long}2`), "utf8"), "gnu");
-  assert.deepEqual(readdirSync(join(folder, "package")).length, 2);
+  assert.equal(readFileSync(join(directory, long), "utf8"), "long");
+  assert.equal(readFileSync(join(directory, `${long}2`), "utf8"), "gnu");
+  assert.deepEqual(readdirSync(join(directory, "package")).length, 2);
 });
 
 const BAD: Readonly<Record<string, readonly [TarEntry, RegExp]>> = {

@@ -30,7 +30,7 @@ test("an idle guest is polled rarely, a busy or growing one often", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
   const guest = new Guest();
   const watch = watchMemory(guest);
-  const looksIn = (ms: number, each: () => void = () => undefined): number => {
+  const pollsIn = (ms: number, each: () => void = () => undefined): number => {
     const before = guest.looks;
     for (let passed = 0; passed < ms; passed += 10) {
       t.mock.timers.tick(10);
@@ -38,24 +38,24 @@ test("an idle guest is polled rarely, a busy or growing one often", (t) => {
     }
     return guest.looks - before;
   };
-  looksIn(1_000);
-  assert.equal(looksIn(10_000), 10_000 / IDLE_POLL_MS);
+  pollsIn(1_000);
+  assert.equal(pollsIn(10_000), 10_000 / IDLE_POLL_MS);
   guest.working = true;
   watch.pollSoon();
-  assert.equal(looksIn(BUSY_POLL_MS), 1);
-  assert.equal(looksIn(1_000), 1_000 / BUSY_POLL_MS);
+  assert.equal(pollsIn(BUSY_POLL_MS), 1);
+  assert.equal(pollsIn(1_000), 1_000 / BUSY_POLL_MS);
   guest.working = false;
-  looksIn(BUSY_POLL_MS + IDLE_POLL_MS);
-  assert.equal(looksIn(5_000), 5_000 / IDLE_POLL_MS);
+  pollsIn(BUSY_POLL_MS + IDLE_POLL_MS);
+  assert.equal(pollsIn(5_000), 5_000 / IDLE_POLL_MS);
   // Starts to grow while idle, by 1 MiB in 10 ms.
-  const often = looksIn(1_000, () => {
+  const often = pollsIn(1_000, () => {
     guest.bytes += 0.5 * MIB;
   });
   assert.ok(often >= (1_000 - IDLE_POLL_MS) / BUSY_POLL_MS, `${often} looks`);
   guest.bytes = 129 * MIB;
-  looksIn(2_000);
+  pollsIn(2_000);
   assert.deepEqual(guest.excesses, [129 * MIB]);
-  assert.equal(looksIn(5_000), 0, "nothing is looked at afterwards");
+  assert.equal(pollsIn(5_000), 0, "nothing is looked at afterwards");
   watch.stop();
 });
 
@@ -65,11 +65,11 @@ test("all watches poll at the same times, and a stopped one does not poll", (t) 
   const moments = guests.map(() => new Set<number>());
   const watches = guests.map((guest, index) => {
     t.mock.timers.tick(37);
-    const look = (): number => {
+    const poll = (): number => {
       moments[index]?.add(Date.now());
       return guest.sample();
     };
-    return watchMemory({ sample: look, limitBytes: guest.limitBytes, busy: guest.busy, onExceeded: guest.onExceeded });
+    return watchMemory({ sample: poll, limitBytes: guest.limitBytes, busy: guest.busy, onExceeded: guest.onExceeded });
   });
   t.mock.timers.tick(2_000);
   for (const set of moments) set.clear();

@@ -8,9 +8,9 @@ import { after, test } from "node:test";
 import { digestOf } from "../../../../runtime/plugin-host/package/bundler.ts";
 import { openBundleStore } from "../../../../runtime/plugin-host/trust/store.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "systole-store-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
-const store = openBundleStore(join(folder, "agreed"));
+const directory = mkdtempSync(join(tmpdir(), "systole-store-"));
+after(() => rmSync(directory, { recursive: true, force: true }));
+const store = openBundleStore(join(directory, "agreed"));
 const bytes = Uint8Array.from(Buffer.from("export default 1;"));
 
 test("a stored bundle is read back; a modified or missing one is not", () => {
@@ -29,13 +29,13 @@ test("unreferenced bundles are eventually removed, and referenced ones stay", ()
   for (let at = 0; at < 20; at += 1) store.write(Buffer.from(`export default ${at + 10};`));
   store.prune(new Set([named]));
   assert.deepEqual(store.read(named), bytes);
-  assert.equal(readdirSync(join(folder, "agreed")).length, 1 + 8);
+  assert.equal(readdirSync(join(directory, "agreed")).length, 1 + 8);
 });
 
 test("an unwritable directory is reported", () => {
-  writeFileSync(join(folder, "file"), "");
+  writeFileSync(join(directory, "file"), "");
   assert.throws(
-    () => openBundleStore(join(folder, "file")).write(bytes),
+    () => openBundleStore(join(directory, "file")).write(bytes),
     /^PluginError: A bundle cannot be written to .*file: /,
   );
 });

@@ -11,13 +11,13 @@ import { Members } from "../../../../plugins/comms/heartbeat/members.ts";
 import { Random } from "../../../../runtime/sim/random.ts";
 import { KEYS, optionsOf } from "./lan.ts";
 
-interface Heard {
+interface RecordedDatagram {
   readonly atMs: number;
   readonly address: string;
   readonly bytes: Uint8Array;
 }
 
-const CONVERSATION: readonly Heard[] = readFileSync(new URL("conversation.txt", import.meta.url), "utf8")
+const CONVERSATION: readonly RecordedDatagram[] = readFileSync(new URL("conversation.txt", import.meta.url), "utf8")
   .trimEnd()
   .split("\n")
   .map((line) => {
@@ -26,7 +26,10 @@ const CONVERSATION: readonly Heard[] = readFileSync(new URL("conversation.txt", 
   });
 
 /** Replays the datagrams to ts1. The returned log omits the lines about single messages. */
-function hear(conversation: readonly Heard[], nodes = ["n1", "n2"]): { readonly log: string[]; readonly sent: number } {
+function replay(
+  conversation: readonly RecordedDatagram[],
+  nodes = ["n1", "n2"],
+): { readonly log: string[]; readonly sent: number } {
   const members = new Members(optionsOf("ts1", nodes));
   const countDrop = createDrops();
   const log: string[] = [];
@@ -45,7 +48,7 @@ function hear(conversation: readonly Heard[], nodes = ["n1", "n2"]): { readonly 
   return { log, sent };
 }
 
-const TOLD = [
+const EXPECTED_LOG = [
   "Heartbeat node n1 is active.",
   "Heartbeat node n2 is active.",
   "Heartbeat node n2 is dead: it has stopped, or the network is cut.",
@@ -54,21 +57,21 @@ const TOLD = [
 ];
 
 test("the death and restart of a real daemon are detected, and no message is lost", () => {
-  assert.deepEqual(hear(CONVERSATION).log.sort(), [...TOLD].sort());
+  assert.deepEqual(replay(CONVERSATION).log.sort(), [...EXPECTED_LOG].sort());
 });
 
 test("duplicates have no effect", () => {
   const twice = CONVERSATION.flatMap((one) => [one, one]);
-  assert.deepEqual(hear(twice), hear(CONVERSATION));
+  assert.deepEqual(replay(twice), replay(CONVERSATION));
 });
 
 test("with reordered datagrams, all nodes are present in the end", () => {
   const random = new Random("order");
   const late = CONVERSATION.map((one) => ({ ...one, atMs: one.atMs + random.integer(0, 300) }));
-  const { log } = hear(late.sort((a, b) => a.atMs - b.atMs));
+  const { log } = replay(late.sort((a, b) => a.atMs - b.atMs));
   assert.deepEqual(
     log.filter((line) => / is (dead|active)| lost/.test(line)).sort(),
-    TOLD.filter((line) => line.includes(" is ")).sort(),
+    EXPECTED_LOG.filter((line) => line.includes(" is ")).sort(),
   );
 });
 
@@ -85,7 +88,7 @@ test("no truncated or modified message is accepted", () => {
     return { ...one, bytes };
   });
   for (const damaged of [cut, changed]) {
-    const { log } = hear(damaged);
+    const { log } = replay(damaged);
     assert.ok(
       log.every((line) => /dropped|has sent nothing/.test(line)),
       log.join("\n"),
@@ -95,8 +98,8 @@ test("no truncated or modified message is accepted", () => {
 });
 
 test("messages from nodes that are not in ha.cf are dropped and logged", () => {
-  const { log, sent } = hear(CONVERSATION, []);
+  const { log, sent } = replay(CONVERSATION, []);
   assert.ok(log.length <= 3 && log.every((line) => line.includes("is not in ha.cf")), log.join("\n"));
   const silence = CONVERSATION.slice(-1).map((one) => ({ ...one, bytes: new Uint8Array() }));
-  assert.equal(sent, hear(silence, []).sent, "nobody gets an answer");
+  assert.equal(sent, replay(silence, []).sent, "nobody gets an answer");
 });

@@ -112,9 +112,9 @@ test("a node that restarts before its deadtime never counts as dead", () => {
 });
 
 test("a late status changes nothing", () => {
-  const { lan, hear } = besides();
-  hear(STATUS, 3);
-  hear({ ...STATUS, st: "up" }, 2);
+  const { lan, hear: receive } = withScriptedPeers();
+  receive(STATUS, 3);
+  receive({ ...STATUS, st: "up" }, 2);
   assert.deepEqual(lan.logs.get("n1"), [
     "info Heartbeat node n2 is active.",
     "debug No message of Heartbeat node n2 is missing any more.",
@@ -158,7 +158,7 @@ test("with a fifth of all datagrams lost, every numbered message arrives", () =>
 });
 
 /** n1 among peers that the test scripts. */
-function besides(): {
+function withScriptedPeers(): {
   readonly lan: Lan;
   readonly n2: Origin;
   hear(words: Readonly<Record<string, string>>, seq?: number): readonly string[];
@@ -183,30 +183,30 @@ function besides(): {
 }
 
 test("a missing message is requested in decimal, and no later one is acknowledged", () => {
-  const { lan, hear } = besides();
-  for (let seq = 2; seq <= 19; seq += 1) hear(STATUS, seq);
+  const { lan, hear: receive } = withScriptedPeers();
+  for (let seq = 2; seq <= 19; seq += 1) receive(STATUS, seq);
   const before = lan.sent.length;
-  for (let seq = 21; seq <= 45; seq += 1) hear(STATUS, seq);
+  for (let seq = 21; seq <= 45; seq += 1) receive(STATUS, seq);
   lan.run(600);
   const later = lan.sent.slice(before);
   assert.equal(
     later.find(({ type }) => type === "NS_ackmsg"),
     undefined,
   );
-  const asked = later.filter(({ type }) => type === "NS_rexmit");
-  assert.deepEqual([...new Set(asked.map(({ fields, to }) => `${to} ${textOf(fields, "firstseq")}`))], ["n2 20"]);
-  assert.ok(asked.length >= 2, "it is asked for again");
-  assert.match(String(hear(STATUS, 20)), /^NS_ackmsg (2[4-9a-d])$/);
+  const requests = later.filter(({ type }) => type === "NS_rexmit");
+  assert.deepEqual([...new Set(requests.map(({ fields, to }) => `${to} ${textOf(fields, "firstseq")}`))], ["n2 20"]);
+  assert.ok(requests.length >= 2, "it is asked for again");
+  assert.match(String(receive(STATUS, 20)), /^NS_ackmsg (2[4-9a-d])$/);
 });
 
 test("a message that its sender no longer has is given up, and so is one that never arrives", () => {
-  const { lan, hear } = besides();
-  hear(STATUS, 31);
-  for (let seq = 2; seq <= 29; seq += 1) hear({ t: "NS_nak_rexmit", dest: "n3", firstseq: seq.toString(16) });
+  const { lan, hear: receive } = withScriptedPeers();
+  receive(STATUS, 31);
+  for (let seq = 2; seq <= 29; seq += 1) receive({ t: "NS_nak_rexmit", dest: "n3", firstseq: seq.toString(16) });
   assert.equal(lan.logs.get("n1")?.at(-1), "info Message 29 of Heartbeat node n2 is lost: n2 has deleted it.");
   for (let seq = 32; seq <= 100; seq += 1) {
     lan.run(200);
-    hear(STATUS, seq);
+    receive(STATUS, seq);
   }
   const gone = "info Messages of Heartbeat node n2 are lost (1): they did not come when asked for.";
   assert.equal(lan.logs.get("n1")?.filter((line) => line === gone).length, 1);
@@ -215,37 +215,37 @@ test("a message that its sender no longer has is given up, and so is one that ne
 });
 
 test("old messages are retransmitted unchanged, unless they are acknowledged or discarded", () => {
-  const { lan, hear } = besides();
+  const { lan, hear: receive } = withScriptedPeers();
   const ask = (first: number, last = first) =>
-    hear({ t: "NS_rexmit", dest: "n1", firstseq: `${first}`, lastseq: `${last}` });
+    receive({ t: "NS_rexmit", dest: "n1", firstseq: `${first}`, lastseq: `${last}` });
   assert.deepEqual(ask(1, 3), ["status 1", "status 2", "reqnodes 3"]);
   assert.deepEqual(ask(1), [], "several nodes ask at the same time");
   lan.run(300);
-  hear({ t: "NS_ackmsg", dest: "n1", ackseq: "2" });
+  receive({ t: "NS_ackmsg", dest: "n1", ackseq: "2" });
   assert.deepEqual(ask(1, 3), ["reqnodes 3"]);
   assert.deepEqual(ask(5_000), []);
-  hear({ t: "NS_ackmsg", dest: "n1", ackseq: "ffff" });
+  receive({ t: "NS_ackmsg", dest: "n1", ackseq: "ffff" });
   lan.run(110_000);
-  hear({ ...STATUS, dt: "36ee80" }, 2);
+  receive({ ...STATUS, dt: "36ee80" }, 2);
   assert.deepEqual(ask(10), ["NS_nak_rexmit a"]);
 });
 
 test("a query for a Heartbeat client on this node gets the status offline", () => {
-  const { hear } = besides();
-  assert.deepEqual(hear({ t: "query-cstatus", dest: "n1", cn: "ping", from_id: "ping" }, 2), [
+  const { hear: receive } = withScriptedPeers();
+  assert.deepEqual(receive({ t: "query-cstatus", dest: "n1", cn: "ping", from_id: "ping" }, 2), [
     "respond-cstatus offline",
   ]);
-  assert.deepEqual(hear({ t: "query-cstatus", dest: "n3", cn: "ping", from_id: "ping" }, 3), []);
+  assert.deepEqual(receive({ t: "query-cstatus", dest: "n3", cn: "ping", from_id: "ping" }, 3), []);
 });
 
 test("a partitioned node returns as the same incarnation; an old status revives no node", () => {
-  const { lan, hear } = besides();
-  hear(STATUS, 2);
+  const { lan, hear: receive } = withScriptedPeers();
+  receive(STATUS, 2);
   lan.run(3_000);
-  hear(STATUS, 2);
+  receive(STATUS, 2);
   const lines = () => lan.logs.get("n1") ?? [];
   assert.match(String(lines().at(-1)), /^warn Heartbeat node n2 is dead/);
-  hear(STATUS, 12);
+  receive(STATUS, 12);
   assert.match(String(lines().at(-2)), /^warn Heartbeat node n2 is reachable again\. It had not stopped/);
   assert.equal(lines().at(-1), "info Heartbeat node n2 is active.");
 });

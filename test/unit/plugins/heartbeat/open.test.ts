@@ -65,7 +65,7 @@ function recorder(): { readonly udp: Udp; readonly sent: Sent[] } {
 test("each incarnation begins with a status in a higher generation, sent to all others", async () => {
   const world = worldOf();
   const { udp, sent } = recorder();
-  for (let life = 0; life < 3; life += 1) await (await openIn(world, udp)).close();
+  for (let incarnation = 0; incarnation < 3; incarnation += 1) await (await openIn(world, udp)).close();
   const first = sent.filter(({ message }) => message.seq === 1);
   assert.deepEqual(
     first.map(({ to, message }) => `${to} ${message.from} ${textOf(message.fields, "st")}`),
@@ -128,11 +128,11 @@ test("a holder of Heartbeat's key cannot make a node send without limit", async 
   };
   const connection = await openIn(worldOf(), { bind });
   const origin = { name: "b", generation: 1, uuid: new Uint8Array(16), epochMs: 1_700_000_000_000 };
-  const say = (seq: number, type: string) =>
+  const send = (seq: number, type: string) =>
     hear(writeDatagram(complete(origin, [text("t", type), text("dest", "a"), text("st", "up")], 0, seq), KEYS));
-  say(1, "status");
+  send(1, "status");
   // Each request would get a response to two nodes.
-  for (let seq = 2; seq < 3_000; seq += 1) say(seq, "reqnodes");
+  for (let seq = 2; seq < 3_000; seq += 1) send(seq, "reqnodes");
   assert.ok(sent.length > 1_000 && sent.length < 4_100, `${sent.length} datagrams`);
   await connection.close();
 });

@@ -15,15 +15,15 @@ const PREFER = `<constraints><rsc_location id="l" rsc="web" node="n2" score="50"
 const ALL = "<select><select_nodes/><select_fencing/><select_resources/><select_attributes/></select>";
 const OPS = `<alert id="ops" path="systole:webhook">${ALL}</alert>`;
 
-interface Told {
+interface Delivery {
   readonly by: string;
   readonly sink: string;
   readonly alert: Alert;
 }
 
-class Bench {
+class Harness {
   readonly cluster: Cluster;
-  readonly told: Told[] = [];
+  readonly told: Delivery[] = [];
   readonly checked: string[] = [];
 
   constructor(alerts = OPS, count = 3) {
@@ -48,11 +48,11 @@ class Bench {
   /** The alerts since the last call, as `SENDER: KIND ...`, sorted. */
   words(kind?: Alert["kind"]): string[] {
     const taken = this.told.splice(0).filter(({ alert }) => kind === undefined || alert.kind === kind);
-    return taken.map(({ by, alert }) => `${by}: ${inWords(alert)}`).sort();
+    return taken.map(({ by, alert }) => `${by}: ${formatAlert(alert)}`).sort();
   }
 }
 
-function inWords(alert: Alert): string {
+function formatAlert(alert: Alert): string {
   switch (alert.kind) {
     case "node":
       return `${alert.node} ${alert.state}${alert.cause === undefined ? "" : ` ${alert.cause}`}${alert.primary ? "" : " (minority)"}`;
@@ -68,10 +68,10 @@ function inWords(alert: Alert): string {
 }
 
 test("when a cluster forms, the coordinator reports the members and each node its own operations, all once", () => {
-  const bench = new Bench();
-  bench.settle();
-  assert.deepEqual(bench.checked, ["n1 ops", "n2 ops", "n3 ops"], "each node looks whether it could tell");
-  const words = bench.words();
+  const harness = new Harness();
+  harness.settle();
+  assert.deepEqual(harness.checked, ["n1 ops", "n2 ops", "n3 ops"], "each node looks whether it could tell");
+  const words = harness.words();
   assert.deepEqual(
     words.filter((line) => line.includes("member")),
     ["n1: n1 member", "n1: n2 member", "n1: n3 member"],
@@ -85,14 +85,14 @@ test("when a cluster forms, the coordinator reports the members and each node it
 });
 
 test("an alert has an id, a sequence number, a time, a sender and a message", () => {
-  const bench = new Bench();
-  bench.settle();
-  const own = bench.told.filter(({ by }) => by === "n1").map(({ alert }) => alert);
+  const harness = new Harness();
+  harness.settle();
+  const own = harness.told.filter(({ by }) => by === "n1").map(({ alert }) => alert);
   assert.deepEqual(
     own.map(({ sequence }) => sequence),
     own.map((_, at) => at + 1),
   );
-  assert.equal(new Set(bench.told.map(({ alert }) => alert.deliveryId)).size, bench.told.length);
+  assert.equal(new Set(harness.told.map(({ alert }) => alert.deliveryId)).size, harness.told.length);
   const [first] = own;
   assert.ok(first !== undefined && first.epochMs >= EPOCH_MS && first.epochMs < EPOCH_MS + 1_000);
   assert.equal(first.sender, "n1");
@@ -101,72 +101,75 @@ test("an alert has an id, a sequence number, a time, a sender and a message", ()
 });
 
 test("a node's loss, its fence and the failover are reported once, and a dead coordinator by its successor", () => {
-  const bench = new Bench();
-  bench.settle();
-  bench.words();
-  bench.cluster.kill(2);
-  bench.cluster.run(1_000);
-  bench.cluster.view([1, 3]);
-  bench.cluster.run(3_000);
-  const words = bench.words();
+  const harness = new Harness();
+  harness.settle();
+  harness.words();
+  harness.cluster.kill(2);
+  harness.cluster.run(1_000);
+  harness.cluster.view([1, 3]);
+  harness.cluster.run(3_000);
+  const words = harness.words();
   assert.deepEqual(
     words.filter((line) => /lost|off/.test(line)),
     ["n1: n2 lost silent", "n1: off of n2 done"],
   );
   assert.equal(words.filter((line) => /start web .* 0\/0/.test(line)).length, 1);
-  bench.cluster.start(2);
-  bench.cluster.view([1, 2, 3]);
-  bench.cluster.run(3_000);
-  assert.deepEqual(bench.words("node"), ["n1: n2 member"]);
-  bench.cluster.kill(1);
-  bench.cluster.view([2, 3]);
-  bench.cluster.run(5_000);
-  const then = bench.words("node");
+  harness.cluster.start(2);
+  harness.cluster.view([1, 2, 3]);
+  harness.cluster.run(3_000);
+  assert.deepEqual(harness.words("node"), ["n1: n2 member"]);
+  harness.cluster.kill(1);
+  harness.cluster.view([2, 3]);
+  harness.cluster.run(5_000);
+  const then = harness.words("node");
   assert.deepEqual(then, ["n3: n1 lost silent"], "n3 has been there for longer than n2");
 });
 
 test("a node that restarts within the detection time is lost and a member again", () => {
-  const bench = new Bench();
-  bench.settle();
-  bench.words();
-  bench.cluster.silence(3);
-  bench.cluster.start(3);
-  bench.cluster.view([1, 2, 3]);
-  bench.cluster.run(100);
-  assert.deepEqual(bench.words("node"), ["n1: n3 lost restarted", "n1: n3 member"]);
+  const harness = new Harness();
+  harness.settle();
+  harness.words();
+  harness.cluster.silence(3);
+  harness.cluster.start(3);
+  harness.cluster.view([1, 2, 3]);
+  harness.cluster.run(100);
+  assert.deepEqual(harness.words("node"), ["n1: n3 lost restarted", "n1: n3 member"]);
 });
 
 test("a partition reports that it may not act, the other partition reports the changes, and nothing is repeated after healing", () => {
-  const bench = new Bench();
-  bench.settle();
-  bench.words();
-  bench.cluster.devices.set("power", "fails");
-  bench.cluster.view([3]);
-  bench.cluster.view([1, 2]);
-  bench.cluster.run(2_000);
-  assert.deepEqual(bench.words("node"), [
+  const harness = new Harness();
+  harness.settle();
+  harness.words();
+  harness.cluster.devices.set("power", "fails");
+  harness.cluster.view([3]);
+  harness.cluster.view([1, 2]);
+  harness.cluster.run(2_000);
+  assert.deepEqual(harness.words("node"), [
     "n1: n3 lost silent",
     "n3: n1 lost silent (minority)",
     "n3: n2 lost silent (minority)",
   ]);
-  bench.cluster.view([1, 2, 3]);
-  bench.cluster.run(2_000);
-  assert.deepEqual(bench.words("node"), ["n1: n3 member"]);
+  harness.cluster.view([1, 2, 3]);
+  harness.cluster.run(2_000);
+  assert.deepEqual(harness.words("node"), ["n1: n3 member"]);
 });
 
 test("a failed fence and a manually confirmed one are reported", () => {
-  const bench = new Bench();
-  bench.settle();
-  bench.words();
-  bench.cluster.devices.set("power", "fails");
-  bench.cluster.kill(2);
-  bench.cluster.view([1, 3]);
-  bench.cluster.run(5_000);
-  assert.ok(bench.words("fencing").includes("n1: off of n2 failed"));
-  bench.cluster.input(3, { type: "request", request: { id: "c", request: "fence-confirm", node: "n2", who: "anna" } });
-  bench.cluster.run(1_000);
+  const harness = new Harness();
+  harness.settle();
+  harness.words();
+  harness.cluster.devices.set("power", "fails");
+  harness.cluster.kill(2);
+  harness.cluster.view([1, 3]);
+  harness.cluster.run(5_000);
+  assert.ok(harness.words("fencing").includes("n1: off of n2 failed"));
+  harness.cluster.input(3, {
+    type: "request",
+    request: { id: "c", request: "fence-confirm", node: "n2", who: "anna" },
+  });
+  harness.cluster.run(1_000);
   assert.deepEqual(
-    bench.told
+    harness.told
       .filter(({ alert }) => alert.kind === "fencing" && alert.ok)
       .map(({ by, alert }) => `${by}: ${alert.text}`),
     ["n1: n2 is off: the word of anna says so after 0 ms (off: confirmed by hand)"],
@@ -174,65 +177,67 @@ test("a failed fence and a manually confirmed one are reported", () => {
 });
 
 test("a result is alerted once by its node, even when it is resent to a new coordinator", () => {
-  const bench = new Bench();
-  bench.settle();
-  bench.words();
-  bench.cluster.beforeEffect = (id, effect) => {
-    if (id === 2 && effect.type === "send" && effect.message.type === "operation-result") bench.cluster.kill(1);
+  const harness = new Harness();
+  harness.settle();
+  harness.words();
+  harness.cluster.beforeEffect = (id, effect) => {
+    if (id === 2 && effect.type === "send" && effect.message.type === "operation-result") harness.cluster.kill(1);
     return false;
   };
-  bench.cluster.node(2).services.delete("web");
-  bench.cluster.run(10_000);
-  assert.equal(bench.cluster.node(1).up, false, "the coordinator was gone before it heard of it");
-  bench.cluster.beforeEffect = undefined;
-  bench.cluster.view([2, 3]);
-  bench.cluster.run(5_000);
+  harness.cluster.node(2).services.delete("web");
+  harness.cluster.run(10_000);
+  assert.equal(harness.cluster.node(1).up, false, "the coordinator was gone before it heard of it");
+  harness.cluster.beforeEffect = undefined;
+  harness.cluster.view([2, 3]);
+  harness.cluster.run(5_000);
   assert.notEqual(
-    bench.cluster.whenDone({ action: "stop", resource: "web", node: "n2" }),
+    harness.cluster.whenDone({ action: "stop", resource: "web", node: "n2" }),
     undefined,
     "its successor has heard of it",
   );
   assert.deepEqual(
-    bench.words("resource").filter((line) => line.includes("monitor web on n2 7/0")),
+    harness.words("resource").filter((line) => line.includes("monitor web on n2 7/0")),
     ["n2: monitor web on n2 7/0 done"],
   );
 });
 
 test("a node that starts alone causes no alert before it joins a cluster that may act", () => {
-  const bench = new Bench();
+  const harness = new Harness();
   for (const id of [1, 2]) {
-    bench.cluster.start(id);
-    bench.cluster.view([id]);
+    harness.cluster.start(id);
+    harness.cluster.view([id]);
   }
-  bench.cluster.run(500);
-  assert.deepEqual(bench.words("node"), []);
-  bench.cluster.view([1, 2]);
-  bench.cluster.run(500);
-  assert.deepEqual(bench.words("node"), ["n1: n1 member", "n1: n2 member"]);
+  harness.cluster.run(500);
+  assert.deepEqual(harness.words("node"), []);
+  harness.cluster.view([1, 2]);
+  harness.cluster.run(500);
+  assert.deepEqual(harness.words("node"), ["n1: n1 member", "n1: n2 member"]);
 });
 
 test("attributes: the coordinator reports new and removed values, but not unchanged ones", () => {
-  const bench = new Bench();
-  bench.settle();
-  bench.words();
+  const harness = new Harness();
+  harness.settle();
+  harness.words();
   const set = (value: string | null) => {
-    bench.cluster.input(3, { type: "attribute", name: "ping", value });
-    bench.cluster.run(500);
+    harness.cluster.input(3, { type: "attribute", name: "ping", value });
+    harness.cluster.run(500);
   };
   set("100");
   set("100");
   set("0");
   set(null);
   assert.deepEqual(
-    bench.told.filter(({ alert }) => alert.kind === "attribute").map(({ by, alert }) => `${by}: ${inWords(alert)}`),
+    harness.told
+      .filter(({ alert }) => alert.kind === "attribute")
+      .map(({ by, alert }) => `${by}: ${formatAlert(alert)}`),
     ["n1: ping of n3 100", "n1: ping of n3 0", "n1: ping of n3 null"],
   );
 });
 
 test("an attribute of the configuration is reported like one of the status", () => {
-  const bench = new Bench();
-  bench.settle();
-  bench.words();
+  const harness = new Harness();
+  harness.settle();
+  harness.words();
   const path = [
     ...[{ name: "configuration" }, { name: "nodes" }, { name: "node", id: "3" }],
     ...[
@@ -241,50 +246,52 @@ test("an attribute of the configuration is reported like one of the status", () 
     ],
   ];
   const edits = [{ edit: "set" as const, path, attributes: { name: "standby", value: "on" } }];
-  bench.cluster.input(2, { type: "change", request: { id: "s", who: "t", why: "t", edits } });
-  bench.cluster.run(500);
-  assert.deepEqual(bench.words("attribute"), ["n1: standby of n3 on"]);
+  harness.cluster.input(2, { type: "change", request: { id: "s", who: "t", why: "t", edits } });
+  harness.cluster.run(500);
+  assert.deepEqual(harness.words("attribute"), ["n1: standby of n3 on"]);
 });
 
 test("attributes are reported only if selected, and only those of the selected names", () => {
   const some = `<alert id="a" path="systole:a"/><alert id="b" path="systole:b"><select><select_attributes><attribute id="x" name="ping"/></select_attributes></select></alert>`;
-  const bench = new Bench(some);
-  bench.settle();
-  bench.told.splice(0);
-  for (const name of ["ping", "cpu"]) bench.cluster.input(2, { type: "attribute", name, value: "1" });
-  bench.cluster.run(500);
+  const harness = new Harness(some);
+  harness.settle();
+  harness.told.splice(0);
+  for (const name of ["ping", "cpu"]) harness.cluster.input(2, { type: "attribute", name, value: "1" });
+  harness.cluster.run(500);
   assert.deepEqual(
-    bench.told.map(({ sink, alert }) => `${sink} ${inWords(alert)}`),
+    harness.told.map(({ sink, alert }) => `${sink} ${formatAlert(alert)}`),
     ["b ping of n2 1"],
   );
 });
 
 test("the attributes of a departed node disappear without an alert", () => {
-  const bench = new Bench();
-  bench.settle();
-  bench.cluster.input(3, { type: "attribute", name: "ping", value: "100" });
-  bench.cluster.run(500);
-  bench.words();
-  bench.cluster.kill(3);
-  bench.cluster.view([1, 2]);
-  bench.cluster.run(3_000);
-  assert.deepEqual(bench.words("attribute"), []);
+  const harness = new Harness();
+  harness.settle();
+  harness.cluster.input(3, { type: "attribute", name: "ping", value: "100" });
+  harness.cluster.run(500);
+  harness.words();
+  harness.cluster.kill(3);
+  harness.cluster.view([1, 2]);
+  harness.cluster.run(3_000);
+  assert.deepEqual(harness.words("attribute"), []);
 });
 
 test("a hanging recipient affects neither the cluster nor another recipient", () => {
   const run = (alerts: string, hang: boolean) => {
-    const bench = new Bench(alerts);
-    const { onAlertCall } = bench.cluster;
-    bench.cluster.onAlertCall = (node, call) => {
+    const harness = new Harness(alerts);
+    const { onAlertCall } = harness.cluster;
+    harness.cluster.onAlertCall = (node, call) => {
       const answer = onAlertCall?.(node, call);
       return hang && call.sink.id === "stuck" ? "hang" : answer;
     };
-    bench.settle();
-    bench.cluster.kill(2);
-    bench.cluster.view([1, 3]);
-    bench.cluster.run(10_000);
-    const own = bench.told.filter(({ sink }) => sink === "ops").map(({ by, alert }) => `${by}: ${inWords(alert)}`);
-    return { lines: bench.cluster.lines, where: bench.cluster.where("web"), own };
+    harness.settle();
+    harness.cluster.kill(2);
+    harness.cluster.view([1, 3]);
+    harness.cluster.run(10_000);
+    const own = harness.told
+      .filter(({ sink }) => sink === "ops")
+      .map(({ by, alert }) => `${by}: ${formatAlert(alert)}`);
+    return { lines: harness.cluster.lines, where: harness.cluster.where("web"), own };
   };
   const quiet = run(OPS, false);
   const stuck = run(`<alert id="stuck" path="systole:stuck">${ALL}</alert>${OPS}`, true);
@@ -295,69 +302,74 @@ test("a hanging recipient affects neither the cluster nor another recipient", ()
 
 test("a leaving node first reports what it has stopped, but does not wait forever", () => {
   for (const hangs of [false, true]) {
-    const bench = new Bench();
-    const { onAlertCall } = bench.cluster;
-    bench.cluster.onAlertCall = (node, call) => (hangs && node === "n2" ? "hang" : onAlertCall?.(node, call));
-    bench.settle();
-    bench.words();
-    const sinceMs = bench.cluster.nowMs;
-    bench.cluster.input(2, { type: "shutdown" });
-    bench.cluster.run(10_000);
+    const harness = new Harness();
+    const { onAlertCall } = harness.cluster;
+    harness.cluster.onAlertCall = (node, call) => (hangs && node === "n2" ? "hang" : onAlertCall?.(node, call));
+    harness.settle();
+    harness.words();
+    const sinceMs = harness.cluster.nowMs;
+    harness.cluster.input(2, { type: "shutdown" });
+    harness.cluster.run(10_000);
     const leftMs =
-      (bench.cluster.whenDone({ action: "leave", node: "n2" }, sinceMs) ?? Number.NaN) - sinceMs - STOPPED_TOGETHER_MS;
-    assert.equal(bench.cluster.node(2).exit?.code, 0);
-    const stopped = bench.words().filter((line) => line === "n2: stop web on n2 0/0 done");
+      (harness.cluster.whenDone({ action: "leave", node: "n2" }, sinceMs) ?? Number.NaN) -
+      sinceMs -
+      STOPPED_TOGETHER_MS;
+    assert.equal(harness.cluster.node(2).exit?.code, 0);
+    const stopped = harness.words().filter((line) => line === "n2: stop web on n2 0/0 done");
     assert.equal(stopped.length, hangs ? 0 : 1);
     assert.ok(hangs ? leftMs >= LAST_ALERTS_MS && leftMs < LAST_ALERTS_MS + 1_000 : leftMs < 500, `${leftMs} ms`);
   }
 });
 
-function reconfigure(bench: Bench, alerts: string): void {
+function reconfigure(harness: Harness, alerts: string): void {
   const element = parseXml(`<alerts>${alerts}</alerts>`);
   const edits = [{ edit: "put" as const, parent: [{ name: "configuration" }], element }];
-  bench.cluster.input(1, { type: "change", request: { id: `r${bench.cluster.nowMs}`, who: "t", why: "t", edits } });
-  bench.cluster.run(500);
+  harness.cluster.input(1, { type: "change", request: { id: `r${harness.cluster.nowMs}`, who: "t", why: "t", edits } });
+  harness.cluster.run(500);
 }
 
 test("recipients are added and removed with the configuration, and a removal drops their queue", () => {
-  const bench = new Bench();
-  bench.cluster.onAlertCall = (_node, call) => (call.alert === undefined ? undefined : "hang");
-  bench.settle();
-  reconfigure(bench, `<alert id="other" path="systole:other">${ALL}</alert>`);
-  const heard: string[] = [];
-  bench.cluster.onAlertCall = (_node, { sink, alert }) => {
-    heard.push(`${sink.id}${alert === undefined ? " check" : ""}`);
+  const harness = new Harness();
+  harness.cluster.onAlertCall = (_node, call) => (call.alert === undefined ? undefined : "hang");
+  harness.settle();
+  reconfigure(harness, `<alert id="other" path="systole:other">${ALL}</alert>`);
+  const received: string[] = [];
+  harness.cluster.onAlertCall = (_node, { sink, alert }) => {
+    received.push(`${sink.id}${alert === undefined ? " check" : ""}`);
     return undefined;
   };
-  bench.cluster.input(1, { type: "attribute", name: "x", value: "1" });
-  bench.cluster.run(500);
-  assert.deepEqual(new Set(heard), new Set(["other"]));
-  for (const { machine } of bench.cluster.nodes) assert.deepEqual(machine.alertProblems, []);
+  harness.cluster.input(1, { type: "attribute", name: "x", value: "1" });
+  harness.cluster.run(500);
+  assert.deepEqual(new Set(received), new Set(["other"]));
+  for (const { machine } of harness.cluster.nodes) assert.deepEqual(machine.alertProblems, []);
 });
 
 test("more recipients than the limit are reported as a problem", () => {
   const many = Array.from({ length: MAX_RECIPIENTS + 1 }, (_, at) => `<alert id="a${at}" path="systole:x"/>`).join("");
-  const bench = new Bench(many, 1);
-  bench.settle();
-  assert.equal(bench.checked.length, MAX_RECIPIENTS);
-  assert.ok(bench.cluster.events.some(({ code }) => code === "alert-recipients"));
+  const harness = new Harness(many, 1);
+  harness.settle();
+  assert.equal(harness.checked.length, MAX_RECIPIENTS);
+  assert.ok(harness.cluster.events.some(({ code }) => code === "alert-recipients"));
 });
 
 test("a recipient that cannot work on this node is reported as soon as it is configured", () => {
-  const bench = new Bench();
-  bench.cluster.onAlertCall = () => ({ outcome: "refused", reason: "There is no alert systole:webhook on this node." });
-  bench.settle();
-  const failed = bench.cluster.events.filter(({ code }) => code === "alert-failed");
+  const harness = new Harness();
+  harness.cluster.onAlertCall = () => ({
+    outcome: "refused",
+    reason: "There is no alert systole:webhook on this node.",
+  });
+  harness.settle();
+  const failed = harness.cluster.events.filter(({ code }) => code === "alert-failed");
   assert.equal(failed.length, 3, "by each node, for each may have to tell");
   assert.match(
     failed[0]?.text ?? "",
     /^Alerts to ops \(systole:webhook\) cannot be delivered from n1: There is no alert/,
   );
-  assert.equal(bench.cluster.node(1).machine.alertProblems.length, 1);
+  assert.equal(harness.cluster.node(1).machine.alertProblems.length, 1);
 });
 
 test("a cluster without alerts makes no call", () => {
-  const bench = new Bench("");
-  bench.settle();
-  assert.deepEqual([bench.told, bench.checked], [[], []]);
+  const harness = new Harness("");
+  harness.settle();
+  assert.deepEqual([harness.told, harness.checked], [[], []]);
 });

@@ -21,8 +21,8 @@ function running(alerts = ALERTS) {
   const sent: Alert[] = [];
   cluster.onAlertCall = (_, { alert }) => void (alert && sent.push(alert));
   /** The alerts that follow within that time. */
-  const report = (said: Report, forMs = 2 * RECOVERY_DELAY_MS, node = 2): Alert[] => {
-    cluster.input(node, { type: "attribute", name: reportAttribute("web"), value: reportText(said) });
+  const report = (reported: Report, forMs = 2 * RECOVERY_DELAY_MS, node = 2): Alert[] => {
+    cluster.input(node, { type: "attribute", name: reportAttribute("web"), value: reportText(reported) });
     cluster.run(forMs);
     return sent.splice(0);
   };

@@ -37,7 +37,7 @@ function alert(sequence: number): Alert {
 }
 
 /** A delivery as text. */
-function said(call: AlertCall | undefined): string {
+function formatCall(call: AlertCall | undefined): string {
   if (call === undefined) return "nothing";
   if (call.alert === undefined) return "check";
   return call.alert.kind === "dropped" ? `dropped ${call.alert.count}` : `${call.alert.sequence}`;
@@ -46,7 +46,7 @@ function said(call: AlertCall | undefined): string {
 const ERROR: AlertOutcome = { outcome: "error", reason: "no answer" };
 const DONE: AlertOutcome = { outcome: "done" };
 
-class Bench {
+class Harness {
   nowMs = 0;
   readonly calls: AlertCall[] = [];
   readonly events: UntimedEvent[] = [];
@@ -93,7 +93,7 @@ class Bench {
 
   /** The deliveries since the last call. */
   taken(): string[] {
-    return this.calls.splice(0).map(said);
+    return this.calls.splice(0).map(formatCall);
   }
 
   get codes(): string[] {
@@ -102,74 +102,74 @@ class Bench {
 }
 
 test("alerts go one after the other, in order", () => {
-  const bench = new Bench();
-  bench.add(1, 2, 3);
-  assert.deepEqual(bench.taken(), ["1"]);
-  bench.answer(DONE);
-  bench.answer(DONE);
-  bench.answer(DONE);
-  assert.deepEqual(bench.taken(), ["2", "3"]);
-  assert.equal(bench.recipient.busy, false);
-  assert.deepEqual(bench.events, []);
+  const harness = new Harness();
+  harness.add(1, 2, 3);
+  assert.deepEqual(harness.taken(), ["1"]);
+  harness.answer(DONE);
+  harness.answer(DONE);
+  harness.answer(DONE);
+  assert.deepEqual(harness.taken(), ["2", "3"]);
+  assert.equal(harness.recipient.busy, false);
+  assert.deepEqual(harness.events, []);
 });
 
 test("a failure is retried with backoff under the same delivery id, and blocks later alerts", () => {
-  const bench = new Bench();
-  bench.add(1, 2);
-  bench.answer(ERROR);
-  assert.equal(bench.wait(), INITIAL_BACKOFF_MS);
-  bench.answer({ outcome: "timeout", reason: "late" });
-  assert.equal(bench.wait(), 2 * INITIAL_BACKOFF_MS);
-  const ids = bench.calls.map((call) => call.alert?.deliveryId);
+  const harness = new Harness();
+  harness.add(1, 2);
+  harness.answer(ERROR);
+  assert.equal(harness.wait(), INITIAL_BACKOFF_MS);
+  harness.answer({ outcome: "timeout", reason: "late" });
+  assert.equal(harness.wait(), 2 * INITIAL_BACKOFF_MS);
+  const ids = harness.calls.map((call) => call.alert?.deliveryId);
   assert.deepEqual(ids, ["life-1-ops", "life-1-ops", "life-1-ops"]);
-  assert.deepEqual(bench.taken(), ["1", "1", "1"]);
+  assert.deepEqual(harness.taken(), ["1", "1", "1"]);
   assert.match(
-    bench.recipient.problem ?? "",
+    harness.recipient.problem ?? "",
     /^Alerts to ops \(systole:webhook\) do not get through from n1: late\. 2 wait\.$/,
   );
-  bench.answer(DONE);
-  assert.deepEqual(bench.taken(), ["2"]);
-  assert.equal(bench.recipient.problem, undefined);
-  assert.deepEqual(bench.codes, ["alert-failed", "alert-works"]);
+  harness.answer(DONE);
+  assert.deepEqual(harness.taken(), ["2"]);
+  assert.equal(harness.recipient.problem, undefined);
+  assert.deepEqual(harness.codes, ["alert-failed", "alert-works"]);
 });
 
 test("an undeliverable alert is dropped, the next is tried, and the recipient gets the count of dropped alerts", () => {
-  const bench = new Bench();
-  bench.add(1, 2);
+  const harness = new Harness();
+  harness.add(1, 2);
   const pauses: number[] = [];
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt += 1) {
-    bench.answer(ERROR);
-    pauses.push(bench.wait());
+    harness.answer(ERROR);
+    pauses.push(harness.wait());
   }
-  assert.deepEqual(bench.taken(), [...Array.from({ length: MAX_ATTEMPTS }, () => "1"), "dropped 1"]);
+  assert.deepEqual(harness.taken(), [...Array.from({ length: MAX_ATTEMPTS }, () => "1"), "dropped 1"]);
   assert.equal(Math.max(...pauses), MAX_BACKOFF_MS);
-  bench.answer(DONE);
-  bench.answer(DONE);
-  assert.deepEqual(bench.taken(), ["2"]);
-  assert.deepEqual(bench.codes, ["alert-failed", "alert-dropped", "alert-works"]);
-  assert.equal(bench.recipient.busy, false);
-  assert.equal(bench.recipient.deadlineMs(), undefined);
+  harness.answer(DONE);
+  harness.answer(DONE);
+  assert.deepEqual(harness.taken(), ["2"]);
+  assert.deepEqual(harness.codes, ["alert-failed", "alert-dropped", "alert-works"]);
+  assert.equal(harness.recipient.busy, false);
+  assert.equal(harness.recipient.deadlineMs(), undefined);
 });
 
 test("a count that is never accepted does not block the alerts forever", () => {
-  const bench = new Bench();
-  bench.add(1, 2);
+  const harness = new Harness();
+  harness.add(1, 2);
   for (let attempt = 0; attempt < 2 * MAX_ATTEMPTS; attempt += 1) {
-    bench.answer(ERROR);
-    bench.wait();
+    harness.answer(ERROR);
+    harness.wait();
   }
-  assert.equal(bench.taken().at(-1), "2");
+  assert.equal(harness.taken().at(-1), "2");
 });
 
 test("a full queue drops the oldest alerts; the one in flight may still arrive", () => {
-  const bench = new Bench();
-  for (let sequence = 1; sequence <= MAX_WAITING_ALERTS + 3; sequence += 1) bench.add(sequence);
-  assert.deepEqual(bench.taken(), ["1"]);
-  bench.answer(DONE);
-  assert.equal(bench.calls[0]?.alert?.sequence, 4, "in the place of the last one that is gone");
-  bench.answer(DONE);
-  assert.deepEqual(bench.taken(), ["dropped 3", "5"]);
-  const [event] = bench.events;
+  const harness = new Harness();
+  for (let sequence = 1; sequence <= MAX_WAITING_ALERTS + 3; sequence += 1) harness.add(sequence);
+  assert.deepEqual(harness.taken(), ["1"]);
+  harness.answer(DONE);
+  assert.equal(harness.calls[0]?.alert?.sequence, 4, "in the place of the last one that is gone");
+  harness.answer(DONE);
+  assert.deepEqual(harness.taken(), ["dropped 3", "5"]);
+  const [event] = harness.events;
   assert.match(
     event?.text ?? "",
     /^An alert was given up, because ops \(systole:webhook\) did not take it from n1: 256 alerts waited/,
@@ -177,86 +177,86 @@ test("a full queue drops the oldest alerts; the one in flight may still arrive",
 });
 
 test("an alert that is refused is not tried again", () => {
-  const bench = new Bench();
-  bench.add(1);
-  bench.answer({ outcome: "refused", reason: "no such plugin" });
-  bench.answer({ outcome: "refused", reason: "no such plugin" });
-  assert.deepEqual(bench.taken(), ["1", "dropped 1"]);
-  assert.equal(bench.recipient.deadlineMs(), undefined);
-  bench.add(2);
-  assert.deepEqual(bench.taken(), ["2"]);
-  assert.equal(bench.events[0]?.severity, "error");
-  assert.match(bench.events[0]?.text ?? "", /Fix the alert ops/);
+  const harness = new Harness();
+  harness.add(1);
+  harness.answer({ outcome: "refused", reason: "no such plugin" });
+  harness.answer({ outcome: "refused", reason: "no such plugin" });
+  assert.deepEqual(harness.taken(), ["1", "dropped 1"]);
+  assert.equal(harness.recipient.deadlineMs(), undefined);
+  harness.add(2);
+  assert.deepEqual(harness.taken(), ["2"]);
+  assert.equal(harness.events[0]?.severity, "error");
+  assert.match(harness.events[0]?.text ?? "", /Fix the alert ops/);
 });
 
 test("a delay that a recipient requests is honoured, up to a limit", () => {
-  const bench = new Bench();
-  bench.add(1);
-  bench.answer({ ...ERROR, retryAfterMs: 120_000 });
-  assert.equal(bench.wait(), 120_000);
-  bench.answer({ ...ERROR, retryAfterMs: 1 });
-  assert.equal(bench.wait(), 2 * INITIAL_BACKOFF_MS);
-  bench.answer({ ...ERROR, retryAfterMs: 1e12 });
-  assert.equal(bench.wait(), MAX_RETRY_AFTER_MS);
+  const harness = new Harness();
+  harness.add(1);
+  harness.answer({ ...ERROR, retryAfterMs: 120_000 });
+  assert.equal(harness.wait(), 120_000);
+  harness.answer({ ...ERROR, retryAfterMs: 1 });
+  assert.equal(harness.wait(), 2 * INITIAL_BACKOFF_MS);
+  harness.answer({ ...ERROR, retryAfterMs: 1e12 });
+  assert.equal(harness.wait(), MAX_RETRY_AFTER_MS);
 });
 
 test("a recipient that is gone gets nothing until the configuration changes, and then learns what it missed", () => {
-  const bench = new Bench();
-  bench.add(1, 2);
-  bench.answer({ outcome: "gone", reason: "The server answered 410" });
-  bench.add(3);
-  assert.deepEqual(bench.taken(), ["1"]);
-  assert.equal(bench.recipient.deadlineMs(), undefined);
-  assert.match(bench.recipient.problem ?? "", /410/);
-  bench.recipient.configure({ ...SINK, recipient: "https://new.example.net/" });
-  bench.proceed();
-  bench.answer(DONE);
-  assert.deepEqual(bench.taken(), ["check", "dropped 3"]);
+  const harness = new Harness();
+  harness.add(1, 2);
+  harness.answer({ outcome: "gone", reason: "The server answered 410" });
+  harness.add(3);
+  assert.deepEqual(harness.taken(), ["1"]);
+  assert.equal(harness.recipient.deadlineMs(), undefined);
+  assert.match(harness.recipient.problem ?? "", /410/);
+  harness.recipient.configure({ ...SINK, recipient: "https://new.example.net/" });
+  harness.proceed();
+  harness.answer(DONE);
+  assert.deepEqual(harness.taken(), ["check", "dropped 3"]);
 });
 
 test("a changed configuration is checked, and the count of dropped alerts is then reported", () => {
-  const bench = new Bench();
-  bench.add(1);
-  bench.answer({ outcome: "refused", reason: "no such plugin" });
-  bench.answer({ outcome: "refused", reason: "no such plugin" });
-  bench.taken();
-  bench.recipient.configure({ ...SINK });
-  bench.proceed();
-  assert.deepEqual(bench.taken(), [], "nothing has changed");
-  bench.recipient.configure({ ...SINK, path: "systole:other" });
-  bench.proceed();
-  bench.answer(DONE);
-  assert.deepEqual(bench.taken(), ["check", "dropped 1"]);
-  assert.equal(bench.recipient.problem, undefined);
-  assert.equal(bench.codes.at(-1), "alert-works");
+  const harness = new Harness();
+  harness.add(1);
+  harness.answer({ outcome: "refused", reason: "no such plugin" });
+  harness.answer({ outcome: "refused", reason: "no such plugin" });
+  harness.taken();
+  harness.recipient.configure({ ...SINK });
+  harness.proceed();
+  assert.deepEqual(harness.taken(), [], "nothing has changed");
+  harness.recipient.configure({ ...SINK, path: "systole:other" });
+  harness.proceed();
+  harness.answer(DONE);
+  assert.deepEqual(harness.taken(), ["check", "dropped 1"]);
+  assert.equal(harness.recipient.problem, undefined);
+  assert.equal(harness.codes.at(-1), "alert-works");
 });
 
 test("a changed configuration ends the backoff", () => {
-  const bench = new Bench();
-  bench.add(1);
-  bench.answer(ERROR);
-  bench.taken();
-  bench.recipient.configure({ ...SINK, timeoutMs: 1_000 });
-  bench.proceed();
-  bench.answer(DONE);
-  assert.deepEqual(bench.taken(), ["check", "1"]);
+  const harness = new Harness();
+  harness.add(1);
+  harness.answer(ERROR);
+  harness.taken();
+  harness.recipient.configure({ ...SINK, timeoutMs: 1_000 });
+  harness.proceed();
+  harness.answer(DONE);
+  assert.deepEqual(harness.taken(), ["check", "1"]);
 });
 
 test("a program is called once for each alert, and is not notified of missed alerts", () => {
-  const bench = new Bench({ ...SINK, path: "/usr/share/pacemaker/alerts/alert_file.sh" });
-  bench.add(1, 2);
-  bench.answer(ERROR);
-  bench.answer(DONE);
-  assert.deepEqual(bench.taken(), ["1", "2"]);
-  assert.deepEqual(bench.codes, ["alert-failed", "alert-dropped", "alert-works"]);
+  const harness = new Harness({ ...SINK, path: "/usr/share/pacemaker/alerts/alert_file.sh" });
+  harness.add(1, 2);
+  harness.answer(ERROR);
+  harness.answer(DONE);
+  assert.deepEqual(harness.taken(), ["1", "2"]);
+  assert.deepEqual(harness.codes, ["alert-failed", "alert-dropped", "alert-works"]);
 });
 
 test("dropped alerts are reported at the 1st, 10th and 100th", () => {
-  const bench = new Bench({ ...SINK, path: "/bin/false" });
+  const harness = new Harness({ ...SINK, path: "/bin/false" });
   for (let sequence = 1; sequence <= 120; sequence += 1) {
-    bench.add(sequence);
-    bench.answer(ERROR);
+    harness.add(sequence);
+    harness.answer(ERROR);
   }
-  assert.equal(bench.codes.filter((code) => code === "alert-dropped").length, 3);
-  assert.equal(bench.codes.filter((code) => code === "alert-failed").length, 1);
+  assert.equal(harness.codes.filter((code) => code === "alert-dropped").length, 3);
+  assert.equal(harness.codes.filter((code) => code === "alert-failed").length, 1);
 });

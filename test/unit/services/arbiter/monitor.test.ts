@@ -25,10 +25,10 @@ function cibWith(voters: string, arbiter?: string): Element {
   return { ...founding, children: [{ ...configuration, children: [config, ...others] }, ...rest] };
 }
 
-function standing(members: readonly number[], more: Partial<QuorumState> = {}): QuorumState {
-  const lives = members.map((id) => ({ id, incarnation: 1, featureLevel: 1, primaryNumber: 3, seniority: 1 }));
+function quorumState(members: readonly number[], more: Partial<QuorumState> = {}): QuorumState {
+  const incarnations = members.map((id) => ({ id, incarnation: 1, featureLevel: 1, primaryNumber: 3, seniority: 1 }));
   return {
-    view: { id: { number: 9, proposer: 1 }, members: lives, departures: [] },
+    view: { id: { number: 9, proposer: 1 }, members: incarnations, departures: [] },
     coordinator: 1,
     quorate: true,
     primary: true,
@@ -49,7 +49,7 @@ interface Setup {
 }
 
 /** An arbiter monitor, its effects, and helpers to answer them. */
-class Bench {
+class Harness {
   readonly watch: ArbiterMonitor;
   readonly events: string[] = [];
   readonly wanted = new Map<number, number>();
@@ -103,9 +103,9 @@ class Bench {
   }
 
   answer(outcome: ArbiterOutcome): void {
-    const asked = this.calls.at(-1);
-    assert.ok(asked);
-    this.take(this.watch.step({ type: "plugin-outcome", kind: "arbiter", id: asked.id, outcome }, this.nowMs));
+    const lastCall = this.calls.at(-1);
+    assert.ok(lastCall);
+    this.take(this.watch.step({ type: "plugin-outcome", kind: "arbiter", id: lastCall.id, outcome }, this.nowMs));
   }
 
   /** The change has been made. */
@@ -120,63 +120,63 @@ class Bench {
 const read = (held: Lineage): ArbiterOutcome => ({ outcome: "read", text: formatLineage(held), tag: "t1" });
 
 test("a register is set up, tested for compare-and-swap, and then gets a vote under its name", () => {
-  const bench = new Bench(cibWith("1:1 2:1 3:1 4:1"));
-  bench.stand(standing([1, 2, 3]));
-  assert.deepEqual(bench.calls.at(-1)?.call, { verb: "read" });
-  bench.answer({ outcome: "absent" });
-  const setUp = bench.calls.at(-1)?.call;
+  const harness = new Harness(cibWith("1:1 2:1 3:1 4:1"));
+  harness.stand(quorumState([1, 2, 3]));
+  assert.deepEqual(harness.calls.at(-1)?.call, { verb: "read" });
+  harness.answer({ outcome: "absent" });
+  const setUp = harness.calls.at(-1)?.call;
   assert.ok(setUp?.verb === "replace" && setUp.expectedTag === undefined);
   const lineage = parseLineage(setUp.text);
   assert.deepEqual([lineage?.cluster, lineage?.number, lineage?.members], ["shop", 3, [1, 2, 3]]);
-  bench.answer({ outcome: "replaced" });
-  assert.deepEqual(bench.calls.at(-1)?.call, setUp, "the same again, which must fail");
-  assert.equal(bench.changes, 0);
-  bench.answer({ outcome: "conflict" });
-  assert.equal(bench.register, lineage?.register);
-  bench.done();
-  assert.deepEqual(bench.events, ["arbiter-votes"]);
-  assert.match(bench.watch.status?.text ?? "", /has a vote; it can be asked from here/);
+  harness.answer({ outcome: "replaced" });
+  assert.deepEqual(harness.calls.at(-1)?.call, setUp, "the same again, which must fail");
+  assert.equal(harness.changes, 0);
+  harness.answer({ outcome: "conflict" });
+  assert.equal(harness.register, lineage?.register);
+  harness.done();
+  assert.deepEqual(harness.events, ["arbiter-votes"]);
+  assert.match(harness.watch.status?.text ?? "", /has a vote; it can be asked from here/);
 });
 
 test("when the node list changes, the register is checked soon, because its vote must be removed first", () => {
-  const bench = new Bench(cibWith("1:1 2:1", "r1"), { wanted: "1 2" });
-  bench.stand(standing([1, 2]));
-  bench.answer(read(OURS));
-  bench.wanted.delete(2);
-  bench.take(bench.watch.step({ type: "wall-clock", epochMs: 0 }, bench.nowMs));
-  assert.ok((bench.watch.deadlineMs() ?? Number.POSITIVE_INFINITY) <= bench.nowMs + 1_000);
-  bench.wait();
-  bench.answer(read(OURS));
-  assert.equal(bench.register, undefined);
+  const harness = new Harness(cibWith("1:1 2:1", "r1"), { wanted: "1 2" });
+  harness.stand(quorumState([1, 2]));
+  harness.answer(read(OURS));
+  harness.wanted.delete(2);
+  harness.take(harness.watch.step({ type: "wall-clock", epochMs: 0 }, harness.nowMs));
+  assert.ok((harness.watch.deadlineMs() ?? Number.POSITIVE_INFINITY) <= harness.nowMs + 1_000);
+  harness.wait();
+  harness.answer(read(OURS));
+  assert.equal(harness.register, undefined);
 });
 
 test("a server without compare-and-swap gets no vote, and is reported once", () => {
-  const bench = new Bench(cibWith("1:1 2:1"), { wanted: "1 2" });
-  bench.stand(standing([1, 2]));
+  const harness = new Harness(cibWith("1:1 2:1"), { wanted: "1 2" });
+  harness.stand(quorumState([1, 2]));
   for (let round = 0; round < 2; round += 1) {
-    bench.answer({ outcome: "absent" });
-    bench.answer({ outcome: "replaced" });
-    bench.answer({ outcome: "replaced" });
-    bench.wait();
+    harness.answer({ outcome: "absent" });
+    harness.answer({ outcome: "replaced" });
+    harness.answer({ outcome: "replaced" });
+    harness.wait();
   }
-  assert.equal(bench.register, undefined);
-  assert.deepEqual(bench.events, ["arbiter-unfit"]);
+  assert.equal(harness.register, undefined);
+  assert.deepEqual(harness.events, ["arbiter-unfit"]);
 });
 
 test("a register of another cluster, or with foreign content, is left alone", () => {
   for (const held of [read({ ...OURS, cluster: "other" }), { outcome: "read", text: "hello", tag: "t" } as const]) {
-    const bench = new Bench(cibWith("1:1 2:1"), { wanted: "1 2" });
-    bench.stand(standing([1, 2]));
-    bench.answer(held);
-    assert.deepEqual([bench.calls.length, bench.events], [1, ["arbiter-foreign"]]);
+    const harness = new Harness(cibWith("1:1 2:1"), { wanted: "1 2" });
+    harness.stand(quorumState([1, 2]));
+    harness.answer(held);
+    assert.deepEqual([harness.calls.length, harness.events], [1, ["arbiter-foreign"]]);
   }
 });
 
 test("an earlier register of this cluster is taken over under a new name", () => {
-  const bench = new Bench(cibWith("1:1 2:1"), { wanted: "1 2" });
-  bench.stand(standing([1, 2]));
-  bench.answer(read(OURS));
-  const setUp = bench.calls.at(-1)?.call;
+  const harness = new Harness(cibWith("1:1 2:1"), { wanted: "1 2" });
+  harness.stand(quorumState([1, 2]));
+  harness.answer(read(OURS));
+  const setUp = harness.calls.at(-1)?.call;
   assert.ok(setUp?.verb === "replace");
   assert.equal(setUp.expectedTag, "t1");
   assert.notEqual(parseLineage(setUp.text)?.register, OURS.register);
@@ -184,69 +184,69 @@ test("an earlier register of this cluster is taken over under a new name", () =>
 
 test("nobody but the coordinator of a majority of nodes decides", () => {
   const cases: readonly (readonly [QuorumState, Setup])[] = [
-    [standing([1, 2]), {}],
-    [standing([1, 2, 3], { primary: false }), {}],
-    [standing([1, 2, 3], { coordinator: 2 }), {}],
-    [standing([1, 2, 3]), { self: 2 }],
+    [quorumState([1, 2]), {}],
+    [quorumState([1, 2, 3], { primary: false }), {}],
+    [quorumState([1, 2, 3], { coordinator: 2 }), {}],
+    [quorumState([1, 2, 3]), { self: 2 }],
   ];
   for (const [now, setup] of cases) {
     for (const cib of [cibWith("1:1 2:1 3:1 4:1"), cibWith("1:1 2:1 3:1 4:1", "r9")]) {
-      const bench = new Bench(cib, setup);
-      bench.stand(now);
-      bench.answer({ outcome: "absent" });
-      assert.deepEqual([bench.calls.length, bench.changes], [1, 0]);
+      const harness = new Harness(cib, setup);
+      harness.stand(now);
+      harness.answer({ outcome: "absent" });
+      assert.deepEqual([harness.calls.length, harness.changes], [1, 0]);
     }
   }
 });
 
 test("the vote is removed when the register was replaced or is ahead of the cluster, when the votes are to change, and when no arbiter is configured", () => {
-  const lost = new Bench(cibWith("1:1 2:1", "r9"), { wanted: "1 2" });
-  lost.stand(standing([1, 2]));
+  const lost = new Harness(cibWith("1:1 2:1", "r9"), { wanted: "1 2" });
+  lost.stand(quorumState([1, 2]));
   lost.answer(read(OURS));
   assert.equal(lost.register, undefined);
-  const changing = new Bench(cibWith("1:1 2:1", "r1"), { wanted: "1 2 3" });
-  changing.stand(standing([1, 2, 3]));
+  const changing = new Harness(cibWith("1:1 2:1", "r1"), { wanted: "1 2 3" });
+  changing.stand(quorumState([1, 2, 3]));
   changing.answer(read(OURS));
   assert.equal(changing.register, undefined);
-  const ahead = new Bench(cibWith("1:1 2:1", "r1"), { wanted: "1 2" });
-  ahead.stand(standing([1, 2]));
+  const ahead = new Harness(cibWith("1:1 2:1", "r1"), { wanted: "1 2" });
+  ahead.stand(quorumState([1, 2]));
   ahead.answer(read({ ...OURS, number: 4 }));
   assert.equal(ahead.register, undefined);
-  const unnamed = new Bench(cibWith("1:1 2:1", "r1"), { wanted: "1 2", named: false });
-  unnamed.stand(standing([1, 2]));
+  const unnamed = new Harness(cibWith("1:1 2:1", "r1"), { wanted: "1 2", named: false });
+  unnamed.stand(quorumState([1, 2]));
   assert.deepEqual([unnamed.register, unnamed.calls.length], [undefined, 0]);
-  for (const bench of [lost, changing, ahead, unnamed]) {
-    bench.done();
-    assert.ok(bench.events.includes("arbiter-votes-no-more"));
+  for (const harness of [lost, changing, ahead, unnamed]) {
+    harness.done();
+    assert.ok(harness.events.includes("arbiter-votes-no-more"));
   }
 });
 
 test("the vote stays while the register is unchanged, and an unreachable arbiter causes only a warning", () => {
-  const bench = new Bench(cibWith("1:1 2:1", "r1"), { wanted: "1 2" });
-  bench.stand(standing([1, 2]));
-  bench.answer(read(OURS));
-  assert.deepEqual(bench.watch.status?.given, { members: [1, 2], primaryNumber: 3 });
-  bench.wait();
-  bench.answer({ outcome: "timeout", reason: "No answer." });
-  bench.wait();
-  bench.answer({ outcome: "error", reason: "Connection refused." });
-  assert.equal(bench.watch.status?.reachable, false);
-  bench.wait();
-  bench.answer(read(OURS));
-  assert.deepEqual([bench.changes, bench.events], [0, ["arbiter-unreachable", "arbiter-reachable"]]);
+  const harness = new Harness(cibWith("1:1 2:1", "r1"), { wanted: "1 2" });
+  harness.stand(quorumState([1, 2]));
+  harness.answer(read(OURS));
+  assert.deepEqual(harness.watch.status?.given, { members: [1, 2], primaryNumber: 3 });
+  harness.wait();
+  harness.answer({ outcome: "timeout", reason: "No answer." });
+  harness.wait();
+  harness.answer({ outcome: "error", reason: "Connection refused." });
+  assert.equal(harness.watch.status?.reachable, false);
+  harness.wait();
+  harness.answer(read(OURS));
+  assert.deepEqual([harness.changes, harness.events], [0, ["arbiter-unreachable", "arbiter-reachable"]]);
 });
 
 test("an odd number of votes cannot split evenly, which is reported once", () => {
-  const bench = new Bench(cibWith("1:1 2:1 3:1"), { wanted: "1 2 3" });
-  bench.stand(standing([1, 2, 3]));
-  bench.answer({ outcome: "absent" });
-  bench.wait();
-  bench.answer({ outcome: "absent" });
-  assert.deepEqual([bench.changes, bench.events], [0, ["arbiter-idle"]]);
+  const harness = new Harness(cibWith("1:1 2:1 3:1"), { wanted: "1 2 3" });
+  harness.stand(quorumState([1, 2, 3]));
+  harness.answer({ outcome: "absent" });
+  harness.wait();
+  harness.answer({ outcome: "absent" });
+  assert.deepEqual([harness.changes, harness.events], [0, ["arbiter-idle"]]);
 });
 
 test("a node whose configuration names no arbiter and whose CIB has none does nothing", () => {
-  const bench = new Bench(cibWith("1:1 2:1"), { wanted: "1 2", named: false });
-  bench.stand(standing([1, 2]));
-  assert.deepEqual([bench.calls.length, bench.changes, bench.watch.status], [0, 0, undefined]);
+  const harness = new Harness(cibWith("1:1 2:1"), { wanted: "1 2", named: false });
+  harness.stand(quorumState([1, 2]));
+  assert.deepEqual([harness.calls.length, harness.changes, harness.watch.status], [0, 0, undefined]);
 });

@@ -16,7 +16,7 @@ const CIB = parseXml(
   `<cib><configuration/><status><node_state id="1" uname="n1"/><node_state id="2" uname="n2"/></status></cib>`,
 );
 
-class Bench {
+class Harness {
   nowMs = 1000;
   cib: Element = CIB;
   readonly changes: ChangeRequest[] = [];
@@ -59,114 +59,114 @@ class Bench {
 }
 
 test("the coordinator writes an attribute without dampening at once", () => {
-  const bench = new Bench(1);
-  bench.give({ type: "coordinator", coordinator: 1 });
-  bench.set("n2", "ping", "5");
-  bench.commit();
-  assert.equal(transientAttribute(bench.cib, "2", "ping"), "5");
-  bench.set("n2", "ping", "5");
-  assert.equal(bench.changes.length, 1, "what stands already is not written again");
-  bench.set("n2", "ping", null);
-  bench.commit();
-  assert.equal(transientAttribute(bench.cib, "2", "ping"), undefined);
+  const harness = new Harness(1);
+  harness.give({ type: "coordinator", coordinator: 1 });
+  harness.set("n2", "ping", "5");
+  harness.commit();
+  assert.equal(transientAttribute(harness.cib, "2", "ping"), "5");
+  harness.set("n2", "ping", "5");
+  assert.equal(harness.changes.length, 1, "what stands already is not written again");
+  harness.set("n2", "ping", null);
+  harness.commit();
+  assert.equal(transientAttribute(harness.cib, "2", "ping"), undefined);
 });
 
 test("dampening: the first change sets the time, then all nodes' values are one change", () => {
-  const bench = new Bench(1);
-  bench.give({ type: "coordinator", coordinator: 1 });
-  bench.set("n1", "ping", "0", 5000);
-  bench.tickTo(4000);
-  bench.set("n2", "ping", "0", 5000);
-  bench.set("n1", "ping", "1", 5000);
-  assert.equal(bench.attributes.deadlineMs(), 6000);
-  bench.tickTo(6000);
-  assert.equal(bench.changes.length, 1);
-  bench.commit();
-  assert.equal(transientAttribute(bench.cib, "1", "ping"), "1");
-  assert.equal(transientAttribute(bench.cib, "2", "ping"), "0");
+  const harness = new Harness(1);
+  harness.give({ type: "coordinator", coordinator: 1 });
+  harness.set("n1", "ping", "0", 5000);
+  harness.tickTo(4000);
+  harness.set("n2", "ping", "0", 5000);
+  harness.set("n1", "ping", "1", 5000);
+  assert.equal(harness.attributes.deadlineMs(), 6000);
+  harness.tickTo(6000);
+  assert.equal(harness.changes.length, 1);
+  harness.commit();
+  assert.equal(transientAttribute(harness.cib, "1", "ping"), "1");
+  assert.equal(transientAttribute(harness.cib, "2", "ping"), "0");
 });
 
 test("a value that came back within its dampening is not written", () => {
-  const bench = new Bench(1);
-  bench.give({ type: "coordinator", coordinator: 1 });
-  bench.set("n1", "ping", "0", 5000);
-  bench.set("n1", "ping", null, 5000);
-  bench.tickTo(6000);
-  assert.equal(bench.changes.length, 0);
-  assert.equal(bench.attributes.deadlineMs(), undefined);
+  const harness = new Harness(1);
+  harness.give({ type: "coordinator", coordinator: 1 });
+  harness.set("n1", "ping", "0", 5000);
+  harness.set("n1", "ping", null, 5000);
+  harness.tickTo(6000);
+  assert.equal(harness.changes.length, 0);
+  assert.equal(harness.attributes.deadlineMs(), undefined);
 });
 
 test("one write at a time, so that the last value wins", () => {
-  const bench = new Bench(1);
-  bench.give({ type: "coordinator", coordinator: 1 });
-  bench.set("n1", "a", "1");
-  bench.set("n1", "a", null);
-  assert.equal(bench.changes.length, 1);
-  bench.commit();
-  assert.equal(bench.changes.length, 2);
-  bench.commit();
-  assert.equal(transientAttribute(bench.cib, "1", "a"), undefined);
+  const harness = new Harness(1);
+  harness.give({ type: "coordinator", coordinator: 1 });
+  harness.set("n1", "a", "1");
+  harness.set("n1", "a", null);
+  assert.equal(harness.changes.length, 1);
+  harness.commit();
+  assert.equal(harness.changes.length, 2);
+  harness.commit();
+  assert.equal(transientAttribute(harness.cib, "1", "a"), undefined);
 });
 
 test("a node resends its own attributes to each new coordinator until they are committed", () => {
-  const bench = new Bench(2);
-  bench.give({ type: "own", name: "master-db", value: "10", dampeningMs: 0 });
-  assert.equal(bench.sent.length, 0);
-  bench.give({ type: "coordinator", coordinator: 1 });
-  bench.give({ type: "coordinator", coordinator: undefined });
-  bench.give({ type: "coordinator", coordinator: 3 });
+  const harness = new Harness(2);
+  harness.give({ type: "own", name: "master-db", value: "10", dampeningMs: 0 });
+  assert.equal(harness.sent.length, 0);
+  harness.give({ type: "coordinator", coordinator: 1 });
+  harness.give({ type: "coordinator", coordinator: undefined });
+  harness.give({ type: "coordinator", coordinator: 3 });
   assert.deepEqual(
-    bench.sent.map(({ to }) => to),
+    harness.sent.map(({ to }) => to),
     [1, 3],
   );
-  const edit = attributeEdit(bench.cib, "2", "master-db", "10");
+  const edit = attributeEdit(harness.cib, "2", "master-db", "10");
   assert(edit !== undefined);
-  const edited = applyEdits(bench.cib, [edit]);
+  const edited = applyEdits(harness.cib, [edit]);
   assert(edited.ok);
-  bench.give({ type: "cib", cib: edited.cib });
-  bench.give({ type: "coordinator", coordinator: 1 });
-  assert.equal(bench.sent.length, 2);
+  harness.give({ type: "cib", cib: edited.cib });
+  harness.give({ type: "coordinator", coordinator: 1 });
+  assert.equal(harness.sent.length, 2);
 });
 
 test("an attribute of a node whose node_state is not there yet waits for it", () => {
-  const bench = new Bench(1);
-  bench.give({ type: "coordinator", coordinator: 1 });
-  bench.set("n3", "master-db", "10");
-  assert.equal(bench.changes.length, 0);
-  assert.equal(bench.attributes.deadlineMs(), bench.nowMs + NODE_STATE_RETRY_MS);
-  bench.cib = parseXml(`<cib><configuration/><status><node_state id="3" uname="n3"/></status></cib>`);
-  bench.give({ type: "cib", cib: bench.cib });
-  bench.tickTo(bench.nowMs + NODE_STATE_RETRY_MS);
-  bench.commit();
-  assert.equal(transientAttribute(bench.cib, "3", "master-db"), "10");
+  const harness = new Harness(1);
+  harness.give({ type: "coordinator", coordinator: 1 });
+  harness.set("n3", "master-db", "10");
+  assert.equal(harness.changes.length, 0);
+  assert.equal(harness.attributes.deadlineMs(), harness.nowMs + NODE_STATE_RETRY_MS);
+  harness.cib = parseXml(`<cib><configuration/><status><node_state id="3" uname="n3"/></status></cib>`);
+  harness.give({ type: "cib", cib: harness.cib });
+  harness.tickTo(harness.nowMs + NODE_STATE_RETRY_MS);
+  harness.commit();
+  assert.equal(transientAttribute(harness.cib, "3", "master-db"), "10");
 });
 
 test("a write with an unknown outcome is retried under the same id", () => {
-  const bench = new Bench(1);
-  bench.give({ type: "coordinator", coordinator: 1 });
-  bench.set("n1", "a", "1");
-  const id = bench.changes[0]?.id ?? "";
-  bench.give({ type: "answer", requestId: id, outcome: { outcome: "unknown", reason: "late" } });
+  const harness = new Harness(1);
+  harness.give({ type: "coordinator", coordinator: 1 });
+  harness.set("n1", "a", "1");
+  const id = harness.changes[0]?.id ?? "";
+  harness.give({ type: "answer", requestId: id, outcome: { outcome: "unknown", reason: "late" } });
   assert.deepEqual(
-    bench.changes.map((change) => change.id),
+    harness.changes.map((change) => change.id),
     [id, id],
   );
 });
 
 test("refusals list the valid names", () => {
-  const bench = new Bench(1);
-  assert.match(bench.attributes.refusal("n9") ?? "", /There is no node n9 in this cluster. Use one of n1, n2, n3./);
-  assert.match(bench.attributes.refusal("n3") ?? "", /has not been in the cluster yet/);
-  assert.equal(bench.attributes.refusal("n1"), undefined);
+  const harness = new Harness(1);
+  assert.match(harness.attributes.refusal("n9") ?? "", /There is no node n9 in this cluster. Use one of n1, n2, n3./);
+  assert.match(harness.attributes.refusal("n3") ?? "", /has not been in the cluster yet/);
+  assert.equal(harness.attributes.refusal("n1"), undefined);
 });
 
 test("a value set by another party replaces the node's own request, also for the next coordinator", () => {
   for (const coordinator of [1, 2]) {
-    const bench = new Bench(2);
-    bench.give({ type: "coordinator", coordinator });
-    bench.give({ type: "own", name: "master-db", value: "1000", dampeningMs: 0 });
-    assert.equal(bench.attributes.pending("master-db"), "1000");
-    bench.give({
+    const harness = new Harness(2);
+    harness.give({ type: "coordinator", coordinator });
+    harness.give({ type: "own", name: "master-db", value: "1000", dampeningMs: 0 });
+    assert.equal(harness.attributes.pending("master-db"), "1000");
+    harness.give({
       type: "set",
       node: "n2",
       name: "master-db",
@@ -174,9 +174,9 @@ test("a value set by another party replaces the node's own request, also for the
       dampeningMs: 0,
       byOther: coordinator === 2,
     });
-    assert.equal(bench.attributes.pending("master-db"), undefined);
-    bench.sent.length = 0;
-    bench.give({ type: "coordinator", coordinator: 3 });
-    assert.deepEqual(bench.sent, []);
+    assert.equal(harness.attributes.pending("master-db"), undefined);
+    harness.sent.length = 0;
+    harness.give({ type: "coordinator", coordinator: 3 });
+    assert.deepEqual(harness.sent, []);
   }
 });

@@ -46,7 +46,7 @@ function synapse({ id, after = [], priority = 0, ...action }: Step): Synapse {
   return { id, priority, inputs: after, action: { operationKey, ...action, id, kind, operation, attributes: all } };
 }
 
-export class Bench {
+export class Harness {
   nowMs = 1000;
   readonly nodes = [1, 2, 3].map((id) => ({ id, name: `n${id}` }));
   cib: Element;
@@ -118,7 +118,7 @@ export class Bench {
     const { departures = [], ...rest } = more;
     const same = { featureLevel: 1, primaryNumber: 1, seniority: 1 };
     const members = ids.map((id) => ({ id, incarnation: this.lives.get(id) ?? 1, ...same }));
-    const standing: QuorumState = {
+    const quorumState: QuorumState = {
       view: { id: { number: this.#viewNumber, proposer: 1 }, members, departures },
       coordinator: 1,
       quorate: true,
@@ -131,7 +131,7 @@ export class Bench {
       missing: [],
       ...rest,
     };
-    this.give({ type: "standing", standing });
+    this.give({ type: "standing", standing: quorumState });
     for (const id of ids) if (!this.silent.has(id)) this.underWay(id, ...(this.busy.get(id) ?? []));
   }
 
@@ -204,9 +204,9 @@ export class Bench {
   }
 }
 
-export function started(...plans: readonly (readonly Step[])[]): Bench {
-  const bench = new Bench();
-  bench.plans.push(...plans);
-  bench.view([1, 2, 3]);
-  return bench;
+export function started(...plans: readonly (readonly Step[])[]): Harness {
+  const harness = new Harness();
+  harness.plans.push(...plans);
+  harness.view([1, 2, 3]);
+  return harness;
 }

@@ -4,13 +4,16 @@ import { formatChangedPath, formatLeaving } from "../../../../runtime/services/c
 
 test("CIB paths are described in the operator's terms", () => {
   const name = (id: string): string => `n${id}`;
-  const words = (path: string): string => formatChangedPath(path, name);
-  assert.equal(words("/cib/configuration/resources/primitive[web]"), "the configuration (resources)");
-  assert.equal(words("/cib/configuration"), "the configuration");
-  assert.equal(words("/cib/status/node_state[2]/transient_attributes[2]/instance_attributes[x]"), "an attribute of n2");
-  assert.equal(words("/cib/status/node_state[3]/lrm[3]/lrm_resources"), "the operation history of n3");
-  assert.equal(words("/cib/status/node_state[1]"), "the state of n1");
-  assert.equal(words("/cib/status"), "the CIB");
+  const format = (path: string): string => formatChangedPath(path, name);
+  assert.equal(format("/cib/configuration/resources/primitive[web]"), "the configuration (resources)");
+  assert.equal(format("/cib/configuration"), "the configuration");
+  assert.equal(
+    format("/cib/status/node_state[2]/transient_attributes[2]/instance_attributes[x]"),
+    "an attribute of n2",
+  );
+  assert.equal(format("/cib/status/node_state[3]/lrm[3]/lrm_resources"), "the operation history of n3");
+  assert.equal(format("/cib/status/node_state[1]"), "the state of n1");
+  assert.equal(format("/cib/status"), "the CIB");
 });
 
 test("a node that leaves names the services that keep running", () => {

@@ -29,7 +29,7 @@ function reload(provider = "systole"): Operation {
 }
 
 /** The exit status after exactly these outcomes of the agent. */
-function endingAfter(operation: Operation, ...outcomes: readonly AgentOutcome[]): ExitStatus {
+function exitStatusAfter(operation: Operation, ...outcomes: readonly AgentOutcome[]): ExitStatus {
   const run = new OperationRun(operation, false, 0);
   let next = run.begin(undefined, 0);
   for (const outcome of outcomes) {
@@ -41,10 +41,10 @@ function endingAfter(operation: Operation, ...outcomes: readonly AgentOutcome[])
   return next.exit;
 }
 
-function recorded(operation: Operation, ending: ExitStatus): readonly string[] {
+function recorded(operation: Operation, exitStatus: ExitStatus): readonly string[] {
   const result = {
     operation,
-    ...ending,
+    ...exitStatus,
     node: 1,
     incarnation: 1,
     callId: 1,
@@ -65,18 +65,18 @@ test("a service that still runs is not recovered, and the history keeps the erro
     [TYPO, { outcome: "state", state: "promoted" } as const],
     [gone, gone, RUNNING],
   ]) {
-    const ending = endingAfter(reload(), ...outcomes);
-    assert.deepEqual(ending, { rc: 0, status: "done", reason: "typo" });
-    assert.deepEqual(recorded(reload(), ending), ["web n1 typo"]);
+    const exitStatus = exitStatusAfter(reload(), ...outcomes);
+    assert.deepEqual(exitStatus, { rc: 0, status: "done", reason: "typo" });
+    assert.deepEqual(recorded(reload(), exitStatus), ["web n1 typo"]);
   }
-  assert.deepEqual(recorded(reload(), endingAfter(reload(), { outcome: "done" })), []);
+  assert.deepEqual(recorded(reload(), exitStatusAfter(reload(), { outcome: "done" })), []);
 });
 
 test("a service that the reload has broken fails with the reload's error", () => {
   for (const state of ["stopped", "failed"] as const) {
-    const ending = endingAfter(reload(), TYPO, { outcome: "state", state });
-    assert.deepEqual(ending, { rc: 2, status: "done", reason: "typo" });
-    assert.deepEqual(recorded(reload(), ending), []);
+    const exitStatus = exitStatusAfter(reload(), TYPO, { outcome: "state", state });
+    assert.deepEqual(exitStatus, { rc: 2, status: "done", reason: "typo" });
+    assert.deepEqual(recorded(reload(), exitStatus), []);
   }
 });
 
@@ -89,7 +89,7 @@ test("a reload gets its whole timeout, and the service is checked even after tha
 
 test("scripts, and agents that cannot reload, fail as under Pacemaker", () => {
   const script = reload("heartbeat");
-  assert.equal(endingAfter(script, { outcome: "exit", code: 1, reason: "" }).rc, 1);
-  assert.deepEqual(recorded(script, endingAfter(script, { outcome: "exit", code: 0, reason: "chatter" })), []);
-  assert.equal(endingAfter(reload(), { outcome: "error", code: "unimplemented", reason: "" }).rc, 3);
+  assert.equal(exitStatusAfter(script, { outcome: "exit", code: 1, reason: "" }).rc, 1);
+  assert.deepEqual(recorded(script, exitStatusAfter(script, { outcome: "exit", code: 0, reason: "chatter" })), []);
+  assert.equal(exitStatusAfter(reload(), { outcome: "error", code: "unimplemented", reason: "" }).rc, 3);
 });

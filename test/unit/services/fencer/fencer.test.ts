@@ -23,7 +23,7 @@ function cib(resources: string, more = ""): string {
 }
 
 /** A fencer on n1 of three nodes. */
-class Bench {
+class Harness {
   nowMs = 1000;
   readonly calls: { node: number; call: DeviceCall }[] = [];
   readonly outcomes: (FencerEffect & { type: "fence-outcome" })[] = [];
@@ -98,136 +98,136 @@ class Bench {
 }
 
 test("off is sent, verified at once, and counts only when verified", () => {
-  const bench = new Bench(cib(device("power")));
-  bench.fence();
-  bench.done();
-  bench.power("on");
-  assert.equal(bench.outcomes.length, 0);
-  assert.equal(bench.fencer.deadlineMs(), bench.nowMs + POLL_FIRST_MS);
-  bench.tick();
-  bench.power("off");
-  assert.deepEqual(bench.log, ["n1 power setPower off n3", "n1 power power n3", "n1 power power n3"]);
-  assert.equal(bench.outcomes[0]?.ok, true);
-  assert.equal(bench.outcomes[0]?.record.device, "power");
-  assert.equal(bench.fencer.deadlineMs(), undefined);
+  const harness = new Harness(cib(device("power")));
+  harness.fence();
+  harness.done();
+  harness.power("on");
+  assert.equal(harness.outcomes.length, 0);
+  assert.equal(harness.fencer.deadlineMs(), harness.nowMs + POLL_FIRST_MS);
+  harness.tick();
+  harness.power("off");
+  assert.deepEqual(harness.log, ["n1 power setPower off n3", "n1 power power n3", "n1 power power n3"]);
+  assert.equal(harness.outcomes[0]?.ok, true);
+  assert.equal(harness.outcomes[0]?.record.device, "power");
+  assert.equal(harness.fencer.deadlineMs(), undefined);
 });
 
 test("a reboot is confirmed at off; a failed on does not revoke that", () => {
-  const bench = new Bench(cib(device("power")));
-  bench.fence("reboot");
-  bench.done();
-  bench.power("off");
-  assert.equal(bench.outcomes.length, 1);
-  assert.equal(bench.outcomes[0]?.ok, true);
-  assert.equal(bench.log.at(-1), "n1 power setPower on n3");
-  for (let i = 0; i < 8 && bench.under.length > 0; i++) {
-    bench.answer({ outcome: "error", reason: "broken" });
-    if (bench.under.length > 0) bench.tick();
+  const harness = new Harness(cib(device("power")));
+  harness.fence("reboot");
+  harness.done();
+  harness.power("off");
+  assert.equal(harness.outcomes.length, 1);
+  assert.equal(harness.outcomes[0]?.ok, true);
+  assert.equal(harness.log.at(-1), "n1 power setPower on n3");
+  for (let i = 0; i < 8 && harness.under.length > 0; i++) {
+    harness.answer({ outcome: "error", reason: "broken" });
+    if (harness.under.length > 0) harness.tick();
   }
-  bench.tickTo(200_000);
-  bench.tickTo(400_000);
-  assert.equal(bench.outcomes.length, 1);
+  harness.tickTo(200_000);
+  harness.tickTo(400_000);
+  assert.equal(harness.outcomes.length, 1);
   assert.deepEqual(
-    bench.fencer.history.map((record) => record.state),
+    harness.fencer.history.map((record) => record.state),
     ["done"],
   );
 });
 
 test("after a switching error the power state is still read", () => {
-  const bench = new Bench(cib(device("power")));
-  bench.fence();
-  bench.answer({ outcome: "error", reason: "session lost" });
-  bench.power("off");
-  assert.equal(bench.outcomes[0]?.ok, true);
+  const harness = new Harness(cib(device("power")));
+  harness.fence();
+  harness.answer({ outcome: "error", reason: "session lost" });
+  harness.power("off");
+  assert.equal(harness.outcomes[0]?.ok, true);
 });
 
 test("a device that refuses is read once and retried, then the next one is used, without waiting for the deadline", () => {
-  const bench = new Bench(cib(device("a", { pcmk_off_retries: "2" }) + device("b")));
-  bench.fence();
-  const startedMs = bench.nowMs;
+  const harness = new Harness(cib(device("a", { pcmk_off_retries: "2" }) + device("b")));
+  harness.fence();
+  const startedMs = harness.nowMs;
   for (let attempt = 1; attempt <= 2; attempt += 1) {
-    bench.answer({ outcome: "error", reason: "no such outlet" });
-    bench.power("on");
-    if (attempt === 1) bench.tick();
+    harness.answer({ outcome: "error", reason: "no such outlet" });
+    harness.power("on");
+    if (attempt === 1) harness.tick();
   }
-  assert.equal(bench.calls.at(-1)?.call.device.id, "b");
-  assert.ok(bench.nowMs - startedMs <= POLL_FIRST_MS);
-  assert.deepEqual(bench.outcomes, []);
+  assert.equal(harness.calls.at(-1)?.call.device.id, "b");
+  assert.ok(harness.nowMs - startedMs <= POLL_FIRST_MS);
+  assert.deepEqual(harness.outcomes, []);
 });
 
 test("a device that lies never confirms; the next one is tried, and without one the fence fails", () => {
-  const bench = new Bench(cib(device("a") + device("b")));
-  bench.fence();
-  for (let i = 0; i < 1000 && bench.outcomes.length === 0; i++) {
-    const call = bench.calls.at(-1)?.call;
-    const before = bench.calls.length;
-    if (call?.verb === "setPower") bench.done();
-    else bench.power("on");
-    if (bench.outcomes.length === 0 && bench.calls.length === before) bench.tick();
+  const harness = new Harness(cib(device("a") + device("b")));
+  harness.fence();
+  for (let i = 0; i < 1000 && harness.outcomes.length === 0; i++) {
+    const call = harness.calls.at(-1)?.call;
+    const before = harness.calls.length;
+    if (call?.verb === "setPower") harness.done();
+    else harness.power("on");
+    if (harness.outcomes.length === 0 && harness.calls.length === before) harness.tick();
   }
-  assert.equal(bench.outcomes[0]?.ok, false);
-  assert.match(bench.outcomes[0]?.record.text ?? "", /b: the power is still read as on/);
-  assert(bench.log.includes("n1 b setPower off n3"));
-  assert(bench.nowMs >= 1000 + 2 * 59_000, "both devices had their time");
+  assert.equal(harness.outcomes[0]?.ok, false);
+  assert.match(harness.outcomes[0]?.record.text ?? "", /b: the power is still read as on/);
+  assert(harness.log.includes("n1 b setPower off n3"));
+  assert(harness.nowMs >= 1000 + 2 * 59_000, "both devices had their time");
 });
 
 test("a device that hangs has the whole timeout, is aborted then, and is not read afterwards", () => {
-  const bench = new Bench(cib(device("power")));
-  bench.fence();
-  assert.equal(bench.calls[0]?.call.timeoutMs, 60_000);
-  bench.tickTo(60_999);
-  assert.deepEqual(bench.aborted, []);
-  bench.tickTo(61_000);
-  assert.equal(bench.aborted.length, 1);
-  assert.deepEqual(bench.log, ["n1 power setPower off n3"]);
-  assert.equal(bench.outcomes[0]?.ok, false);
+  const harness = new Harness(cib(device("power")));
+  harness.fence();
+  assert.equal(harness.calls[0]?.call.timeoutMs, 60_000);
+  harness.tickTo(60_999);
+  assert.deepEqual(harness.aborted, []);
+  harness.tickTo(61_000);
+  assert.equal(harness.aborted.length, 1);
+  assert.deepEqual(harness.log, ["n1 power setPower off n3"]);
+  assert.equal(harness.outcomes[0]?.ok, false);
 });
 
 test("levels in their order; all devices of a level are switched off before any is switched on", () => {
   const topology = `<fencing-topology><fencing-level id="l2" target="n3" index="2" devices="b,c"/><fencing-level id="l1" target="n3" index="1" devices="a"/></fencing-topology>`;
-  const bench = new Bench(cib(device("a", { pcmk_reboot_retries: "1" }) + device("b") + device("c"), topology));
-  bench.fence("reboot");
-  for (let i = 0; i < 100 && !bench.log.includes("n1 b setPower off n3"); i++) {
-    bench.answer({ outcome: "error", reason: "no route" });
-    if (bench.fencer.deadlineMs() !== undefined && !bench.log.includes("n1 b setPower off n3")) bench.tick();
+  const harness = new Harness(cib(device("a", { pcmk_reboot_retries: "1" }) + device("b") + device("c"), topology));
+  harness.fence("reboot");
+  for (let i = 0; i < 100 && !harness.log.includes("n1 b setPower off n3"); i++) {
+    harness.answer({ outcome: "error", reason: "no route" });
+    if (harness.fencer.deadlineMs() !== undefined && !harness.log.includes("n1 b setPower off n3")) harness.tick();
   }
-  const from = bench.calls.length - 1;
-  bench.done();
-  bench.power("off");
-  bench.done();
-  assert.equal(bench.outcomes.length, 0, "half a level is no fence");
-  bench.power("off");
-  assert.equal(bench.outcomes[0]?.ok, true);
-  assert.equal(bench.outcomes[0]?.record.device, "b,c");
-  bench.done();
-  bench.power("on");
-  bench.done();
-  bench.power("on");
+  const from = harness.calls.length - 1;
+  harness.done();
+  harness.power("off");
+  harness.done();
+  assert.equal(harness.outcomes.length, 0, "half a level is no fence");
+  harness.power("off");
+  assert.equal(harness.outcomes[0]?.ok, true);
+  assert.equal(harness.outcomes[0]?.record.device, "b,c");
+  harness.done();
+  harness.power("on");
+  harness.done();
+  harness.power("on");
   assert.deepEqual(
-    bench.log.slice(from).filter((line) => line.includes("setPower")),
+    harness.log.slice(from).filter((line) => line.includes("setPower")),
     ["n1 b setPower off n3", "n1 c setPower off n3", "n1 b setPower on n3", "n1 c setPower on n3"],
   );
 });
 
 test("the progress of a fence and its earlier failures are reported", () => {
-  const bench = new Bench(cib(device("a", { pcmk_off_retries: "1", pcmk_delay_base: "5s" }) + device("b")));
-  bench.fence();
-  assert.deepEqual(bench.under, ["fencing of n3 by a (begins in 5 s)"]);
-  bench.tick();
-  assert.deepEqual(bench.under, ["fencing of n3 by a (try 1 of 1, 60 s left)"]);
-  bench.answer({ outcome: "error", reason: "no route" });
-  bench.answer({ outcome: "error", reason: "no route" });
-  assert.deepEqual(bench.under, ["fencing of n3 by b (try 1 of 2, 60 s left)"]);
-  bench.done();
-  bench.power("off");
-  assert.equal(bench.outcomes[0]?.record.text, "it is lost. Before that failed a: no route");
+  const harness = new Harness(cib(device("a", { pcmk_off_retries: "1", pcmk_delay_base: "5s" }) + device("b")));
+  harness.fence();
+  assert.deepEqual(harness.under, ["fencing of n3 by a (begins in 5 s)"]);
+  harness.tick();
+  assert.deepEqual(harness.under, ["fencing of n3 by a (try 1 of 1, 60 s left)"]);
+  harness.answer({ outcome: "error", reason: "no route" });
+  harness.answer({ outcome: "error", reason: "no route" });
+  assert.deepEqual(harness.under, ["fencing of n3 by b (try 1 of 2, 60 s left)"]);
+  harness.done();
+  harness.power("off");
+  assert.equal(harness.outcomes[0]?.record.text, "it is lost. Before that failed a: no route");
 });
 
 test("by default a third-party agent switches one node at a time, and our own devices all at once", () => {
   const started = (type: string, settings = {}) => {
-    const bench = new Bench(cib(device("power", settings, type)));
-    for (const target of ["n3", "n2"]) bench.fence("off", { target });
-    return bench;
+    const harness = new Harness(cib(device("power", settings, type)));
+    for (const target of ["n3", "n2"]) harness.fence("off", { target });
+    return harness;
   };
   const waiting = started("fence_apc");
   assert.deepEqual(waiting.log, ["n1 power setPower off n3"]);
@@ -240,42 +240,42 @@ test("by default a third-party agent switches one node at a time, and our own de
 });
 
 test("a second request joins the fence, and off overrides reboot", () => {
-  const bench = new Bench(cib(device("power")));
-  bench.fence("reboot");
-  bench.fence("off");
-  assert.equal(bench.calls.length, 1);
-  bench.done();
-  bench.power("off");
-  assert.equal(bench.outcomes.length, 1);
-  assert.equal(bench.under.length, 0, "it stays off");
+  const harness = new Harness(cib(device("power")));
+  harness.fence("reboot");
+  harness.fence("off");
+  assert.equal(harness.calls.length, 1);
+  harness.done();
+  harness.power("off");
+  assert.equal(harness.outcomes.length, 1);
+  assert.equal(harness.under.length, 0, "it stays off");
 });
 
 test("pcmk_host_list, pcmk_host_map and pcmk_reboot_action", () => {
   const other = device("a", { pcmk_host_list: "n1 n2" });
   const mapped = device("b", { pcmk_host_map: "n3:port7;n2:port8", pcmk_reboot_action: "off", address: "1.2.3.4" });
-  const bench = new Bench(cib(other + mapped));
-  bench.fence("reboot");
-  assert.deepEqual(bench.log, ["n1 b setPower off port7"]);
-  assert.deepEqual(bench.calls[0]?.call.device.parameters, { address: "1.2.3.4" });
-  bench.done();
-  bench.power("off");
-  assert.equal(bench.under.length, 0);
+  const harness = new Harness(cib(other + mapped));
+  harness.fence("reboot");
+  assert.deepEqual(harness.log, ["n1 b setPower off port7"]);
+  assert.deepEqual(harness.calls[0]?.call.device.parameters, { address: "1.2.3.4" });
+  harness.done();
+  harness.power("off");
+  assert.equal(harness.under.length, 0);
 });
 
 test("a script gets its pcmk_ parameters as well", () => {
-  const bench = new Bench(cib(device("a", { pcmk_host_list: "n3" }, "fence_apc")));
-  bench.fence();
-  assert.deepEqual(bench.calls[0]?.call.device.parameters, { pcmk_host_list: "n3" });
+  const harness = new Harness(cib(device("a", { pcmk_host_list: "n3" }, "fence_apc")));
+  harness.fence();
+  assert.deepEqual(harness.calls[0]?.call.device.parameters, { pcmk_host_list: "n3" });
 });
 
 test("delays: the device's base delay, its random delay, and the requested one", () => {
-  const bench = new Bench(cib(device("power", { pcmk_delay_base: "2s", pcmk_delay_max: "4s" })), 0.5);
-  bench.fence("off", { delayMs: 1000 });
-  assert.equal(bench.calls.length, 0);
-  assert.equal(bench.fencer.deadlineMs(), 1000 + 1000 + 3000);
-  bench.tick();
-  assert.equal(bench.calls.length, 1);
-  const perNode = new Bench(cib(device("power", { pcmk_delay_base: "n1:5s;n3:1s" })));
+  const harness = new Harness(cib(device("power", { pcmk_delay_base: "2s", pcmk_delay_max: "4s" })), 0.5);
+  harness.fence("off", { delayMs: 1000 });
+  assert.equal(harness.calls.length, 0);
+  assert.equal(harness.fencer.deadlineMs(), 1000 + 1000 + 3000);
+  harness.tick();
+  assert.equal(harness.calls.length, 1);
+  const perNode = new Harness(cib(device("power", { pcmk_delay_base: "n1:5s;n3:1s" })));
   perNode.fence();
   assert.equal(perNode.fencer.deadlineMs(), 2000);
 });
@@ -284,10 +284,10 @@ const DUEL = { duelWaits: () => ({ firstMs: 1_000, secondMs: 6_000 }) };
 
 test("of two nodes that can both go on alone, the one with the higher id waits longer, if no delay is configured", () => {
   const duel = (self: number, target: string, settings = {}, more = {}) => {
-    const bench = new Bench(cib(device("power", settings) + device("spare")), 0.5, { self, ...DUEL });
-    bench.members(self);
-    bench.give({ type: "fence", target, action: "off", timeoutMs: 60_000, delayMs: 0, why: "it is lost", ...more });
-    return bench.calls.length === 1 ? 0 : (bench.fencer.deadlineMs() ?? 0) - bench.nowMs;
+    const harness = new Harness(cib(device("power", settings) + device("spare")), 0.5, { self, ...DUEL });
+    harness.members(self);
+    harness.give({ type: "fence", target, action: "off", timeoutMs: 60_000, delayMs: 0, why: "it is lost", ...more });
+    return harness.calls.length === 1 ? 0 : (harness.fencer.deadlineMs() ?? 0) - harness.nowMs;
   };
   assert.equal(duel(1, "n2"), 1_000);
   assert.equal(duel(2, "n1"), 6_000);
@@ -299,33 +299,33 @@ test("of two nodes that can both go on alone, the one with the higher id waits l
 });
 
 test("a node that returns before any switching is left alone; the device configured at that time is used", () => {
-  const bench = new Bench(cib(device("power")), 0.5, DUEL);
-  bench.fence();
-  assert.equal(bench.calls.length, 0);
+  const harness = new Harness(cib(device("power")), 0.5, DUEL);
+  harness.fence();
+  assert.equal(harness.calls.length, 0);
   const members = [1, 2, 3].map((id) => ({ id, incarnation: 1 }));
-  const effects = bench.fencer.step({ type: "members", members }, 1_500);
+  const effects = harness.fencer.step({ type: "members", members }, 1_500);
   assert.ok(effects.some((effect) => effect.type === "fence-dropped" && effect.target === "n3"));
-  assert.equal(bench.fencer.deadlineMs(), undefined);
-  bench.members(1, 2);
-  bench.fence();
-  bench.give({ type: "cib", cib: parseXml(cib(device("other"))) });
-  bench.tick();
-  assert.deepEqual(bench.log, ["n1 other setPower off n3"]);
+  assert.equal(harness.fencer.deadlineMs(), undefined);
+  harness.members(1, 2);
+  harness.fence();
+  harness.give({ type: "cib", cib: parseXml(cib(device("other"))) });
+  harness.tick();
+  assert.deepEqual(harness.log, ["n1 other setPower off n3"]);
 });
 
 test("a node that is being switched on does not keep another one from being switched off, nor does it count as off", () => {
-  const bench = new Bench(cib(device("power", {}, "fence_apc")));
-  bench.fence("reboot");
-  bench.done();
-  bench.power("off");
-  assert.equal(bench.log.at(-1), "n1 power setPower on n3");
-  bench.fence("off", { target: "n2" });
-  assert.equal(bench.log.at(-1), "n1 power setPower off n2");
-  assert.equal(bench.aborted.length, 1);
-  bench.done();
-  bench.power("off");
-  assert.equal(bench.log.at(-1), "n1 power setPower on n3", "then it goes on");
-  const joined = new Bench(cib(device("power")));
+  const harness = new Harness(cib(device("power", {}, "fence_apc")));
+  harness.fence("reboot");
+  harness.done();
+  harness.power("off");
+  assert.equal(harness.log.at(-1), "n1 power setPower on n3");
+  harness.fence("off", { target: "n2" });
+  assert.equal(harness.log.at(-1), "n1 power setPower off n2");
+  assert.equal(harness.aborted.length, 1);
+  harness.done();
+  harness.power("off");
+  assert.equal(harness.log.at(-1), "n1 power setPower on n3", "then it goes on");
+  const joined = new Harness(cib(device("power")));
   joined.fence("on");
   joined.fence("off");
   joined.done();
@@ -341,106 +341,115 @@ test("a node that is being switched on does not keep another one from being swit
 
 test("the target never switches itself; a banned node delegates the call; if the delegate is lost the attempt fails", () => {
   const ban = `<constraints><rsc_location id="l" rsc="power" node="n1" score="-INFINITY"/></constraints>`;
-  const bench = new Bench(cib(device("power"), ban));
-  bench.fence();
-  assert.deepEqual(bench.log, ["n2 power setPower off n3"]);
-  bench.members(1);
-  for (let i = 0; i < 10 && bench.outcomes.length === 0; i++) bench.tick();
-  assert.equal(bench.outcomes[0]?.ok, false);
-  assert.match(bench.outcomes[0]?.record.text ?? "", /no node that is here may use power/);
-  const self = new Bench(cib(device("power")));
+  const harness = new Harness(cib(device("power"), ban));
+  harness.fence();
+  assert.deepEqual(harness.log, ["n2 power setPower off n3"]);
+  harness.members(1);
+  for (let i = 0; i < 10 && harness.outcomes.length === 0; i++) harness.tick();
+  assert.equal(harness.outcomes[0]?.ok, false);
+  assert.match(harness.outcomes[0]?.record.text ?? "", /no node that is here may use power/);
+  const self = new Harness(cib(device("power")));
   self.fence("off", { target: "n1" });
   assert.deepEqual(self.log, ["n2 power setPower off n1"]);
 });
 
 test("the next attempt does not wait for a delegate that has restarted", () => {
   const ban = `<constraints><rsc_location id="l" rsc="power" node="n1" score="-INFINITY"/></constraints>`;
-  const bench = new Bench(cib(device("power"), ban));
-  bench.fence();
-  const first = bench.calls.at(-1);
-  bench.give({
+  const harness = new Harness(cib(device("power"), ban));
+  harness.fence();
+  const first = harness.calls.at(-1);
+  harness.give({
     type: "members",
     members: [
       { id: 1, incarnation: 1 },
       { id: 2, incarnation: 2 },
     ],
   });
-  bench.tick();
-  assert.ok(bench.nowMs < 2_000, `the next try is made after ${bench.nowMs} ms`);
-  assert.deepEqual(bench.log, ["n2 power setPower off n3", "n2 power setPower off n3"]);
-  assert.notEqual(bench.calls.at(-1)?.call.id, first?.call.id);
+  harness.tick();
+  assert.ok(harness.nowMs < 2_000, `the next try is made after ${harness.nowMs} ms`);
+  assert.deepEqual(harness.log, ["n2 power setPower off n3", "n2 power setPower off n3"]);
+  assert.notEqual(harness.calls.at(-1)?.call.id, first?.call.id);
 });
 
 test("the coordinator never believes an off of itself, since it would not be running", () => {
-  const bench = new Bench(cib(device("power")));
-  bench.fence("off", { target: "n1" });
-  bench.done();
-  bench.power("off");
-  assert.equal(bench.outcomes[0]?.ok, false);
-  assert.match(bench.outcomes[0]?.record.text ?? "", /power said that n1 is off, but n1 was still sending heartbeats/);
+  const harness = new Harness(cib(device("power")));
+  harness.fence("off", { target: "n1" });
+  harness.done();
+  harness.power("off");
+  assert.equal(harness.outcomes[0]?.ok, false);
+  assert.match(
+    harness.outcomes[0]?.record.text ?? "",
+    /power said that n1 is off, but n1 was still sending heartbeats/,
+  );
 });
 
 test("off also covers an incarnation that joined while the device was slow, if it is silent; otherwise it started afterwards", () => {
-  for (const heard of [false, true]) {
-    const bench = new Bench(cib(device("power")));
-    bench.members(1, 2, 3);
-    bench.fence();
+  for (const reachable of [false, true]) {
+    const harness = new Harness(cib(device("power")));
+    harness.members(1, 2, 3);
+    harness.fence();
     const members = [1, 2, 3].map((id) => ({ id, incarnation: id === 3 ? 2 : 1 }));
-    bench.give({ type: "members", members });
-    bench.done();
-    bench.power("off");
-    assert.equal(bench.outcomes.length, 0, "it may still be heard");
-    bench.give({ type: "watched", node: 3, incarnation: 2, heard });
-    assert.equal(bench.outcomes[0]?.ok, true);
-    assert.equal(bench.outcomes[0]?.life, heard ? 1 : 2);
+    harness.give({ type: "members", members });
+    harness.done();
+    harness.power("off");
+    assert.equal(harness.outcomes.length, 0, "it may still be heard");
+    harness.give({ type: "watched", node: 3, incarnation: 2, heard: reachable });
+    assert.equal(harness.outcomes[0]?.ok, true);
+    assert.equal(harness.outcomes[0]?.life, reachable ? 1 : 2);
   }
 });
 
 test("an answer counts only from the node that was asked", () => {
-  const bench = new Bench(cib(device("power")));
-  bench.fence();
-  bench.done();
-  const id = bench.calls.at(-1)?.call.id ?? 0;
-  bench.give({ type: "plugin-outcome", kind: "fence-device", by: 2, id, outcome: { outcome: "power", power: "off" } });
-  assert.equal(bench.outcomes.length, 0);
-  bench.power("off");
-  assert.equal(bench.outcomes[0]?.ok, true);
+  const harness = new Harness(cib(device("power")));
+  harness.fence();
+  harness.done();
+  const id = harness.calls.at(-1)?.call.id ?? 0;
+  harness.give({
+    type: "plugin-outcome",
+    kind: "fence-device",
+    by: 2,
+    id,
+    outcome: { outcome: "power", power: "off" },
+  });
+  assert.equal(harness.outcomes.length, 0);
+  harness.power("off");
+  assert.equal(harness.outcomes[0]?.ok, true);
 });
 
 test("without a device the fence fails with a message", () => {
-  const bench = new Bench(cib(""));
-  bench.fence();
-  assert.equal(bench.outcomes[0]?.ok, false);
-  assert.match(bench.outcomes[0]?.record.text ?? "", /no fence device is configured for n3/);
+  const harness = new Harness(cib(""));
+  harness.fence();
+  assert.equal(harness.outcomes[0]?.ok, false);
+  assert.match(harness.outcomes[0]?.record.text ?? "", /no fence device is configured for n3/);
 });
 
 test("on is read as on", () => {
-  const bench = new Bench(cib(device("power")));
-  bench.fence("on");
-  bench.done();
-  bench.power("on");
-  assert.deepEqual(bench.log, ["n1 power setPower on n3", "n1 power power n3"]);
-  assert.equal(bench.outcomes[0]?.ok, true);
+  const harness = new Harness(cib(device("power")));
+  harness.fence("on");
+  harness.done();
+  harness.power("on");
+  assert.deepEqual(harness.log, ["n1 power setPower on n3", "n1 power power n3"]);
+  assert.equal(harness.outcomes[0]?.ok, true);
 });
 
 test("fences of another coordinator are recorded once, in chronological order", () => {
-  const bench = new Bench(cib(device("a")));
+  const harness = new Harness(cib(device("a")));
   const record = (target: string, epochMs: number) => ({
     target,
     action: "off" as const,
     state: "done" as const,
     epochMs,
   });
-  bench.give({ type: "fence-records", records: [record("n3", 20), record("n2", 10)] });
-  bench.give({ type: "fence-records", records: [record("n3", 20)] });
+  harness.give({ type: "fence-records", records: [record("n3", 20), record("n2", 10)] });
+  harness.give({ type: "fence-records", records: [record("n3", 20)] });
   assert.deepEqual(
-    bench.fencer.history.map(({ target }) => target),
+    harness.fencer.history.map(({ target }) => target),
     ["n2", "n3"],
   );
 });
 
 test("the history is bounded", () => {
-  const bench = new Bench(cib(""));
-  for (let i = 0; i < MAX_FENCE_HISTORY + 10; i++) bench.fence();
-  assert.equal(bench.fencer.history.length, MAX_FENCE_HISTORY);
+  const harness = new Harness(cib(""));
+  for (let i = 0; i < MAX_FENCE_HISTORY + 10; i++) harness.fence();
+  assert.equal(harness.fencer.history.length, MAX_FENCE_HISTORY);
 });

@@ -109,15 +109,15 @@ export class Rig {
   }
 
   #call({ node: by, call }: Effect<"plugin-call">): void {
-    const told = this.instead(call);
-    if (told === "hang") return;
+    const overridden = this.instead(call);
+    if (overridden === "hang") return;
     const act = () =>
       this.give({
         type: "plugin-outcome",
         kind: "fence-device",
         by,
         id: call.id,
-        outcome: told ?? this.#perform(call),
+        outcome: overridden ?? this.#perform(call),
       });
     this.#due.push({ atMs: this.nowMs + this.callMs(call), id: call.id, act });
   }

@@ -17,7 +17,7 @@ function cutting(id: string, map = ""): string {
 const POWER = `<primitive id="power" class="stonith" type="fence_apc"/>`;
 
 /** A fencer on n1; n1 to n3 are members in their first incarnation. */
-class Bench {
+class Harness {
   nowMs = 1_000;
   readonly effects: FencerEffect[] = [];
   readonly fencer: Fencer;
@@ -63,109 +63,109 @@ const OFF = { outcome: "power", power: "off" } as const;
 const ON = { outcome: "power", power: "on" } as const;
 
 test("a node unfences itself through all storage devices, and through no power switch", () => {
-  const bench = new Bench(cutting("disk1") + POWER + cutting("disk2"));
-  bench.fence("n3", "on");
-  bench.answer(DONE, ON);
-  assert.equal(bench.all("fence-outcome").length, 0, "one of two is not enough");
-  bench.answer(DONE, ON);
+  const harness = new Harness(cutting("disk1") + POWER + cutting("disk2"));
+  harness.fence("n3", "on");
+  harness.answer(DONE, ON);
+  assert.equal(harness.all("fence-outcome").length, 0, "one of two is not enough");
+  harness.answer(DONE, ON);
   const calls = ["setPower on", "power "].map((words) => (id: string) => `n3 ${id} ${words} n3`);
   assert.deepEqual(
-    bench.log,
+    harness.log,
     ["disk1", "disk2"].flatMap((id) => calls.map((call) => call(id))),
   );
-  assert.equal(bench.all("fence-outcome")[0]?.ok, true);
-  assert.equal(bench.all("plugin-call")[0]?.call.device.parameters["provides"], "unfencing");
+  assert.equal(harness.all("fence-outcome")[0]?.ok, true);
+  assert.equal(harness.all("plugin-call")[0]?.call.device.parameters["provides"], "unfencing");
 });
 
 test("nodes unfence themselves concurrently, although one agent fences one node at a time", () => {
-  const bench = new Bench(cutting("disk"));
-  for (const target of ["n1", "n2", "n3"]) bench.fence(target, "on");
-  assert.deepEqual(bench.log, ["n1 disk setPower on n1", "n2 disk setPower on n2", "n3 disk setPower on n3"]);
+  const harness = new Harness(cutting("disk"));
+  for (const target of ["n1", "n2", "n3"]) harness.fence(target, "on");
+  assert.deepEqual(harness.log, ["n1 disk setPower on n1", "n2 disk setPower on n2", "n3 disk setPower on n3"]);
 });
 
 test("a node that is away is switched on with its power", () => {
-  const bench = new Bench(cutting("disk") + POWER);
-  bench.give({ type: "members", members: [{ id: 1, incarnation: 1 }] });
-  bench.fence("n3", "on");
-  assert.deepEqual(bench.log, ["n1 power setPower on n3"]);
+  const harness = new Harness(cutting("disk") + POWER);
+  harness.give({ type: "members", members: [{ id: 1, incarnation: 1 }] });
+  harness.fence("n3", "on");
+  assert.deepEqual(harness.log, ["n1 power setPower on n3"]);
 });
 
 test("not off: the agent reports success, but the node still has access", () => {
-  const bench = new Bench(cutting("disk"));
-  bench.fence("n3");
-  bench.answer(DONE, ON);
-  assert.deepEqual(bench.all("fence-outcome"), []);
+  const harness = new Harness(cutting("disk"));
+  harness.fence("n3");
+  harness.answer(DONE, ON);
+  assert.deepEqual(harness.all("fence-outcome"), []);
 });
 
 test("not off: a node that is cut off but reachable is told to exit, and counts as off once it is silent", () => {
-  const bench = new Bench(cutting("disk"));
-  bench.fence("n3", "reboot");
-  bench.answer(DONE, OFF);
+  const harness = new Harness(cutting("disk"));
+  harness.fence("n3", "reboot");
+  harness.answer(DONE, OFF);
   for (let count = 0; count < 3; count += 1) {
-    bench.give({ type: "watched", node: 3, incarnation: 1, heard: true });
-    bench.nowMs += 1_600;
+    harness.give({ type: "watched", node: 3, incarnation: 1, heard: true });
+    harness.nowMs += 1_600;
   }
-  assert.deepEqual(bench.all("fence-outcome"), []);
+  assert.deepEqual(harness.all("fence-outcome"), []);
   assert.deepEqual(
-    bench.all("still-alive").map(({ node, isStaying }) => [node, isStaying]),
+    harness.all("still-alive").map(({ node, isStaying }) => [node, isStaying]),
     [[3, false]],
   );
-  assert.equal(bench.all("watch").length, 4, "it is listened to all the time");
-  bench.give({ type: "watched", node: 3, incarnation: 1, heard: false });
-  assert.equal(bench.all("fence-outcome")[0]?.ok, true);
-  assert.deepEqual(bench.log, ["n1 disk setPower off n3", "n1 disk power  n3"], "nobody lets it in again");
+  assert.equal(harness.all("watch").length, 4, "it is listened to all the time");
+  harness.give({ type: "watched", node: 3, incarnation: 1, heard: false });
+  assert.equal(harness.all("fence-outcome")[0]?.ok, true);
+  assert.deepEqual(harness.log, ["n1 disk setPower off n3", "n1 disk power  n3"], "nobody lets it in again");
 });
 
 test("not off: the node does not exit; the next device is used, and the first is not blamed for lying", () => {
-  const bench = new Bench(cutting("disk") + cutting("other"));
-  bench.fence("n3");
-  bench.answer(DONE, OFF);
-  bench.give({ type: "watched", node: 3, incarnation: 1, heard: true });
-  bench.nowMs += SURVIVOR_MS;
-  bench.give({ type: "watched", node: 3, incarnation: 1, heard: true });
-  assert.equal(bench.log.at(-1), "n1 other setPower off n3");
-  assert.deepEqual(bench.all("fence-outcome"), []);
-  assert.deepEqual(bench.fencer.trust.problems, []);
+  const harness = new Harness(cutting("disk") + cutting("other"));
+  harness.fence("n3");
+  harness.answer(DONE, OFF);
+  harness.give({ type: "watched", node: 3, incarnation: 1, heard: true });
+  harness.nowMs += SURVIVOR_MS;
+  harness.give({ type: "watched", node: 3, incarnation: 1, heard: true });
+  assert.equal(harness.log.at(-1), "n1 other setPower off n3");
+  assert.deepEqual(harness.all("fence-outcome"), []);
+  assert.deepEqual(harness.fencer.trust.problems, []);
 });
 
 test("not off: the coordinator itself is cut off; it exits, and the next one fences it", () => {
-  const bench = new Bench(cutting("disk"));
-  bench.fence("n1");
-  bench.answer(DONE, OFF);
-  assert.deepEqual(bench.log, ["n2 disk setPower off n1", "n2 disk power  n1"]);
-  assert.equal(bench.all("still-alive")[0]?.node, 1);
-  assert.deepEqual([...bench.all("fence-outcome"), ...bench.all("watch")], []);
+  const harness = new Harness(cutting("disk"));
+  harness.fence("n1");
+  harness.answer(DONE, OFF);
+  assert.deepEqual(harness.log, ["n2 disk setPower off n1", "n2 disk power  n1"]);
+  assert.equal(harness.all("still-alive")[0]?.node, 1);
+  assert.deepEqual([...harness.all("fence-outcome"), ...harness.all("watch")], []);
 });
 
 test("not off: the power switch of the same level has not switched", () => {
   const level = `<fencing-topology><fencing-level id="l" target="n3" index="1" devices="disk,power"/></fencing-topology>`;
-  const bench = new Bench(cutting("disk") + POWER, level);
-  bench.fence("n3", "reboot");
-  bench.answer(DONE, OFF, DONE, ON);
-  assert.deepEqual([...bench.all("fence-outcome"), ...bench.all("watch")], []);
-  bench.nowMs += 1_000;
-  bench.give({ type: "tick" });
-  bench.answer(OFF);
-  bench.give({ type: "watched", node: 3, incarnation: 1, heard: false });
-  assert.equal(bench.all("fence-outcome")[0]?.ok, true);
-  assert.equal(bench.log.at(-1), "n1 power setPower on n3", "only its power is switched on again");
+  const harness = new Harness(cutting("disk") + POWER, level);
+  harness.fence("n3", "reboot");
+  harness.answer(DONE, OFF, DONE, ON);
+  assert.deepEqual([...harness.all("fence-outcome"), ...harness.all("watch")], []);
+  harness.nowMs += 1_000;
+  harness.give({ type: "tick" });
+  harness.answer(OFF);
+  harness.give({ type: "watched", node: 3, incarnation: 1, heard: false });
+  assert.equal(harness.all("fence-outcome")[0]?.ok, true);
+  assert.equal(harness.log.at(-1), "n1 power setPower on n3", "only its power is switched on again");
 });
 
 test("not off: the report comes from a node that the device does not cover, which could not detect storage that lost its keys", () => {
-  const bench = new Bench(cutting("disk", "n2:2;n3:3"));
-  bench.fence("n3");
-  assert.deepEqual(bench.log, ["n2 disk setPower off 3"]);
+  const harness = new Harness(cutting("disk", "n2:2;n3:3"));
+  harness.fence("n3");
+  assert.deepEqual(harness.log, ["n2 disk setPower off 3"]);
 });
 
 test("no node is unfenced outside a primary view, and pending unfencing ends with that view", () => {
-  const bench = new Bench(cutting("disk"));
-  bench.fence("n1", "on");
-  bench.give({ type: "established", coordinator: 1, primary: false });
-  bench.fence("n1", "on");
-  const happened = bench.effects.flatMap((effect) => {
+  const harness = new Harness(cutting("disk"));
+  harness.fence("n1", "on");
+  harness.give({ type: "established", coordinator: 1, primary: false });
+  harness.fence("n1", "on");
+  const happened = harness.effects.flatMap((effect) => {
     if (effect.type === "fence-outcome") return [effect.record.state];
     return effect.type === "plugin-call" || effect.type === "plugin-abort" ? [effect.type] : [];
   });
   assert.deepEqual(happened, ["plugin-call", "plugin-abort", "failed", "failed"]);
-  assert.equal(bench.fencer.deadlineMs(), undefined);
+  assert.equal(harness.fencer.deadlineMs(), undefined);
 });

@@ -35,7 +35,7 @@ const WITH_DISK = `<primitive id="wd" class="stonith" type="systole:watchdog"><i
 
 const property = (name: string, value: string) => `<nvpair id="${name}" name="${name}" value="${value}"/>`;
 
-function standing(number: number, ids: readonly number[], more: Partial<QuorumState> = {}): QuorumState {
+function quorumState(number: number, ids: readonly number[], more: Partial<QuorumState> = {}): QuorumState {
   const members = ids.map((id) => ({ id, incarnation: 1, featureLevel: 2, primaryNumber: 1, seniority: 1 }));
   const quorate = ids.length > 1;
   const counted = { votes: ids.length, expectedVotes: 3, reason: "", missing: [], primaryNumber: number };
@@ -53,7 +53,7 @@ const QUORUM: QuorumConfig = {
 };
 
 /** The watchdogs as node 1 sees them. */
-class Bench {
+class Harness {
   nowMs = 1_000;
   readonly outcomes: DeviceOutcome[] = [];
   readonly resets: number[] = [];
@@ -108,42 +108,42 @@ class Bench {
 const VERSION = { adminEpoch: 0, epoch: 1, numUpdates: 0 };
 
 test("A node promises only with an armed watchdog and a lease; from then on nothing starts without them", () => {
-  const bench = new Bench();
-  bench.give({ type: "standing", standing: standing(1, [1, 2, 3]) });
-  assert.equal(bench.order?.terms?.idle, true);
-  bench.answer(false);
-  assert.deepEqual(bench.changes, []);
-  assert.equal(bench.watchdogs.gate(true), true);
-  bench.answer(true);
-  assert.deepEqual(bench.changes, [`${TOTAL_MS}`]);
-  assert.equal(bench.order?.terms?.idle, false);
-  bench.give({ type: "cib", cib: parseXml(cib({ promised: [1] })) });
-  assert.equal(bench.watchdogs.gate(true), true);
-  bench.answer(false);
-  assert.equal(bench.watchdogs.gate(true), undefined);
-  assert.equal(bench.order?.terms?.idle, false);
+  const harness = new Harness();
+  harness.give({ type: "standing", standing: quorumState(1, [1, 2, 3]) });
+  assert.equal(harness.order?.terms?.idle, true);
+  harness.answer(false);
+  assert.deepEqual(harness.changes, []);
+  assert.equal(harness.watchdogs.gate(true), true);
+  harness.answer(true);
+  assert.deepEqual(harness.changes, [`${TOTAL_MS}`]);
+  assert.equal(harness.order?.terms?.idle, false);
+  harness.give({ type: "cib", cib: parseXml(cib({ promised: [1] })) });
+  assert.equal(harness.watchdogs.gate(true), true);
+  harness.answer(false);
+  assert.equal(harness.watchdogs.gate(true), undefined);
+  assert.equal(harness.order?.terms?.idle, false);
 });
 
 test("Without quorum a node that has promised counts as idle only once nothing runs on it", () => {
-  const bench = new Bench(cib({ promised: [1] }));
-  bench.give({ type: "quiet", isQuiet: false });
-  bench.give({ type: "standing", standing: standing(1, [1, 2, 3]) });
-  bench.answer(true);
-  bench.give({ type: "standing", standing: standing(2, [1]) });
-  assert.deepEqual([bench.order?.terms?.idle, bench.order?.terms?.view], [false, undefined]);
-  bench.give({ type: "quiet", isQuiet: true });
-  assert.equal(bench.order?.terms?.idle, true);
+  const harness = new Harness(cib({ promised: [1] }));
+  harness.give({ type: "quiet", isQuiet: false });
+  harness.give({ type: "standing", standing: quorumState(1, [1, 2, 3]) });
+  harness.answer(true);
+  harness.give({ type: "standing", standing: quorumState(2, [1]) });
+  assert.deepEqual([harness.order?.terms?.idle, harness.order?.terms?.view], [false, undefined]);
+  harness.give({ type: "quiet", isQuiet: true });
+  assert.equal(harness.order?.terms?.idle, true);
 });
 
 test("A promise that cannot be kept is taken back, and nothing starts before", () => {
-  const bench = new Bench(cib({ promised: [1] }));
-  bench.give({ type: "watchdog-device", device: { problem: "This machine has no /dev/watchdog." } });
-  assert.equal(bench.watchdogs.gate(true), undefined);
-  bench.give({ type: "standing", standing: standing(1, [1, 2, 3]) });
-  assert.deepEqual(bench.changes, ["delete"]);
-  bench.give({ type: "cib", cib: parseXml(cib()) });
-  assert.equal(bench.watchdogs.gate(true), true);
-  assert.match(bench.watchdogs.problems.join(), /n1 cannot be fenced by its watchdog\. This machine has no/);
+  const harness = new Harness(cib({ promised: [1] }));
+  harness.give({ type: "watchdog-device", device: { problem: "This machine has no /dev/watchdog." } });
+  assert.equal(harness.watchdogs.gate(true), undefined);
+  harness.give({ type: "standing", standing: quorumState(1, [1, 2, 3]) });
+  assert.deepEqual(harness.changes, ["delete"]);
+  harness.give({ type: "cib", cib: parseXml(cib()) });
+  assert.equal(harness.watchdogs.gate(true), true);
+  assert.match(harness.watchdogs.problems.join(), /n1 cannot be fenced by its watchdog\. This machine has no/);
 });
 
 test("Conditions that forbid the use of watchdogs", () => {
@@ -154,130 +154,130 @@ test("Conditions that forbid the use of watchdogs", () => {
     [cib({ options: property("stonith-watchdog-timeout", "5s") }), {}, /must be \d+ s or more/],
   ];
   for (const [xml, quorum, words] of cases) {
-    const bench = new Bench(xml, quorum);
-    bench.give({ type: "watchdog-device", device: { timeoutMs: 3_000 } });
-    bench.give({ type: "standing", standing: standing(1, [1, 2, 3]) });
-    assert.equal(bench.order, undefined);
-    assert.match(bench.watchdogs.problems.join(), words);
-    assert.deepEqual(bench.changes, []);
+    const harness = new Harness(xml, quorum);
+    harness.give({ type: "watchdog-device", device: { timeoutMs: 3_000 } });
+    harness.give({ type: "standing", standing: quorumState(1, [1, 2, 3]) });
+    assert.equal(harness.order, undefined);
+    assert.match(harness.watchdogs.problems.join(), words);
+    assert.deepEqual(harness.changes, []);
   }
 });
 
 test("A lost node counts as off after its timeout in a view with quorum; a new view restarts the timeout", () => {
-  const bench = new Bench(cib({ promised: [3] }));
-  bench.give({ type: "standing", standing: standing(1, [1, 2]) });
-  bench.call("setPower", "off");
-  bench.pass(TOTAL_MS - 1);
-  assert.deepEqual(bench.outcomes, []);
-  bench.give({ type: "standing", standing: standing(2, [1, 2], { established: false }) });
-  bench.pass(TOTAL_MS * 2);
-  assert.deepEqual(bench.outcomes, []);
-  bench.give({ type: "standing", standing: standing(2, [1, 2]) });
-  bench.pass(TOTAL_MS);
-  assert.deepEqual(bench.outcomes, []);
-  bench.pass(TOTAL_MS / 10);
-  bench.call("power");
-  assert.deepEqual(bench.outcomes, [{ outcome: "done" }, { outcome: "power", power: "off" }]);
-  bench.give({ type: "standing", standing: standing(3, [1, 2, 3]) });
-  bench.call("power");
-  assert.deepEqual(bench.outcomes.at(-1), { outcome: "power", power: "on" });
+  const harness = new Harness(cib({ promised: [3] }));
+  harness.give({ type: "standing", standing: quorumState(1, [1, 2]) });
+  harness.call("setPower", "off");
+  harness.pass(TOTAL_MS - 1);
+  assert.deepEqual(harness.outcomes, []);
+  harness.give({ type: "standing", standing: quorumState(2, [1, 2], { established: false }) });
+  harness.pass(TOTAL_MS * 2);
+  assert.deepEqual(harness.outcomes, []);
+  harness.give({ type: "standing", standing: quorumState(2, [1, 2]) });
+  harness.pass(TOTAL_MS);
+  assert.deepEqual(harness.outcomes, []);
+  harness.pass(TOTAL_MS / 10);
+  harness.call("power");
+  assert.deepEqual(harness.outcomes, [{ outcome: "done" }, { outcome: "power", power: "off" }]);
+  harness.give({ type: "standing", standing: quorumState(3, [1, 2, 3]) });
+  harness.call("power");
+  assert.deepEqual(harness.outcomes.at(-1), { outcome: "power", power: "on" });
 });
 
 test("Without quorum nobody counts as off, however long it lasts", () => {
-  const bench = new Bench(cib({ promised: [3] }));
-  bench.give({ type: "standing", standing: standing(1, [1]) });
-  bench.call("setPower", "off");
-  bench.pass(TOTAL_MS * 10);
-  assert.deepEqual(bench.outcomes, []);
+  const harness = new Harness(cib({ promised: [3] }));
+  harness.give({ type: "standing", standing: quorumState(1, [1]) });
+  harness.call("setPower", "off");
+  harness.pass(TOTAL_MS * 10);
+  assert.deepEqual(harness.outcomes, []);
 });
 
 test("A node that has promised nothing is never off", () => {
-  const bench = new Bench(cib({ promised: [1, 2] }));
-  bench.give({ type: "standing", standing: standing(1, [1, 2]) });
-  bench.call("setPower", "off");
-  bench.call("power");
-  for (const outcome of bench.outcomes) assert.equal(outcome.outcome, "error");
+  const harness = new Harness(cib({ promised: [1, 2] }));
+  harness.give({ type: "standing", standing: quorumState(1, [1, 2]) });
+  harness.call("setPower", "off");
+  harness.call("power");
+  for (const outcome of harness.outcomes) assert.equal(outcome.outcome, "error");
 });
 
 test("A member is asked to let itself be reset, and is off when a later incarnation appears", () => {
-  const bench = new Bench(cib({ promised: [3] }));
-  bench.give({ type: "standing", standing: standing(1, [1, 2, 3]) });
-  bench.call("setPower", "off");
-  assert.deepEqual(bench.resets, [3]);
-  const { view, ...rest } = standing(2, [1, 2, 3]);
+  const harness = new Harness(cib({ promised: [3] }));
+  harness.give({ type: "standing", standing: quorumState(1, [1, 2, 3]) });
+  harness.call("setPower", "off");
+  assert.deepEqual(harness.resets, [3]);
+  const { view, ...rest } = quorumState(2, [1, 2, 3]);
   const members = view.members.map((member) => (member.id === 3 ? { ...member, incarnation: 2 } : member));
-  bench.give({ type: "standing", standing: { ...rest, view: { ...view, members } } });
-  assert.deepEqual([bench.outcomes, bench.resets], [[{ outcome: "done" }], [3]]);
+  harness.give({ type: "standing", standing: { ...rest, view: { ...view, members } } });
+  assert.deepEqual([harness.outcomes, harness.resets], [[{ outcome: "done" }], [3]]);
 });
 
 test("A node that is to be reset never feeds its watchdog again; a request for an earlier incarnation is ignored", () => {
-  const bench = new Bench(cib({ promised: [1] }));
-  bench.give({ type: "standing", standing: standing(1, [1, 2, 3]) });
-  bench.give({ type: "doom", incarnation: 0 });
-  assert.equal(bench.order?.terms?.doomed, false);
-  bench.give({ type: "doom", incarnation: 1 });
-  assert.equal(bench.order?.terms?.doomed, true);
+  const harness = new Harness(cib({ promised: [1] }));
+  harness.give({ type: "standing", standing: quorumState(1, [1, 2, 3]) });
+  harness.give({ type: "doom", incarnation: 0 });
+  assert.equal(harness.order?.terms?.doomed, false);
+  harness.give({ type: "doom", incarnation: 1 });
+  assert.equal(harness.order?.terms?.doomed, true);
 });
 
 test("With a shared disk, a node promises only when it reads its slot, and so do two nodes alone", () => {
-  const bench = new Bench(cib({ device: WITH_DISK }), { twoNode: true });
-  bench.give({ type: "standing", standing: standing(1, [1, 2]) });
-  bench.answer(true);
-  assert.deepEqual(bench.changes, []);
-  bench.readsSlot = true;
-  bench.answer(true);
-  assert.deepEqual(bench.changes, [`${TOTAL_MS} /dev/shared`]);
+  const harness = new Harness(cib({ device: WITH_DISK }), { twoNode: true });
+  harness.give({ type: "standing", standing: quorumState(1, [1, 2]) });
+  harness.answer(true);
+  assert.deepEqual(harness.changes, []);
+  harness.readsSlot = true;
+  harness.answer(true);
+  assert.deepEqual(harness.changes, [`${TOTAL_MS} /dev/shared`]);
 });
 
 test("The timeout of a node with an SBD slot begins when the message is on the disk; a failed write is no fence", () => {
-  const bench = new Bench(cib({ device: WITH_DISK, promised: [3] }));
-  bench.give({ type: "standing", standing: standing(1, [1, 2]) });
-  bench.call("setPower", "off");
-  assert.deepEqual(bench.slots, ["/dev/shared n3"]);
-  bench.pass(TOTAL_MS * 10);
-  assert.deepEqual(bench.outcomes, []);
-  bench.give({ type: "slot-written", callId: 1 });
-  bench.pass(TOTAL_MS);
-  assert.deepEqual(bench.outcomes, []);
-  bench.pass(TOTAL_MS / 10);
-  assert.deepEqual(bench.outcomes, [{ outcome: "done" }]);
+  const harness = new Harness(cib({ device: WITH_DISK, promised: [3] }));
+  harness.give({ type: "standing", standing: quorumState(1, [1, 2]) });
+  harness.call("setPower", "off");
+  assert.deepEqual(harness.slots, ["/dev/shared n3"]);
+  harness.pass(TOTAL_MS * 10);
+  assert.deepEqual(harness.outcomes, []);
+  harness.give({ type: "slot-written", callId: 1 });
+  harness.pass(TOTAL_MS);
+  assert.deepEqual(harness.outcomes, []);
+  harness.pass(TOTAL_MS / 10);
+  assert.deepEqual(harness.outcomes, [{ outcome: "done" }]);
 
-  bench.call("setPower", "off");
-  bench.give({ type: "slot-written", callId: 2, problem: "The shared disk does not answer." });
+  harness.call("setPower", "off");
+  harness.give({ type: "slot-written", callId: 2, problem: "The shared disk does not answer." });
   const reason = "The shared disk does not answer.";
-  assert.deepEqual(bench.outcomes, [{ outcome: "done" }, { outcome: "error", reason }]);
+  assert.deepEqual(harness.outcomes, [{ outcome: "done" }, { outcome: "error", reason }]);
 });
 
 test("A node that leaves something running takes its promise back", () => {
-  const bench = new Bench(cib({ promised: [1] }));
-  bench.give({ type: "standing", standing: standing(1, [1, 2, 3]) });
-  bench.answer(true);
-  bench.give({ type: "retreat" });
-  assert.deepEqual(bench.changes, ["delete"]);
-  assert.equal(bench.watchdogs.isReliedOn, false);
+  const harness = new Harness(cib({ promised: [1] }));
+  harness.give({ type: "standing", standing: quorumState(1, [1, 2, 3]) });
+  harness.answer(true);
+  harness.give({ type: "retreat" });
+  assert.deepEqual(harness.changes, ["delete"]);
+  assert.equal(harness.watchdogs.isReliedOn, false);
 });
 
 test("Another disk needs a new promise, and until then no node relies on the slot being read", () => {
-  const bench = new Bench(cib({ device: WITH_DISK, promised: [1] }));
-  bench.readsSlot = true;
-  bench.give({ type: "standing", standing: standing(1, [1, 2]) });
-  bench.answer(true);
-  assert.equal(bench.order?.terms?.usesDisk, true);
+  const harness = new Harness(cib({ device: WITH_DISK, promised: [1] }));
+  harness.readsSlot = true;
+  harness.give({ type: "standing", standing: quorumState(1, [1, 2]) });
+  harness.answer(true);
+  assert.equal(harness.order?.terms?.usesDisk, true);
   const other = cib({ device: WITH_DISK, promised: [1] }).replace('value="/dev/shared"', 'value="/dev/other"');
-  bench.give({ type: "cib", cib: parseXml(other) });
-  assert.deepEqual([bench.order?.terms?.disk, bench.order?.terms?.usesDisk], ["/dev/other", false]);
-  bench.answer(true);
-  assert.deepEqual(bench.changes, [`${TOTAL_MS} /dev/other`]);
+  harness.give({ type: "cib", cib: parseXml(other) });
+  assert.deepEqual([harness.order?.terms?.disk, harness.order?.terms?.usesDisk], ["/dev/other", false]);
+  harness.answer(true);
+  assert.deepEqual(harness.changes, [`${TOTAL_MS} /dev/other`]);
 });
 
 test("A device that could not be armed is tried again after a minute", () => {
-  const bench = new Bench();
-  bench.give({ type: "standing", standing: standing(1, [1, 2, 3]) });
-  bench.give({ type: "watchdog-device", device: { problem: "This machine has no /dev/watchdog." } });
-  bench.order = undefined;
-  bench.pass(59_000);
-  assert.equal(bench.order, undefined);
-  bench.pass(1_000);
-  bench.answer(true);
-  assert.deepEqual(bench.changes, [`${TOTAL_MS}`]);
+  const harness = new Harness();
+  harness.give({ type: "standing", standing: quorumState(1, [1, 2, 3]) });
+  harness.give({ type: "watchdog-device", device: { problem: "This machine has no /dev/watchdog." } });
+  harness.order = undefined;
+  harness.pass(59_000);
+  assert.equal(harness.order, undefined);
+  harness.pass(1_000);
+  harness.answer(true);
+  assert.deepEqual(harness.changes, [`${TOTAL_MS}`]);
 });

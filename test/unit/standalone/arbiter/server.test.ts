@@ -13,10 +13,10 @@ import { openArbiterServer } from "../../../../runtime/standalone/arbiter/server
 
 const TOKEN = "f".repeat(64);
 
-function folderOf(t: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), "systole-arbiter-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
-  return folder;
+function makeDirectory(t: TestContext): string {
+  const directory = mkdtempSync(join(tmpdir(), "systole-arbiter-"));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  return directory;
 }
 
 async function serve(t: TestContext, store: RegisterStore) {
@@ -45,7 +45,7 @@ async function serve(t: TestContext, store: RegisterStore) {
 }
 
 test("idle connections lock no node out", async (t) => {
-  const { ask, port } = await serve(t, new RegisterStore(folderOf(t)));
+  const { ask, port } = await serve(t, new RegisterStore(makeDirectory(t)));
   const silent = Array.from({ length: 400 }, () => connect(port, "127.0.0.1").on("error", () => {}));
   t.after(() => {
     for (const socket of silent) socket.destroy();
@@ -74,8 +74,8 @@ test("eviction takes the oldest unauthenticated connection of the address that h
 });
 
 test("a register is created once, read with its entity tag, and replaced only with the current tag", async (t) => {
-  const folder = folderOf(t);
-  const { ask } = await serve(t, new RegisterStore(folder));
+  const directory = makeDirectory(t);
+  const { ask } = await serve(t, new RegisterStore(directory));
   const at = "/registers/shop";
   assert.equal((await ask("GET", at)).status, 404);
   const created = await ask("PUT", at, { "if-none-match": "*" }, "one");
@@ -91,12 +91,12 @@ test("a register is created once, read with its entity tag, and replaced only wi
   assert.notEqual(again.etag, first.etag);
   assert.equal((await ask("PUT", at, { "if-match": first.etag }, "four")).status, 412);
   assert.equal((await ask("GET", "/registers/other")).status, 404, "each its own");
-  const later = await serve(t, new RegisterStore(folder));
+  const later = await serve(t, new RegisterStore(directory));
   assert.deepEqual(await later.ask("GET", at), { status: 200, text: "one", etag: again.etag });
 });
 
 test("exactly one of many concurrent replacements succeeds", async (t) => {
-  const { ask } = await serve(t, new RegisterStore(folderOf(t)));
+  const { ask } = await serve(t, new RegisterStore(makeDirectory(t)));
   const at = "/registers/shop";
   const { etag } = await ask("PUT", at, { "if-none-match": "*" }, "0");
   const tries = await Promise.all(
@@ -108,8 +108,8 @@ test("exactly one of many concurrent replacements succeeds", async (t) => {
 });
 
 test("a request without token or condition, or with a wrong name, method or size, has no effect", async (t) => {
-  const folder = folderOf(t);
-  const { ask } = await serve(t, new RegisterStore(folder));
+  const directory = makeDirectory(t);
+  const { ask } = await serve(t, new RegisterStore(directory));
   const at = "/registers/shop";
   const create = { "if-none-match": "*" };
   for (const authorization of ["", "Bearer x", `Basic ${TOKEN}`, `Bearer ${TOKEN}f`]) {
@@ -126,20 +126,20 @@ test("a request without token or condition, or with a wrong name, method or size
   }
   assert.equal((await ask("DELETE", at)).status, 405);
   assert.equal((await ask("PUT", at, create, "x".repeat(70_000))).status, 413);
-  assert.deepEqual(readdirSync(folder), []);
+  assert.deepEqual(readdirSync(directory), []);
 });
 
 test("a damaged register is not reported as empty, and a disk failure terminates the server", async (t) => {
-  const folder = folderOf(t);
-  writeFileSync(join(folder, "torn.register"), '{"text":"on');
-  const { ask, broken } = await serve(t, new RegisterStore(folder));
+  const directory = makeDirectory(t);
+  writeFileSync(join(directory, "torn.register"), '{"text":"on');
+  const { ask, broken } = await serve(t, new RegisterStore(directory));
   const torn = await ask("GET", "/registers/torn");
   assert.equal(torn.status, 500);
   assert.match(torn.text, /damaged.*Remove it/);
   assert.equal((await ask("PUT", "/registers/torn", { "if-none-match": "*" }, "x")).status, 500);
   assert.equal(broken.length, 0, "other registers are well");
   const failing = { ...realFiles, syncDirectory: () => Promise.reject(new Error("EIO")) };
-  const other = await serve(t, new RegisterStore(folder, failing));
+  const other = await serve(t, new RegisterStore(directory, failing));
   assert.equal((await other.ask("PUT", "/registers/shop", { "if-none-match": "*" }, "x")).status, 500);
   assert.equal(other.broken.length, 1);
 });

@@ -10,7 +10,7 @@ import {
 } from "../../../../runtime/standalone/fence-agent/power.ts";
 import type { Power } from "../../../../sdk/mod.ts";
 
-const PATIENCE: PowerTimings = {
+const TIMINGS: PowerTimings = {
   delayMs: 0,
   changeMs: 60_000,
   waitMs: 0,
@@ -43,7 +43,7 @@ function outlet(refusals = 0) {
 
 test("a reboot reads again after the settle time, waits for the minimum off time, and retries a refused power-on", async () => {
   const { device, log } = outlet(2);
-  assert.equal(await reboot(device, "1", PATIENCE), undefined);
+  assert.equal(await reboot(device, "1", TIMINGS), undefined);
   assert.equal(log.filter((line) => line === "read off").length, 2);
   assert.deepEqual(log.slice(-4), ["on", "on", "on", "read on"]);
   assert.ok(log.includes("nearly the minimum off time"));
@@ -52,5 +52,5 @@ test("a reboot reads again after the settle time, waits for the minimum off time
 test("off fails if the power is back after the settle time", async () => {
   const readings: Power[] = ["off", "on"];
   const device: PowerSwitch = { power: async () => readings.shift() ?? "unknown", setPower: async () => undefined };
-  await assert.rejects(powerOff(device, "1", PATIENCE), /settle time/);
+  await assert.rejects(powerOff(device, "1", TIMINGS), /settle time/);
 });

@@ -168,10 +168,10 @@ export function capacities(neighbours: readonly Neighbour[], node: AnyNode): Pro
     }
     const pair = element("nvpair", { id: `nodes-${node.id}-utilization-${name}`, name, value });
     const [set] = sets;
-    const made = element("utilization", { id: `nodes-${node.id}-utilization` }, [pair]);
+    const newElement = element("utilization", { id: `nodes-${node.id}-utilization` }, [pair]);
     const edit: CibEdit =
       set === undefined
-        ? { edit: "put", parent: path, element: made }
+        ? { edit: "put", parent: path, element: newElement }
         : { edit: "put", parent: [...path, stepTo(set)], element: pair };
     return [{ edits: [edit], text, command }];
   });

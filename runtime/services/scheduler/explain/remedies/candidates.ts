@@ -282,8 +282,8 @@ function joining(node: AnyNode, state: Element | undefined): Proposal[] {
   const member = { uname: node.name, in_ccm: "true", crmd: "online", join: "member", expected: "member" };
   const differs = Object.entries(member).some(([name, value]) => state?.attributes[name] !== value);
   if (state === undefined) {
-    const made = element("node_state", { id: node.id, ...member });
-    edits.push({ edit: "put", parent: [{ name: "status" }], element: made });
+    const newElement = element("node_state", { id: node.id, ...member });
+    edits.push({ edit: "put", parent: [{ name: "status" }], element: newElement });
   } else if (differs) {
     edits.push({ edit: "set", path: statePath(node), attributes: member });
   }
@@ -339,9 +339,9 @@ function locations(cib: Element, neighbours: readonly Neighbour[], node: AnyNode
   const concerned = all.filter((location) => {
     const ids = referencedIds(cib, location);
     const score = location.attributes["score"] ?? "";
-    const speaksFor = location.attributes["node"] === node.name && !score.startsWith("-");
+    const prefersNode = location.attributes["node"] === node.name && !score.startsWith("-");
     const exclusive = location.attributes["resource-discovery"] === "exclusive";
-    return (!speaksFor || exclusive) && neighbours.some((each) => each.ids.some((id) => ids.has(id)));
+    return (!prefersNode || exclusive) && neighbours.some((each) => each.ids.some((id) => ids.has(id)));
   });
   const moved = new Set<string>();
   const rest: Proposal[] = [];

@@ -159,8 +159,8 @@ export class Excerpts {
     if (known !== undefined) return known;
     const kept = this.#entries.filter(({ general }, i) => general || this.#first(i) === first);
     const whole = kept.length === this.#entries.length;
-    const made = whole ? this.#cib : this.#without(kept);
-    const excerpt = { cib: made, whole, share: kept.length / this.#entries.length };
+    const sliced = whole ? this.#cib : this.#without(kept);
+    const excerpt = { cib: sliced, whole, share: kept.length / this.#entries.length };
     this.#known.set(first, excerpt);
     return excerpt;
   }

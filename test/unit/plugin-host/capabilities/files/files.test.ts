@@ -21,89 +21,89 @@ import { checkPath } from "../../../../../runtime/plugin-host/capabilities/files
 import { createGrants } from "../../../../../runtime/plugin-host/capabilities/grants.ts";
 import { skipIfQuick } from "../../../../runs.ts";
 
-const folder = realpathSync(mkdtempSync(join(tmpdir(), "systole-files-")));
-after(() => rmSync(folder, { recursive: true, force: true }));
-mkdirSync(join(folder, "open"));
-mkdirSync(join(folder, "closed"));
-writeFileSync(join(folder, "closed", "secret"), "secret");
+const directory = realpathSync(mkdtempSync(join(tmpdir(), "systole-files-")));
+after(() => rmSync(directory, { recursive: true, force: true }));
+mkdirSync(join(directory, "open"));
+mkdirSync(join(directory, "closed"));
+writeFileSync(join(directory, "closed", "secret"), "secret");
 
-const pattern = [`${folder}/open/**`];
+const pattern = [`${directory}/open/**`];
 const files = grantedFiles(createGrants("agents/x", "r", { read: pattern, write: pattern }, {}, () => undefined));
-const inOpen = (name: string): string => join(folder, "open", name);
+const inOpen = (name: string): string => join(directory, "open", name);
 
 test("writing, reading, removing", async () => {
   assert.equal(await files.readText(inOpen("a")), undefined);
   await files.writeText(inOpen("a"), "text");
   assert.equal(await files.readText(inOpen("a")), "text");
   assert.equal(statSync(inOpen("a")).mode & 0o777, 0o600);
-  assert.deepEqual(readdirSync(join(folder, "open")), ["a"]);
+  assert.deepEqual(readdirSync(join(directory, "open")), ["a"]);
   await files.remove(inOpen("a"));
   await files.remove(inOpen("a"));
   assert.equal(await files.readText(inOpen("a")), undefined);
 });
 
 test("a path that is not granted is denied, in any spelling", async () => {
-  for (const path of [join(folder, "closed/secret"), `${folder}/open/../closed/secret`, "/etc/passwd"]) {
+  for (const path of [join(directory, "closed/secret"), `${directory}/open/../closed/secret`, "/etc/passwd"]) {
     await assert.rejects(files.readText(path), { code: "permission-denied" }, path);
     await assert.rejects(files.writeText(path, "x"), { code: "permission-denied" }, path);
     await assert.rejects(files.remove(path), { code: "permission-denied" }, path);
   }
   await assert.rejects(files.readText("relative"), { code: "arguments" });
   await assert.rejects(files.readText(`${inOpen("a")}\0b`), { code: "arguments" });
-  assert.equal(readFileSync(join(folder, "closed/secret"), "utf8"), "secret");
+  assert.equal(readFileSync(join(directory, "closed/secret"), "utf8"), "secret");
 });
 
 test("a symbolic link in a granted directory gives no further access", async () => {
-  symlinkSync(join(folder, "closed"), inOpen("folder"));
-  symlinkSync(join(folder, "closed/secret"), inOpen("link"));
+  symlinkSync(join(directory, "closed"), inOpen("folder"));
+  symlinkSync(join(directory, "closed/secret"), inOpen("link"));
   await assert.rejects(files.readText(inOpen("folder/secret")), { code: "permission-denied" });
   await assert.rejects(files.remove(inOpen("folder/secret")), { code: "permission-denied" });
   await assert.rejects(files.readText(inOpen("link")), { code: "generic" });
   await files.writeText(inOpen("link"), "mine");
-  assert.equal(readFileSync(join(folder, "closed/secret"), "utf8"), "secret", "the link was replaced, not followed");
+  assert.equal(readFileSync(join(directory, "closed/secret"), "utf8"), "secret", "the link was replaced, not followed");
 });
 
 test("links in a path that the operator wrote are followed, such as /var/run, but not in the part that a wildcard matches", async () => {
-  for (const one of ["real/app", "real/other"]) mkdirSync(join(folder, one), { recursive: true });
-  symlinkSync("real", join(folder, "written"));
-  symlinkSync("../other", join(folder, "real/app/away"));
-  symlinkSync("app/state", join(folder, "real/alias"));
-  writeFileSync(join(folder, "real/other/secret"), "secret");
+  for (const one of ["real/app", "real/other"]) mkdirSync(join(directory, one), { recursive: true });
+  symlinkSync("real", join(directory, "written"));
+  symlinkSync("../other", join(directory, "real/app/away"));
+  symlinkSync("app/state", join(directory, "real/alias"));
+  writeFileSync(join(directory, "real/other/secret"), "secret");
   const permissions = { read: ["{file}", "{directory}/**"], write: ["{file}", "{directory}/**"] };
   const allowed = (values: Readonly<Record<string, string>>) =>
     grantedFiles(createGrants("agents/x", "r", permissions, values, () => undefined));
   for (const file of [
-    `${folder}/written/app/state`,
-    `${folder}//written/./app/../app/state/`,
-    `${folder}/written/alias`,
+    `${directory}/written/app/state`,
+    `${directory}//written/./app/../app/state/`,
+    `${directory}/written/alias`,
   ]) {
     const own = allowed({ file });
     assert.equal(await own.readText(file), undefined, file);
     await own.writeText(file, "mine");
     assert.equal(await own.readText(file), "mine", file);
-    assert.equal(readFileSync(join(folder, "real/app/state"), "utf8"), "mine", file);
+    assert.equal(readFileSync(join(directory, "real/app/state"), "utf8"), "mine", file);
     assert.equal(
       await checkPath(
         createGrants("agents/x", "r", permissions, { file }, () => undefined),
         "write",
         file,
       ),
-      `${folder}/real/app/state`,
+      `${directory}/real/app/state`,
     );
-    rmSync(join(folder, "real/app/state"));
+    rmSync(join(directory, "real/app/state"));
   }
-  const below = allowed({ directory: `${folder}/written/app` });
-  await below.writeText(`${folder}/written/app/a`, "a");
-  assert.equal(await below.readText(`${folder}/written/app/a`), "a");
-  await assert.rejects(below.readText(`${folder}/written/app/away/secret`), { code: "permission-denied" });
+  const below = allowed({ directory: `${directory}/written/app` });
+  await below.writeText(`${directory}/written/app/a`, "a");
+  assert.equal(await below.readText(`${directory}/written/app/a`), "a");
+  await assert.rejects(below.readText(`${directory}/written/app/away/secret`), { code: "permission-denied" });
 });
 
 test("a link that another user has created is not followed", {
   skip: skipIfQuick || (process.getuid?.() !== 0 && "needs root"),
 }, async () => {
-  symlinkSync("closed", join(folder, "foreign"));
-  lchownSync(join(folder, "foreign"), 65_534, 65_534);
-  const file = `${folder}/foreign/secret`;
+  symlinkSync("closed", join(directory, "foreign"));
+  lchownSync(join(directory, "foreign"), 65_534, 65_534);
+  const file = `${directory}/foreign/secret`;
   const own = grantedFiles(createGrants("agents/x", "r", { read: ["{file}"] }, { file }, () => undefined));
   await assert.rejects(own.readText(file), { code: "permission-denied" });
 });

@@ -68,7 +68,7 @@ test("unreachable, timed out, too large, aborted: each has its own error", async
     message: /more than 1048576 bytes/,
   });
   const controller = new AbortController();
-  const asked = fetchBuffered(`${base}/silent`, {}, controller.signal, everything);
+  const pending = fetchBuffered(`${base}/silent`, {}, controller.signal, everything);
   setImmediate(() => controller.abort(new Error("enough")));
-  await assert.rejects(asked, { message: "enough" });
+  await assert.rejects(pending, { message: "enough" });
 });

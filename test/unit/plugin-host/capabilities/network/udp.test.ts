@@ -13,11 +13,11 @@ test("a socket receives from its groups and broadcast, and sends to them over it
   t.after(() => closing.abort());
   const warnings: string[] = [];
   const udp = grantedUdp(granted, closing.signal, (text) => warnings.push(text));
-  const heard: string[] = [];
+  const received: string[] = [];
   const both = new Promise<void>((resolve) => {
     const receive = (bytes: Uint8Array): void => {
-      heard.push(new TextDecoder().decode(bytes));
-      if (heard.length === 2) resolve();
+      received.push(new TextDecoder().decode(bytes));
+      if (received.length === 2) resolve();
     };
     void udp
       .bind({ address: ANY, port: 0, groups: [{ address: GROUP, device: "lo" }] }, receive)
@@ -28,7 +28,7 @@ test("a socket receives from its groups and broadcast, and sends to them over it
       });
   });
   await both;
-  assert.deepEqual(heard.sort(), ["to everyone", "to the group"]);
+  assert.deepEqual(received.sort(), ["to everyone", "to the group"]);
   assert.deepEqual(warnings, []);
 });
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../../../../runtime/sim/random.ts";
-import { CONVERSATION, type Heard, listen } from "./recorded.ts";
+import { CONVERSATION, listen, type RecordedCall } from "./recorded.ts";
 
 interface Result {
   /** The members and quorum of each view, in order. */
@@ -12,7 +12,7 @@ interface Result {
   readonly logged: readonly string[];
 }
 
-async function hear(conversation: readonly Heard[]): Promise<Result> {
+async function replay(conversation: readonly RecordedCall[]): Promise<Result> {
   let datagrams = 0;
   const listener = await listen(() => {
     datagrams += 1;
@@ -27,7 +27,7 @@ async function hear(conversation: readonly Heard[]): Promise<Result> {
 const VIEWS = ["n1 n3", "n1 n2 n3", "n1 n2", "n1 n2 n3", "n1, no quorum", "n1 n2 n3"];
 
 test("joining and leaving nodes produce the views, and every message for this node arrives", async () => {
-  const { views, datagrams, logged } = await hear(CONVERSATION);
+  const { views, datagrams, logged } = await replay(CONVERSATION);
   assert.deepEqual(views, VIEWS);
   const forUs = CONVERSATION.filter(
     (one) => one.what === "message" && one.node !== 1 && Buffer.from(one.bytes).readUInt32BE(4) === 1,
@@ -38,7 +38,7 @@ test("joining and leaving nodes produce the views, and every message for this no
 });
 
 test("duplicated callbacks produce the same views", async () => {
-  const { views, logged } = await hear(CONVERSATION.flatMap((one) => [one, one]));
+  const { views, logged } = await replay(CONVERSATION.flatMap((one) => [one, one]));
   assert.deepEqual(views, VIEWS);
   assert.deepEqual(logged, []);
 });
@@ -49,7 +49,7 @@ test("with reordered callbacks, the last ones determine the final view", async (
     const places = CONVERSATION.map((one, place) => ({ one, place: place + random.integer(0, 30) }));
     const late = places.sort((a, b) => a.place - b.place).map(({ one }) => one);
     const last = CONVERSATION.filter(({ what }) => what !== "message").slice(-4);
-    assert.equal((await hear([...late, ...last])).views.at(-1), VIEWS.at(-1));
+    assert.equal((await replay([...late, ...last])).views.at(-1), VIEWS.at(-1));
   }
 });
 
@@ -58,7 +58,7 @@ test("truncated messages are dropped, with few log lines", async () => {
   const cut = CONVERSATION.map((one) =>
     one.what === "message" ? { ...one, bytes: one.bytes.subarray(0, random.integer(0, one.bytes.length - 1)) } : one,
   );
-  const { views, datagrams, logged } = await hear(cut);
+  const { views, datagrams, logged } = await replay(cut);
   assert.deepEqual(views, VIEWS);
   assert.equal(datagrams, 0);
   assert.ok(logged.length > 0 && logged.length < 12, logged.join("\n"));
@@ -66,7 +66,7 @@ test("truncated messages are dropped, with few log lines", async () => {
 
 test("messages from unconfigured nodes are dropped, with few log lines", async () => {
   const strange = CONVERSATION.map((one, place) => (one.what === "message" ? { ...one, node: 4 + place } : one));
-  const { views, datagrams, logged } = await hear(strange);
+  const { views, datagrams, logged } = await replay(strange);
   assert.deepEqual(views, VIEWS);
   assert.equal(datagrams, 0);
   assert.ok(logged.length > 0 && logged.length < 12, `${logged.length} lines`);

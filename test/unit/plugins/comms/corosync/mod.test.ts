@@ -19,16 +19,16 @@ async function open(daemons: FakeCorosync, name: string, names = NAMES): Promise
   const world = createFakeWorld({ node: name, timeoutMs: Number.POSITIVE_INFINITY });
   const base = world.context({ group: "test" });
   const views: TransportView[] = [];
-  const heard: string[] = [];
+  const received: string[] = [];
   const sink = {
     view: (view: TransportView) => void views.push(view),
-    datagram: (from: string, link: number, bytes: Uint8Array) => void heard.push(`${from} ${link} ${bytes.join()}`),
+    datagram: (from: string, link: number, bytes: Uint8Array) => void received.push(`${from} ${link} ${bytes.join()}`),
   };
   const peers = names.filter((one) => one !== name).map((id) => ({ id, addresses: [`192.0.2.${id.slice(1)}:7001`] }));
   const sleep = async (): Promise<void> => await new Promise((resolve) => setImmediate(resolve));
   const self = { id: name, addresses: [] };
   const ctx = { ...base, sleep, self, peers, corosync: daemons.daemon(name) };
-  return { views, heard, logged: world.logged, connection: await corosync.spec.open(sink, ctx) };
+  return { views, heard: received, logged: world.logged, connection: await corosync.spec.open(sink, ctx) };
 }
 
 async function settle(): Promise<void> {
@@ -87,10 +87,10 @@ test("the daemon's votes are part of the view, and changing them gives a new vie
   daemons.setVotes({ expected: 4, twoNode: false, device: 1 });
   await settle();
   assert.deepEqual(node.views.at(-1)?.votes, { expected: 4, twoNode: false, device: 1 });
-  const told = node.views.length;
+  const viewCount = node.views.length;
   daemons.setVotes({ expected: 4, twoNode: false, device: 1 });
   await settle();
-  assert.equal(node.views.length, told, "the same is not told again");
+  assert.equal(node.views.length, viewCount, "the same is not told again");
   await node.connection.close();
 });
 

@@ -10,14 +10,14 @@ import { readVotes } from "../../../../../runtime/plugin-host/corosync/client.ts
 import { RingOrder } from "../../../../../runtime/plugin-host/corosync/ring-order.ts";
 
 /** One recorded callback. */
-export type Heard =
+export type RecordedCall =
   | { readonly what: "message"; readonly node: number; readonly bytes: Uint8Array }
   | { readonly what: "members"; readonly lists: readonly [Uint32Array, Uint32Array, Uint32Array] }
   | { readonly what: "ring"; readonly ring: string }
   | { readonly what: "quorum"; readonly ring: string; readonly quorate: boolean }
   | { readonly what: "votes"; readonly info: Uint8Array };
 
-function read(line: string): Heard {
+function read(line: string): RecordedCall {
   const [, what, ...words] = line.split(" ");
   const [first = "", second = "", third = ""] = words;
   const list = (text: string): Uint32Array =>
@@ -30,14 +30,14 @@ function read(line: string): Heard {
   throw new Error(`The conversation has a line that is none: ${line}`);
 }
 
-export const CONVERSATION: readonly Heard[] = readFileSync(new URL("conversation.txt", import.meta.url), "utf8")
+export const CONVERSATION: readonly RecordedCall[] = readFileSync(new URL("conversation.txt", import.meta.url), "utf8")
   .trimEnd()
   .split("\n")
   .map(read);
 
 /** A Systole node to which callbacks are replayed. */
 export interface Listener {
-  hear(one: Heard): void;
+  hear(one: RecordedCall): void;
   readonly views: readonly TransportView[];
   readonly logged: readonly string[];
   readonly connection: TransportConnection;
@@ -66,14 +66,14 @@ export async function listen(onDatagram: (from: string, bytes: Uint8Array) => vo
     datagram: (from: string, _: number, bytes: Uint8Array) => onDatagram(from, bytes),
   };
   const connection = await corosync.spec.open(sink, ctx);
-  const hear = (one: Heard): void => {
+  const replay = (one: RecordedCall): void => {
     const event = eventOf(one, order);
     if (event !== undefined) receive(event);
   };
-  return { hear, views, logged: world.logged, connection };
+  return { hear: replay, views, logged: world.logged, connection };
 }
 
-function eventOf(one: Heard, order: RingOrder): CorosyncEvent | undefined {
+function eventOf(one: RecordedCall, order: RingOrder): CorosyncEvent | undefined {
   switch (one.what) {
     case "message":
       return { type: "message", from: { node: one.node, pid: 1 }, bytes: one.bytes };

@@ -8,8 +8,11 @@ import type { QuorumState } from "../../../../../runtime/kernel/messages.ts";
 import { OpenIncarnations } from "../../../../../runtime/services/controller/fencing/incarnations.ts";
 import { BOOT, INCARNATION, nodeStateUpdate } from "../../../../../runtime/services/controller/status/node-states.ts";
 
-function standing(lives: Readonly<Record<number, number>>, departures: readonly Departure[] = []): QuorumState {
-  const members = Object.entries(lives).map(([id, incarnation]) => ({
+function quorumState(
+  incarnations: Readonly<Record<number, number>>,
+  departures: readonly Departure[] = [],
+): QuorumState {
+  const members = Object.entries(incarnations).map(([id, incarnation]) => ({
     id: Number(id),
     incarnation,
     featureLevel: 1,
@@ -31,27 +34,27 @@ function standing(lives: Readonly<Record<number, number>>, departures: readonly 
 }
 
 test("a later incarnation that leaves does not account for the previous one", () => {
-  const lives = new OpenIncarnations();
-  lives.standing(standing({ 1: 1, 2: 1 }));
-  assert.equal(lives.earlier(2, 2), 1);
-  lives.standing(standing({ 1: 1 }, [{ id: 2, incarnation: 2, cause: "left" }]));
-  assert.equal(lives.earlier(2, 3), 1, "life 1 may still run something");
-  lives.close(2, 2);
-  assert.equal(lives.earlier(2, 3), undefined, "it was read as off");
+  const incarnations = new OpenIncarnations();
+  incarnations.standing(quorumState({ 1: 1, 2: 1 }));
+  assert.equal(incarnations.earlier(2, 2), 1);
+  incarnations.standing(quorumState({ 1: 1 }, [{ id: 2, incarnation: 2, cause: "left" }]));
+  assert.equal(incarnations.earlier(2, 3), 1, "life 1 may still run something");
+  incarnations.close(2, 2);
+  assert.equal(incarnations.earlier(2, 3), undefined, "it was read as off");
 });
 
-function saying(incarnation: number, boot: string) {
-  const said = { id: "2", in_ccm: "true", [INCARNATION]: `${incarnation}`, [BOOT]: `${incarnation}.${boot}` };
-  return element("cib", {}, [element("status", {}, [element("node_state", said)])]);
+function reporting(incarnation: number, boot: string) {
+  const reported = { id: "2", in_ccm: "true", [INCARNATION]: `${incarnation}`, [BOOT]: `${incarnation}.${boot}` };
+  return element("cib", {}, [element("status", {}, [element("node_state", reported)])]);
 }
 
 test("a reboot accounts for earlier incarnations; a process restart does not", () => {
   const comesBackOn = (boot: string) => {
-    const lives = new OpenIncarnations();
-    lives.standing(standing({ 1: 1, 2: 1 }));
-    lives.cib(saying(1, "machine.boot-1"));
-    lives.cib(saying(2, boot));
-    return lives.earlier(2, 2);
+    const incarnations = new OpenIncarnations();
+    incarnations.standing(quorumState({ 1: 1, 2: 1 }));
+    incarnations.cib(reporting(1, "machine.boot-1"));
+    incarnations.cib(reporting(2, boot));
+    return incarnations.earlier(2, 2);
   };
   assert.equal(comesBackOn("machine.boot-2"), undefined);
   assert.equal(comesBackOn("machine.boot-1"), 1);
@@ -60,10 +63,10 @@ test("a reboot accounts for earlier incarnations; a process restart does not", (
 });
 
 test("an incarnation that leaves accounts for itself", () => {
-  const lives = new OpenIncarnations();
-  lives.standing(standing({ 1: 1, 2: 1 }));
-  lives.standing(standing({ 1: 1 }, [{ id: 2, incarnation: 1, cause: "left" }]));
-  assert.equal(lives.earlier(2, 2), undefined);
+  const incarnations = new OpenIncarnations();
+  incarnations.standing(quorumState({ 1: 1, 2: 1 }));
+  incarnations.standing(quorumState({ 1: 1 }, [{ id: 2, incarnation: 1, cause: "left" }]));
+  assert.equal(incarnations.earlier(2, 2), undefined);
 });
 
 test("a later incarnation that leaves before the fence does not make its node clean, and the lost one is recorded for the next coordinator", () => {
@@ -77,7 +80,7 @@ test("a later incarnation that leaves before the fence does not make its node cl
     [INCARNATION]: "2",
   });
   const cib = element("cib", {}, [element("configuration"), element("status", {}, [state])]);
-  const gone = standing({ 1: 1 }, [{ id: 2, incarnation: 2, cause: "left" }]);
+  const gone = quorumState({ 1: 1 }, [{ id: 2, incarnation: 2, cause: "left" }]);
   const node = { id: 2, name: "n2" };
   const haunted = nodeStateUpdate(cib, node, gone, undefined, 1);
   assert.equal(haunted.became, "unclean");

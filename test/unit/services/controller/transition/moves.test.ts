@@ -17,13 +17,13 @@ test("a move is reported from beginning to end", () => {
   const path = [{ name: "configuration" }, { name: "constraints" }, { name: "rsc_location", id: "l" }];
   const edits = [{ edit: "set", path, attributes: { node: "n2" } }] as const;
   cluster.input(1, { type: "change", request: { id: "move", who: "test", why: "test", edits } });
-  const told = new Set<string>();
+  const reported = new Set<string>();
   for (let time = 0; time < 60; time++) {
     cluster.run(100);
     for (const { resource, from, to, step } of cluster.node(1).machine.transition?.moves ?? [])
-      told.add(`${resource} ${from} ${to} ${step}`);
+      reported.add(`${resource} ${from} ${to} ${step}`);
   }
-  assert.deepEqual([...told], ["web n1 n2 stopping", "web n1 n2 starting"]);
+  assert.deepEqual([...reported], ["web n1 n2 stopping", "web n1 n2 starting"]);
   assert.deepEqual(cluster.where("web"), ["n2"]);
   assert.equal(cluster.node(1).machine.transition, undefined);
 });

@@ -27,42 +27,42 @@ function graph(...rows: readonly Row[]): TransitionGraph {
   return { clusterDelayMs: 60_000, stonithTimeoutMs: 60_000, batchLimit: 0, attributes: {}, synapses };
 }
 
-function ids(walk: TransitionRun): number[] {
-  return [...walk.candidates()].map((action) => action.id);
+function ids(transitionRun: TransitionRun): number[] {
+  return [...transitionRun.candidates()].map((action) => action.id);
 }
 
 test("actions start when everything before them is confirmed; pseudo actions need nothing done", () => {
-  const walk = new TransitionRun(
+  const transitionRun = new TransitionRun(
     graph({ id: 1 }, { id: 2, after: [1], kind: "pseudo" }, { id: 3, after: [2] }),
     1,
     "test",
   );
-  assert.deepEqual(ids(walk), [1]);
-  walk.start(1);
-  assert.deepEqual(ids(walk), []);
-  assert.equal(walk.isOver, false);
-  walk.confirm(1);
-  assert.deepEqual(ids(walk), [3]);
-  walk.start(3);
-  walk.confirm(3);
-  assert(walk.isComplete);
-  assert(walk.isOver);
+  assert.deepEqual(ids(transitionRun), [1]);
+  transitionRun.start(1);
+  assert.deepEqual(ids(transitionRun), []);
+  assert.equal(transitionRun.isOver, false);
+  transitionRun.confirm(1);
+  assert.deepEqual(ids(transitionRun), [3]);
+  transitionRun.start(3);
+  transitionRun.confirm(3);
+  assert(transitionRun.isComplete);
+  assert(transitionRun.isOver);
 });
 
 test("higher priority first, then the lower number", () => {
-  const walk = new TransitionRun(graph({ id: 3 }, { id: 1 }, { id: 2, priority: 100 }), 1, "test");
-  assert.deepEqual(ids(walk), [2, 1, 3]);
+  const transitionRun = new TransitionRun(graph({ id: 3 }, { id: 1 }, { id: 2, priority: 100 }), 1, "test");
+  assert.deepEqual(ids(transitionRun), [2, 1, 3]);
 });
 
 test("actions that depend on a failed one do not run, unless it may fail", () => {
-  const walk = new TransitionRun(graph({ id: 1 }, { id: 2, after: [1] }, { id: 3 }), 1, "test");
-  walk.start(1);
-  walk.fail(1);
-  assert.deepEqual(ids(walk), [3]);
-  walk.start(3);
-  walk.confirm(3);
-  assert(walk.isOver);
-  assert.equal(walk.isComplete, false);
+  const transitionRun = new TransitionRun(graph({ id: 1 }, { id: 2, after: [1] }, { id: 3 }), 1, "test");
+  transitionRun.start(1);
+  transitionRun.fail(1);
+  assert.deepEqual(ids(transitionRun), [3]);
+  transitionRun.start(3);
+  transitionRun.confirm(3);
+  assert(transitionRun.isOver);
+  assert.equal(transitionRun.isComplete, false);
   const lenient = new TransitionRun(graph({ id: 1, canFail: true }, { id: 2, after: [1] }), 1, "test");
   lenient.start(1);
   lenient.fail(1);
@@ -70,10 +70,14 @@ test("actions that depend on a failed one do not run, unless it may fail", () =>
 });
 
 test("confirmed twice counts once; inputs that are not in the graph are done", () => {
-  const walk = new TransitionRun(graph({ id: 1 }, { id: 2, after: [1, 99] }, { id: 3, after: [1, 2] }), 1, "test");
-  walk.start(1);
-  walk.confirm(1);
-  walk.confirm(1);
-  assert.deepEqual(ids(walk), [2]);
-  assert.equal(walk.confirmed, 1);
+  const transitionRun = new TransitionRun(
+    graph({ id: 1 }, { id: 2, after: [1, 99] }, { id: 3, after: [1, 2] }),
+    1,
+    "test",
+  );
+  transitionRun.start(1);
+  transitionRun.confirm(1);
+  transitionRun.confirm(1);
+  assert.deepEqual(ids(transitionRun), [2]);
+  assert.equal(transitionRun.confirmed, 1);
 });

@@ -35,30 +35,30 @@ function clusterOf(status: string, constraints = "", resources = WEB): Element {
   );
 }
 
-function told(...parts: Parameters<typeof clusterOf>): string[] {
-  return toldOf(clusterOf(...parts));
+function summaries(...parts: Parameters<typeof clusterOf>): string[] {
+  return summariesOf(clusterOf(...parts));
 }
 
-function toldOf(cib: Element): string[] {
+function summariesOf(cib: Element): string[] {
   const plan = schedule(cib, { nowEpochSeconds: 1_000_000, md5Hex, explain: true });
   return disturbances(plan).map(({ text }) => text);
 }
 
 test("a failure, a constraint and a lost node are each named as the cause", () => {
   const failed = ran("web", "monitor", 1, 'exit-reason="process 7 has gone."');
-  assert.deepEqual(told(state(1, HERE, failed) + state(2, HERE)), [
+  assert.deepEqual(summaries(state(1, HERE, failed) + state(2, HERE)), [
     "web is restarted on n1, because its probe failed on n1: process 7 has gone (error)",
   ]);
   const there = '<rsc_location id="l" rsc="web" node="n2" score="INFINITY"/>';
-  assert.deepEqual(told(state(1, HERE, ran("web", "start", 0)) + state(2, HERE), there), [
+  assert.deepEqual(summaries(state(1, HERE, ran("web", "start", 0)) + state(2, HERE), there), [
     "web is moved from n1 to n2, because location l prefers n2 (INFINITY)",
   ]);
-  assert.deepEqual(told(state(1, LOST, ran("web", "start", 0)) + state(2, HERE)), [
+  assert.deepEqual(summaries(state(1, LOST, ran("web", "start", 0)) + state(2, HERE)), [
     "web fails over from n1 to n2: n1 stopped responding",
   ]);
   const clone = '<clone id="all"><primitive id="cache" class="ocf" provider="systole" type="dummy"/></clone>';
   assert.deepEqual(
-    told(state(1, LOST, ran("cache", "start", 0)) + state(2, HERE, ran("cache", "start", 0)), "", clone),
+    summaries(state(1, LOST, ran("cache", "start", 0)) + state(2, HERE, ran("cache", "start", 0)), "", clone),
     ["cache:0 is stopped on n1, because n1 is fenced"],
   );
 });
@@ -66,14 +66,14 @@ test("a failure, a constraint and a lost node are each named as the cause", () =
 test("a resource stopped for lack of quorum is not reported as restarting", () => {
   const cib = clusterOf(state(1, HERE, ran("web", "start", 0)) + state(2, HERE));
   assert.deepEqual(
-    toldOf({ ...cib, attributes: { ...cib.attributes, "have-quorum": "0" } }).map((text) => text.split(",")[0]),
+    summariesOf({ ...cib, attributes: { ...cib.attributes, "have-quorum": "0" } }).map((text) => text.split(",")[0]),
     ["web is stopped on n1"],
   );
 });
 
 test("a resource that starts for the first time, or keeps running, is not reported", () => {
-  assert.deepEqual(told(state(1, HERE) + state(2, HERE)), []);
-  assert.deepEqual(told(state(1, HERE, ran("web", "start", 0)) + state(2, HERE)), []);
+  assert.deepEqual(summaries(state(1, HERE) + state(2, HERE)), []);
+  assert.deepEqual(summaries(state(1, HERE, ran("web", "start", 0)) + state(2, HERE)), []);
 });
 
 test("a clone that was deleted is stopped, and its instances are no resource that runs twice", () => {

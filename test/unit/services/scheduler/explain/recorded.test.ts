@@ -144,9 +144,9 @@ function check(cib: Element, nowEpochSeconds: number): void {
   for (const one of explanation.instances) checkInstance(known, one, planned);
   for (const action of explanation.nodeActions) checkAction(known, action.node ?? "", action, planned);
   // Every action is mentioned.
-  const told = [...explanation.instances.flatMap(({ actions }) => actions), ...explanation.nodeActions];
+  const explainedActions = [...explanation.instances.flatMap(({ actions }) => actions), ...explanation.nodeActions];
   const mentioned = new Set(
-    told.filter(({ state }) => state === "planned").map((one) => keyOf(one.operationKey, one.node)),
+    explainedActions.filter(({ state }) => state === "planned").map((one) => keyOf(one.operationKey, one.node)),
   );
   for (const action of done) {
     if (SILENT.includes(action.operation)) continue;

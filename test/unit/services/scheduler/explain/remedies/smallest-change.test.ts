@@ -29,10 +29,10 @@ const SEED = 20261122;
 /** Only every nth reference case is checked. */
 const REFERENCE_STEP = 60;
 
-type Plan = (cib: Element, wish?: PlanOptions) => Schedule;
+type Plan = (cib: Element, placementGoal?: PlanOptions) => Schedule;
 
 function planAt(nowEpochSeconds: number): Plan {
-  return (cib, wish) => schedule(cib, { nowEpochSeconds, md5Hex, secretsRemoved: true, ...wish });
+  return (cib, placementGoal) => schedule(cib, { nowEpochSeconds, md5Hex, secretsRemoved: true, ...placementGoal });
 }
 
 function edited(cib: Element, edits: readonly CibEdit[]): Element {
@@ -42,25 +42,25 @@ function edited(cib: Element, edits: readonly CibEdit[]): Element {
 }
 
 /** The desired placement. */
-interface Wish {
+interface PlacementGoal {
   readonly resource: string;
   readonly node: string;
   readonly goal?: Goal;
 }
 
 /** Searches for a change and verifies it; returns whether one was found. */
-function judge(cib: Element, wish: Wish, plan: Plan, maxTrials?: number): boolean {
-  const { resource, node, goal = "runs" } = wish;
+function verify(cib: Element, placementGoal: PlacementGoal, plan: Plan, maxTrials?: number): boolean {
+  const { resource, node, goal = "runs" } = placementGoal;
   const limit = maxTrials === undefined ? {} : { maxTrials };
   const { change, none } = smallestChange({ cib, resource, node, goal, schedule: plan, ...limit });
   const reached = (document: Element) => isReached(document, resource, node, goal, plan(document));
-  const wished = `${resource} on ${node}, ${goal}`;
+  const goalLabel = `${resource} on ${node}, ${goal}`;
   if (change === undefined) {
-    if (none === undefined) assert.ok(reached(cib), `${wished}: nobody says why`);
+    if (none === undefined) assert.ok(reached(cib), `${goalLabel}: nobody says why`);
     return false;
   }
   const { edits, parts } = change;
-  const about = `${wished}: ${parts.map(({ text }) => text).join("; ")}`;
+  const about = `${goalLabel}: ${parts.map(({ text }) => text).join("; ")}`;
   assert.ok(edits.length > 0 && parts.length > 0, about);
   const helps = (some: readonly CibEdit[]) => reached(edited(cib, some));
   assert.ok(helps(edits), `the change helps: ${about}`);
@@ -81,7 +81,7 @@ function judge(cib: Element, wish: Wish, plan: Plan, maxTrials?: number): boolea
 }
 
 /** Verifies the changes for one goal in random clusters. */
-function judgeRandom(clusters: fc.Arbitrary<RandomCluster>, pairs: typeof PAIRS, goal: Goal, share: number): void {
+function verifyRandom(clusters: fc.Arbitrary<RandomCluster>, pairs: typeof PAIRS, goal: Goal, share: number): void {
   const plan = planAt(NOW_EPOCH_SECONDS);
   let asked = 0;
   let found = 0;
@@ -94,7 +94,7 @@ function judgeRandom(clusters: fc.Arbitrary<RandomCluster>, pairs: typeof PAIRS,
           continue;
         }
         asked += 1;
-        if (judge(cib, { resource, node, goal }, plan)) found += 1;
+        if (verify(cib, { resource, node, goal }, plan)) found += 1;
       }
     }),
     { numRuns: RUNS, seed: SEED, examples: [] },
@@ -104,19 +104,19 @@ function judgeRandom(clusters: fc.Arbitrary<RandomCluster>, pairs: typeof PAIRS,
 }
 
 test("in random clusters, the change helps and no part of it does", () => {
-  judgeRandom(randomCluster, PAIRS, "runs", 0.9);
+  verifyRandom(randomCluster, PAIRS, "runs", 0.9);
 });
 
 test("in random clusters, the change takes a resource off a node, and no part of it does", () => {
-  judgeRandom(randomCluster, PAIRS, "absent", 0.9);
+  verifyRandom(randomCluster, PAIRS, "absent", 0.9);
 });
 
 test("in random clusters with a promotable clone, the change promotes it on a node, and no part of it does", () => {
-  judgeRandom(randomPromotable, PROMOTABLE_PAIRS, "promoted", 0.95);
+  verifyRandom(randomPromotable, PROMOTABLE_PAIRS, "promoted", 0.95);
 });
 
 test("in random clusters with a promotable clone, the change takes it off a node, and no part of it does", () => {
-  judgeRandom(randomPromotable, PROMOTABLE_PAIRS, "absent", 0.9);
+  verifyRandom(randomPromotable, PROMOTABLE_PAIRS, "absent", 0.9);
 });
 
 test("in reference cases, the change helps and no part of it does", { skip: skipReferenceCases }, () => {
@@ -139,7 +139,7 @@ test("in reference cases, the change helps and no part of it does", { skip: skip
         // An instance of a clone can have another one there.
         if (other === undefined || isReached(cib, id, other, "runs", plan(cib))) continue;
         asked += 1;
-        if (judge(cib, { resource: id, node: other }, plan, 150)) found += 1;
+        if (verify(cib, { resource: id, node: other }, plan, 150)) found += 1;
       }
     }
   }
