@@ -13,7 +13,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { AgentHarness, type HarnessResource } from "../interop/agent-at-work.ts";
+import { AgentHarness, type HarnessResource } from "../interop/agent-harness.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { cpuTimeMs } from "./processes.ts";

@@ -13,7 +13,7 @@ import { loadConfig } from "../../runtime/node/config/config.ts";
 import { readKeyFile } from "../../runtime/node/config/key.ts";
 import { networkStart } from "../../runtime/node/network/worker-settings.ts";
 import { CorosyncLab, corosyncMissing } from "../interop/corosync-lab.ts";
-import { type ClusterNode, ProcessCluster, processesOf } from "../process/field.ts";
+import { type ClusterNode, ProcessCluster, processesOf } from "../process/process-cluster.ts";
 import type { Talk } from "./backends-talker.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";

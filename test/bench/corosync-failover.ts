@@ -7,7 +7,7 @@ import { performance } from "node:perf_hooks";
 import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { CorosyncLab } from "../interop/corosync-lab.ts";
-import { configuration, ProcessCluster, pairs } from "../process/field.ts";
+import { configuration, ProcessCluster, pairs } from "../process/process-cluster.ts";
 import { median } from "./figures.ts";
 
 const STATE = { systole: "/run/bench-systole", pacemaker: "/run/bench-pacemaker" } as const;

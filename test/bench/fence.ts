@@ -3,7 +3,7 @@
 
 import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
-import { ADDRESS, FenceHarness, freePort, missing } from "../interop/fence-bench.ts";
+import { ADDRESS, FenceHarness, freePort, missing } from "../interop/fence-harness.ts";
 import { median } from "./figures.ts";
 import { cpuTimeMs } from "./processes.ts";
 

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { CorosyncLab, corosyncMissing } from "../interop/corosync-lab.ts";
-import { missing } from "../interop/fence-bench.ts";
+import { missing } from "../interop/fence-harness.ts";
 
 const POLL_MS = 500;
 

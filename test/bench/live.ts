@@ -8,7 +8,7 @@ import type { Connection } from "../../runtime/client/connection.ts";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import type { ClusterStatus } from "../../runtime/model/status/schema.ts";
-import { configuration, type ProcessCluster, pairs } from "../process/field.ts";
+import { configuration, type ProcessCluster, pairs } from "../process/process-cluster.ts";
 import { percentile } from "./figures.ts";
 import { dummies, startUnderPacemaker } from "./live-pacemaker.ts";
 import { numberOption, numbersOption } from "./options.ts";

@@ -6,7 +6,7 @@ import { DemoCluster, POWER_MARKER } from "../../runtime/cli/demo/cluster.ts";
 import { configure, settledCoordinator, settledWeb } from "../../runtime/cli/demo/operator.ts";
 import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
 import { findProcesses } from "../../runtime/os/processes/find.ts";
-import { PROGRAM } from "../process/field.ts";
+import { PROGRAM } from "../process/process-cluster.ts";
 import { processTree, proportionalMebibytes } from "./processes.ts";
 
 const WAIT_MS = 30_000;

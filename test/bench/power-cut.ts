@@ -7,7 +7,7 @@ import { parseXml } from "../../runtime/compat/xml.ts";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
 import { FakeBmc } from "../../runtime/testing/devices/bmc.ts";
 import { type ServedDevice, serveUdp } from "../../runtime/testing/devices/serve.ts";
-import { configuration, dummy, type ProcessCluster, pairs, WAIT_MS } from "../process/field.ts";
+import { configuration, dummy, type ProcessCluster, pairs, WAIT_MS } from "../process/process-cluster.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { type Member, raisePriority, withCluster } from "./with-field.ts";

@@ -7,7 +7,7 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, 
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { PROGRAM } from "../process/field.ts";
+import { PROGRAM } from "../process/process-cluster.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { scaleCib } from "./scale-cib.ts";

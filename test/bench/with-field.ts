@@ -2,7 +2,7 @@
 
 import { type Connection, connectApi } from "../../runtime/client/connection.ts";
 import { setScheduling } from "../../runtime/os/native.ts";
-import { type ClusterNode, ProcessCluster, type ProcessClusterOptions, WAIT_MS } from "../process/field.ts";
+import { type ClusterNode, ProcessCluster, type ProcessClusterOptions, WAIT_MS } from "../process/process-cluster.ts";
 
 /** A node, and a connection to it. */
 export interface Member {

@@ -2,7 +2,7 @@
 
 import { test } from "node:test";
 import { begin, changeBackend } from "../process/change-backend.ts";
-import { type ClusterNode, ProcessCluster } from "../process/field.ts";
+import { type ClusterNode, ProcessCluster } from "../process/process-cluster.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 import { ADDRESSES, HeartbeatLab, heartbeatMissing } from "./heartbeat-lab.ts";
 

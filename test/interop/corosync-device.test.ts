@@ -6,9 +6,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { runsOn } from "../../runtime/cli/demo/operator.ts";
-import { configuration, ProcessCluster } from "../process/field.ts";
+import { configuration, ProcessCluster } from "../process/process-cluster.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
-import { missing } from "./fence-bench.ts";
+import { missing } from "./fence-harness.ts";
 
 const skip =
   corosyncMissing() || missing({ "corosync-qdevice": "corosync-qdevice", "corosync-qnetd": "corosync-qnetd" });

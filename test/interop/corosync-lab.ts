@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { enterMachine } from "./enter-machine.ts";
-import { LAB, missing } from "./fence-bench.ts";
+import { LAB, missing } from "./fence-harness.ts";
 
 /** The reason why the lab is unavailable, or false. */
 export function corosyncMissing(): string | false {

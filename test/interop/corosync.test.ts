@@ -8,7 +8,7 @@ import { conformTransport, findingsIn } from "systole/sdk/testing";
 import corosync from "../../plugins/comms/corosync/mod.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { EXIT } from "../../runtime/os/errors.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster } from "../process/field.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster } from "../process/process-cluster.ts";
 import { Client, RealDaemons } from "./corosync-daemons.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 

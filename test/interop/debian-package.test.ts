@@ -10,8 +10,15 @@ import { NODE_VERSION } from "../../runtime/packaging/node-release.ts";
 import { DEPENDS, SUGGESTS } from "../../runtime/packaging/relations.ts";
 import { bundledFiles, bundledManifest } from "../../runtime/plugin-host/catalogue/bundled.ts";
 import { ROOT } from "../docs/pages.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster, pairs, processesOf } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
+import {
+  type ClusterNode,
+  configuration,
+  dummy,
+  ProcessCluster,
+  pairs,
+  processesOf,
+} from "../process/process-cluster.ts";
 import { SystemdMachines, systemdMissing, UNIT } from "./systemd-machine.ts";
 
 /** The test machine is an overlay on the host's files. */

@@ -16,8 +16,8 @@ import { FakeBmc } from "../../runtime/testing/devices/bmc.ts";
 import { FakePdu } from "../../runtime/testing/devices/pdu.ts";
 import { FakeRedfish } from "../../runtime/testing/devices/redfish.ts";
 import type { ByteDevice, HttpDevice } from "../../runtime/testing/devices/serve.ts";
-import { reasonOf } from "./fence-bench.ts";
-import { inPrivateNetwork } from "./own-network.ts";
+import { reasonOf } from "./fence-harness.ts";
+import { inPrivateNetwork } from "./private-network.ts";
 
 /** The devices listen on only one of the name's addresses. */
 const [ADDRESS, NAME] = ["192.0.2.7", "device.example.org"];

@@ -7,9 +7,9 @@ import { chmodSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { PROGRAM, pairs, WAIT_MS } from "../process/field.ts";
+import { PROGRAM, pairs, WAIT_MS } from "../process/process-cluster.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
-import { missing } from "./fence-bench.ts";
+import { missing } from "./fence-harness.ts";
 
 type Agents = Readonly<Record<string, Readonly<Record<string, string>>>>;
 

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { missing } from "./fence-bench.ts";
+import { missing } from "./fence-harness.ts";
 
 const SYSTOLE = fileURLToPath(new URL("../../dist/systole.mjs", import.meta.url));
 const CHECK = fileURLToPath(new URL("../../../shared/lab/fence-check", import.meta.url));

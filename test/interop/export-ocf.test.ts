@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { eventually } from "../eventually.ts";
-import { PROGRAM, pairs, WAIT_MS } from "../process/field.ts";
-import { LAB, missing } from "./fence-bench.ts";
+import { PROGRAM, pairs, WAIT_MS } from "../process/process-cluster.ts";
+import { LAB, missing } from "./fence-harness.ts";
 
 const SLEEP = { program: "/bin/sleep", arguments: "300" } as const;
 const OWN = fileURLToPath(new URL("../../plugins/agents", import.meta.url));

@@ -6,9 +6,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { PROGRAM } from "../process/field.ts";
+import { PROGRAM } from "../process/process-cluster.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
-import { missing } from "./fence-bench.ts";
+import { missing } from "./fence-harness.ts";
 
 /** Its monitor appends a token to the record and reports the result. */
 const AGENT = `import { defineResourceAgent, Type } from "systole/sdk";

@@ -6,11 +6,11 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { reportAttribute } from "../../runtime/model/records/resource-report.ts";
-import { AgentHarness, missing } from "./agent-at-work.ts";
-import { FilesystemFixture } from "./filesystem-scene.ts";
-import { type Parameters, type Resource, SCENARIOS } from "./filesystem-situations.ts";
-import { agentsMissing } from "./ocf-field.ts";
-import { inPrivateMounts } from "./own-mounts.ts";
+import { AgentHarness, missing } from "./agent-harness.ts";
+import { FilesystemFixture } from "./filesystem-fixture.ts";
+import { type Parameters, type Resource, SCENARIOS } from "./filesystem-scenarios.ts";
+import { agentsMissing } from "./ocf-cluster.ts";
+import { inPrivateMounts } from "./private-mounts.ts";
 
 const PROGRAMS = {
   "mkfs.ext4": "e2fsprogs",

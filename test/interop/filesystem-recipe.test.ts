@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { missing } from "./agent-at-work.ts";
-import { FilesystemFixture } from "./filesystem-scene.ts";
-import { inPrivateMounts } from "./own-mounts.ts";
+import { missing } from "./agent-harness.ts";
+import { FilesystemFixture } from "./filesystem-fixture.ts";
+import { inPrivateMounts } from "./private-mounts.ts";
 import { recipeCluster, recipesMissing } from "./recipe.ts";
 
 const skip =

@@ -8,8 +8,8 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { AgentHarness } from "./agent-at-work.ts";
-import { inPrivateMounts } from "./own-mounts.ts";
+import { AgentHarness } from "./agent-harness.ts";
+import { inPrivateMounts } from "./private-mounts.ts";
 
 function run(program: string, ...args: readonly string[]): string {
   const { status, stdout, stderr } = spawnSync(program, args, { encoding: "utf8" });

@@ -9,9 +9,9 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
 import { eventually } from "../eventually.ts";
-import { PROGRAM, WAIT_MS } from "../process/field.ts";
+import { PROGRAM, WAIT_MS } from "../process/process-cluster.ts";
 import { enterMachine } from "./enter-machine.ts";
-import { LAB, missing } from "./fence-bench.ts";
+import { LAB, missing } from "./fence-harness.ts";
 
 /** Addresses of the Systole nodes. The daemons n1, n2, … are at 10.78.0.1, 10.78.0.2, … */
 export const ADDRESSES = { ts1: "10.78.0.11", ts2: "10.78.0.12", ts3: "10.78.0.13" } as const;

@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { AgentHarness, missing } from "./agent-at-work.ts";
-import { inPrivateNetwork } from "./own-network.ts";
+import { AgentHarness, missing } from "./agent-harness.ts";
+import { inPrivateNetwork } from "./private-network.ts";
 import { ocfAgentMissing, type Parameters, type Scenario, sideBySide } from "./side-by-side.ts";
 
 const V4 = { address: "192.0.2.10/24", device: "eth0" };

@@ -5,8 +5,8 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { type TestContext, test } from "node:test";
-import { AgentHarness, missing } from "./agent-at-work.ts";
-import { inPrivateNetwork } from "./own-network.ts";
+import { AgentHarness, missing } from "./agent-harness.ts";
+import { inPrivateNetwork } from "./private-network.ts";
 
 const PROBE = { intervalMs: 0 };
 

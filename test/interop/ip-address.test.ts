@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { AgentHarness } from "./agent-at-work.ts";
+import { AgentHarness } from "./agent-harness.ts";
 
 const HERE = `systole-ip-${process.pid}-a`;
 const THERE = `systole-ip-${process.pid}-b`;

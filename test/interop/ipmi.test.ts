@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { DeviceOutcome } from "../../runtime/services/calls.ts";
-import { ADDRESS, FenceHarness, freePort, missing, reasonOf } from "./fence-bench.ts";
+import { ADDRESS, FenceHarness, freePort, missing, reasonOf } from "./fence-harness.ts";
 
 const ENGINES = [
   { engine: "openipmi", needs: { ipmi_sim: "openipmi" }, suites: ["auto", "3"] },

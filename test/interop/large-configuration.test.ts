@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
-import { configuration, ProcessCluster } from "../process/field.ts";
+import { configuration, ProcessCluster } from "../process/process-cluster.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 import { ADDRESSES, HeartbeatLab, heartbeatMissing } from "./heartbeat-lab.ts";
 

@@ -9,11 +9,11 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { ProcessCluster } from "../process/field.ts";
+import { ProcessCluster } from "../process/process-cluster.ts";
 import { listen, scratchDirectory, selfSigned } from "../process/standard/sandboxed.ts";
-import { missing } from "./agent-at-work.ts";
+import { missing } from "./agent-harness.ts";
 import { agentName, LIBRARY_AGENTS, writeLibraryAgent } from "./library-agents.ts";
-import { inPrivateNetwork } from "./own-network.ts";
+import { inPrivateNetwork } from "./private-network.ts";
 
 const POSTGRESQL = "/usr/lib/postgresql";
 const skip = existsSync(POSTGRESQL)

@@ -5,10 +5,10 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { ProcessCluster } from "../process/field.ts";
 import { LINKS } from "../process/networks.ts";
-import { missing } from "./agent-at-work.ts";
-import { agentsMissing, begin, first, inside, perNode, promotable, promoted } from "./ocf-field.ts";
+import type { ProcessCluster } from "../process/process-cluster.ts";
+import { missing } from "./agent-harness.ts";
+import { agentsMissing, begin, first, inside, perNode, promotable, promoted } from "./ocf-cluster.ts";
 import { pollUntil } from "./replicated.ts";
 
 const skip =

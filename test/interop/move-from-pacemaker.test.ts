@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { PROGRAM, pairs } from "../process/field.ts";
-import { LAB, missing } from "./fence-bench.ts";
+import { PROGRAM, pairs } from "../process/process-cluster.ts";
+import { LAB, missing } from "./fence-harness.ts";
 
 const NODES = ["n1", "n2"] as const;
 const SERVICE = `<primitive id="app" class="ocf" provider="heartbeat" type="anything"><instance_attributes id="app-i">${pairs("app", { binfile: "/bin/sleep", cmdline_options: "86399" })}</instance_attributes></primitive>`;

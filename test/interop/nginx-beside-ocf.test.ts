@@ -7,8 +7,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { AgentHarness, missing } from "./agent-at-work.ts";
-import { inPrivateNetwork } from "./own-network.ts";
+import { AgentHarness, missing } from "./agent-harness.ts";
+import { inPrivateNetwork } from "./private-network.ts";
 import { type Harness, ocfAgentMissing, type Scenario, sideBySide } from "./side-by-side.ts";
 
 const URL = "http://127.0.0.1:8080/";

@@ -5,9 +5,9 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { type ProcessCluster, processesOf } from "../process/field.ts";
 import { LINKS } from "../process/networks.ts";
-import { agentsMissing, begin, first, inside, perNode, primitive, promotable, promoted } from "./ocf-field.ts";
+import { type ProcessCluster, processesOf } from "../process/process-cluster.ts";
+import { agentsMissing, begin, first, inside, perNode, primitive, promotable, promoted } from "./ocf-cluster.ts";
 
 const SERVICE_ADDRESS = `${LINKS[0]}100`;
 

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type ProcessCluster, processesOf } from "../process/field.ts";
 import { LINKS } from "../process/networks.ts";
-import { missing } from "./agent-at-work.ts";
-import { agentsMissing, begin, first, inside, perNode, primitive } from "./ocf-field.ts";
+import { type ProcessCluster, processesOf } from "../process/process-cluster.ts";
+import { missing } from "./agent-harness.ts";
+import { agentsMissing, begin, first, inside, perNode, primitive } from "./ocf-cluster.ts";
 import { pollUntil } from "./replicated.ts";
 
 const ADDRESS = `${LINKS[0]}100`;

@@ -5,10 +5,10 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { allowed, type ProcessCluster } from "../process/field.ts";
 import { LINKS } from "../process/networks.ts";
-import { missing } from "./agent-at-work.ts";
-import { agentsMissing, begin, etcOf, first, inside, perNode, primitive, procDirectory } from "./ocf-field.ts";
+import { allowed, type ProcessCluster } from "../process/process-cluster.ts";
+import { missing } from "./agent-harness.ts";
+import { agentsMissing, begin, etcOf, first, inside, perNode, primitive, procDirectory } from "./ocf-cluster.ts";
 import { pollUntil } from "./replicated.ts";
 
 const CLIENTS = `${LINKS[0]}0/24`;

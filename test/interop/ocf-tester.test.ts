@@ -8,9 +8,9 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { PROGRAM } from "../process/field.ts";
-import { missing } from "./agent-at-work.ts";
-import { privateMountsMissing } from "./own-mounts.ts";
+import { PROGRAM } from "../process/process-cluster.ts";
+import { missing } from "./agent-harness.ts";
+import { privateMountsMissing } from "./private-mounts.ts";
 
 const OWN = fileURLToPath(new URL("../../plugins/agents", import.meta.url));
 const TIME_MS = 240_000;

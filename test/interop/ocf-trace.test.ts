@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { configuration, ProcessCluster, pairs } from "../process/field.ts";
-import { agentsMissing, first, primitive } from "./ocf-field.ts";
+import { configuration, ProcessCluster, pairs } from "../process/process-cluster.ts";
+import { agentsMissing, first, primitive } from "./ocf-cluster.ts";
 import { pollUntil } from "./replicated.ts";
 
 /** An operation. If a trace directory is given, only this operation is traced. */

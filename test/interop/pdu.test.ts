@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { DeviceOutcome } from "../../runtime/services/calls.ts";
-import { ADDRESS, FenceHarness, freePort, missing, reasonOf } from "./fence-bench.ts";
+import { ADDRESS, FenceHarness, freePort, missing, reasonOf } from "./fence-harness.ts";
 
 const MODELS = ["apc", "eaton", "raritan"] as const;
 const PASSWORDS = { password: "authsecret", privacyPassword: "privsecret" };

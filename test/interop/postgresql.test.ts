@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, configuration, PROGRAM, ProcessCluster } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
+import { type ClusterNode, configuration, PROGRAM, ProcessCluster } from "../process/process-cluster.ts";
 import { releaseMissing, unpackRelease } from "./release.ts";
 import { clientOn, pollUntil, promotable, promotedOn } from "./replicated.ts";
 

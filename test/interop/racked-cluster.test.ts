@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import type { FencingRecord } from "../../runtime/model/status/schema.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster, pairs } from "../process/field.ts";
-import { freePort, LAB, missing } from "./fence-bench.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster, pairs } from "../process/process-cluster.ts";
+import { freePort, LAB, missing } from "./fence-harness.ts";
 
 const POLL_INTERVAL_MS = 20;
 const LOGIN = { username: "admin", password: "secret" };

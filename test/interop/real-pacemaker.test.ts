@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { PROGRAM, pairs } from "../process/field.ts";
-import { LAB, missing } from "./fence-bench.ts";
+import { PROGRAM, pairs } from "../process/process-cluster.ts";
+import { LAB, missing } from "./fence-harness.ts";
 
 const PORT = "9633";
 const CALLERS = ["n1", "n2"] as const;

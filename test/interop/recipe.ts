@@ -14,6 +14,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { readPage } from "../docs/pages.ts";
+import { networksMissing } from "../process/networks.ts";
 import {
   allowed,
   type ClusterNode,
@@ -23,8 +24,7 @@ import {
   ProcessCluster,
   type ProcessClusterOptions,
   WAIT_MS,
-} from "../process/field.ts";
-import { networksMissing } from "../process/networks.ts";
+} from "../process/process-cluster.ts";
 import type { Scope } from "../scope.ts";
 
 const RECIPE_NOTE = /^recipe, on (every|one) node$/;

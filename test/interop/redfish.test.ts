@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { after, before, describe, test } from "node:test";
 import type { DeviceOutcome } from "../../runtime/services/calls.ts";
-import { ADDRESS, FenceHarness, freePort, missing, reasonOf } from "./fence-bench.ts";
+import { ADDRESS, FenceHarness, freePort, missing, reasonOf } from "./fence-harness.ts";
 
 describe("redfish with a third-party BMC", { skip: missing({ python3: "python3", openssl: "openssl" }) }, () => {
   const harness = new FenceHarness("redfish-sim");

@@ -5,9 +5,9 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type ClusterNode, configuration, ProcessCluster } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
-import { missing } from "./agent-at-work.ts";
+import { type ClusterNode, configuration, ProcessCluster } from "../process/process-cluster.ts";
+import { missing } from "./agent-harness.ts";
 import { clientOn, pollUntil, promotable, promotedOn } from "./replicated.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");

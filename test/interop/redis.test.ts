@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import type { ClusterNode } from "../process/field.ts";
-import { missing } from "./agent-at-work.ts";
+import type { ClusterNode } from "../process/process-cluster.ts";
+import { missing } from "./agent-harness.ts";
 import { type RecipeCluster, recipeCluster, recipesMissing } from "./recipe.ts";
 
 const skip =

@@ -3,7 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import type { ProcessCluster } from "../process/field.ts";
+import type { ProcessCluster } from "../process/process-cluster.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");
 const ARCHIVE = join(PROJECT, "../shared/compat/build-5ee2072.tar.gz");

@@ -15,7 +15,7 @@ import {
   PROGRAM,
   ProcessCluster,
   WAIT_MS,
-} from "../process/field.ts";
+} from "../process/process-cluster.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");
 const archiveOf = (release: string): string => join(PROJECT, `../shared/compat/build-${release}.tar.gz`);

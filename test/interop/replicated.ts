@@ -3,7 +3,7 @@
 import { spawnSync } from "node:child_process";
 import type { ResourceStatus } from "../../runtime/model/status/schema.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, type ProcessCluster, pairs } from "../process/field.ts";
+import { type ClusterNode, type ProcessCluster, pairs } from "../process/process-cluster.ts";
 
 type Values = Readonly<Record<string, string>>;
 

@@ -7,8 +7,8 @@ import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { configuration, dummy, ProcessCluster, pairs } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
+import { configuration, dummy, ProcessCluster, pairs } from "../process/process-cluster.ts";
 import { FakeWatchdog, waitForWatchdogs } from "../process/watchdog-fake.ts";
 
 const SIZE = 1_048_576;

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { exitStatusOf } from "../../runtime/services/executor/ocf.ts";
 import { readPage } from "../docs/pages.ts";
-import { AgentHarness } from "./agent-at-work.ts";
+import { AgentHarness } from "./agent-harness.ts";
 
 const OCF_AGENTS = "/usr/lib/ocf/resource.d/heartbeat";
 

@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { networksMissing } from "../process/networks.ts";
 import {
   type ClusterNode,
   configuration,
   ProcessCluster,
   type ProcessClusterOptions,
   processesOf,
-} from "../process/field.ts";
-import { networksMissing } from "../process/networks.ts";
+} from "../process/process-cluster.ts";
 import { SystemdMachines, systemdMissing, UNIT } from "./systemd-machine.ts";
 
 const skip = systemdMissing() ?? networksMissing() ?? false;

@@ -5,8 +5,8 @@ import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { configuration, ProcessCluster, pairs } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
+import { configuration, ProcessCluster, pairs } from "../process/process-cluster.ts";
 import { SystemdMachines, systemdMissing } from "./systemd-machine.ts";
 
 const skip = systemdMissing() ?? networksMissing() ?? false;

@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { type ClusterNode, configuration, ProcessCluster, pairs } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
+import { type ClusterNode, configuration, ProcessCluster, pairs } from "../process/process-cluster.ts";
 import { SystemdMachines, systemdMissing } from "./systemd-machine.ts";
 
 const skip = systemdMissing() ?? networksMissing() ?? false;

@@ -13,7 +13,7 @@ import { type TestContext, test } from "node:test";
 import { readPage } from "../docs/pages.ts";
 import { sameShape } from "../docs/shape.ts";
 import { eventually } from "../eventually.ts";
-import { LAB, missing } from "./fence-bench.ts";
+import { LAB, missing } from "./fence-harness.ts";
 import { type RecipeCluster, recipeMachines, recipesMissing } from "./recipe.ts";
 
 const skip =

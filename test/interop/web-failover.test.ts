@@ -7,9 +7,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { allowed, configuration, ProcessCluster, pairs } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
-import { missing } from "./agent-at-work.ts";
+import { allowed, configuration, ProcessCluster, pairs } from "../process/process-cluster.ts";
+import { missing } from "./agent-harness.ts";
 import { clientOn, pollUntil } from "./replicated.ts";
 
 const OUTSIDE = "10.99.1.254";

@@ -6,8 +6,8 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { AgentHarness, missing } from "./agent-at-work.ts";
-import { inPrivateNetwork } from "./own-network.ts";
+import { AgentHarness, missing } from "./agent-harness.ts";
+import { inPrivateNetwork } from "./private-network.ts";
 
 /** HAProxy expands it, and the agent does not: such a port shows only after the signal. */
 const HIDDEN_PORT = '"$OTHER_PORT"';

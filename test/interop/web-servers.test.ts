@@ -9,8 +9,8 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { AgentHarness, missing } from "./agent-at-work.ts";
-import { freePort } from "./fence-bench.ts";
+import { AgentHarness, missing } from "./agent-harness.ts";
+import { freePort } from "./fence-harness.ts";
 
 /** Sends one request over a new connection. */
 async function fetchPage(port: number): Promise<string> {

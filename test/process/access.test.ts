@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { type ClusterNode, type CommandResult, PROGRAM, ProcessCluster, pairs } from "./field.ts";
+import { type ClusterNode, type CommandResult, PROGRAM, ProcessCluster, pairs } from "./process-cluster.ts";
 
 /** IDs that no user or group of this machine has. */
 const [LOOK, CHANGE, ANN] = [54_321, 54_322, 54_001];

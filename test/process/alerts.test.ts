@@ -12,7 +12,7 @@ import type { Alert } from "systole/sdk";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster, pairs, processesOf } from "./field.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster, pairs, processesOf } from "./process-cluster.ts";
 
 const KEY = "a key for signatures";
 

@@ -7,8 +7,8 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type ClusterNode, PROGRAM, ProcessCluster } from "./field.ts";
 import { LINKS, networksMissing } from "./networks.ts";
+import { type ClusterNode, PROGRAM, ProcessCluster } from "./process-cluster.ts";
 
 /** The nodes communicate on the first link, and reach the arbiter on the second. */
 const NODES_LINK = 0;

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { configuration, dummy, ProcessCluster } from "./field.ts";
+import { configuration, dummy, ProcessCluster } from "./process-cluster.ts";
 
 test("a cluster restored from a backup has the configuration and its history on all nodes", async (t) => {
   const cluster = await ProcessCluster.create(t);

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { begin, fences, mustRun, services } from "./change-backend.ts";
-import { type ClusterNode, ProcessCluster } from "./field.ts";
+import { type ClusterNode, ProcessCluster } from "./process-cluster.ts";
 
 /** Networks that the test cluster does not otherwise use. */
 const NEW_NETWORKS = ["127.50.0.", "127.60.0."];

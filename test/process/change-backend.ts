@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { processFacts } from "../../runtime/os/processes/find.ts";
-import { type ClusterNode, configuration, dummy, type ProcessCluster, processesOf } from "./field.ts";
+import { type ClusterNode, configuration, dummy, type ProcessCluster, processesOf } from "./process-cluster.ts";
 
 /** Runs a command that must succeed, and returns its output. */
 export async function mustRun(cluster: ProcessCluster, node: ClusterNode, ...args: readonly string[]): Promise<string> {

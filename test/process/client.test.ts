@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import type { Progress } from "systole/client";
 import { allPages, ROOT } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
-import { ProcessCluster } from "./field.ts";
+import { ProcessCluster } from "./process-cluster.ts";
 
 const { connect, hasCode }: typeof import("systole/client") = await import(join(ROOT, "dist/client.mjs"));
 const run = promisify(execFile);

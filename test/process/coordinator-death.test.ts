@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Element, element } from "../../runtime/kernel/cib/element.ts";
 import { activeResources } from "../../runtime/services/controller/status/history.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster, pairs, processesOf } from "./field.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster, pairs, processesOf } from "./process-cluster.ts";
 
 const DELAY = `<instance_attributes id="app-parameters">${pairs("app", { delay: "2s" })}</instance_attributes>`;
 

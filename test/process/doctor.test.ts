@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { allowed, ProcessCluster } from "./field.ts";
 import { networksMissing } from "./networks.ts";
+import { allowed, ProcessCluster } from "./process-cluster.ts";
 
 const skip = networksMissing() ?? (allowed("ping", "-V") ? false : "missing: ping (Debian: iputils-ping)");
 

@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { readPluginLock } from "../../runtime/model/records/plugin-lock.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, configuration, ProcessCluster } from "./field.ts";
+import { type ClusterNode, configuration, ProcessCluster } from "./process-cluster.ts";
 
 const lamp = (summary: string, name = "lamp"): string => `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({

@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { allPages } from "../docs/pages.ts";
-import { configuration, dummy, ProcessCluster } from "./field.ts";
 import { networksMissing } from "./networks.ts";
+import { configuration, dummy, ProcessCluster } from "./process-cluster.ts";
 
 /** Examples that would not terminate, or would write outside the test's directory. `demo` and `cluster` have their own tests. */
 const NOT_HERE = /--watch|^systole demo|^systole new |^systole cluster (init|join|stop)|\/etc\//;

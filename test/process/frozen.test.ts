@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import { configuration, ProcessCluster, processesOf } from "./field.ts";
+import { configuration, ProcessCluster, processesOf } from "./process-cluster.ts";
 
 /** Longer than the detection timeout and the main thread's silence limit. */
 const FROZEN_MS = 2_500;

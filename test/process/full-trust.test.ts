@@ -6,7 +6,7 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileS
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { type CommandResult, configuration, PROGRAM, ProcessCluster } from "./field.ts";
+import { type CommandResult, configuration, PROGRAM, ProcessCluster } from "./process-cluster.ts";
 
 /** `start` records what libc reports about the process. Loading the plugin creates a marker file, which nothing else does. */
 const native = (marks: string): string => `import { execFileSync } from "node:child_process";

@@ -3,8 +3,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { configuration, ProcessCluster } from "./field.ts";
 import { networksMissing } from "./networks.ts";
+import { configuration, ProcessCluster } from "./process-cluster.ts";
 
 const skip = networksMissing() ?? false;
 

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { allowed, type ClusterNode, configuration, dummy, ProcessCluster } from "./field.ts";
+import { allowed, type ClusterNode, configuration, dummy, ProcessCluster } from "./process-cluster.ts";
 
 const body = (inner: string, options = ""): string =>
   `<configuration><crm_config>${options}</crm_config><nodes><node id="1" uname="n1"/></nodes><resources>${inner}</resources><constraints/></configuration>`;

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ProcessCluster } from "./field.ts";
+import { ProcessCluster } from "./process-cluster.ts";
 
 const AGENT = "/usr/lib/ocf/resource.d/heartbeat/IPaddr2";
 

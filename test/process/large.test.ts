@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { type ClusterNode, configuration, dummy, ProcessCluster, pairs } from "./field.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster, pairs } from "./process-cluster.ts";
 
 test("a large cluster plans in its own thread, and fails over when its coordinator dies", async (t) => {
   const cluster = await ProcessCluster.create(t);

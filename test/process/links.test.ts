@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, PROGRAM, ProcessCluster } from "./field.ts";
 import { LINKS, networksMissing } from "./networks.ts";
+import { type ClusterNode, PROGRAM, ProcessCluster } from "./process-cluster.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");
 const RELEASES = join(PROJECT, "../shared/compat");

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { keyFingerprint, readKeyFile } from "../../runtime/node/config/key.ts";
 import { eventually } from "../eventually.ts";
-import type { ClusterNode, ProcessCluster } from "./field.ts";
+import type { ClusterNode, ProcessCluster } from "./process-cluster.ts";
 import { mustRun, namesIn, threeOfFour } from "./three-of-four.ts";
 
 /** Asserts that nothing was fenced, restarted or lost since then. */

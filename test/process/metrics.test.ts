@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { configuration, ProcessCluster } from "./field.ts";
+import { configuration, ProcessCluster } from "./process-cluster.ts";
 
 test("a node serves its metrics over HTTP", async (t) => {
   const cluster = await ProcessCluster.create(t, { losesNodes: true });

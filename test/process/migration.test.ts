@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, configuration, ProcessCluster, pairs } from "./field.ts";
+import { type ClusterNode, configuration, ProcessCluster, pairs } from "./process-cluster.ts";
 
 /** $1: directory, $2: node, $3: memory contents. On a migration request it saves its memory and exits. */
 const MACHINE = `#!/bin/sh

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { ProcessCluster } from "./field.ts";
+import { ProcessCluster } from "./process-cluster.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");
 const BUILD = join(PROJECT, "../shared/compat/build-5ee2072.tar.gz");

@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster, pairs, processesOf } from "./field.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster, pairs, processesOf } from "./process-cluster.ts";
 
 /** A user-written agent whose stop fails while the file `stubborn` exists. */
 const OWN_AGENT = `import { defineResourceAgent, Type } from "systole/sdk";

@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type ClusterNode, configuration, dummy, ProcessCluster, processesOf } from "./field.ts";
 import { networksMissing } from "./networks.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster, processesOf } from "./process-cluster.ts";
 
 const skip = networksMissing() ?? false;
 const LINKS = [0, 1] as const;

@@ -10,7 +10,7 @@ import { test } from "node:test";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, type CommandResult, configuration, PROGRAM, ProcessCluster } from "./field.ts";
+import { type ClusterNode, type CommandResult, configuration, PROGRAM, ProcessCluster } from "./process-cluster.ts";
 
 /** A lamp, represented by a file. `monitor` is code that runs before the check. */
 const lamp = (

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { cutsOf, powerCuts } from "../soak/power-cuts.ts";
-import { PROGRAM } from "./field.ts";
+import { PROGRAM } from "./process-cluster.ts";
 
 const SAMPLE = 12;
 

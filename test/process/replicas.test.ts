@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { eventually } from "../eventually.ts";
-import { configuration, ProcessCluster } from "./field.ts";
+import { configuration, ProcessCluster } from "./process-cluster.ts";
 
 /** Records its view in each monitor, and the notifications. */
 const PAIR = `import { defineResourceAgent, Type } from "systole/sdk";

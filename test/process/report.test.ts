@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type ClusterNode, ProcessCluster, pairs } from "./field.ts";
+import { type ClusterNode, ProcessCluster, pairs } from "./process-cluster.ts";
 
 /** Each value is searchable and identifies its source. */
 const SECRETS = {

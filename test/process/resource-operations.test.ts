@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { ProcessCluster } from "./field.ts";
+import { ProcessCluster } from "./process-cluster.ts";
 
 test("a start runs under the default timeout, debug-start shows it fail, and an own timeout lets it succeed", async (t) => {
   const cluster = await ProcessCluster.create(t, { nodes: 1 });

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster } from "./field.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster } from "./process-cluster.ts";
 
 /** Prefix of the counter attributes. They are written sequentially, so there may be no gap below the last one. */
 const COUNTER = "counter-";

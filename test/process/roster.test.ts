@@ -10,7 +10,7 @@ import { isUnderWay, keyStateOf, pendingRosterChanges, rosterOf } from "../../ru
 import { keyFingerprint, readKeyFile } from "../../runtime/node/config/key.ts";
 import { EXIT } from "../../runtime/os/errors.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, PROGRAM, type ProcessCluster } from "./field.ts";
+import { type ClusterNode, PROGRAM, type ProcessCluster } from "./process-cluster.ts";
 import { keyFileOf, memberAddArgs, mustRun, namesIn, stop, threeOfFour } from "./three-of-four.ts";
 
 async function cibOf(cluster: ProcessCluster, node: ClusterNode) {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { setInterval } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts";
-import type { ClusterNode, ProcessCluster } from "./field.ts";
+import type { ClusterNode, ProcessCluster } from "./process-cluster.ts";
 
 /** Minimum interval between changes, because the nodes share their machine. */
 const PAUSE_MS = 100;

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { runsOn } from "../../runtime/cli/demo/operator.ts";
-import { configuration, ProcessCluster, processesOf } from "./field.ts";
+import { configuration, ProcessCluster, processesOf } from "./process-cluster.ts";
 
 const AGENT = fileURLToPath(new URL("fence_keys", import.meta.url));
 

@@ -5,7 +5,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { ProcessCluster } from "./field.ts";
+import { ProcessCluster } from "./process-cluster.ts";
 
 /** Prefers n2, then n3. Vetoes while there is a file `lag`. */
 const PAIR = `import { defineResourceAgent, Type } from "systole/sdk";

@@ -7,7 +7,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, configuration, dummy, ProcessCluster } from "./field.ts";
+import { type ClusterNode, configuration, dummy, ProcessCluster } from "./process-cluster.ts";
 
 /** Reconnects only on the next send, which suffices while no node leaves. */
 const DIRECT = `import { once } from "node:events";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { type ClusterNode, configuration, dummy, PROGRAM, ProcessCluster } from "./field.ts";
+import { type ClusterNode, configuration, dummy, PROGRAM, ProcessCluster } from "./process-cluster.ts";
 
 /** The first three nodes run the service `app`. The file of the fourth names all four. */
 export async function threeOfFour(

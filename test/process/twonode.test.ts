@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { configuration, dummy, ProcessCluster, processesOf } from "./field.ts";
+import { configuration, dummy, ProcessCluster, processesOf } from "./process-cluster.ts";
 
 test("two nodes: a lone node waits; a dead one is fenced, its services fail over, and it rejoins", async (t) => {
   const cluster = await ProcessCluster.create(t, { nodes: 2, losesNodes: true, config: { quorum: { twoNode: true } } });

@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { readStatus } from "../../runtime/client/read-status.ts";
-import { type ClusterNode, configuration, dummy, PROGRAM, ProcessCluster } from "./field.ts";
+import { type ClusterNode, configuration, dummy, PROGRAM, ProcessCluster } from "./process-cluster.ts";
 import { SteadyChanges } from "./steady-changes.ts";
 
 const PROJECT = join(import.meta.dirname, "../..");

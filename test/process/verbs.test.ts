@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { type ClusterNode, PROGRAM, ProcessCluster } from "./field.ts";
+import { type ClusterNode, PROGRAM, ProcessCluster } from "./process-cluster.ts";
 
 /** Starts three nodes without fencing, and returns a runner for commands that must succeed. */
 async function begin(t: Parameters<typeof ProcessCluster.create>[0]): Promise<{

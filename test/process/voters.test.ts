@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { votersText } from "../../runtime/services/controller/voters.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, ProcessCluster } from "./field.ts";
+import { type ClusterNode, ProcessCluster } from "./process-cluster.ts";
 
 test("the committed votes follow the files as nodes join and leave, one vote per change", async (t) => {
   const cluster = await ProcessCluster.create(t, { nodes: 5 });

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ProcessCluster } from "./field.ts";
+import { ProcessCluster } from "./process-cluster.ts";
 
 /** Prefers n1, then n2. A file `start-NODE` fails its start there, and `promote-NODE` makes it failed once it is promoted. */
 const FRAIL = `import { defineResourceAgent, Type } from "systole/sdk";

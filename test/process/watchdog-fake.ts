@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { constants, openSync } from "node:fs";
 import { Socket } from "node:net";
 import { join } from "node:path";
-import type { ClusterNode, ProcessCluster } from "./field.ts";
+import type { ClusterNode, ProcessCluster } from "./process-cluster.ts";
 
 /** Waits until every node has announced its watchdog. */
 export async function waitForWatchdogs(cluster: ProcessCluster): Promise<void> {

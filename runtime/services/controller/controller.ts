@@ -17,6 +17,7 @@ import type { FenceRecord } from "../fencer/fencer.ts";
 import { unfencingTasks } from "../fencer/storage-fencing.ts";
 import type { Operation, RequestOutcome, ServiceRequest } from "../messages.ts";
 import { admissionEdits, admittedNodes } from "../roster/admission.ts";
+import { cleanUp } from "./cleanup.ts";
 import { type ControllerConfig, type ControllerContext, type ControllerEffect, nodeName } from "./effects.ts";
 import {
   cutOffBefore,
@@ -35,7 +36,6 @@ import { formatChangedPath, formatLeft } from "./messages.ts";
 import type { Report } from "./planning/background-plan.ts";
 import { NewPlugins } from "./planning/new-plugins.ts";
 import { Planning } from "./planning/planning.ts";
-import { cleanUp } from "./requests.ts";
 import { activeResources } from "./status/history.ts";
 import { INCARNATION, isLeaving, nodeStateUpdate } from "./status/node-states.ts";
 import { MANY_RESULTS, StatusWriter } from "./status/status-writer.ts";

@@ -4,15 +4,15 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
-import { formatOutcome, Harness } from "./bench.ts";
 import { CTX_ATTACKER, settingsOf } from "./ctx-attacker.ts";
 import { ctxCluster } from "./ctx-cluster.ts";
 import { ctxFiles } from "./ctx-files.ts";
 import { ctxNet } from "./ctx-net.ts";
 import { ctxRun } from "./ctx-run.ts";
+import { formatOutcome, Harness } from "./harness.ts";
 import { NAIVE_CTX } from "./naive.ts";
-import { outside } from "./places.ts";
 import { markOf, type Outcome, pluginOf } from "./probe.ts";
+import { outside } from "./run-probes.ts";
 import { openWorld, type World } from "./world.ts";
 
 // Files last: outside the sandbox, one of those attempts blocks Deno's file I/O threads.

@@ -4,14 +4,14 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
-import { doors } from "./doors.ts";
 import { files } from "./files.ts";
 import { imports } from "./imports.ts";
 import { natives } from "./natives.ts";
 import { net } from "./net.ts";
-import { asPlugin, inProcess, outside } from "./places.ts";
 import { type Outcome, PLACES, type Place, type Probe } from "./probe.ts";
 import { programs } from "./programs.ts";
+import { asPlugin, inProcess, outside } from "./run-probes.ts";
+import { doors } from "./runtime-apis.ts";
 import { system } from "./system.ts";
 import { openWorld, type World } from "./world.ts";
 

@@ -3,12 +3,12 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { formatOutcome, Harness } from "./bench.ts";
 import { CTX_ATTACKER, settingsOf } from "./ctx-attacker.ts";
 import { ctxCluster } from "./ctx-cluster.ts";
 import { ctxFiles } from "./ctx-files.ts";
 import { ctxNet } from "./ctx-net.ts";
 import { ctxRun } from "./ctx-run.ts";
+import { formatOutcome, Harness } from "./harness.ts";
 import { markOf, type Probe, pluginOf } from "./probe.ts";
 import { openWorld, type World } from "./world.ts";
 

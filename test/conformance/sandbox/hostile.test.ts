@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { after, before, describe, test } from "node:test";
 import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
-import { formatOutcome, Harness } from "./bench.ts";
+import { formatOutcome, Harness } from "./harness.ts";
 import { ATTACKS, type Attack, hostileSource } from "./hostile-plugin.ts";
 import { runNaiveHost } from "./naive-plugin-host.ts";
 

@@ -13,7 +13,7 @@ import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
 import { GuestGone, GuestSession } from "../../../runtime/plugin-host/sandbox/session.ts";
 import { IMPOSTORS, impostorSource } from "./impostors.ts";
 import { deceive } from "./naive-host.ts";
-import { quietContext, sandboxProgram } from "./places.ts";
+import { quietContext, sandboxProgram } from "./run-probes.ts";
 
 const deno = findDeno();
 const skip = deno === undefined ? "there is no Deno for this platform (npm package deno)" : false;

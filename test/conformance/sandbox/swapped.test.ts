@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
 import { openBundleStore } from "../../../runtime/plugin-host/trust/store.ts";
-import { formatOutcome, Harness } from "./bench.ts";
+import { formatOutcome, Harness } from "./harness.ts";
 
 const deno = findDeno();
 const skip = deno === undefined ? "there is no Deno for this platform (npm package deno)" : false;

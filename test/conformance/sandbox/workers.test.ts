@@ -11,7 +11,7 @@ import { after, test } from "node:test";
 import { Lifetime } from "../../../runtime/plugin-host/lifetime.ts";
 import { PluginProcess } from "../../../runtime/plugin-host/sandbox/plugin-process.ts";
 import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
-import { quietContext, sandboxProgram } from "./places.ts";
+import { quietContext, sandboxProgram } from "./run-probes.ts";
 
 const deno = findDeno();
 const skip = deno === undefined ? "there is no Deno for this platform (npm package deno)" : false;

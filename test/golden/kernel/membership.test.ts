@@ -10,7 +10,7 @@ import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { Datagram } from "../../../runtime/kernel/membership/datagram.ts";
 import type { View } from "../../../runtime/kernel/membership/view.ts";
-import { MembershipNet, type NetEvent } from "../../sim/pulse-net.ts";
+import { MembershipNet, type NetEvent } from "../../sim/membership-net.ts";
 import { goldenTests } from "../text.ts";
 
 const DIRECTORY = new URL(".", import.meta.url);

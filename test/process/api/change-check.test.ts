@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { configuration, dummy, ProcessCluster } from "../field.ts";
+import { configuration, dummy, ProcessCluster } from "../process-cluster.ts";
 
 function createWithTypo(id: string) {
   const parameters = `<instance_attributes id="${id}-i"><nvpair id="${id}-p" name="typo" value="1"/></instance_attributes>`;

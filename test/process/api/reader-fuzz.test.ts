@@ -9,7 +9,7 @@ import { SystoleError } from "../../../runtime/os/errors.ts";
 import { isMethod, isParams } from "../../../runtime/protocol/control/request-line.ts";
 import { API, type ApiMethod } from "../../../runtime/protocol/control/schema.ts";
 import { runs } from "../../runs.ts";
-import { configuration, dummy, ProcessCluster, pairs, WAIT_MS } from "../field.ts";
+import { configuration, dummy, ProcessCluster, pairs, WAIT_MS } from "../process-cluster.ts";
 import { extremeValues, largeConfigurations } from "./extreme-values.ts";
 
 /** Far above any bounded step on a busy machine, and far below what one unbounded step takes. */

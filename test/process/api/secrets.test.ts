@@ -5,7 +5,7 @@ import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { test } from "node:test";
 import { connectApi } from "../../../runtime/client/connection.ts";
-import { configuration, ProcessCluster, pairs } from "../field.ts";
+import { configuration, ProcessCluster, pairs } from "../process-cluster.ts";
 
 /** Prints its current and previous token, and a secret that only its metadata declares. */
 const AGENT = `#!/bin/sh

@@ -14,7 +14,7 @@ import { connectApi } from "../../../runtime/client/connection.ts";
 import { listMembers, removeMember, rotateKey } from "../../../runtime/client/members.ts";
 import { createSession } from "../../../runtime/client/session.ts";
 import { findProcesses, signalProcess } from "../../../runtime/os/processes/find.ts";
-import { PROGRAM } from "../field.ts";
+import { PROGRAM } from "../process-cluster.ts";
 
 async function freePort(): Promise<number> {
   const socket = createSocket("udp4").bind(0, "127.0.0.1");

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Random } from "../../../runtime/sim/random.ts";
 import { numberOption, textOption } from "../../bench/options.ts";
-import { missing } from "../../interop/agent-at-work.ts";
+import { missing } from "../../interop/agent-harness.ts";
 import { recipesMissing } from "../../interop/recipe.ts";
 import { type Scope, withScope } from "../../scope.ts";
 import { Campaign } from "./campaign.ts";

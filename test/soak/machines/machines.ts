@@ -4,7 +4,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { textOption } from "../../bench/options.ts";
-import { missing } from "../../interop/agent-at-work.ts";
+import { missing } from "../../interop/agent-harness.ts";
 import { Checks } from "./checks.ts";
 import { Cluster } from "./cluster.ts";
 import { Lab, note, PROJECT, TOOL } from "./lab.ts";

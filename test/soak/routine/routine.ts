@@ -1,7 +1,7 @@
 // `npm run soak -- routine`: runs every routine command in random order, on a stack with continuous clients. The campaign itself runs in a capsule.
 
 import { fileURLToPath } from "node:url";
-import { missing } from "../../interop/agent-at-work.ts";
+import { missing } from "../../interop/agent-harness.ts";
 import { recipesMissing } from "../../interop/recipe.ts";
 import { releaseMissing } from "../../interop/release.ts";
 import { capsuleMissing, runInCapsule } from "../chaos/capsule.ts";

@@ -5,11 +5,11 @@ import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { change } from "../../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { FilesystemFixture } from "../../interop/filesystem-scene.ts";
+import { FilesystemFixture } from "../../interop/filesystem-fixture.ts";
 import { type RecipeCluster, recipeCluster } from "../../interop/recipe.ts";
 import { unpackRelease } from "../../interop/release.ts";
 import { promotedOn } from "../../interop/replicated.ts";
-import { PROGRAM, type ProcessCluster } from "../../process/field.ts";
+import { PROGRAM, type ProcessCluster } from "../../process/process-cluster.ts";
 import type { Scope } from "../../scope.ts";
 import { POSTGRESQL, requestScript, VIRTUAL_IP } from "../databases/kinds.ts";
 

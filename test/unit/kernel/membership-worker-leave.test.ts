@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MembershipNet } from "../../sim/pulse-net.ts";
+import { MembershipNet } from "../../sim/membership-net.ts";
 
 function leavingAfterMessage(lostFragments: number): string[] {
   const net = new MembershipNet({ nodes: 2 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { createMembershipWorker, type WorkerInput } from "../../../runtime/kernel/membership-worker.ts";
-import { MembershipNet } from "../../sim/pulse-net.ts";
+import { MembershipNet } from "../../sim/membership-net.ts";
 
 function text(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);

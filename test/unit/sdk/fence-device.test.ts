@@ -14,7 +14,7 @@ test("a machine is off when none of its supplies has power; an unknown state is 
   for (const [all, each] of powers) assert.equal(powerOfAll(each), all);
 });
 
-test("\"off\" needs a second reading, and any other state is accepted at once", async () => {
+test('"off" needs a second reading, and any other state is accepted at once', async () => {
   const read = async (...answers: Power[]): Promise<readonly [Power, number]> => {
     const power = await readOffTwice(async () => answers.shift() ?? "unknown");
     return [power, answers.length];

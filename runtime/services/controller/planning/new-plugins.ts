@@ -4,8 +4,8 @@ import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/ele
 import { isPluginKind, KINDS } from "../../../model/plugin-kinds.ts";
 import { crmConfig, type LockedPlugin, readPluginLock } from "../../../model/records/plugin-lock.ts";
 import { OCF_NOT_INSTALLED } from "../../executor/ocf.ts";
+import { cleanUp } from "../cleanup.ts";
 import type { ControllerContext } from "../effects.ts";
-import { cleanUp } from "../requests.ts";
 import type { StatusWriter } from "../status/status-writer.ts";
 
 export class NewPlugins {

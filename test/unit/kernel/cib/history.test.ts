@@ -13,7 +13,7 @@ import { catchUpFor, DurableLog, extendLog, snapshotOf } from "../../../../runti
 import { emptyCib } from "../../../../runtime/kernel/cib/version.ts";
 import type { LogPosition } from "../../../../runtime/kernel/messages.ts";
 import { property } from "../cluster.ts";
-import { FOUNDED, grow, newLog } from "./log-bench.ts";
+import { FOUNDED, grow, newLog } from "./log-harness.ts";
 
 const digestOf = createDigest((text) => text);
 const BEHIND: LogPosition = { ...FOUNDED, intact: false };

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { catchUpFor, extendLog, RECENT_REQUESTS } from "../../../../runtime/kernel/cib/log.ts";
-import { grow, newLog } from "./log-bench.ts";
+import { grow, newLog } from "./log-harness.ts";
 
 test("a lagging log gets the missing entries, and reaches the same document", () => {
   const long = grow(newLog(), 9);

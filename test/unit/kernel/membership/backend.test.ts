@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { View } from "../../../../runtime/kernel/membership/view.ts";
-import { MembershipNet, type MembershipNetOptions } from "../../../sim/pulse-net.ts";
+import { MembershipNet, type MembershipNetOptions } from "../../../sim/membership-net.ts";
 
 const TIMEOUT_MS = 1_000;
 

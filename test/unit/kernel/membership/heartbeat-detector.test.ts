@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MembershipNet, type MembershipNetOptions } from "../../../sim/pulse-net.ts";
+import { MembershipNet, type MembershipNetOptions } from "../../../sim/membership-net.ts";
 
 /** Three nodes in one view, with the default timeouts. Also records which nodes were probed for a heartbeat. */
 function formed(options: Partial<MembershipNetOptions> = {}) {

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { Membership } from "../../../../runtime/kernel/membership/membership.ts";
 import type { View } from "../../../../runtime/kernel/membership/view.ts";
 import { FEATURE_LEVEL } from "../../../../runtime/kernel/release.ts";
-import { MembershipNet, type MembershipNetOptions } from "../../../sim/pulse-net.ts";
+import { MembershipNet, type MembershipNetOptions } from "../../../sim/membership-net.ts";
 
 /** Two round trips of the slowest datagram, and as much again for timers that fire a little apart. */
 const AGREEMENT_MS = 4 * 2 * 0.5;

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { MembershipNet } from "../../../sim/pulse-net.ts";
+import { MembershipNet } from "../../../sim/membership-net.ts";
 
 const FOUR = [1, 2, 3, 4];
 

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { Random } from "../../../../runtime/sim/random.ts";
-import { MembershipNet } from "../../../sim/pulse-net.ts";
+import { MembershipNet } from "../../../sim/membership-net.ts";
 
 const SCENARIO_SEEDS = 250;
 const BROKEN_SEEDS = 40;

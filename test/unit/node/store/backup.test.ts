@@ -15,7 +15,7 @@ import {
 } from "../../../../runtime/node/store/backup.ts";
 import { openStore } from "../../../../runtime/node/store/store.ts";
 import { SystoleError } from "../../../../runtime/os/errors.ts";
-import { grow, newLog } from "../../kernel/cib/log-bench.ts";
+import { grow, newLog } from "../../kernel/cib/log-harness.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-backup-"));
 after(() => rmSync(directory, { recursive: true, force: true }));

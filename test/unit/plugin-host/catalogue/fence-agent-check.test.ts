@@ -120,7 +120,7 @@ test("an agent is described by its current names, and the plug is never required
   );
 });
 
-test("agents that only cut the network get no \"on\" action after a fence", () => {
+test('agents that only cut the network get no "on" action after a fence', () => {
   assert.ok(staysOff("fence_aws_vpc_net", {}));
   for (const name of ["network-fencing", "network_fencing"])
     assert.ok(staysOff("fence_azure_arm", { [name]: "false" }));

@@ -33,8 +33,7 @@ test("it is the time of the node's zone", () => {
   assert.equal(formatTimestamp("%F %T %z", AT, -960), "2026-01-03 23:07:09 -1600");
 });
 
-test("a doubled percent sign begins no conversion", () =>
-  assert.equal(formatTimestamp("%%F %%%Y", AT, 0), "%F %2026"));
+test("a doubled percent sign begins no conversion", () => assert.equal(formatTimestamp("%%F %%%Y", AT, 0), "%F %2026"));
 
 test("an overlong result yields nothing", () => {
   assert.equal(formatTimestamp("%c".repeat(50), AT, 0), "");

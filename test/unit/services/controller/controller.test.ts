@@ -10,7 +10,7 @@ import {
   PLAN_TIME_DIVISOR,
 } from "../../../../runtime/services/controller/planning/plan-throttle.ts";
 import { MAX_FOLLOW_UP_PLANS } from "../../../../runtime/services/controller/planning/planning.ts";
-import { fence, Harness, resource, started } from "./bench.ts";
+import { fence, Harness, resource, started } from "./harness.ts";
 
 test("plans omit reasons and scores, which cost time, unless an explanation is requested", () => {
   const harness = new Harness();

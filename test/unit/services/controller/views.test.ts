@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fence, Harness, RUN_ID, resource, type Step, started } from "./bench.ts";
+import { fence, Harness, RUN_ID, resource, type Step, started } from "./harness.ts";
 
 test("a node may not leave while one of its probes is pending", () => {
   const leave: Step = { id: 1, kind: "cluster", operation: "do_shutdown", node: "n2", nodeId: "2" };

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../../../runtime/kernel/cib/edits.ts";
-import { fence, resource, started } from "../bench.ts";
+import { fence, resource, started } from "../harness.ts";
 
 test("node states follow the view: online, unclean with a fence, then down", () => {
   const harness = started();

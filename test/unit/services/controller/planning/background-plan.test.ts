@@ -7,7 +7,7 @@ import {
   PLAN_TIMEOUT_MS,
 } from "../../../../../runtime/services/controller/planning/background-plan.ts";
 import { OPERATION_SYNC_MS } from "../../../../../runtime/services/controller/transition/operation-sync.ts";
-import { fence, type Harness, resource, type Step, started } from "../bench.ts";
+import { fence, type Harness, resource, type Step, started } from "../harness.ts";
 
 const START_A = resource(1, "start", "a", 2);
 const START_C = resource(2, "start", "c", 3);

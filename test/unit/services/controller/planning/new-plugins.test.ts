@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { applyEdits } from "../../../../../runtime/kernel/cib/edits.ts";
 import type { EditResult } from "../../../../../runtime/model/edits/plan.ts";
 import { addPluginEdits, approvePluginEdits } from "../../../../../runtime/model/edits/plugin.ts";
-import { type Harness, resource, started } from "../bench.ts";
+import { type Harness, resource, started } from "../harness.ts";
 
 const PROBE = { attributes: { CRM_meta_op_target_rc: "7" } };
 const NOT_INSTALLED = 5;

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GATHER_MS } from "../../../../../runtime/services/controller/status/status-writer.ts";
-import { fence, Harness, resource, started } from "../bench.ts";
+import { fence, Harness, resource, started } from "../harness.ts";
 
 const many = (length: number, operation: string, attributes = {}) =>
   Array.from({ length }, (_, at) => resource(at + 1, operation, `r${at}`, 2, { attributes }));

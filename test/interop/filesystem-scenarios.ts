@@ -1,7 +1,7 @@
 // Scenarios for both `filesystem` and Debian's `Filesystem` agent, with the expected results.
 
 import assert from "node:assert/strict";
-import type { FilesystemFixture } from "./filesystem-scene.ts";
+import type { FilesystemFixture } from "./filesystem-fixture.ts";
 
 export interface Parameters {
   readonly device: string;

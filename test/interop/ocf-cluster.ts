@@ -6,8 +6,8 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { given } from "../../runtime/kernel/objects.ts";
-import { type ClusterNode, configuration, ProcessCluster, pairs, processesOf } from "../process/field.ts";
 import { LINKS, networksMissing } from "../process/networks.ts";
+import { type ClusterNode, configuration, ProcessCluster, pairs, processesOf } from "../process/process-cluster.ts";
 
 const AGENTS = "/usr/lib/ocf/resource.d";
 

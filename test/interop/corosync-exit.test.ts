@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ProcessCluster } from "../process/field.ts";
+import { ProcessCluster } from "../process/process-cluster.ts";
 import { Client } from "./corosync-daemons.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 

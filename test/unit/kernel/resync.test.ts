@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BATCH_WAIT_MS } from "../../../runtime/kernel/cib/batcher.ts";
 import type { KernelMessage } from "../../../runtime/kernel/messages.ts";
-import { MembershipNet } from "../../sim/pulse-net.ts";
+import { MembershipNet } from "../../sim/membership-net.ts";
 import { Cluster, property, sha256 } from "./cluster.ts";
 
 /** Three nodes, one of which at times receives messages as altered by `spoil`. */

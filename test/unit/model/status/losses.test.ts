@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NodeLosses } from "../../../runtime/model/status/losses.ts";
+import { NodeLosses } from "../../../../runtime/model/status/losses.ts";
 
 test("only an offline node that did not leave on purpose has a time of loss", () => {
   const losses = new NodeLosses();

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { SYSTOLE_VERSION } from "../../runtime/kernel/release.ts";
-import { configuration, dummy, PROGRAM, ProcessCluster } from "./field.ts";
+import { configuration, dummy, PROGRAM, ProcessCluster } from "./process-cluster.ts";
 
 const SERVICES = ["a", "b", "c", "d"];
 
