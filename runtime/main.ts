@@ -104,7 +104,7 @@ function createMachine(config: NodeConfig, start: NodeStart, initial: StoreIniti
         mainSilenceMs: config.mainSilenceMs,
       },
       schedule: timedSchedule,
-      plansAside: (cib) => planner.usesThread(cib),
+      plansInBackground: (cib) => planner.usesThread(cib),
       md5Hex,
       cluster: config.cluster,
       random: Math.random,

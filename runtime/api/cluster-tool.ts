@@ -34,7 +34,7 @@ export async function runClusterTool(
     code,
     out,
     err,
-    wish: effect,
+    effect,
   } = runTool(question, {
     cib: host.cib,
     self: config.self.name,
@@ -56,7 +56,7 @@ async function applyToolRequest(
   { host, config }: ToolDeps,
 ): Promise<string | undefined> {
   const author = { id: randomUUID(), who: recordedWho(`the agent of ${agent} on ${config.self.name}`) };
-  if (effect.wish === "change") {
+  if (effect.kind === "change") {
     const outcome = await host.change({ ...author, edits: effect.edits, why: effect.why });
     return outcome.outcome === "done" ? undefined : outcome.reason;
   }

@@ -95,8 +95,8 @@ class NodeKernel implements Kernel {
       send: (to, message) => this.#send(to, message),
       emit: (effect) => this.#emit(effect),
       callArbiter: (id, call, timeoutMs) => this.#emit({ type: "arbiter-call", id, call, timeoutMs }),
-      stepOut: (code, text) => this.#stepOut(code, text),
-      refuse: (code, text) => this.#stepOut(code, text, { farewell: true }),
+      selfTerminate: (code, text) => this.#selfTerminate(code, text),
+      refuse: (code, text) => this.#selfTerminate(code, text, { leavesCleanly: true }),
       fallBehind: (text) => this.#fallBehind(text),
     };
   }
@@ -146,7 +146,7 @@ class NodeKernel implements Kernel {
         this.#persisted(input.id);
         break;
       case "persist-failed":
-        this.#stepOut(input.code, input.text);
+        this.#selfTerminate(input.code, input.text);
         break;
       case "change":
         this.#submit(input.request, input.thisViewOnly === true);
@@ -188,10 +188,10 @@ class NodeKernel implements Kernel {
     this.#effects.push(effect);
   }
 
-  #stepOut(code: string, text: string, how: { readonly farewell?: true } = {}): void {
+  #selfTerminate(code: string, text: string, how: { readonly leavesCleanly?: true } = {}): void {
     if (this.#stopped) return;
     for (const effect of this.#pendingChanges.abortAll(`This node leaves the cluster (${code}).`)) this.#emit(effect);
-    this.#emit({ type: "step-out", code, text, ...how });
+    this.#emit({ type: "self-terminate", code, text, ...how });
     this.#stopped = true;
     this.#loopback = [];
   }
@@ -201,11 +201,11 @@ class NodeKernel implements Kernel {
     const again = this.#nowMs - this.#fellBehindMs < FALL_BEHIND_AGAIN_MS;
     this.#fellBehindMs = this.#nowMs;
     if (again) {
-      this.#stepOut("diverged", `${text} This came back within a minute, so this node must stop. Start it again.`);
+      this.#selfTerminate("diverged", `${text} This came back within a minute, so this node must stop. Start it again.`);
       return;
     }
     this.#emit({ type: "note", code: "fell-behind", text: `${text} This node resynchronizes its CIB.` });
-    this.#emit({ type: "shun", node: this.#config.self });
+    this.#emit({ type: "exclude", node: this.#config.self });
   }
 
   /** Delivers loopback messages like those from other nodes. */
@@ -382,7 +382,7 @@ class NodeKernel implements Kernel {
       const text =
         `The disk has not stored a change within ${this.#persistTimeoutMs} ms, so this node leaves the cluster and stops: ` +
         `it would delay all other nodes. Check the disk of its state directory, then start it again.`;
-      this.#stepOut("persist-timeout", text);
+      this.#selfTerminate("persist-timeout", text);
       return;
     }
     for (const effect of this.#pendingChanges.expire(this.#nowMs)) this.#emit(effect);

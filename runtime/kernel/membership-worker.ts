@@ -34,7 +34,7 @@ export type WorkerInput =
   /** This node's position in the chain of primary views. */
   | { readonly type: "chain"; readonly chain: ChainPosition }
   /** Evicts a member. For this node itself: forms a new view of the same members. */
-  | { readonly type: "shun"; readonly node: NodeId }
+  | { readonly type: "exclude"; readonly node: NodeId }
   /** Liveness query for an incarnation, answered once or twice by `watched` (membership/watch.ts). */
   | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }
   /** A barrier: `confirmed` follows with the same id, after any view change. Only the latest id is confirmed. */
@@ -215,7 +215,7 @@ class MembershipWorker implements Machine<WorkerInput, WorkerEffect> {
           break;
         case "broken":
           out.push({ type: "note", code: "channel-broken", text: effect.text, node: effect.peer });
-          this.#stepMembership({ type: "shun", node: effect.peer }, out, nowMs);
+          this.#stepMembership({ type: "exclude", node: effect.peer }, out, nowMs);
           break;
       }
     }

@@ -306,6 +306,6 @@ export type KernelEffect =
   | { readonly type: "arbiter-call"; readonly id: string; readonly call: ArbiterCall; readonly timeoutMs: number }
   | { readonly type: "note"; readonly code: string; readonly text: string; readonly node?: NodeId }
   /** Evicts a stalled member. For this node itself: forms a new view of the same members. */
-  | { readonly type: "shun"; readonly node: NodeId }
-  /** Terminates the node after a disk failure or a conflict. `farewell`: nothing runs here, so it leaves cleanly and need not be fenced. */
-  | { readonly type: "step-out"; readonly code: string; readonly text: string; readonly farewell?: true };
+  | { readonly type: "exclude"; readonly node: NodeId }
+  /** Terminates the node after a disk failure or a conflict. `leavesCleanly`: nothing runs here, so it leaves cleanly and need not be fenced. */
+  | { readonly type: "self-terminate"; readonly code: string; readonly text: string; readonly leavesCleanly?: true };

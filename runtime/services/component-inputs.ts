@@ -23,7 +23,7 @@ export interface RouterDeps {
   quorumChanged(quorumState: QuorumState): void;
   deviceOutcome(id: number, outcome: DeviceOutcome): void;
   /** Terminates the node. */
-  stepOut(code: string, text: string, leavesCleanly: boolean): void;
+  selfTerminate(code: string, text: string, leavesCleanly: boolean): void;
 }
 
 export type ComponentInput =

@@ -74,7 +74,7 @@ export class Components {
       random: config.random,
       nextCallId,
       injectedBug,
-      duelWaits: (cib) => raceDelays(config.kernel.quorum(cib), config.detectionTimeoutMs, this.kernel.standing),
+      raceDelays: (cib) => raceDelays(config.kernel.quorum(cib), config.detectionTimeoutMs, this.kernel.standing),
     });
     this.attributes = new Attributes({ self, nodes, runId });
     this.arbiter = new ArbiterMonitor({ self, nodes, runId, wanted: config.voters }, this.kernel.cib);
@@ -98,7 +98,7 @@ export class Components {
       nodes,
       ...given({ voters: config.voters }),
       schedule,
-      plansAside: config.plansAside,
+      plansInBackground: config.plansInBackground,
       md5Hex,
       digest,
       runId,

@@ -235,7 +235,7 @@ export type NodeEffect =
   | { readonly type: "persist"; readonly id: number; readonly records: readonly StoreRecord[] }
   | { readonly type: "chain"; readonly chain: ChainPosition }
   /** Tells the network thread to evict this member. */
-  | { readonly type: "shun"; readonly node: NodeId }
+  | { readonly type: "exclude"; readonly node: NodeId }
   /** Asks the network thread whether this incarnation is alive. */
   | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }
   | PluginCall

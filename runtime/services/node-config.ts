@@ -15,7 +15,7 @@ export interface NodeMachineConfig extends BugInjection {
   readonly kernel: Omit<KernelConfig, "self" | "mergeNodeState">;
   readonly schedule: Scheduler;
   /** Selects the CIBs that are planned in the background, by the effect `plan`. Default: none. */
-  readonly plansAside?: (cib: Element) => boolean;
+  readonly plansInBackground?: (cib: Element) => boolean;
   readonly voters?: WantedVoters;
   readonly md5Hex: (text: string) => string;
   /** The cluster's name, for alerts. */

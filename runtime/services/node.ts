@@ -69,15 +69,15 @@ class ClusterNode implements NodeMachine {
       quorumChanged: (standing) => this.#quorumChanged(standing),
       deviceOutcome: (id, outcome) =>
         this.#deviceOutcome({ type: "plugin-outcome", kind: "fence-device", id, outcome }),
-      stepOut: (code, text, farewell) => {
-        if (farewell) {
-          this.#stop({ code: CONFIG_EXIT, text, farewell: true });
+      selfTerminate: (code, text, leavesCleanly) => {
+        if (leavesCleanly) {
+          this.#stop({ code: CONFIG_EXIT, text, leavesCleanly: true });
           return;
         }
         this.#report({ kind: "disk", code, text, severity: "error" });
         const lingerMs = this.#announceFailure(code) ? LINGER_MS : undefined;
         // No clean leave: the services still run, so the others must fence this node.
-        this.#stop({ code: 1, text, farewell: false }, lingerMs);
+        this.#stop({ code: 1, text, leavesCleanly: false }, lingerMs);
       },
     });
     this.#requests = new NodeRequests(config, this.#router, {
@@ -425,13 +425,13 @@ class ClusterNode implements NodeMachine {
     const departure = this.#survivor.isEnding ? this.#survivor.decide(this.#nowMs) : this.#shutdown.decide(this.#nowMs);
     if (departure === undefined) return;
     // If services keep running, the watchdog promise must be withdrawn first.
-    if (departure.farewell && this.#router.withdrawPromise()) this.#router.settle(this.#nowMs);
+    if (departure.leavesCleanly && this.#router.withdrawPromise()) this.#router.settle(this.#nowMs);
     else this.#stop(departure);
   }
 
-  #stop({ code, text, farewell, withServices = false }: NodeExit, lingerMs?: number): void {
+  #stop({ code, text, leavesCleanly, withServices = false }: NodeExit, lingerMs?: number): void {
     this.#report({ kind: "view", code: "exit", text, severity: code === 0 ? "info" : "error", node: this.#name });
-    if (farewell) this.#emit({ type: "leave" });
+    if (leavesCleanly) this.#emit({ type: "leave" });
     this.#emit({ type: "exit", code, text, ...(withServices ? { withServices } : {}), ...given({ lingerMs }) });
     this.#isStopped = true;
     this.#router.drop();

@@ -22,7 +22,6 @@ import { fenceEvent } from "./node-events.ts";
 import type { RosterEffect } from "./roster/roster.ts";
 import type { WatchdogsEffect } from "./watchdog/watchdogs.ts";
 
-export type { RouterDeps as Surroundings } from "./component-inputs.ts";
 
 /** Loop guard. */
 export const MAX_DELIVERIES_PER_STEP = 1_000_000;
@@ -141,7 +140,7 @@ export class Router extends Components {
       case "send":
       case "persist":
       case "chain":
-      case "shun":
+      case "exclude":
         this.#deps.emit(effect);
         break;
       case "arbiter-call":
@@ -165,8 +164,8 @@ export class Router extends Components {
         this.#deps.report({ kind: "note", code, text, severity: "warning", ...given({ node }) });
         break;
       }
-      case "step-out":
-        this.#deps.stepOut(effect.code, effect.text, effect.farewell === true);
+      case "self-terminate":
+        this.#deps.selfTerminate(effect.code, effect.text, effect.leavesCleanly === true);
         break;
     }
   }
@@ -358,7 +357,7 @@ export class Router extends Components {
     else if (effect.type === "change") this.#change("roster", { ...effect, thisViewOnly: true });
     else if (effect.type === "request-answer") this.#deps.respond(effect.to, effect.requestId, effect.outcome);
     else if (effect.type === "event") this.#deps.report(effect.event);
-    else this.#deps.stepOut(effect.code, effect.text, true);
+    else this.#deps.selfTerminate(effect.code, effect.text, true);
   }
 
   /** Withdraws the watchdog promise if services would keep running. Returns true if there is one to withdraw. */

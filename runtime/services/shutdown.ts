@@ -26,11 +26,11 @@ export interface ShutdownConfig extends BugInjection {
   readonly schedule: Scheduler;
 }
 
-/** How a node exits. Without `farewell`, the others fence it before they recover anything. */
+/** How a node exits. Without `leavesCleanly`, the others fence it before they recover anything. */
 export interface NodeExit {
   readonly code: number;
   readonly text: string;
-  readonly farewell: boolean;
+  readonly leavesCleanly: boolean;
   /** Kill the services that are still running. */
   readonly withServices?: boolean;
 }
@@ -104,7 +104,7 @@ export class Shutdown {
     const isIdle = this.#runsOnlyWhatStays(active) && this.#lastAlertsAreOut(nowMs);
     const skipsStops = isRequested && isBugInjected(this.#config, "leave-with-resources");
     if (skipsStops || (quorumState !== undefined && isReleased && isIdle && !watchdogs.wouldStrand)) {
-      return { code: 0, text: formatLeaving(this.#name, active), farewell: true };
+      return { code: 0, text: formatLeaving(this.#name, active), leavesCleanly: true };
     }
     if (!isRequested) return undefined;
     const others = quorumState?.view.members.filter(({ id }) => id !== this.#config.self);
@@ -112,7 +112,7 @@ export class Shutdown {
       isAdmitted && others?.every(({ id, incarnation }) => mustExit(kernel.cib, id, incarnation)) !== true;
     if (quorumState?.primary === false && !isCountedOn && isIdle) {
       const text = `${this.#name} has no quorum, and no other node depends on it, so it stops at once`;
-      return { code: 0, text, farewell: false };
+      return { code: 0, text, leavesCleanly: false };
     }
     return (this.#escalationMs() ?? Number.POSITIVE_INFINITY) > nowMs ? undefined : this.#escalate(active);
   }
@@ -145,7 +145,7 @@ export class Shutdown {
       : "the coordinator has not released it";
     const still = active.length === 0 ? waited : `${active.join(", ")} may still run there`;
     const text = `The time for a graceful shutdown (shutdown-escalation) is over and ${still}; ${this.#name} stops now. The other nodes will fence it before they start its resources.`;
-    return { code: 1, text, farewell: false };
+    return { code: 1, text, leavesCleanly: false };
   }
 
   #escalationMs(): number | undefined {

@@ -249,7 +249,7 @@ export class Process implements ProcessFacts {
         this.#persist(effect.id, effect.records);
         return;
       case "chain":
-      case "shun":
+      case "exclude":
       case "watch":
         this.networkThread.post(() => this.#worker.input(effect));
         return;
@@ -343,8 +343,8 @@ export class Process implements ProcessFacts {
   /** Once a second, as in production. */
   #readSlot(): void {
     const beganMs = this.#computer.clock.monotonicMs(this.#environment.queue.nowMs);
-    this.#environment.slots?.read(this.#computer.name, (isDoomed) => {
-      this.networkThread.run(() => this.#worker.input({ type: "slot", beganMs, isDoomed }));
+    this.#environment.slots?.read(this.#computer.name, (isResetRequested) => {
+      this.networkThread.run(() => this.#worker.input({ type: "slot", beganMs, isResetRequested }));
     });
     this.#environment.queue.after(1_000, () => {
       if (!this.ended) this.#readSlot();

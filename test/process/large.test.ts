@@ -20,18 +20,18 @@ test("a large cluster plans in its own thread, and fails over when its coordinat
     victim,
     configuration(cluster, { resources, constraints, options: { "enable-startup-probes": "false" } }),
   );
-  const plansAside = (node: ClusterNode): boolean => {
+  const plansInBackground = (node: ClusterNode): boolean => {
     const tasks = `/proc/${cluster.client(node).hello.pid}/task`;
     return readdirSync(tasks).some((thread) => readFileSync(`${tasks}/${thread}/comm`, "utf8") === "planner\n");
   };
   assert.equal(await cluster.runs(other, "app"), victim.name);
-  assert.ok(plansAside(victim));
+  assert.ok(plansInBackground(victim));
 
   cluster.signal(victim, "SIGKILL");
   await cluster.runs(other, "app", (on) => on !== victim.name);
   await cluster.event("the reason of the move", 0, ({ code, resource }) => code === "because" && resource === "app");
   const heir = cluster.node(cluster.status(other)?.coordinator ?? "");
-  assert.ok(plansAside(heir));
+  assert.ok(plansInBackground(heir));
   cluster.signal(heir, "SIGTERM");
   assert.equal(await cluster.ended(heir), 0);
 });

@@ -128,7 +128,7 @@ function write(
   const { scope, name, node } = place;
   const now = read(place, kind, facts);
   if ((now ?? null) === value) return { code: EXIT.ok };
-  if (scope === "status") return { code: EXIT.ok, wish: { wish: "attribute", node, name, value, dampeningMs: 0 } };
+  if (scope === "status") return { code: EXIT.ok, effect: { kind: "attribute", node, name, value, dampeningMs: 0 } };
   const wanted = value ?? undefined;
   const result =
     scope === "nodes"
@@ -141,7 +141,7 @@ function write(
   // The cluster's options and records are never marked as agent-written.
   const isOption = name.startsWith("systole-") || (scope === "crm_config" && Object.hasOwn(CLUSTER_PROPERTIES, name));
   const edits = isOption ? result.edits : markedEdits(facts.cib, result.edits);
-  return { code: EXIT.ok, wish: { wish: "change", edits, why } };
+  return { code: EXIT.ok, effect: { kind: "change", edits, why } };
 }
 
 /** Agents keep their properties in a named set, apart from the operator's. */
@@ -187,7 +187,7 @@ export const attrdUpdater: Tool = ({ name: tool, words: args }, facts) => {
     return given.has("update-delay") ? { code: EXIT.ok } : fail(EXIT.usage, `${tool}: Give a value with --update.`);
   const dampeningMs = parseIntervalMs(given.get("delay"));
   if ((transient(facts, found.name, name) ?? null) === value) return { code: EXIT.ok };
-  return { code: EXIT.ok, wish: { wish: "attribute", node: found.name, name, value, dampeningMs } };
+  return { code: EXIT.ok, effect: { kind: "attribute", node: found.name, name, value, dampeningMs } };
 };
 
 /** Fails if no node has the attribute, and prints an empty value if only others do. Agents evaluate the line as shell code. */

@@ -85,7 +85,7 @@ function move(cib: Element, id: string, given: GivenOptions): EditResult | undef
 function changeResult(result: EditResult, why: string): ToolResult {
   if ("refused" in result) return fail(EXIT.error, `crm_resource: ${result.refused}`);
   if (result.edits.length === 0) return { code: EXIT.ok };
-  return { code: EXIT.ok, wish: { wish: "change", edits: result.edits, why } };
+  return { code: EXIT.ok, effect: { kind: "change", edits: result.edits, why } };
 }
 
 function locate({ cib, epochMs }: ToolFacts, id: string): ToolResult {

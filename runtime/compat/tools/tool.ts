@@ -29,19 +29,19 @@ export interface ToolFacts {
 /** A side effect that must complete before the tool succeeds. */
 export type ToolEffect =
   | {
-      readonly wish: "attribute";
+      readonly kind: "attribute";
       readonly node: string;
       readonly name: string;
       readonly value: string | null;
       readonly dampeningMs: number;
     }
-  | { readonly wish: "change"; readonly edits: readonly CibEdit[]; readonly why: string };
+  | { readonly kind: "change"; readonly edits: readonly CibEdit[]; readonly why: string };
 
 export interface ToolResult {
   readonly code: number;
   readonly out?: string;
   readonly err?: string;
-  readonly wish?: ToolEffect;
+  readonly effect?: ToolEffect;
 }
 
 export type Tool = (invocation: ToolInvocation, facts: ToolFacts) => ToolResult;

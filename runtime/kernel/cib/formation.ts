@@ -233,7 +233,7 @@ export class Formation {
     }
     if (offer.log?.difference === "whole") {
       const text = `The document from node ${this.#deps.coordinator} does not have the digest that goes with it. Start this node again; if it comes back, the nodes run different releases.`;
-      outlet.stepOut("diverged", text);
+      outlet.selfTerminate("diverged", text);
       return;
     }
     const cause = typeof extended === "string" ? extended : "The digests differ.";

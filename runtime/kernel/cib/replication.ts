@@ -47,7 +47,7 @@ export interface Outlet {
   /** The outcome returns as an input with the same id. */
   callArbiter(id: string, call: ArbiterCall, timeoutMs: number): void;
   /** Terminates the node because its disk or state is faulty. */
-  stepOut(code: string, text: string): void;
+  selfTerminate(code: string, text: string): void;
   /** Leaves cleanly. The node has run nothing in this incarnation, so it need not be fenced. */
   refuse(code: string, text: string): void;
   /** Reports that this node missed or could not apply an entry of the view. */
@@ -446,7 +446,7 @@ export class Replication {
       `A change has waited ${Math.round(nowMs - deadlineMs + this.#deps.stallTimeoutMs)} ms until node ${late.map((member) => member.id).join(", ")} has stored it. ` +
       `Changes are acknowledged when all members have stored them, so it is removed from the membership. Check its log and its disk.`;
     this.#deps.outlet.emit({ type: "note", code: "commit-stalled", text, ...(late[0] ? { node: late[0].id } : {}) });
-    for (const { id } of late) if (id !== this.#deps.self) this.#deps.outlet.emit({ type: "shun", node: id });
+    for (const { id } of late) if (id !== this.#deps.self) this.#deps.outlet.emit({ type: "exclude", node: id });
   }
 }
 

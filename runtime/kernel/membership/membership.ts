@@ -217,7 +217,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
         this.#negotiation.chain = input.chain;
         this.#agreement.promised = Math.max(this.#agreement.promised, input.chain.primaryNumber);
         break;
-      case "shun":
+      case "exclude":
         this.#evict(input.node, nowMs);
         break;
       case "watch":

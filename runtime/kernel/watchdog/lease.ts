@@ -58,12 +58,12 @@ export class WatchdogLease {
     if (terms.disk !== this.#terms?.disk) this.#slotMs = Number.NEGATIVE_INFINITY;
     this.#terms = terms;
     this.#timeoutMs = timeoutMs;
-    this.#resetRequested ||= terms.doomed;
+    this.#resetRequested ||= terms.resetRequested;
   }
 
-  readSlot({ beganMs, isDoomed }: SbdSlotReading): void {
-    this.#resetRequested ||= isDoomed;
-    if (!isDoomed) this.#slotMs = Math.max(this.#slotMs, beganMs);
+  readSlot({ beganMs, isResetRequested }: SbdSlotReading): void {
+    this.#resetRequested ||= isResetRequested;
+    if (!isResetRequested) this.#slotMs = Math.max(this.#slotMs, beganMs);
   }
 
   deadlineMs(): number | undefined {
@@ -94,7 +94,7 @@ export class WatchdogLease {
     if (terms === undefined) return [];
     const effects: LeaseEffect[] = [];
     const acts = sameView(view.id, terms.view);
-    if (acts && !mute && lacksQuorum(terms, terms.rivals.votes)) this.#uncontestedMs = nowMs;
+    if (acts && !mute && lacksQuorum(terms, terms.otherPartition.votes)) this.#uncontestedMs = nowMs;
     if (nowMs >= this.#requestMs) {
       this.#requestMs = nowMs + leaseMs(terms.totalMs, this.#timeoutMs) / REQUESTS_PER_LEASE;
       if (acts && !mute) effects.push(...this.#requestLeases(view, nowMs));
@@ -109,10 +109,10 @@ export class WatchdogLease {
     const status = {
       number: terms.number,
       held,
-      doomed: this.#resetRequested,
+      resetRequested: this.#resetRequested,
       readsSlot: Number.isFinite(this.#slotMs),
     };
-    const changed = reported?.number !== status.number || reported.held !== held || reported.doomed !== status.doomed;
+    const changed = reported?.number !== status.number || reported.held !== held || reported.resetRequested !== status.resetRequested;
     if (changed || reported.readsSlot !== status.readsSlot) {
       this.#reported = status;
       effects.push({ type: "watchdog", ...this.#reported });
@@ -131,9 +131,9 @@ export class WatchdogLease {
   #isHeld(terms: WatchdogTerms, nowMs: number): boolean {
     if (terms.usesDisk && nowMs < this.#slotMs + leaseMs(terms.totalMs, this.#timeoutMs)) return true;
     const since = ({ id }: { readonly id: NodeId }) => this.#grantedMs.get(id) ?? Number.NEGATIVE_INFINITY;
-    const silent = terms.rivals.votes.filter((node) => nowMs >= since(node) + leaseMs(terms.totalMs, this.#timeoutMs));
+    const silent = terms.otherPartition.votes.filter((node) => nowMs >= since(node) + leaseMs(terms.totalMs, this.#timeoutMs));
     if (!lacksQuorum(terms, silent)) return false;
-    return silent.length < terms.rivals.votes.length || this.#isUncontested(terms, nowMs);
+    return silent.length < terms.otherPartition.votes.length || this.#isUncontested(terms, nowMs);
   }
 
   #isUncontested(terms: WatchdogTerms, nowMs: number): boolean {
@@ -145,8 +145,8 @@ function sameView(a: ViewId | undefined, b: ViewId | undefined): boolean {
   return a === undefined || b === undefined ? a === b : compareViewIds(a, b) === 0;
 }
 
-function lacksQuorum({ rivals }: WatchdogTerms, nodes: WatchdogTerms["rivals"]["votes"]): boolean {
+function lacksQuorum({ otherPartition }: WatchdogTerms, nodes: WatchdogTerms["otherPartition"]["votes"]): boolean {
   const votes = nodes.reduce((sum, node) => sum + node.votes, 0);
-  if (votes * 2 !== rivals.all) return votes * 2 < rivals.all;
-  return rivals.half === "none" || (rivals.half !== "any" && !nodes.some(({ id }) => id === rivals.half));
+  if (votes * 2 !== otherPartition.all) return votes * 2 < otherPartition.all;
+  return otherPartition.half === "none" || (otherPartition.half !== "any" && !nodes.some(({ id }) => id === otherPartition.half));
 }

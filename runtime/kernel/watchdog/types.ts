@@ -19,7 +19,7 @@ export interface WatchdogTerms {
   readonly totalMs: number;
   /** The primary view of this node. Without one, nothing renews the lease. */
   readonly view?: ViewId;
-  readonly rivals: OtherPartition;
+  readonly otherPartition: OtherPartition;
   /** Nothing runs here, and nothing starts until new terms are acknowledged. */
   readonly idle: boolean;
   /** The shared disk with this node's SBD slot. */
@@ -27,13 +27,13 @@ export interface WatchdogTerms {
   /** Others fence this node through the disk, so a clear slot holds the lease. */
   readonly usesDisk: boolean;
   /** A reset was requested and is unconditional. */
-  readonly doomed: boolean;
+  readonly resetRequested: boolean;
 }
 
 /** The result of reading this node's SBD slot. */
 export interface SbdSlotReading {
   readonly beganMs: number;
-  readonly isDoomed: boolean;
+  readonly isResetRequested: boolean;
 }
 
 /** The lease status under the terms with this number. */
@@ -41,7 +41,7 @@ export interface LeaseStatus {
   readonly number: number;
   /** No other partition can have given this node up. */
   readonly held: boolean;
-  readonly doomed: boolean;
+  readonly resetRequested: boolean;
   /** This node polls its SBD slot, and obeys what is written from now on. */
   readonly readsSlot: boolean;
 }

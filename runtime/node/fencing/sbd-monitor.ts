@@ -66,7 +66,7 @@ export class SbdMonitor {
       if (!(await disk.isSlotOf(node, slot)))
         throw new Error(`${node} has lost its slot on the shared disk ${this.path}.`);
       this.#hasRead = true;
-      if (!this.#stopped) onReading({ beganMs, isDoomed: isResetRequested });
+      if (!this.#stopped) onReading({ beganMs, isResetRequested });
       this.#report("");
       await this.#pause();
     }

@@ -9,8 +9,8 @@ export function forwardToNetwork(network: NetworkLink, effect: NodeEffect): bool
     case "chain":
       network.chain(effect.chain);
       return true;
-    case "shun":
-      network.shun(effect.node);
+    case "exclude":
+      network.exclude(effect.node);
       return true;
     case "watch":
       network.watch(effect.node, effect.incarnation);

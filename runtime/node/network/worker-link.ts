@@ -47,7 +47,7 @@ export interface NetworkLink {
   submit(messages: readonly { readonly to: NodeId; readonly bytes: Uint8Array }[]): void;
   chain(chain: ChainPosition): void;
   /** Forms a view without this member. */
-  shun(node: NodeId): void;
+  exclude(node: NodeId): void;
   /** Checks whether this incarnation is still reachable. The reply is the message `watched`. */
   watch(node: NodeId, incarnation: Incarnation): void;
   watchdog(order: WatchdogOrder): void;
@@ -168,8 +168,8 @@ class Link implements NetworkLink {
     this.#post({ type: "chain", chain });
   }
 
-  shun(node: NodeId): void {
-    this.#post({ type: "shun", node });
+  exclude(node: NodeId): void {
+    this.#post({ type: "exclude", node });
   }
 
   watch(node: NodeId, incarnation: Incarnation): void {

@@ -43,7 +43,7 @@ export type ToNetwork =
   | { readonly type: "alive" }
   | { readonly type: "submit"; readonly messages: readonly { readonly to: NodeId; readonly bytes: Uint8Array }[] }
   | { readonly type: "chain"; readonly chain: ChainPosition }
-  | { readonly type: "shun"; readonly node: NodeId }
+  | { readonly type: "exclude"; readonly node: NodeId }
   | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }
   | { readonly type: "leave" }
   | WatchdogOrder

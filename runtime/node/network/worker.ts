@@ -195,7 +195,7 @@ class NetworkThread {
         this.#driver.input(message);
         break;
       case "chain":
-      case "shun":
+      case "exclude":
       case "watch":
       case "leave":
       case "confirm":

@@ -30,7 +30,7 @@ export interface ControllerConfig extends BugInjection {
   readonly nodes: readonly ConfiguredNode[];
   readonly voters?: WantedVoters;
   readonly schedule: Scheduler;
-  readonly plansAside?: ((cib: Element) => boolean) | undefined;
+  readonly plansInBackground?: ((cib: Element) => boolean) | undefined;
   readonly md5Hex: (text: string) => string;
   readonly digest: OperationDigest;
   readonly runId: string;

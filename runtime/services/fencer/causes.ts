@@ -23,7 +23,7 @@ const NEVER_SEEN: Cause = {
   text: "it had not been seen since the cluster started, so nobody knew what ran there (startup-fencing)",
 };
 
-/** Maps the code of the kernel's step-out to a fence cause. */
+/** Maps the code of the kernel's self-terminate to a fence cause. */
 export function stepOutCause(code: string): Cause {
   if (code === "disk-full") return { code, text: "its state disk was full" };
   if (code === "persist-timeout") return { code: "disk-slow", text: "its state disk did not store a change in time" };

@@ -18,7 +18,7 @@ export interface FencerConfig extends BugInjection {
   readonly random: () => number;
   readonly nextCallId: () => number;
   /** See fence-race.ts. */
-  readonly duelWaits?: (cib: Element) => RaceDelays | undefined;
+  readonly raceDelays?: (cib: Element) => RaceDelays | undefined;
 }
 
 /** Without a feature level, it has this node's. */

@@ -254,13 +254,13 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
 
   /** The first device's configured delay, or the default for a fence race. */
   #delayMs(fence: Fence, isDecided: boolean): number {
-    const { self, random, duelWaits } = this.#config;
+    const { self, random, raceDelays } = this.#config;
     const device = taskOf(fence)?.device;
     const cib = this.#cib;
     if (device === undefined || cib === undefined) return 0;
     const isRace = !isDecided && fence.isForAbsence && fence.action !== "on";
     const waitMs = isRace
-      ? raceDelayMs(duelWaits?.(cib), self, this.#callers.idOf(fence.target), cib, this.#moment)
+      ? raceDelayMs(raceDelays?.(cib), self, this.#callers.idOf(fence.target), cib, this.#moment)
       : 0;
     if (waitMs === 0) return deviceDelayMs(device, fence.target, random);
     const why = "so that two partitioned nodes do not fence each other";

@@ -58,7 +58,7 @@ export type RosterEffect =
     }
   | { readonly type: "event"; readonly event: Omit<ClusterEvent, "epochMs"> }
   /** This node was removed from the cluster, and exits. */
-  | { readonly type: "step-out"; readonly code: string; readonly text: string };
+  | { readonly type: "self-terminate"; readonly code: string; readonly text: string };
 
 type PendingCommand = Extract<RosterInput, { type: "request" }>;
 type HostState = Extract<RosterHostInput, { report: "files" }>;
@@ -172,7 +172,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       // A member of a primary view has the log itself.
     } else if (input.report === "removed") {
       if (input.version === undefined || !this.#mayBeAddedSince(input.version))
-        this.#stepOut(`${this.#nameOf(input.by)} says that this node was removed from the cluster`);
+        this.#selfTerminate(`${this.#nameOf(input.by)} says that this node was removed from the cluster`);
     } else if (input.announcement.version >= Math.max(this.#roster?.version ?? 0, this.#announced?.version ?? 0)) {
       this.#announced = input.announcement;
     }
@@ -206,7 +206,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     if (!this.#isPrimary || roster === undefined) return;
     const own = entryOf(files.nodes, self);
     if (own !== undefined && isRetired(roster, own))
-      this.#stepOut(`The id ${self} belonged to a node that was removed, and ids are never reused`);
+      this.#selfTerminate(`The id ${self} belonged to a node that was removed, and ids are never reused`);
     if (this.#isWriting || this.#writeRetryMs !== undefined) return;
     const entries = entriesToWrite(sources);
     const order: RosterOrder | undefined =
@@ -363,9 +363,9 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     this.#effects.push({ type: "event", event: { kind: "view", code, severity, text } });
   }
 
-  #stepOut(cause: string): void {
+  #selfTerminate(cause: string): void {
     const how = `To add this machine again, delete its configuration, key and state directory, and run "systole cluster invite" on a node of the cluster`;
-    this.#effects.push({ type: "step-out", code: "node-removed", text: `${cause}, so it stops. ${how}.` });
+    this.#effects.push({ type: "self-terminate", code: "node-removed", text: `${cause}, so it stops. ${how}.` });
   }
 
   #nameOf(id: NodeId): string {

@@ -60,7 +60,7 @@ export class WatchdogFences {
     return earliest(...[...this.#waits.values()].map(({ untilMs }) => untilMs));
   }
 
-  call(call: DeviceCall, own: { readonly problem?: string | undefined; readonly isDoomed: boolean }, nowMs: number) {
+  call(call: DeviceCall, own: { readonly problem?: string | undefined; readonly isResetRequested: boolean }, nowMs: number) {
     const respond = (outcome: DeviceOutcome): WatchdogFenceEffect[] => [{ type: "outcome", id: call.id, outcome }];
     if (call.verb === "identity") return respond({ outcome: "identity" });
     if (call.verb === "check")
@@ -75,7 +75,7 @@ export class WatchdogFences {
     this.#power.set(node.id, "on");
     // A reset node starts by itself.
     if (call.want === "on") return respond({ outcome: "done" });
-    if (own.isDoomed) return respond({ outcome: "error", reason: "this node is about to be reset itself" });
+    if (own.isResetRequested) return respond({ outcome: "error", reason: "this node is about to be reset itself" });
     return this.#wait(call.id, node, promise, nowMs);
   }
 

@@ -202,8 +202,8 @@ export class OwnWatchdog {
   }
 
   /** A node that is about to be reset fences nobody. */
-  get isDoomed(): boolean {
-    return this.#resetRequested || this.#lease?.doomed === true;
+  get isResetRequested(): boolean {
+    return this.#resetRequested || this.#lease?.resetRequested === true;
   }
 
   /** Irrevocable. */
@@ -296,12 +296,12 @@ export class OwnWatchdog {
       number: this.#lastNumber + 1,
       totalMs,
       ...(quorumState?.established === true && quorumState.quorate ? { view: quorumState.view.id } : {}),
-      rivals: this.#otherPartition(),
+      otherPartition: this.#otherPartition(),
       idle: !isBusy,
       ...given({ disk }),
       // A promise for another disk, or for none, needs the network lease.
       usesDisk: disk !== undefined && promises.length > 0 && promises.every((promise) => promise.disk === disk),
-      doomed: this.#resetRequested,
+      resetRequested: this.#resetRequested,
     };
   }
 

@@ -118,7 +118,7 @@ class Conversation {
     else if (effect.type === "standing" && effect.standing.established)
       this.#log(`${node} STANDS ${formatQuorumState(effect.standing)}`);
     else if (effect.type === "answer") this.#log(`${node} ANSWERS ${effect.requestId}: ${outcomeText(effect.outcome)}`);
-    else if (effect.type === "note" || effect.type === "step-out") this.#log(`${node} says: ${effect.text}`);
+    else if (effect.type === "note" || effect.type === "self-terminate") this.#log(`${node} says: ${effect.text}`);
   }
 }
 

@@ -30,7 +30,7 @@ export const allLayers: Layer = {
       voters: wantedVoters(computer.settings.votes, world.dials.arbiter && { cluster: "sim" }),
       injectedBug: world.injectedBug,
       schedule,
-      plansAside: () => world.dials.planAsideMs !== undefined,
+      plansInBackground: () => world.dials.planAsideMs !== undefined,
       gatherMonitors: world.dials.gatherMonitors,
       md5Hex,
       random: () => random.fraction(),

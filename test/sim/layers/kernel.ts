@@ -102,7 +102,7 @@ function nodeEffect(effect: KernelEffect): NodeEffect[] {
       return [
         { type: "event", event: { epochMs: 0, kind: "note", code: effect.code, text: effect.text, severity: "info" } },
       ];
-    case "step-out":
+    case "self-terminate":
       return [{ type: "leave" }, { type: "exit", code: 74, text: effect.text }];
     default:
       return [effect];

@@ -65,19 +65,19 @@ test("attributes are read from where they are stored, including pending values",
 });
 
 test("transient attributes are set with their dampening, and redundant writes are skipped", () => {
-  const attribute = { wish: "attribute", node: "n1", name: "master-db", dampeningMs: 0 };
-  assert.deepEqual(run("crm_master -l reboot -v 7").wish, { ...attribute, value: "7" });
-  assert.deepEqual(run("crm_attribute --promotion -D").wish, { ...attribute, value: null });
+  const attribute = { kind: "attribute", node: "n1", name: "master-db", dampeningMs: 0 };
+  assert.deepEqual(run("crm_master -l reboot -v 7").effect, { ...attribute, value: "7" });
+  assert.deepEqual(run("crm_attribute --promotion -D").effect, { ...attribute, value: null });
   assert.deepEqual(run("crm_master -l reboot -v 10"), { code: 0 });
   const ping = { ...attribute, node: "n2", name: "pingd", value: "100", dampeningMs: 5000 };
-  assert.deepEqual(run("attrd_updater -n pingd -N n2 -B 100 -d 5s").wish, ping);
+  assert.deepEqual(run("attrd_updater -n pingd -N n2 -B 100 -d 5s").effect, ping);
 });
 
 test("permanent changes go into the configuration, in the agent's own set if it has one", () => {
   const after = (line: string) => {
-    const { wish } = run(line);
-    assert.ok(wish?.wish === "change", line);
-    const changed = applyEdits(facts.cib, wish.edits);
+    const { effect } = run(line);
+    assert.ok(effect?.kind === "change", line);
+    const changed = applyEdits(facts.cib, effect.edits);
     assert.ok(changed.ok, line);
     return { ...facts, cib: changed.cib };
   };

@@ -278,7 +278,7 @@ export class Cluster {
     } else if (effect.type === "note") {
       node.notes.push(`${effect.code}: ${effect.text}`);
       this.trace.push(`${this.nowMs} node ${node.id} notes ${effect.text}`);
-    } else if (effect.type === "step-out") {
+    } else if (effect.type === "self-terminate") {
       node.notes.push(`${effect.code}: ${effect.text}`);
       this.trace.push(`${this.nowMs} node ${node.id} steps out ${effect.text}`);
       this.crash(node.id);

@@ -243,16 +243,16 @@ test("a hanging disk makes its node withdraw, and its clients get unknown", () =
 
 test("a member that neither stores nor leaves is excluded, and the change commits without it", () => {
   const cluster = founded(3);
-  const shunned: number[] = [];
+  const excluded: number[] = [];
   cluster.onEffect = (node, effect) => {
-    if (effect.type === "shun") shunned.push(node.id, effect.node);
+    if (effect.type === "exclude") excluded.push(node.id, effect.node);
   };
   cluster.node(3).up = false;
   cluster.ask(2, { id: "a", edits: [property("x")] });
   cluster.run(3_900);
-  assert.deepEqual(shunned, []);
+  assert.deepEqual(excluded, []);
   cluster.run(200);
-  assert.deepEqual(shunned, [1, 3]);
+  assert.deepEqual(excluded, [1, 3]);
   assert.ok(cluster.node(1).notes.some((note) => /^commit-stalled.*node 3.*removed from the membership/.test(note)));
   assert.deepEqual(answersOf(cluster, 2, "a"), []);
   cluster.view([1, 2]);

@@ -60,7 +60,7 @@ describe("membership worker", () => {
     net.startAll();
     net.run(1500);
     assert.ok(net.agree([1, 2, 3]));
-    net.input(1, { type: "shun", node: 3 });
+    net.input(1, { type: "exclude", node: 3 });
     assert.ok(net.runUntil(() => net.agree([1, 2]), 3000));
   });
 
@@ -75,7 +75,7 @@ describe("membership worker", () => {
       net.onEvent = ({ node, effect }) => {
         if (node === 1 && effect.type === "view") views.push(effect.view.members.map(({ id }) => id));
       };
-      net.input(1, { type: "shun", node: 3 });
+      net.input(1, { type: "exclude", node: 3 });
       net.run(3000);
       const parted = views.findIndex((members) => !members.includes(3));
       assert.ok(parted === 0 || parted === 1, `${delayMs} ms after node 4 came: ${JSON.stringify(views)}`);

@@ -17,14 +17,14 @@ function swappedIn(file: number, one: number, other: number) {
 
 interface Scene {
   readonly cluster: Cluster;
-  readonly ends: Extract<KernelEffect, { type: "step-out" }>[];
+  readonly ends: Extract<KernelEffect, { type: "self-terminate" }>[];
 }
 
 function scene(nameIn: ReturnType<typeof swappedIn>, wire?: (message: KernelMessage) => KernelMessage): Scene {
   const cluster = new Cluster({ nodes: 3, nameIn, ...(wire === undefined ? {} : { wire }) });
   const ends: Scene["ends"] = [];
   cluster.onEffect = (_, effect) => {
-    if (effect.type === "step-out") ends.push(effect);
+    if (effect.type === "self-terminate") ends.push(effect);
   };
   for (const id of cluster.nodes.keys()) introduce(cluster, id);
   return { cluster, ends };
@@ -46,7 +46,7 @@ test("two names are swapped in one file: its node leaves before it takes part, a
       [1, 2, 3].filter((id) => id !== file),
     );
     assert.deepEqual(ends.length, 1);
-    assert.equal(ends[0]?.farewell, true);
+    assert.equal(ends[0]?.leavesCleanly, true);
     assert.match(
       ends[0]?.text ?? "",
       /id 2 is node3 \(line 2 of node\.json\), but the files of node\d, node\d that id 2 is node2\./,

@@ -87,7 +87,7 @@ test("several members ask for a new view at once, and one of them proposes it", 
     net.onEvent = ({ node, effect }) => {
       if (effect.type === "view") renewed.add(node);
     };
-    for (const node of requesting) net.input(node, { type: "shun", node });
+    for (const node of requesting) net.input(node, { type: "exclude", node });
     assert.ok(
       net.runUntil(() => renewed.size === 3 && net.agree([1, 2, 3]), 1000),
       `${requesting.join(", ")} ask, and ${renewed.size} have a new view`,
@@ -105,7 +105,7 @@ test("the membership worker forms a view of the same members when any of them re
       net.onEvent = ({ node, effect }) => {
         if (node === requesting && effect.type === "view") views.push(effect.view.members.map(({ id }) => id));
       };
-      net.input(requesting, { type: "shun", node: requesting });
+      net.input(requesting, { type: "exclude", node: requesting });
       assert.ok(net.runUntil(() => views.length > 0 && net.agree([1, 2, 3]), 1000));
       net.run(2000);
       assert.deepEqual(views, [[1, 2, 3]], `asked for by ${requesting}, loss ${loss}`);

@@ -48,7 +48,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
     alive: () => {},
     submit: (messages) => void told.push(...messages.map(({ to, bytes }) => `submit ${to} ${bytes.length}`)),
     chain: () => told.push("chain"),
-    shun: (node) => told.push(`shun ${node}`),
+    exclude: (node) => told.push(`exclude ${node}`),
     watch: (node) => told.push(`watch ${node}`),
     leave: () => told.push("leave"),
     watchdog: () => told.push("watchdog"),

@@ -200,11 +200,11 @@ export class Planning {
   #plan(reason: string, context: ControllerContext): void {
     this.#waitsForNodes = this.#missesUnseenNodes(context);
     if (this.#waitsForNodes) return;
-    const { schedule, plansAside, md5Hex, timeZoneOffsetMinutes } = context.config;
+    const { schedule, plansInBackground, md5Hex, timeZoneOffsetMinutes } = context.config;
     const cib = withKeptServicesProbed(context);
     const wanted = { cib, reason, sinceMs: context.nowMs, epochMs: context.epochMs };
     const nowEpochSeconds = Math.floor(context.epochMs / 1000);
-    if (this.#background.isAllowed && plansAside?.(cib) === true) {
+    if (this.#background.isAllowed && plansInBackground?.(cib) === true) {
       this.#throttle.clear();
       context.emit({ type: "plan", id: this.#background.request(wanted), cib, nowEpochSeconds });
     } else this.#begin(schedule(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes }), wanted, context);

@@ -33,11 +33,11 @@ class Harness {
     this.#number += 1;
     const terms = {
       totalMs: TOTAL_MS,
-      rivals: votesOf(2, 3),
+      otherPartition: votesOf(2, 3),
       view: this.view.id,
       idle: false,
       usesDisk: false,
-      doomed: false,
+      resetRequested: false,
     };
     this.keeper.setTerms({ ...terms, number: this.#number, ...changes }, TIMEOUT_MS, this.nowMs);
     this.run(0);
@@ -131,7 +131,7 @@ test("An idle node feeds its watchdog without grants, and a node to be reset nev
   assert.equal(harness.held, false);
   assert.ok(harness.resetAtMs > harness.nowMs);
   const resetRequestedMs = harness.nowMs;
-  harness.terms({ idle: true, doomed: true });
+  harness.terms({ idle: true, resetRequested: true });
   harness.terms({ idle: true });
   harness.run(10_000);
   assert.ok(harness.resetAtMs <= resetRequestedMs + TIMEOUT_MS);
@@ -149,7 +149,7 @@ test("With half of the votes, the lease depends on whether the other half could 
     const harness = new Harness();
     harness.view = viewOf(1, 1, 2);
     harness.vouching = vouching;
-    harness.terms({ view: harness.view.id, rivals: { ...votesOf(2), half } });
+    harness.terms({ view: harness.view.id, otherPartition: { ...votesOf(2), half } });
     harness.run(30_000);
     assert.equal(harness.held, held, `half ${half}, ${vouching.length} vouch`);
   }
@@ -172,7 +172,7 @@ test("With a shared disk, an empty SBD slot is enough; a message resets the node
   harness.vouching = [];
   harness.terms({ usesDisk: true });
   for (let second = 0; second < 60; second += 1) {
-    harness.keeper.readSlot({ beganMs: harness.nowMs, isDoomed: false });
+    harness.keeper.readSlot({ beganMs: harness.nowMs, isResetRequested: false });
     harness.run(1_000);
   }
   assert.equal(harness.held, true);
@@ -185,7 +185,7 @@ test("With a shared disk, an empty SBD slot is enough; a message resets the node
   other.terms({ usesDisk: true });
   other.run(10_000);
   const resetRequestedMs = other.nowMs;
-  other.keeper.readSlot({ beganMs: other.nowMs, isDoomed: true });
+  other.keeper.readSlot({ beganMs: other.nowMs, isResetRequested: true });
   other.run(30_000);
   assert.ok(other.resetAtMs <= resetRequestedMs + TIMEOUT_MS);
 });

@@ -36,7 +36,7 @@ function watching(t: TestContext, content: Buffer) {
     node: "n5",
     incarnation: 2,
     intervalMs: 5,
-    onReading: ({ isDoomed }) => readings.push(isDoomed),
+    onReading: ({ isResetRequested }) => readings.push(isResetRequested),
     onProblem: (text) => problems.push(text),
   });
   t.after(() => {

@@ -56,7 +56,7 @@ export class Harness {
   planOptions: ScheduleOptions | undefined;
   changes = 0;
   planTookMs = 0;
-  plansAside = false;
+  plansInBackground = false;
   readonly #schedule: Scheduler;
   batchLimit = 0;
   recheckAtEpochSeconds: number | undefined;
@@ -89,11 +89,11 @@ export class Harness {
       return { graph, placements: [], summary: [], assignment: [], problems: [], quorate: true, tookMs };
     };
     this.#schedule = schedule;
-    const plansAside = () => this.plansAside;
+    const plansInBackground = () => this.plansInBackground;
     const { nodes } = this;
     const shared = { md5Hex: () => "0", digest: () => "0", runId: RUN_ID, timeZoneOffsetMinutes: 0 };
     const wanted = voters === undefined ? {} : { voters };
-    this.controller = new Controller({ self: 1, nodes, ...wanted, schedule, plansAside, ...shared }, this.cib);
+    this.controller = new Controller({ self: 1, nodes, ...wanted, schedule, plansInBackground, ...shared }, this.cib);
     this.give({ type: "wall-clock", epochMs: 1_700_000_000_000 });
   }
 

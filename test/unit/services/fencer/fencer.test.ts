@@ -280,7 +280,7 @@ test("delays: the device's base delay, its random delay, and the requested one",
   assert.equal(perNode.fencer.deadlineMs(), 2000);
 });
 
-const DUEL = { duelWaits: () => ({ firstMs: 1_000, secondMs: 6_000 }) };
+const DUEL = { raceDelays: () => ({ firstMs: 1_000, secondMs: 6_000 }) };
 
 test("of two nodes that can both go on alone, the one with the higher id waits longer, if no delay is configured", () => {
   const duel = (self: number, target: string, settings = {}, more = {}) => {

@@ -30,7 +30,7 @@ function withoutQuorum(self: number, file: number[], roster: Roster | undefined)
 }
 
 const NOTICE = { report: "removed", by: 1, version: REMOVED.version } as const;
-const ends = (effects: readonly { type: string }[]) => effects.some(({ type }) => type === "step-out");
+const ends = (effects: readonly { type: string }[]) => effects.some(({ type }) => type === "self-terminate");
 
 test("a node without quorum notifies a removed node, with the version of its roster", () => {
   const effects = withoutQuorum(1, [1, 2, 3], REMOVED)({ report: "removed-node-runs", node: 4 });

@@ -25,7 +25,7 @@ class Armed extends Cluster {
       const { terms, timeoutMs } = effect;
       this.#terms.set(id, terms);
       if (terms === undefined) return false;
-      const word = { number: terms.number, held: terms.view !== undefined, doomed: false, readsSlot: false };
+      const word = { number: terms.number, held: terms.view !== undefined, resetRequested: false, readsSlot: false };
       this.after(1, () => this.input(id, { type: "watchdog-device", device: { timeoutMs } }));
       this.after(2, () => this.input(id, { type: "watchdog-word", ...word }));
       return false;

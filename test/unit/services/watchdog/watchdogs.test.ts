@@ -89,7 +89,7 @@ class Harness {
     this.give({ type: "watchdog-device", device: { timeoutMs: this.order?.timeoutMs ?? 0 } });
     for (let number = 0; number !== (this.order?.terms?.number ?? 0); ) {
       number = this.order?.terms?.number ?? 0;
-      this.give({ type: "watchdog-word", number, held, doomed: false, readsSlot: this.readsSlot });
+      this.give({ type: "watchdog-word", number, held, resetRequested: false, readsSlot: this.readsSlot });
     }
   }
 
@@ -214,9 +214,9 @@ test("A node that is to be reset never feeds its watchdog again; a request for a
   const harness = new Harness(cib({ promised: [1] }));
   harness.give({ type: "standing", standing: quorumState(1, [1, 2, 3]) });
   harness.give({ type: "doom", incarnation: 0 });
-  assert.equal(harness.order?.terms?.doomed, false);
+  assert.equal(harness.order?.terms?.resetRequested, false);
   harness.give({ type: "doom", incarnation: 1 });
-  assert.equal(harness.order?.terms?.doomed, true);
+  assert.equal(harness.order?.terms?.resetRequested, true);
 });
 
 test("With a shared disk, a node promises only when it reads its slot, and so do two nodes alone", () => {

@@ -15,7 +15,7 @@ const START_C = resource(2, "start", "c", 3);
 /** These actions are under way, and the next plan is being made. */
 function planning(...underWay: readonly Step[]): Harness {
   const harness = started(underWay);
-  harness.plansAside = true;
+  harness.plansInBackground = true;
   harness.configurationChanges();
   assert.equal(harness.wishes.length, 1);
   return harness;
@@ -61,7 +61,7 @@ test("a result that arrives meanwhile counts for the new plan, and the old plan 
 test("a result that was held back is not late", () => {
   const harness = started([resource(1, "stop", "a", 2)]);
   harness.nowMs = (harness.controller.deadlineMs() ?? 0) - 100;
-  harness.plansAside = true;
+  harness.plansInBackground = true;
   harness.configurationChanges();
   harness.result(0);
   harness.nowMs += 200;
@@ -74,7 +74,7 @@ test("a result that was held back is not late", () => {
 test("responses to the operation sync count, however long the plan takes", () => {
   const { operation } = started([resource(1, "stop", "a", 3)]).sent[0] ?? assert.fail();
   const harness = started();
-  harness.plansAside = true;
+  harness.plansInBackground = true;
   harness.busy.set(3, [operation]);
   harness.view([1, 2, 3]);
   harness.nowMs += 2 * OPERATION_SYNC_MS;
