@@ -30,12 +30,7 @@ export async function runClusterTool(
     resource: resource === undefined ? undefined : fromHex(resource),
   };
   const members = new Set(standing?.view.members.map(({ id }) => id));
-  const {
-    code,
-    out,
-    err,
-    effect,
-  } = runTool(question, {
+  const { code, out, err, effect } = runTool(question, {
     cib: host.cib,
     self: config.self.name,
     nodes: config.nodes.map(({ id, name: node }) => ({ id, name: node, member: members.has(id) })),

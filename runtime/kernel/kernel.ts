@@ -201,7 +201,10 @@ class NodeKernel implements Kernel {
     const again = this.#nowMs - this.#fellBehindMs < FALL_BEHIND_AGAIN_MS;
     this.#fellBehindMs = this.#nowMs;
     if (again) {
-      this.#selfTerminate("diverged", `${text} This came back within a minute, so this node must stop. Start it again.`);
+      this.#selfTerminate(
+        "diverged",
+        `${text} This came back within a minute, so this node must stop. Start it again.`,
+      );
       return;
     }
     this.#emit({ type: "note", code: "fell-behind", text: `${text} This node resynchronizes its CIB.` });

@@ -81,7 +81,8 @@ export class FenceReaction {
       const text = `${this.#why}. Everything that this node has started is ended now.`;
       return { code: 1, text, leavesCleanly: false, withServices: true };
     }
-    if (active.length === 0) return { code: 1, text: `${this.#why}. All services here were stopped.`, leavesCleanly: true };
+    if (active.length === 0)
+      return { code: 1, text: `${this.#why}. All services here were stopped.`, leavesCleanly: true };
     if (nowMs < this.#untilMs) return undefined;
     const text = `${this.#why}. ${active.join(", ")} did not stop within ${FORCED_STOP_MS / 1000} s: everything that this node has started is killed now.`;
     return { code: 1, text, leavesCleanly: false, withServices: true };

@@ -22,7 +22,6 @@ import { fenceEvent } from "./node-events.ts";
 import type { RosterEffect } from "./roster/roster.ts";
 import type { WatchdogsEffect } from "./watchdog/watchdogs.ts";
 
-
 /** Loop guard. */
 export const MAX_DELIVERIES_PER_STEP = 1_000_000;
 

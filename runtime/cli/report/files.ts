@@ -1,5 +1,6 @@
 // Renders the files of a report archive.
 
+import type { DescribedChange, ReportData, ReportTime } from "../../client/report/data.ts";
 import { statusOfReport } from "../../client/status-of-report.ts";
 import { formatXml } from "../../compat/xml.ts";
 import { SYSTOLE_VERSION } from "../../kernel/release.ts";
@@ -8,8 +9,9 @@ import { atMoment } from "../../node/diagnostics/node-report.ts";
 import { changeLines } from "../commands/cib/history.ts";
 import { findingLines } from "../commands/doctor/handlers.ts";
 import { lineOf } from "../commands/events/handlers.ts";
+import { describeChanges } from "../render/changes.ts";
 import { renderStatus } from "../render/status.ts";
-import { PLAIN, type ReportData, type ReportTime } from "./data.ts";
+import type { RenderOptions } from "../render/text.ts";
 
 export interface ArchivedFile {
   readonly path: string;
@@ -31,6 +33,12 @@ Read it with:
   systole simulate REPORT --run
   systole simulate nodes/NAME/plans/TIME.xml --run     (after tar xzf REPORT)
 `;
+
+const PLAIN: RenderOptions = { width: 120, colour: false, unicode: false };
+
+function diffLines({ diff }: DescribedChange): readonly string[] {
+  return diff === undefined ? [] : describeChanges(diff.changes, diff.before, PLAIN).lines;
+}
 
 function lines(texts: readonly string[], otherwise: string): string {
   return `${(texts.length === 0 ? [otherwise] : texts).join("\n")}\n`;
@@ -58,7 +66,7 @@ export function reportFiles(data: ReportData, time: ReportTime, directory: strin
     "events.txt": lines(events.map(lineOf), "No events in that time."),
     "events.jsonl": events.map((event) => `${JSON.stringify(event)}\n`).join(""),
     "history.txt": lines(
-      history.flatMap((change) => [...changeLines(change), ...change.diff]),
+      history.flatMap((change) => [...changeLines(change), ...diffLines(change)]),
       "The configuration was never changed.",
     ),
     ...(described && {

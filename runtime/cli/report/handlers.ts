@@ -3,16 +3,16 @@
 import { writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { packTar } from "modern-tar";
+import type { ReportData } from "../../client/report/data.ts";
+import { collectFromCluster } from "../../client/report/live.ts";
+import { collectFromDisk } from "../../client/report/stored.ts";
 import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 import { isDown } from "../commands/doctor/handlers.ts";
 import { timeOf } from "../commands/events/handlers.ts";
 import type { CliIo } from "../io.ts";
 import { printResult, type SessionOptions, withClient } from "../session.ts";
 import { anonymize } from "./anonymize.ts";
-import type { ReportData } from "./data.ts";
 import { reportFiles } from "./files.ts";
-import { collectFromCluster } from "./live.ts";
-import { collectFromDisk } from "./stored.ts";
 
 const OWNER_ONLY_MODE = 0o600;
 

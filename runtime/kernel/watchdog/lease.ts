@@ -112,7 +112,8 @@ export class WatchdogLease {
       resetRequested: this.#resetRequested,
       readsSlot: Number.isFinite(this.#slotMs),
     };
-    const changed = reported?.number !== status.number || reported.held !== held || reported.resetRequested !== status.resetRequested;
+    const changed =
+      reported?.number !== status.number || reported.held !== held || reported.resetRequested !== status.resetRequested;
     if (changed || reported.readsSlot !== status.readsSlot) {
       this.#reported = status;
       effects.push({ type: "watchdog", ...this.#reported });
@@ -131,7 +132,9 @@ export class WatchdogLease {
   #isHeld(terms: WatchdogTerms, nowMs: number): boolean {
     if (terms.usesDisk && nowMs < this.#slotMs + leaseMs(terms.totalMs, this.#timeoutMs)) return true;
     const since = ({ id }: { readonly id: NodeId }) => this.#grantedMs.get(id) ?? Number.NEGATIVE_INFINITY;
-    const silent = terms.otherPartition.votes.filter((node) => nowMs >= since(node) + leaseMs(terms.totalMs, this.#timeoutMs));
+    const silent = terms.otherPartition.votes.filter(
+      (node) => nowMs >= since(node) + leaseMs(terms.totalMs, this.#timeoutMs),
+    );
     if (!lacksQuorum(terms, silent)) return false;
     return silent.length < terms.otherPartition.votes.length || this.#isUncontested(terms, nowMs);
   }
@@ -148,5 +151,8 @@ function sameView(a: ViewId | undefined, b: ViewId | undefined): boolean {
 function lacksQuorum({ otherPartition }: WatchdogTerms, nodes: WatchdogTerms["otherPartition"]["votes"]): boolean {
   const votes = nodes.reduce((sum, node) => sum + node.votes, 0);
   if (votes * 2 !== otherPartition.all) return votes * 2 < otherPartition.all;
-  return otherPartition.half === "none" || (otherPartition.half !== "any" && !nodes.some(({ id }) => id === otherPartition.half));
+  return (
+    otherPartition.half === "none" ||
+    (otherPartition.half !== "any" && !nodes.some(({ id }) => id === otherPartition.half))
+  );
 }

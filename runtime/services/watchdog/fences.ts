@@ -60,7 +60,11 @@ export class WatchdogFences {
     return earliest(...[...this.#waits.values()].map(({ untilMs }) => untilMs));
   }
 
-  call(call: DeviceCall, own: { readonly problem?: string | undefined; readonly isResetRequested: boolean }, nowMs: number) {
+  call(
+    call: DeviceCall,
+    own: { readonly problem?: string | undefined; readonly isResetRequested: boolean },
+    nowMs: number,
+  ) {
     const respond = (outcome: DeviceOutcome): WatchdogFenceEffect[] => [{ type: "outcome", id: call.id, outcome }];
     if (call.verb === "identity") return respond({ outcome: "identity" });
     if (call.verb === "check")

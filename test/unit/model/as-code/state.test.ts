@@ -43,9 +43,9 @@ function after(cib: Element, ...lines: string[]): Element {
   return lines.reduce((now, line) => {
     const [name = "", ...words] = line.split(" ");
     const facts = { cib: now, self: "n1", nodes: [], quorate: true, epochMs: 0, pending: () => undefined };
-    const { wish } = runTool({ name, words, resource: "db" }, facts);
-    assert.ok(wish?.wish === "change", line);
-    return edited(now, wish);
+    const { effect } = runTool({ name, words, resource: "db" }, facts);
+    assert.ok(effect?.kind === "change", line);
+    return edited(now, effect);
   }, cib);
 }
 

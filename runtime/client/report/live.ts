@@ -1,12 +1,12 @@
 // Collects a report from a running cluster. The connection is made read-only first, so the node redacts every response.
 
-import type { Connection } from "../../client/connection.ts";
-import { healthFindings } from "../../client/diagnostics/doctor.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { HISTORY_CHANGES } from "../../kernel/cib/history.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
+import type { Connection } from "../connection.ts";
+import { healthFindings } from "../diagnostics/doctor.ts";
 import { describeHistory, type ReportData, type ReportTime } from "./data.ts";
 
 /** Nodes respond within 30 s, or not at all. */

@@ -2,7 +2,6 @@
 
 import { join } from "node:path";
 import { documentAt, historyOf } from "../../api/history.ts";
-import { checkHealthOffline } from "../../client/diagnostics/doctor.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { HISTORY_CHANGES } from "../../kernel/cib/history.ts";
 import { snapshotOf } from "../../kernel/cib/log.ts";
@@ -24,6 +23,7 @@ import {
   secretNames,
 } from "../../plugin-host/describing.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
+import { checkHealthOffline } from "../diagnostics/doctor.ts";
 import { describeHistory, type ReportData, type ReportTime } from "./data.ts";
 
 /** The package's unit. A node without a log file logs to its journal. */

@@ -1,24 +1,19 @@
 // The redacted data of a report, from a running node or from the disk of a stopped one.
 
-import type { NodeFinding } from "../../client/diagnostics/doctor.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import type { PastChange } from "../../kernel/messages.ts";
+import type { CibChange, PastChange } from "../../kernel/messages.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { NodeReportFile } from "../../protocol/peer/node-report.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
-import { describeChanges } from "../render/changes.ts";
-import type { RenderOptions } from "../render/text.ts";
+import type { NodeFinding } from "../diagnostics/doctor.ts";
 
 /** The number of recent changes that are shown with their diff. */
 const DETAILED_CHANGES = 20;
 
-/** Rendering options for files. */
-export const PLAIN: RenderOptions = { width: 120, colour: false, unicode: false };
-
-/** A configuration change with its rendered diff. */
+/** A configuration change with its diff, if that is known. */
 export interface DescribedChange extends Omit<PastChange, "patch"> {
-  readonly diff: readonly string[];
+  readonly diff?: { readonly before: Element; readonly changes: readonly CibChange[] };
 }
 
 export interface ReportData {
@@ -46,14 +41,14 @@ export async function describeHistory(
   changes: readonly Omit<PastChange, "patch">[],
   documentAt: (number: number) => Promise<Element | undefined>,
 ): Promise<DescribedChange[]> {
-  const described: DescribedChange[] = changes.slice(0, -DETAILED_CHANGES).map((change) => ({ ...change, diff: [] }));
+  const described: DescribedChange[] = changes.slice(0, -DETAILED_CHANGES);
   let before: Element | undefined;
   for (const change of changes.slice(-DETAILED_CHANGES)) {
     before ??= await documentAt(change.number - 1);
     const after = await documentAt(change.number);
     const [was, is] = [before, after].map((document) => childNamed(document, "configuration"));
     const known = was !== undefined && is !== undefined;
-    described.push({ ...change, diff: known ? describeChanges(diffElements(was, is), was, PLAIN).lines : [] });
+    described.push(known ? { ...change, diff: { before: was, changes: diffElements(was, is) } } : change);
     before = after;
   }
   return described;
