@@ -187,7 +187,7 @@ for (const provider of ["systole", "own"]) {
         since,
         ({ code, resource }) => resource === "vm" && /failed/.test(code),
       );
-      assert.match(failed.text, how.startsWith("refuse") ? /no room for it/ : /4 ?s|4000 ms|in time/);
+      assert.match(failed.text, how.startsWith("refuse") ? /no room for it/ : /timed out/);
       lab.misbehave(how, false);
       await lab.field.runs(lab.field.node("n3"), "vm");
       await lab.runsOn(target);

@@ -87,5 +87,5 @@ test("a state directory on a read-only file system", {
 test("a state directory on a full disk", { timeout: DEADLINE_MS, skip: NO_NAMESPACES }, async () => {
   const { code, line } = await refusal({}, "size=4k,nr_inodes=3");
   assert.equal(code, 74);
-  assert.match(line, /ENOSPC.*Make room/);
+  assert.match(line, /ENOSPC.*Free some space/);
 });
