@@ -82,7 +82,7 @@ test("without fencing: a node that was suspended does not act on stale state", a
     "the node that slept says so",
   );
   assert.ok(
-    events.some((event) => event.code === "peer-silent" && event.text.includes(`of ${sleeper.name} for`)),
+    events.some((event) => event.code === "peer-silent" && event.text.startsWith(`${sleeper.name} `)),
     "nodes are called by their names",
   );
   const running = await Promise.all(cluster.nodes.map((node) => processesOf(cluster, node, "sleep")));
