@@ -1,7 +1,6 @@
 // Collects a report from the disk of a stopped node: its configuration, history, events and the tail of its log.
 
 import { join } from "node:path";
-import { documentAt, historyOf } from "../../api/history.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { HISTORY_CHANGES } from "../../kernel/cib/history.ts";
 import { snapshotOf } from "../../kernel/cib/log.ts";
@@ -13,6 +12,7 @@ import { Redactor } from "../../node/diagnostics/redactor.ts";
 import { findEvents } from "../../node/events/event-history.ts";
 import { STORE_DIRECTORY } from "../../node/store/backup.ts";
 import { realFiles } from "../../node/store/files.ts";
+import { documentAt, historyOf } from "../../node/store/history.ts";
 import { recover } from "../../node/store/recover.ts";
 import { SystoleError } from "../../os/errors.ts";
 import {

@@ -6,7 +6,6 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { testAlert } from "../../../runtime/api/alert-test.ts";
 import { fencingBoard } from "../../../runtime/api/fencing-board.ts";
-import { changedAt, documentAt, historyOf } from "../../../runtime/api/history.ts";
 import { type ApiHandlers, openApiServer } from "../../../runtime/api/server.ts";
 import type { CliIo } from "../../../runtime/cli/io.ts";
 import { runCli } from "../../../runtime/cli/program.ts";
@@ -25,6 +24,7 @@ import { type Problem, problemText, validateConfiguration } from "../../../runti
 import { eventFilter } from "../../../runtime/node/events/event-history.ts";
 import { EventLog } from "../../../runtime/node/events/event-log.ts";
 import type { PowerView } from "../../../runtime/node/rpc/power-status.ts";
+import { changedAt, documentAt, historyOf } from "../../../runtime/node/store/history.ts";
 import { readStreamBounded } from "../../../runtime/os/bounded-read.ts";
 import { SystoleError } from "../../../runtime/os/errors.ts";
 import { bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.ts";

@@ -1,11 +1,11 @@
 // Queries of the configuration history.
 
-import type { Element } from "../kernel/cib/element.ts";
-import { documentAfter } from "../kernel/cib/history.ts";
-import { versionOf } from "../kernel/cib/version.ts";
-import type { LogSnapshot, PastChange } from "../kernel/messages.ts";
-import { SystoleError } from "../os/errors.ts";
-import type { ApiResult } from "../protocol/control/schema.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { documentAfter } from "../../kernel/cib/history.ts";
+import { versionOf } from "../../kernel/cib/version.ts";
+import type { LogSnapshot, PastChange } from "../../kernel/messages.ts";
+import { SystoleError } from "../../os/errors.ts";
+import type { ApiResult } from "../../protocol/control/schema.ts";
 
 /** The stored log, and the committed CIB. */
 export interface HistorySource {
