@@ -22,9 +22,11 @@ function build(commit: string, directory: string): string {
 export function runInPairs(commit: string, pairs: number, args: readonly string[]): void {
   const directory = mkdtempSync(join(tmpdir(), "systole-against-"));
   try {
-    const programs = { [commit]: build(commit, directory), "this folder": PROGRAM };
+    const programs = { [commit]: build(commit, directory), "working tree": PROGRAM };
     for (let pair = 1; pair <= pairs; pair += 1) {
-      for (const [name, program] of Object.entries(programs)) {
+      // The builds take turns to go first, so that drift on the machine favours neither.
+      const order = pair % 2 === 1 ? Object.entries(programs) : Object.entries(programs).reverse();
+      for (const [name, program] of order) {
         process.stdout.write(`--- pair ${pair}: ${name}\n`);
         const env = { ...process.env, SYSTOLE_TEST_PROGRAM: program };
         const command = [...process.execArgv, join(import.meta.dirname, "main.ts"), ...args];
