@@ -28,6 +28,7 @@ const STAMP = join(DIST, ".built");
 const SOURCES = ["runtime", "sdk", "plugins", "package.json", "package-lock.json"];
 
 const TOOLS = [
+  ...readdirSync(join(ROOT, "runtime/pacemaker-tools/programs")).map((file) => basename(file, ".ts")),
   "attrd_updater",
   "cibadmin",
   "crm_attribute",
@@ -150,6 +151,8 @@ if (changed >= built) {
     await build({ ...OPTIONS, ...SHORT, entryPoints: programs, splitting: true });
     // Separately: as one more entry point above, it would split the program into more chunks to load.
     await build({ ...OPTIONS, ...SHORT, entryPoints: { client: join(ROOT, "runtime/client/mod.ts") } });
+    const tools = { "pacemaker-tools": join(ROOT, "runtime/pacemaker-tools/main.ts") };
+    await build({ ...OPTIONS, ...SHORT, entryPoints: tools, splitting: true, chunkNames: "pacemaker-tools/[hash]" });
     await build({ ...CLOSED, entryPoints: pluginEntries() });
     await build({
       ...CLOSED,

@@ -97,6 +97,7 @@ const LAYERS = [
   "protocol",
   "node",
   "client",
+  "pacemaker-tools",
   "api",
   "standalone",
   "main",

@@ -18,7 +18,7 @@ interface ToolDeps {
 const fromHex = (hexadecimal: string): string => Buffer.from(hexadecimal, "hex").toString("utf8");
 const toHex = (text = ""): string => Buffer.from(text, "utf8").toString("hex");
 
-export async function runClusterTool(
+export async function runAgentTool(
   { name, words, resource }: ApiParams<"cluster-tool">,
   deps: ToolDeps,
 ): Promise<ApiResult<"cluster-tool">> {

@@ -67,9 +67,11 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       throw new SystoleError("stopping", "This node is stopping and accepts no new requests. Use another node.");
   };
   const check = new ChangeCheck({ host, findProblems: (configuration) => findProblems(deps, configuration) });
+  const read = readHandlers(deps);
+  const operator = operatorHandlers(host, deps.config.self.name, check, refuseWhenStopping);
   return {
-    ...readHandlers(deps),
-    ...operatorHandlers(host, deps.config.self.name, check, refuseWhenStopping),
+    ...read,
+    ...operator,
     "agent-request": (request, { user }) => {
       if (request.call.verb === "action") refuseWhenStopping();
       return handleAgentRequest(deps, { ...request, who: recordedWho(request.who, user) });
@@ -83,7 +85,8 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       problems: [...(await findProblems(deps, configuration)), ...quorumProblems(deps)],
     }),
     // Allowed while the node stops, because agents call these tools in their stop operation.
-    "cluster-tool": (query) => runClusterTool(query, deps),
+    "cluster-tool": (query, caller) =>
+      runClusterTool(query, caller, { ...deps, status: read.status, request: operator.request }),
     "plugin-list": async () => ({ plugins: await plugins.list() }),
     "plugin-describe": async ({ name }) => {
       const found = await plugins.describe(name);

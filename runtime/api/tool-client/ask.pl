@@ -1,5 +1,5 @@
-# Forwards a call of one of Pacemaker's tools to the node: "cluster-tool" of the control API (runtime/protocol/control/schema.ts). ask.ts does the same where there is
-# no Perl.
+# Forwards a call of one of Pacemaker's tools to the node: "cluster-tool" of the control API (runtime/protocol/control/schema.ts). What the node does
+# not run goes to the program. ask.ts does the same where there is no Perl.
 #
 # It loads no module, not even "strict": the module Socket alone takes eight times as long as everything else. So all texts go as bytes in
 # hexadecimal, and the numbers of Linux stand here.
@@ -7,7 +7,7 @@
 my $PF_UNIX = 1;
 my $SOCK_STREAM = 1;
 
-my ($tool, @words) = @ARGV;
+my ($javascript, $program, $tool, @words) = @ARGV;
 my $path = $ENV{SYSTOLE_SOCKET} || '/run/systole/control.sock';
 
 sub fail {
@@ -16,12 +16,17 @@ sub fail {
   exit 102;
 }
 
+sub run_program {
+  exec $javascript, $program, $tool, @words;
+  fail("$javascript cannot be started: $!");
+}
+
 sub hex_text { return '"' . unpack('H*', $_[0]) . '"' }
 
 socket(my $node, $PF_UNIX, $SOCK_STREAM, 0) or fail("no socket: $!");
-connect($node, pack('S Z*', $PF_UNIX, $path)) or fail("The node of Systole does not answer at $path ($!).");
+connect($node, pack('S Z*', $PF_UNIX, $path)) or run_program();
 my $resource = $ENV{OCF_RESOURCE_INSTANCE};
-my $params = "\"name\":\"$tool\",\"words\":[" . join(',', map { hex_text($_) } @words) . ']';
+my $params = "\"quick\":true,\"name\":\"$tool\",\"words\":[" . join(',', map { hex_text($_) } @words) . ']';
 $params .= ',"resource":' . hex_text($resource) if defined $resource && $resource ne '';
 my $question = "{\"id\":1,\"method\":\"cluster-tool\",\"params\":{$params}}\n";
 while ($question ne '') {
@@ -32,6 +37,8 @@ while ($question ne '') {
 
 while (my $line = <$node>) {
   next if $line =~ /^\{"push"/;
+  # The last two: a read-only user, and a node of an older release.
+  run_program() if $line =~ /"error":\{"code":"(needs-process|not-allowed|request-invalid)"/;
   fail("The node of Systole refuses: $1") if $line =~ /"error":.*"message":"(.*)"/;
   my ($code) = $line =~ /"code":(\d+)/;
   my ($out) = $line =~ /"out":"([0-9a-f]*)"/;

@@ -1,8 +1,9 @@
 // Fallback for ask.pl where Perl is missing. It imports nothing from the project, because every module would slow down each monitor.
 
+import { spawnSync } from "node:child_process";
 import { connect } from "node:net";
 
-const [tool = "", ...args] = process.argv.slice(2);
+const [program = "", tool = "", ...args] = process.argv.slice(2);
 const path = process.env["SYSTOLE_SOCKET"] || "/run/systole/control.sock";
 const resource = process.env["OCF_RESOURCE_INSTANCE"];
 const toHex = (text: string): string => Buffer.from(text, "utf8").toString("hex");
@@ -12,10 +13,16 @@ function fail(text: string): never {
   process.exit(102);
 }
 
+function runProgram(): never {
+  process.exit(spawnSync(process.execPath, [program, tool, ...args], { stdio: "inherit" }).status ?? 1);
+}
+
 const node = connect({ path });
-node.on("error", ({ message }) => fail(`The node of Systole does not answer at ${path} (${message}).`));
+node.once("error", runProgram);
+node.on("connect", () => node.off("error", runProgram).on("error", ({ message }) => fail(message)));
 node.on("end", () => fail("The node of Systole has ended the connection without an answer."));
 const params = {
+  quick: true,
   name: tool,
   words: args.map(toHex),
   ...(resource ? { resource: toHex(resource) } : {}),
@@ -29,6 +36,7 @@ node.setEncoding("utf8").on("data", (text: string) => {
   received = lines.pop() ?? "";
   for (const line of lines) {
     if (line.startsWith('{"push"')) continue;
+    if (/"error":\{"code":"(needs-process|not-allowed|request-invalid)"/.test(line)) runProgram();
     const refusal = /"error":.*"message":"(.*)"/.exec(line)?.[1];
     if (refusal !== undefined) fail(`The node of Systole refuses: ${refusal}`);
     const [, code] = /"code":(\d+)/.exec(line) ?? [];

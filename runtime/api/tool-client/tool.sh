@@ -1,6 +1,10 @@
 #!/bin/sh
-# Stands in for one of Pacemaker's tools, and forwards the call of a resource agent to the node. Agents call such tools in each monitor,
-# and Perl starts in a tenth of the time of Node.js, so that is used where it is installed.
+# Stands in for one of Pacemaker's tools. The node answers quick calls itself, because agents make them in each monitor. Perl starts in a tenth of the
+# time of Node.js, so it forwards them where it is installed.
 directory=${0%/*}
-if [ -x /usr/bin/perl ]; then exec /usr/bin/perl "$directory/ask.pl" "${0##*/}" "$@"; fi
-exec "${SYSTOLE_JAVASCRIPT:-node}" "$directory/ask.cjs" "${0##*/}" "$@"
+program=$directory/../pacemaker-tools.mjs
+javascript=$directory/../../bin/node
+[ -x "$javascript" ] || javascript=${SYSTOLE_JAVASCRIPT:-node}
+if [ -n "$CIB_file$CIB_shadow$CIB_port" ]; then exec "$javascript" "$program" "${0##*/}" "$@"; fi
+if [ -x /usr/bin/perl ]; then exec /usr/bin/perl "$directory/ask.pl" "$javascript" "$program" "${0##*/}" "$@"; fi
+exec "$javascript" "$directory/ask.cjs" "$program" "${0##*/}" "$@"

@@ -143,12 +143,17 @@ export const API = {
     result: Type.Object({ problems: Type.Array(problemSchema) }, closed),
   },
   /**
-   * Runs one of Pacemaker's tools for a resource agent (compat/tools). All texts are hexadecimal bytes, so that the client needs no JSON library and starts
-   * in a few milliseconds.
+   * Runs one of Pacemaker's tools. All texts are hexadecimal bytes, so that the client needs no JSON library and starts in a few milliseconds. With
+   * `quick`, a call that needs a process of its own fails with `needs-process` before it has any effect.
    */
   "cluster-tool": {
     params: Type.Object(
-      { name: id, words: Type.Array(hexadecimal, { maxItems: 256 }), resource: Type.Optional(hexadecimal) },
+      {
+        name: id,
+        words: Type.Array(hexadecimal, { maxItems: 256 }),
+        resource: Type.Optional(hexadecimal),
+        quick: Type.Optional(Type.Boolean()),
+      },
       closed,
     ),
     result: Type.Object({ code: count, out: Type.String(), err: Type.String() }, closed),

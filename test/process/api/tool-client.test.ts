@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,6 +13,8 @@ import { after, test } from "node:test";
 const directory = mkdtempSync(join(tmpdir(), "systole-tools-"));
 const path = join(directory, "control.sock");
 const CLIENT = join(import.meta.dirname, "../../../runtime/api/tool-client");
+const PROGRAM = join(directory, "program.mjs");
+writeFileSync(PROGRAM, 'process.stdout.write(process.argv.slice(2).join(" ")); process.exitCode = 9;');
 const questions: unknown[] = [];
 let answer = "";
 
@@ -46,17 +48,19 @@ async function run(program: string, args: readonly string[], socket = path) {
 }
 
 const CLIENTS = {
-  Perl: { program: "/usr/bin/perl", args: [join(CLIENT, "ask.pl")] },
-  Node: { program: process.execPath, args: ["--import", "tsx", join(CLIENT, "ask.ts")] },
+  Perl: { program: "/usr/bin/perl", args: [join(CLIENT, "ask.pl"), process.execPath, PROGRAM] },
+  Node: { program: process.execPath, args: ["--import", "tsx", join(CLIENT, "ask.ts"), PROGRAM] },
 } as const;
 
 for (const [name, { program, args }] of Object.entries(CLIENTS)) {
-  test(`${name} asks the node`, { skip: existsSync(program) ? false : `${program} is missing` }, async () => {
+  test(`${name} asks the node, and starts the program for what the node does not run`, {
+    skip: existsSync(program) ? false : `${program} is missing`,
+  }, async () => {
     const long = "ü\n".repeat(100_000);
     answer = `{"id":1,"result":{"code":105,"out":"${hexadecimal(long)}","err":"${hexadecimal("no such thing\n")}"}}\n`;
     assert.deepEqual(await run(program, args), { code: 105, out: long, err: "no such thing\n" });
     const words = ["-v", 'ä "x"\n'].map(hexadecimal);
-    const params = { name: "crm_attribute", words, resource: hexadecimal("db:0") };
+    const params = { quick: true, name: "crm_attribute", words, resource: hexadecimal("db:0") };
     assert.deepEqual(questions.pop(), { id: 1, method: "cluster-tool", params });
     answer = '{"id":1,"error":{"code":"stopping","message":"Not now."}}\n';
     assert.deepEqual(await run(program, args), {
@@ -64,9 +68,11 @@ for (const [name, { program, args }] of Object.entries(CLIENTS)) {
       out: "",
       err: "crm_attribute: The node of Systole refuses: Not now.\n",
     });
-    assert.match(
-      (await run(program, args, join(directory, "none"))).err,
-      /The node of Systole does not answer at .*none/,
-    );
+    const ofProgram = { code: 9, out: 'crm_attribute -v ä "x"\n', err: "" };
+    assert.deepEqual(await run(program, args, join(directory, "none")), ofProgram);
+    for (const code of ["needs-process", "not-allowed", "request-invalid"]) {
+      answer = `{"id":1,"error":{"code":"${code}","message":"No."}}\n`;
+      assert.deepEqual(await run(program, args), ofProgram);
+    }
   });
 }

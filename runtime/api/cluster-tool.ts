@@ -1,0 +1,142 @@
+// Handler of `cluster-tool`: runs a quick call of one of Pacemaker's tools within the node.
+
+import { randomUUID } from "node:crypto";
+import { recordedWho } from "../client/caller.ts";
+import { BugError } from "../kernel/assert.ts";
+import type { Element } from "../kernel/cib/element.ts";
+import type { NodeConfig } from "../node/config/config.ts";
+import type { NodeHost } from "../node/node-host.ts";
+import { orThrow, refused, SystoleError } from "../os/errors.ts";
+import { environmentFor } from "../os/programs/environment.ts";
+import type { CibStore, LocalNode, ToolContext } from "../pacemaker-tools/context.ts";
+import type { Placement } from "../pacemaker-tools/tool.ts";
+import { loadTool } from "../pacemaker-tools/tools.ts";
+import { releaseFile } from "../plugin-host/release.ts";
+import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
+import type { Caller } from "./access.ts";
+import { runAgentTool } from "./agent-tool.ts";
+import type { ApiHandlers } from "./server.ts";
+
+/** About 200 resources on three nodes, for which a status takes some tens of milliseconds. */
+const SMALL_CIB_ELEMENTS = 4_000;
+/** No client waits longer for a response. */
+const PROCESS_TIMEOUT_MS = 60_000;
+const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
+
+interface ToolDeps extends Pick<ApiHandlers, "status" | "request"> {
+  readonly host: NodeHost;
+  readonly config: NodeConfig;
+}
+
+interface Author {
+  readonly caller: Caller;
+  /** Undefined for an operator. */
+  readonly agent: string | undefined;
+}
+
+const fromHex = (hexadecimal: string): string => Buffer.from(hexadecimal, "hex").toString("utf8");
+const toHex = (text: string): string => Buffer.from(text, "utf8").toString("hex");
+
+/** @throws SystoleError `needs-process` */
+export async function runClusterTool(
+  params: ApiParams<"cluster-tool">,
+  caller: Caller,
+  deps: ToolDeps,
+): Promise<ApiResult<"cluster-tool">> {
+  const { name, quick = false } = params;
+  const tool = await loadTool(name);
+  if (tool === undefined) return runAgentTool(params, deps);
+  const args = params.words.map(fromHex);
+  const resource = params.resource === undefined ? undefined : fromHex(params.resource);
+  // Earlier releases offered this method to agents only.
+  const isAgent = resource !== undefined || !quick;
+  const call = tool(name, args);
+  if (!runsInNode(call.placement, isAgent, deps.host.cib)) {
+    if (quick) throw new SystoleError("needs-process", `This call of ${name} needs a process of its own.`);
+    return runInProcess([name, ...args], resource, deps.config.socket);
+  }
+  const agent = isAgent ? `the agent of ${resource ?? name} on ${deps.config.self.name}` : undefined;
+  let [out, err] = ["", ""];
+  const context: ToolContext = {
+    resource,
+    cib: nodeStore(deps.host, agent),
+    print: (text) => (out += text),
+    printError: (text) => (err += text),
+    localNode: async () => localNode(deps, { caller, agent }),
+    process: () => {
+      throw new BugError(`This call of ${name} must be placed in a process`);
+    },
+  };
+  const code = await call.run(context);
+  return { code, out: toHex(out), err: toHex(err) };
+}
+
+function runsInNode(placement: Placement, isAgent: boolean, cib: Element): boolean {
+  if (placement === "node-if-small") return hasAtMost(cib, SMALL_CIB_ELEMENTS);
+  return placement === "node" || (placement === "node-for-agents" && isAgent);
+}
+
+function hasAtMost(root: Element, limit: number): boolean {
+  const found = [root];
+  for (const { children } of found) {
+    if (found.length + children.length > limit) return false;
+    found.push(...children);
+  }
+  return true;
+}
+
+/** An agent's change skips the vetoes, which would wait for that agent, and is accepted while the node stops. */
+function nodeStore(host: NodeHost, agent: string | undefined): CibStore {
+  return {
+    isLive: true,
+    read: async () => host.cib,
+    change: async (edit) => {
+      if (agent === undefined) throw new BugError("An operator's change must be placed in a process");
+      const { edits, summary } = orThrow(edit(host.cib));
+      if (edits.length === 0) return host.cib;
+      const outcome = await host.change({ id: randomUUID(), who: recordedWho(agent), edits, why: summary });
+      if (outcome.outcome !== "done") throw refused("refused", outcome.reason);
+      return host.cib;
+    },
+  };
+}
+
+function localNode({ host, config, status, request }: ToolDeps, { caller, agent }: Author): LocalNode {
+  const members = new Set(host.standing?.view.members.map(({ id }) => id));
+  const quorate = host.standing?.primary === true;
+  return {
+    name: config.self.name,
+    nodes: config.nodes.map(({ id, name }) => ({ id, name, member: members.has(id) })),
+    quorate,
+    report: async () => await status({}, caller),
+    pendingAttribute: (name) => host.pendingAttribute(name),
+    setAttribute: async (node, name, value, dampeningMs) => {
+      // A local attribute is resent to each coordinator until it is in the CIB, so an agent need not wait.
+      if (node === config.self.name && (agent !== undefined || !quorate))
+        return host.attribute(name, value, dampeningMs);
+      const body = { request: "attribute", id: randomUUID(), node, name, value, dampeningMs } as const;
+      const outcome = await (agent === undefined
+        ? request({ request: { ...body, who: "" } }, caller)
+        : host.request({ ...body, who: recordedWho(agent) }));
+      if (outcome.outcome !== "done") throw refused({ relayed: outcome.code }, outcome.reason);
+    },
+  };
+}
+
+/** For callers that cannot start the program themselves. */
+async function runInProcess(
+  args: readonly string[],
+  resource: string | undefined,
+  socket: string,
+): Promise<ApiResult<"cluster-tool">> {
+  const { execFile } = await import("node:child_process");
+  const program = releaseFile("dist/pacemaker-tools.mjs", "pacemaker-tools.mjs");
+  const env = environmentFor({ SYSTOLE_SOCKET: socket, OCF_RESOURCE_INSTANCE: resource ?? "" });
+  const limits = { env, timeout: PROCESS_TIMEOUT_MS, maxBuffer: MAX_OUTPUT_BYTES };
+  return new Promise((resolve) => {
+    const child = execFile(process.execPath, [program, ...args], limits, (_, out, err) =>
+      resolve({ code: Math.abs(child.exitCode ?? 1), out: toHex(out), err: toHex(err) }),
+    );
+    child.stdin?.end();
+  });
+}

@@ -1,0 +1,55 @@
+// The environment of a tool. A process of its own provides all of it; the node provides what quick calls need (api/cluster-tool.ts).
+
+import type { Session } from "../client/session.ts";
+import type { Element } from "../kernel/cib/element.ts";
+import type { EditResult } from "../model/edits/plan.ts";
+import type { StatusReport } from "../protocol/control/schema.ts";
+
+/** The running cluster's CIB, or the file that `CIB_file` names. */
+export interface CibStore {
+  readonly isLive: boolean;
+  read(): Promise<Element>;
+  /**
+   * Applies the edits and returns the CIB with them. `edit` is called again if the configuration changes meanwhile.
+   * @throws SystoleError if `edit` or the cluster refuses
+   */
+  change(edit: (cib: Element) => EditResult): Promise<Element>;
+}
+
+/** The node on which the tool is called. */
+export interface LocalNode {
+  readonly name: string;
+  /** All configured nodes, by id. */
+  readonly nodes: readonly { readonly id: number; readonly name: string; readonly member: boolean }[];
+  readonly quorate: boolean;
+  /** Membership, links, fencing history and the running transition. */
+  report(): Promise<StatusReport>;
+  /** A write of this node's transient attribute that the CIB does not show yet (null: deleted); undefined if there is none. */
+  pendingAttribute(name: string): string | null | undefined;
+  /** Sets a transient attribute of any node; null deletes it. */
+  setAttribute(node: string, name: string, value: string | null, dampeningMs: number): Promise<void>;
+}
+
+export interface ToolContext {
+  /** The resource whose agent calls the tool; undefined for an operator or a script. */
+  readonly resource: string | undefined;
+  readonly cib: CibStore;
+  print(text: string): void;
+  printError(text: string): void;
+  /** @throws SystoleError `not-running` */
+  localNode(): Promise<LocalNode>;
+  /** Only for a call that runs in a process: see `Placement`. */
+  process(): ProcessContext;
+}
+
+export interface ProcessContext {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** "-" is the standard input. @throws ToolError */
+  readFile(path: string): Promise<string>;
+  /** @throws ToolError */
+  writeFile(path: string, text: string): void;
+  /** The file behind `ToolContext.cib`, unless that is live. */
+  readonly cibFile: string | undefined;
+  /** For the operations of the client library. @throws SystoleError `not-running` */
+  session(): Promise<Session>;
+}

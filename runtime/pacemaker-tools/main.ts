@@ -1,0 +1,18 @@
+// The program behind Pacemaker's command names: `pacemaker-tools.mjs TOOL [OPTION...]`.
+
+import { systemCode } from "../os/errors.ts";
+import { runTool } from "./run.ts";
+
+// Scripts pipe the output into `grep -q` and `head`.
+process.stdout.on("error", (error) => {
+  if (systemCode(error) !== "EPIPE") throw error;
+  process.exit();
+});
+
+const [name = "", ...args] = process.argv.slice(2);
+process.exitCode = await runTool(name, args, {
+  env: process.env,
+  stdin: { [Symbol.asyncIterator]: () => process.stdin[Symbol.asyncIterator]() },
+  print: (text) => process.stdout.write(text),
+  printError: (text) => process.stderr.write(text),
+});

@@ -1,0 +1,98 @@
+// The context of a tool that runs in a process of its own.
+
+import { existsSync } from "node:fs";
+import { hostname } from "node:os";
+import { thisUser } from "../client/caller.ts";
+import { createSession, queryReport, type Session, sendRequest } from "../client/session.ts";
+import { readText, TextError } from "../compat/text.ts";
+import { writeFileAtomic } from "../os/atomic-file.ts";
+import { readFileBounded } from "../os/bounded-read.ts";
+import { errorText } from "../os/errors.ts";
+import { DEFAULT_SOCKET } from "../os/paths.ts";
+import { fileStore, liveStore } from "./cib-store.ts";
+import type { LocalNode, ProcessContext, ToolContext } from "./context.ts";
+import { ToolError } from "./exit-codes.ts";
+
+/** Twice the limit of a CIB, which leaves room for indentation and comments. */
+const MAX_INPUT_BYTES = 64 * 1024 * 1024;
+
+export interface ToolIo {
+  readonly env: ProcessContext["env"];
+  readonly stdin: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+  readonly print: (text: string) => void;
+  readonly printError: (text: string) => void;
+}
+
+/** Connects to the node only when the tool needs it. */
+export function processContext(tool: string, io: ToolIo): ToolContext & { close(): Promise<void> } {
+  const { env, print, printError } = io;
+  let opened: Promise<Session> | undefined;
+  const session = (): Promise<Session> => {
+    opened ??= openSession(env);
+    return opened;
+  };
+  const cibFile = env["CIB_file"] || undefined;
+  const files: ProcessContext = { env, cibFile, session, readFile: (path) => readFile(path, io), writeFile };
+  return {
+    resource: env["OCF_RESOURCE_INSTANCE"] || undefined,
+    cib: cibFile === undefined ? liveStore(session, tool) : fileStore(cibFile, files),
+    print,
+    printError,
+    localNode: async () => localNode(await session()),
+    process: () => files,
+    close: async () => (await opened?.catch(() => undefined))?.close(),
+  };
+}
+
+async function openSession(env: ToolIo["env"]): Promise<Session> {
+  // Loaded on demand: work on files does not need the schemas of the control API.
+  const { connectApi } = await import("../client/connection.ts");
+  const who = env["SUDO_USER"] ? `${env["SUDO_USER"]}@${hostname()}` : thisUser();
+  return createSession(await connectApi(env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET), who);
+}
+
+async function localNode(session: Session): Promise<LocalNode> {
+  const report = await queryReport(session);
+  const { node, nodes, standing } = report;
+  const members = new Set(standing?.view.members.map(({ id }) => id));
+  return {
+    name: node.name,
+    nodes: nodes.map(({ id, name }) => ({ id, name, member: members.has(id) })),
+    quorate: standing?.primary === true,
+    report: async () => report,
+    pendingAttribute: () => undefined,
+    setAttribute: async (target, name, value, dampeningMs) => {
+      await sendRequest(session, { request: "attribute", node: target, name, value, dampeningMs });
+    },
+  };
+}
+
+async function readFile(path: string, { stdin }: ToolIo): Promise<string> {
+  const source = path === "-" ? "The standard input" : path;
+  try {
+    return readText(path === "-" ? await readAll(stdin) : readFileBounded(path, MAX_INPUT_BYTES), MAX_INPUT_BYTES);
+  } catch (error) {
+    if (error instanceof TextError) throw new ToolError("invalidData", `${source} ${error.message}`);
+    throw new ToolError("noInput", `${source} cannot be read: ${errorText(error)}`);
+  }
+}
+
+async function readAll(stream: ToolIo["stdin"]): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of stream) {
+    bytes += chunk.length;
+    if (bytes > MAX_INPUT_BYTES) throw new Error(`It has more than ${MAX_INPUT_BYTES} bytes.`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}
+
+/** A CIB holds passwords, so a new file is private. */
+function writeFile(path: string, text: string): void {
+  try {
+    writeFileAtomic(path, text, { mode: 0o600, concurrent: true, preserve: existsSync(path) });
+  } catch (error) {
+    throw new ToolError("cannotCreate", `${path} cannot be written: ${errorText(error)}`);
+  }
+}
