@@ -8,7 +8,6 @@
 import { createHash } from "node:crypto";
 import {
   chmodSync,
-  copyFileSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -17,9 +16,8 @@ import {
   renameSync,
   rmSync,
   statSync,
-  writeFileSync,
 } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
@@ -27,6 +25,7 @@ import { $ } from "zx/core";
 import { licences, type Package, packages } from "./licences.ts";
 import { type NodeRelease, nodeRelease } from "./node-release.ts";
 import { DEPENDS, RECOMMENDS, SUGGESTS } from "./relations.ts";
+import { put } from "./tree.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const OWN = join(ROOT, "runtime/packaging");
@@ -78,15 +77,6 @@ async function putManual(tree: string): Promise<void> {
     put(tree, `usr/share/man/man${name.at(-1)}/${name}.gz`, { text });
   }
   rmSync(directory, { recursive: true });
-}
-
-/** Writes a file of the package, creating its parent directories. */
-function put(tree: string, path: string, from: string | { readonly text: string | Uint8Array }, mode = 0o644): void {
-  const file = join(tree, path);
-  mkdirSync(dirname(file), { recursive: true });
-  if (typeof from === "string") copyFileSync(from, file);
-  else writeFileSync(file, from.text);
-  chmodSync(file, mode);
 }
 
 async function putProgram(tree: string, node: NodeRelease, bundled: readonly Package[]): Promise<void> {
