@@ -7,6 +7,7 @@ import { stepsOfReport } from "../client/status-of-report.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/objects.ts";
+import { effectiveQuorum } from "../kernel/quorum/effective.ts";
 import { leftBehind } from "../model/status/left-behind.ts";
 import { lacksFailover, twoNodesProblem } from "../model/two-nodes.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
@@ -34,7 +35,7 @@ import type { PluginHost } from "../plugin-host/contracts.ts";
 import { PluginError } from "../plugin-host/plugin-error.ts";
 import { API_LIMITS, type ApiParams, type ApiResult, type StatusReport } from "../protocol/control/schema.ts";
 import { PURPOSE_FEATURE_LEVEL } from "../protocol/peer/bundle.ts";
-import { recountVotes } from "../services/validation.ts";
+import { quorumUnder, recountVotes } from "../services/validation.ts";
 import type { Caller } from "./access.ts";
 import { handleAgentRequest } from "./agent-requests.ts";
 import { testAlert } from "./alert-test.ts";
@@ -272,12 +273,15 @@ function statusOf(deps: NodeApiDeps, report: TransportReport): StatusReport {
   const links = config.self.links.map(({ address, port }) => `${address} port ${port}`);
   const downLinks = links.filter((_, link) => report.downLinks?.includes(link));
   const precedenceProblem = grantedPriority()?.problem;
+  const rules = effectiveQuorum(quorumUnder(host.cib, config.quorum), standing?.view);
+  const { quorumVotes, twoNode, waitForAll, tieBreaker } = rules;
   return {
     cluster: config.cluster,
     node: identity,
     epochMs: epochMs(),
     nodes: config.nodes.map(({ id, name, votes }) => ({ id, name, votes })),
     ...given({ standing: standing && withDroppedPeers(recountVotes(standing, host.cib, config.quorum), report.peers) }),
+    quorum: { neededVotes: quorumVotes, twoNode, waitForAll, autoTieBreaker: tieBreaker !== undefined },
     cib: host.cib,
     changedAt: changedAt(
       host,

@@ -93,17 +93,24 @@ function overdueCall(call: StatusReport["inFlight"][number]): InFlight {
   return { what, sinceMs: call.ageMs };
 }
 
+type Peer = StatusReport["transport"]["peers"][number];
+
+function silencesOf({ epochMs, node }: StatusReport, { links }: Peer): number[] {
+  return links.map((link) => link.silenceMs ?? epochMs - node.startedEpochMs);
+}
+
+export function isLinkLost(report: StatusReport, peer: Peer, link: number): boolean {
+  const silences = silencesOf(report, peer);
+  return (silences[link] ?? 0) - Math.min(...silences) >= LOST_LINK_MS;
+}
+
 /** While one link works, nothing else shows that another is lost. Losing the second would cause a failover. */
-function lostLinks(report: StatusReport, peer: StatusReport["transport"]["peers"][number]): string[] {
-  const upMs = report.epochMs - report.node.startedEpochMs;
-  const silences = peer.links.map((link) => link.silenceMs ?? upMs);
-  const freshestMs = Math.min(...silences);
+function lostLinks(report: StatusReport, peer: Peer): string[] {
   return peer.links.flatMap((link, index) => {
-    const silenceMs = silences[index] ?? 0;
     // A local link that is down is reported once, not for each peer.
     if (report.transport.downLinks?.includes(report.transport.links[index] ?? "")) return [];
-    if (silenceMs - freshestMs < LOST_LINK_MS) return [];
-    const since = link.silenceMs === undefined ? "yet" : `for ${Math.round(silenceMs / 1_000)} s`;
+    if (!isLinkLost(report, peer, index)) return [];
+    const since = link.silenceMs === undefined ? "yet" : `for ${Math.round(link.silenceMs / 1_000)} s`;
     return [
       `Nothing was heard of ${peer.name} from ${link.address} ${since}, so only the other link holds. Check the cable, interface and firewall of that network.`,
     ];

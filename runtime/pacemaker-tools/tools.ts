@@ -3,7 +3,10 @@
 import type { Tool } from "./tool.ts";
 
 const TOOLS: Readonly<Record<string, () => Promise<{ readonly tool: Tool }>>> = {
+  "corosync-cfgtool": () => import("./programs/corosync-cfgtool.ts"),
+  "corosync-quorumtool": () => import("./programs/corosync-quorumtool.ts"),
   pacemakerd: () => import("./programs/pacemakerd.ts"),
+  stonith_admin: () => import("./programs/stonith_admin.ts"),
 };
 
 export async function loadTool(name: string): Promise<Tool | undefined> {

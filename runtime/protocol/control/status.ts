@@ -105,6 +105,13 @@ export const statusSchema = Type.Object(
     nodes: Type.Array(Type.Object({ id: nodeId, name: Type.String(), votes: count }, closed)),
     /** Absent until the first view. */
     standing: Type.Optional(quorumStateSchema),
+    /** The quorum rules that hold for the view. Absent in earlier releases. */
+    quorum: Type.Optional(
+      Type.Object(
+        { neededVotes: count, twoNode: Type.Boolean(), waitForAll: Type.Boolean(), autoTieBreaker: Type.Boolean() },
+        closed,
+      ),
+    ),
     cib: elementSchema,
     transport: Type.Object(
       {

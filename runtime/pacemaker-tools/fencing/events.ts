@@ -1,0 +1,103 @@
+// The fence history in the forms of Pacemaker's tools.
+
+import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { sameText } from "../../model/values/text.ts";
+import type { FenceRecord } from "../../services/fencer/types.ts";
+
+/**
+ * An attribute of <status> that lists the records which a cleanup has hidden. The fencer keeps them: it needs them to finish a reboot after a takeover,
+ * and each node would send its copy again.
+ */
+const CLEARED = "systole-cleared-fences";
+/** Pacemaker's number for an operation that is being executed. */
+const EXECUTING = "1";
+
+const keyOf = ({ target, epochMs }: FenceRecord): string => `${target}:${epochMs}`;
+
+function clearedKeys(cib: Element): ReadonlySet<string> {
+  return new Set(childNamed(cib, "status")?.attributes[CLEARED]?.split(" "));
+}
+
+export const completedEpochMs = ({ epochMs, durationMs = 0 }: FenceRecord): number => epochMs + durationMs;
+
+/** "*" is every node. */
+export const hasTarget = (record: FenceRecord, node: string): boolean => node === "*" || sameText(record.target, node);
+
+/** The records that no cleanup has hidden: the pending ones, then the newest first. */
+export function fenceEvents(history: readonly FenceRecord[], cib: Element): FenceRecord[] {
+  const cleared = clearedKeys(cib);
+  const finished = history.filter((record) => record.state !== "pending" && !cleared.has(keyOf(record)));
+  finished.sort((a, b) => completedEpochMs(b) - completedEpochMs(a));
+  return [...history.filter(({ state }) => state === "pending"), ...finished];
+}
+
+/** Hides the finished records of a node. */
+export function cleanupEdits(history: readonly FenceRecord[], cib: Element, node: string): CibEdit[] {
+  const cleared = clearedKeys(cib);
+  const hidden = history.filter(
+    (record) => record.state !== "pending" && (hasTarget(record, node) || cleared.has(keyOf(record))),
+  );
+  const keys = hidden.map(keyOf);
+  if (keys.every((key) => cleared.has(key))) return [];
+  return [{ edit: "set", path: [{ name: "status" }], attributes: { [CLEARED]: keys.join(" ") } }];
+}
+
+/** "2026-11-23 08:05:00 +01:00", or with "Z". */
+export function formatEventTime(epochMs: number): string {
+  const offsetMinutes = -new Date(epochMs).getTimezoneOffset();
+  const local = new Date(epochMs + offsetMinutes * 60_000).toISOString().slice(0, 19).replace("T", " ");
+  const zone = new Date(Math.abs(offsetMinutes) * 60_000).toISOString().slice(11, 16);
+  return offsetMinutes === 0 ? `${local}Z` : `${local} ${offsetMinutes < 0 ? "-" : "+"}${zone}`;
+}
+
+/** A record does not name the requesting node, so the origin is the node that called the device. */
+function requesterOf({ cause, by }: FenceRecord): { readonly client: string; readonly origin: string } {
+  const isManual = cause?.code === "operator" || cause?.code === "confirmed";
+  return { client: isManual ? "stonith_admin" : "systole", origin: by ?? "unknown" };
+}
+
+const ACTIONS = { off: "turning off", on: "unfencing", reboot: "reboot" } as const;
+const STATES = { done: "successful", failed: "failed", pending: "pending" } as const;
+
+/** The detailed form. `all` is the result of `fenceEvents` if the whole history is shown; without it the record is the last of its kind. */
+export function describeEvent(record: FenceRecord, all?: readonly FenceRecord[]): string {
+  const { action, target, state, by, text } = record;
+  const { client, origin } = requesterOf(record);
+  const isFinished = state !== "pending";
+  const timeName = all === undefined ? `last-${STATES[state]}` : "completed";
+  const details = [
+    ...(isFinished && by !== undefined ? [`delegate=${by}`] : []),
+    `client=${client}`,
+    `origin=${origin}`,
+    ...(isFinished ? [`${timeName}='${formatEventTime(completedEpochMs(record))}'`] : []),
+  ];
+  const reason = state === "failed" && text !== undefined ? ` (${text})` : "";
+  const later = all?.slice(0, all.indexOf(record)).find((one) => supersedes(one, record));
+  const retry = later === undefined ? "" : ` (a later attempt from ${later.by ?? "some node"} succeeded)`;
+  return `${ACTIONS[action]} of ${target} ${STATES[state]}${reason}: ${details.join(", ")}${retry}`;
+}
+
+function supersedes(later: FenceRecord, { state, target, action }: FenceRecord): boolean {
+  return state === "failed" && later.state === "done" && later.target === target && later.action === action;
+}
+
+export function eventElement(record: FenceRecord): Element {
+  const { action, target, state, by, text } = record;
+  return element("fence_event", {
+    action,
+    target,
+    ...requesterOf(record),
+    status: state === "done" ? "success" : state,
+    "exit-reason": state === "failed" ? text : undefined,
+    "extended-status": state === "pending" ? EXECUTING : undefined,
+    delegate: by,
+    completed: state === "pending" ? undefined : formatEventTime(completedEpochMs(record)),
+  });
+}
+
+/** Local time in ctime format: "Mon Nov 23 08:05:00 2026". */
+export function clockText(epochSeconds: number): string {
+  const [day, month, date, year, time] = new Date(epochSeconds * 1000).toString().split(" ");
+  return `${day} ${month} ${date?.replace(/^0/, " ")} ${time} ${year}`;
+}

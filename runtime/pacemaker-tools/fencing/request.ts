@@ -1,0 +1,56 @@
+// Requests a fence, and reports success only when the fence history shows it.
+//
+// The response alone does not prove that. A request joins a fence that is under way, even one with another action. It ends without a fence if the target
+// has rebooted meanwhile. And the next coordinator carries it on if the target is the coordinator.
+
+import { fence } from "../../client/fencing.ts";
+import { queryReport, type Session } from "../../client/session.ts";
+import { nowMs } from "../../os/clock.ts";
+import { hasCode, SystoleError } from "../../os/errors.ts";
+import { poll } from "../../os/poll.ts";
+import type { FenceAction, FenceRecord } from "../../services/fencer/types.ts";
+import { ToolError } from "../exit-codes.ts";
+import { hasTarget } from "./events.ts";
+
+const POLL_INTERVAL_MS = 250;
+
+export interface FenceRequest {
+  readonly node: string;
+  readonly action: FenceAction;
+  readonly timeoutMs: number;
+}
+
+/** A reboot is a fence once the node is off. */
+export function fulfils(record: FenceRecord, { node, action }: Omit<FenceRequest, "timeoutMs">): boolean {
+  const isSameKind = record.action === action || (action === "reboot" && record.action === "off");
+  return record.state === "done" && hasTarget(record, node) && isSameKind;
+}
+
+/** @throws ToolError or SystoleError unless the fence was observed */
+export async function requestFence(session: Session, request: FenceRequest): Promise<void> {
+  const { node, action, timeoutMs } = request;
+  const deadlineMs = nowMs() + timeoutMs;
+  const finished = async () =>
+    (await queryReport(session)).fencingHistory.filter((one) => one.state !== "pending" && hasTarget(one, node));
+  const known = new Set((await finished()).map(({ epochMs }) => epochMs));
+  const added = async () => (await finished()).filter(({ epochMs }) => !known.has(epochMs));
+  const signal = AbortSignal.timeout(timeoutMs);
+  const response = await fence(session, node, { action, signal }).catch((error: unknown) => {
+    if (signal.aborted || (error instanceof SystoleError && error.originalCode === "coordinator-changed")) return;
+    throw hasCode(error, "not-found") ? new ToolError("noSuchObject", error.message) : error;
+  });
+  const records = await poll(
+    async () => {
+      const found = await added();
+      return (response !== undefined || found.length > 0) && found;
+    },
+    { intervalMs: POLL_INTERVAL_MS, timeoutMs: deadlineMs - nowMs() },
+  );
+  if (records === undefined) {
+    const text = `No outcome after ${timeoutMs / 1000} s. The request may still be carried out: see "stonith_admin --history ${node} --verbose".`;
+    throw new ToolError("timeout", text);
+  }
+  if (records.some((record) => fulfils(record, request))) return;
+  const failure = records.findLast(({ state }) => state === "failed")?.text;
+  throw new ToolError("error", failure ?? response ?? `Another fencing action on ${node} has taken its place.`);
+}
