@@ -23,7 +23,8 @@ export function stoppingNodes({ nodes, standing, cib }: StatusReport): StatusRep
     // For a moment, a node that has returned still has the attributes of its previous incarnation.
     const recorded = nodeState(cib, `${id}`)?.attributes[INCARNATION];
     if (member === undefined || Number(recorded ?? member.incarnation) !== member.incarnation) return false;
-    return isTrue(transientAttribute(cib, `${id}`, "maintenance"));
+    const attribute = (name: string) => transientAttribute(cib, `${id}`, name);
+    return isTrue(attribute("maintenance")) || Number(attribute("shutdown")) > 0;
   });
 }
 

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { editNodeState, withTransientAttribute } from "../../../runtime/compat/simulate/status-edit.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { twoNodesProblem } from "../../../runtime/model/two-nodes.ts";
 import { transientAttribute } from "../../../runtime/services/attributes/edits.ts";
@@ -50,6 +51,12 @@ for (const others of [["n2"], ["n2", "n3"]]) {
     assert.equal(transientAttribute(node.cib, "1", "maintenance"), undefined);
   });
 }
+
+test("a node that is shutting down counts as gone", async (t) => {
+  const node = await cluster(t, 3);
+  node.cib = editNodeState(node.cib, "n2", (state) => withTransientAttribute(state, "shutdown", "1700000000"));
+  assert.equal(JSON.parse((await node.run(`${STOP} --json`)).out).error?.code, "quorum-loss");
+});
 
 test("the announcement of a node's previous incarnation does not count", async (t) => {
   const node = await cluster(t, 3, 3, 2);
