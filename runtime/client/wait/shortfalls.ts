@@ -67,7 +67,7 @@ function missingInstances({ id, isEnabled, failures }: Subject, { after, now }: 
     return isShort ? [{ resource: id, text }] : [];
   }
   const isDue = isEnabled || actions.some(({ operation }) => STARTING.has(operation));
-  return isShort || (isDue && !now.explained(id).some(isIntended)) ? notRunning(now, id) : [];
+  return (isShort || isDue) && !now.explained(id).some(isIntended) ? notRunning(now, id) : [];
 }
 
 function missingPromotion({ id, isRequested, failures }: Subject, { before, after, now }: Timeline): Problem[] {

@@ -74,6 +74,26 @@ test("a failure that the cluster recovers from is a warning", () => {
   );
 });
 
+test("a stop succeeds although a start that was pending fails", () => {
+  const cluster = new FaultyCluster(service("web", stopped("web")), ON_N1);
+  const idle = cluster.cib;
+  cluster.faults.add("start web");
+  change(cluster, (cib) => startEdits(cib, "web"));
+  // The wait begins with a CIB that has no result of the start yet.
+  const { before, after } = change(cluster, (cib) => stopEdits(cib, "web"));
+  const pending = (cib: Element) => ({
+    ...cib,
+    children: cib.children.map((one, at) => (one.name === "status" ? (idle.children[at] ?? one) : one)),
+  });
+  const goal: Goal = { kind: "stopped", resources: ["web"] };
+  const verdict = new Verdict(goal, { before: pending(before), after: pending(after) }, EPOCH_MS);
+  cluster.run(SETTLE_MS);
+  const now = new Snapshot(cluster.cib, clusterStatus(cluster.cib, undefined, { epochMs: EPOCH_MS + cluster.nowMs }));
+  verdict.observe(now, 0);
+  assert.equal(verdict.observe(now, 5_000).state, "reached");
+  assert.match(verdict.takeNotices().join(), /start of web failed/);
+});
+
 test("a restart fails when one instance of a clone, or a dependent, does not come back", () => {
   const order = `<rsc_order id="order" first="webs" then="api"/>`;
   for (const [fault, pattern] of [
