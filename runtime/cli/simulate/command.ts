@@ -138,7 +138,9 @@ const SHORT_RUN_FLAGS = ["--max-inlined-bytecode-size-cumulative=150"];
  * lower budget alone, V8 optimises for the wrong types.
  * - Scavenge on one thread: a plan stays live while it is built, and two threads copy it at twice the cost.
  */
-const SINGLE_CIB_FLAGS = ["--no-lazy-feedback-allocation", "--interrupt-budget=10000", "--no-parallel-scavenge"];
+const SINGLE_CIB_FLAGS = ["--no-lazy-feedback-allocation", "--no-parallel-scavenge"];
+// Later releases lack this flag, and print an error for it.
+if (process.versions.node.startsWith("20.")) SINGLE_CIB_FLAGS.push("--interrupt-budget=10000");
 
 async function dispatch(io: CliIo, options: SimulateCommandOptions): Promise<number> {
   const { batch, profile } = options;
