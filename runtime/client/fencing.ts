@@ -1,7 +1,7 @@
 // Fences nodes on an operator's request, and checks that every node could be fenced.
 
 import { findNode } from "../model/edits/plan.ts";
-import { orThrow } from "../os/errors.ts";
+import { orThrow, refused } from "../os/errors.ts";
 import type { ApiResult } from "../protocol/control/schema.ts";
 import { POWER_CHECK_TIMEOUT_MS } from "../protocol/peer/power-status.ts";
 import type { Connection } from "./connection.ts";
@@ -11,8 +11,8 @@ import { queryReport, type Session, sendRequest } from "./session.ts";
 const STATUS_TIMEOUT_MS = POWER_CHECK_TIMEOUT_MS + 15_000;
 
 export interface FenceOptions {
-  /** Called with the node's exact name before anything happens. Throw to cancel. */
-  readonly confirmNode?: (node: string) => Promise<void>;
+  /** Called with the node's exact name before anything happens. False cancels with `not-confirmed`. */
+  readonly confirmNode?: (node: string) => boolean | Promise<boolean>;
   readonly signal?: AbortSignal;
 }
 
@@ -36,7 +36,7 @@ async function confirmedNode(connection: Connection, name: string, { confirmNode
   // The CIB of a new cluster lists no nodes until it has had quorum; the configuration file does. An exact name never means another node.
   const { cib, nodes } = await queryReport(connection);
   const node = nodes.some((one) => one.name === name) ? name : orThrow(findNode(cib, name)).name;
-  await confirmNode?.(node);
+  if (confirmNode && !(await confirmNode(node))) throw refused("not-confirmed", `Nothing was done to ${node}.`);
   return node;
 }
 

@@ -5,14 +5,22 @@ import * as Type from "typebox";
 const optional = Type.Optional;
 const text = Type.String();
 const texts = Type.Array(text);
+/** For a list whose absence means "all". */
+const someTexts = Type.Array(text, { minItems: 1 });
 const textOrUndefined = Type.Union([text, Type.Undefined()]);
 const flag = Type.Boolean();
 const callback = Type.Function([], Type.Unknown());
 const signal = Type.Unsafe<AbortSignal>({ type: "object", required: ["aborted"] });
 
+/** A schema takes a Promise (a forgotten `await`) or a Map for an object without members. */
+function plain<S extends Type.TSchema>(schema: S) {
+  const isPlain = (value: unknown): boolean => Object.prototype.toString.call(value) === "[object Object]";
+  return Type.Refine(schema, isPlain, () => "must be a plain object");
+}
+
 /** An object with no other members than these. Those that are not `required` may be absent or undefined. */
 function closed<P extends Type.TProperties>(members: P, required: readonly (keyof P)[] = []) {
-  return Type.Object(members, { additionalProperties: false, required });
+  return plain(Type.Object(members, { additionalProperties: false, required }));
 }
 
 function options<P extends Type.TProperties>(members: P) {
@@ -29,16 +37,13 @@ function strict<P extends Type.TProperties>(members: P) {
 }
 
 const selector = Type.Union([strict({ ids: texts, all: Type.Literal(true), node: text, type: text, tag: text }), text]);
-const record = Type.Refine(
-  Type.Record(text, text),
-  (value) => !(value instanceof Map),
-  () => "must not be a Map",
-);
+const record = plain(Type.Record(text, text));
 const pairs = Type.Union([record, Type.Array(Type.Tuple([text, text]))]);
 const operations = Type.Array(closed({ name: text, options: record }, ["name", "options"]));
 const group = closed({ id: text, before: text, after: text }, ["id"]);
-const definition = { parameters: pairs, meta: pairs, monitor: Type.Union([text, Type.Literal(false)]), force: flag };
-const placement = { group, clone: Type.Enum(["clone", "promotable"]), disabled: flag, on: texts };
+const monitor = Type.Union([Type.String({ minLength: 1 }), Type.Literal(false)]);
+const definition = { parameters: pairs, meta: pairs, monitor, force: flag };
+const placement = { group, clone: Type.Enum(["clone", "promotable"]), disabled: flag, on: someTexts };
 const creation = closed({ id: text, agent: text, operations, ...definition, ...placement }, ["id", "agent"]);
 const update = closed({ ...definition, operations: closed({ remove: operations, set: operations, add: operations }) });
 const deletion = options({ force: flag, stopFirst: flag });
@@ -80,7 +85,7 @@ export const SIGNATURES = {
     removeLevel: ["node, level", text, text],
   },
   constraints: { create: ["sentence, id", text, optional(text)], delete: ["idOrSentence", text] },
-  tags: { add: ["tag, ids", text, texts], remove: ["tag, ids", text, optional(texts)] },
+  tags: { add: ["tag, ids", text, texts], remove: ["tag, ids", text, optional(someTexts)] },
   tickets: { change: ["name, action", text, Type.Enum(["grant", "revoke", "standby", "activate"])] },
   nodes: {
     standby: ["node", optional(text)],

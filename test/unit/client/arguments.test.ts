@@ -25,6 +25,13 @@ test("a wrong argument is refused by name, and nothing is sent", async (t) => {
     [resources.create, [{ id: "x" }], /agent/],
     [resources.create, [{ ...dummy, id: undefined }], /: options\.id /],
     [resources.create, [{ ...dummy, parameters: new Map() }], /: options\.parameters /],
+    [resources.create, [{ ...dummy, on: [] }], /: options\.on /],
+    [resources.update, ["web", { monitor: "" }], /: options\.monitor /],
+    [resources.update, ["web", { parameters: new URLSearchParams("p=1") }], /: options\.parameters /],
+    [resources.cleanup, [Promise.resolve("web")], /: selector /],
+    [resources.move, ["web", Promise.resolve({ to: "n2" })], /: options /],
+    [nodes.stop, [Promise.resolve({ keepServices: true })], /: options /],
+    [cluster.tags.remove, ["all", []], /: ids /],
     [resources.update, ["web", { parameters: { p: undefined } }], /: options\.parameters\.p /],
     [resources.delete, [{ id: "zz", type: "dummy" }], /: selector\.id is unknown/],
     [resources.delete, [{ ids: undefined, node: "n1" }], /: selector.*undefined/],
@@ -58,6 +65,13 @@ test("right arguments pass, with undefined options too", async (t) => {
   assert.ok((await cluster.nodes.setAttribute("n1", "rack", undefined).apply(undefined)).changed);
   await cluster.resources.update("web", { parameters: [["program", "/bin/shop"]], monitor: false });
   await cluster.nodes.stop({ force: undefined });
+});
+
+test("a fence that is not confirmed is not sent", async (t) => {
+  const { node, cluster } = await start(t);
+  for (const operation of [cluster.fencing.fence, cluster.fencing.confirm])
+    await assert.rejects(operation("n2", { confirmNode: async () => false }), { code: "not-confirmed" });
+  assert.deepEqual(node.requests, []);
 });
 
 test("parallel independent changes all succeed", async (t) => {

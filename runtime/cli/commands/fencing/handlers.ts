@@ -31,8 +31,9 @@ export interface FenceFlags extends SessionOptions {
 export async function runFence(io: CliIo, options: FenceFlags, name: string): Promise<void> {
   const { action, yes } = options;
   const effect = action === "on" ? "is switched on" : "loses power at once, with everything that runs there";
-  const confirmNode = async (node: string): Promise<void> => {
+  const confirmNode = async (node: string): Promise<boolean> => {
     if (!yes) await askForName(io, "the node's name", node, `${node} ${effect}.`, `${node} was not fenced`);
+    return true;
   };
   const summary = await withClient(io, options, (session) =>
     fence(session, name, Object.assign(applyOptions(io, options), { action, confirmNode })),
@@ -41,9 +42,10 @@ export async function runFence(io: CliIo, options: FenceFlags, name: string): Pr
 }
 
 export async function runConfirm(io: CliIo, options: FenceFlags, name: string): Promise<void> {
-  const confirmNode = async (node: string): Promise<void> => {
+  const confirmNode = async (node: string): Promise<boolean> => {
     const warning = `If ${node} still has power, its resources will run twice and data is lost.`;
     if (!options.yes) await askForName(io, "the node's name", node, warning, "nothing was confirmed");
+    return true;
   };
   const summary = await withClient(io, options, (session) =>
     confirmFenced(session, name, Object.assign(applyOptions(io, options), { confirmNode })),
