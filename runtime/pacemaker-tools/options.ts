@@ -7,8 +7,8 @@ export interface OptionSpec {
   readonly aliases?: string;
   /** The placeholder of the value in the help. Without it the option is a flag. */
   readonly value?: string;
-  /** The value may be left out. It is then "". */
-  readonly optional?: true;
+  /** The value may be left out. It is then "". It is joined to its letter only with "joined": `-pq` is two options, `-m3` is one. */
+  readonly optional?: true | "joined";
   /** pcs searches the help for the names of options. */
   readonly help: string;
 }
@@ -91,8 +91,7 @@ export function parseOptions<Name extends string>(
       for (let at = 1; at < arg.length; at += 1) {
         const name = find(`-${arg[at]}`);
         const spec = specs[name];
-        // An optional value is never joined to its letter: `-pq` is two options.
-        if (spec.value === undefined || (spec.optional && at + 1 < arg.length)) given.push([name, ""]);
+        if (spec.value === undefined || (spec.optional === true && at + 1 < arg.length)) given.push([name, ""]);
         else {
           given.push([name, arg.slice(at + 1) || nextValue(`-${arg[at]}`, spec)]);
           break;

@@ -23,6 +23,7 @@ const COMMON = {
   version: { aliases: "$", help: "Show the emulated version of Pacemaker" },
   verbose: { aliases: "V", help: "Show more details, where there are any" },
   "output-as": { value: "FORMAT", help: "text (default), xml or none" },
+  "output-to": { value: "FILE", help: 'Write the output to this file ("-": the standard output)' },
 } as const;
 
 export type CommonOption = keyof typeof COMMON;
@@ -63,13 +64,13 @@ export function defineTool<Name extends string>(definition: ToolDefinition<Name>
       if (options.has("version")) return printing(`Pacemaker ${PACEMAKER_VERSION}\nEmulated by Systole\n`);
       const format = checkUsage(definition, options);
       const run = (context: ToolContext) => definition.run(options, context);
-      return {
-        placement: definition.placement?.(options) ?? "process",
-        run: (context) => {
-          if (format === "xml") return runAsXml(name, args, run, context);
-          return runAsText(name, run, format === "none" ? { ...context, print: () => {} } : context);
-        },
+      const formatted = (context: ToolContext): Promise<number> => {
+        if (format === "xml") return runAsXml(name, args, run, context);
+        return runAsText(name, run, format === "none" ? { ...context, print: () => {} } : context);
       };
+      const file = options.get("output-to") ?? "-";
+      if (file === "-") return { placement: definition.placement?.(options) ?? "process", run: formatted };
+      return { placement: "process", run: (context) => runAsText(name, toFile(file, formatted), context) };
     } catch (error) {
       return { placement: "node", run: (context) => runAsText(name, () => Promise.reject(error), context) };
     }
@@ -97,6 +98,15 @@ function checkUsage<Name extends string>(
 }
 
 type Run = (context: ToolContext) => Promise<Exit | number>;
+
+function toFile(path: string, run: Run): Run {
+  return async (context) => {
+    let output = "";
+    const exit = await run({ ...context, print: (text) => (output += text) });
+    context.process().writeFile(path, output);
+    return exit;
+  };
+}
 
 async function runAsText(name: string, run: Run, context: ToolContext): Promise<number> {
   try {

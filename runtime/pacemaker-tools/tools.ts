@@ -5,6 +5,7 @@ import type { Tool } from "./tool.ts";
 const TOOLS: Readonly<Record<string, () => Promise<{ readonly tool: Tool }>>> = {
   "corosync-cfgtool": () => import("./programs/corosync-cfgtool.ts"),
   "corosync-quorumtool": () => import("./programs/corosync-quorumtool.ts"),
+  crm_mon: () => import("./programs/crm_mon.ts"),
   pacemakerd: () => import("./programs/pacemakerd.ts"),
   stonith_admin: () => import("./programs/stonith_admin.ts"),
 };

@@ -2,23 +2,15 @@
 
 import { childNamed, childrenNamed } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-import { leadingInteger } from "../../model/values/score.ts";
-import { compareText, sameText } from "../../model/values/text.ts";
 import { failureCount } from "../../services/scheduler/action/fail-counts.ts";
-import { parametersOf } from "../../services/scheduler/state/attributes.ts";
 import { parseOperationKey } from "../../services/scheduler/state/operation-key.ts";
-import type { Cluster, Node, Resource } from "../../services/scheduler/state/state.ts";
+import type { Cluster } from "../../services/scheduler/state/state.ts";
 import { findResource } from "../../services/scheduler/state/tree.ts";
 import { maskedProbe } from "../../services/scheduler/unpack/history-result.ts";
+import { attributesOf, attributeText, type ShownAttribute } from "../status/attributes.ts";
+import { clockText } from "../status/results.ts";
 import { Lines } from "./lines.ts";
 import { exitText, statusText } from "./result-text.ts";
-
-/** `expected` is the value that a ping resource would set if all its hosts responded. */
-export interface ShownAttribute {
-  readonly name: string;
-  readonly value: string;
-  readonly expected?: number;
-}
 
 export interface ShownFailCount {
   readonly resource: string;
@@ -70,43 +62,9 @@ export function detailsOf(cluster: Cluster, options: DetailOptions): Details {
   };
 }
 
-/** Attributes that are shown elsewhere, or are of no interest. */
-const HIDDEN = ["fail-count", "last-failure", "shutdown", "terminate", "standby", "#"];
-
 function shownAttributes(cluster: Cluster): OfNode<ShownAttribute>[] {
-  const shown: OfNode<ShownAttribute>[] = [];
-  for (const node of cluster.sortedNodes) {
-    if (!node.online) continue;
-    const names = [...node.attributes.keys()].filter((name) => !HIDDEN.some((prefix) => name.startsWith(prefix)));
-    if (names.length === 0) continue;
-    const entries = names.sort(compareText).map((name): ShownAttribute => {
-      const expected = expectedScore(cluster, node, node.running, name);
-      const value = node.attributes.get(name) ?? "";
-      return { name, value, ...given({ expected }) };
-    });
-    shown.push({ node: node.name, entries });
-  }
-  return shown;
-}
-
-/** The attribute's value if all hosts of its ping resource respond. */
-function expectedScore(
-  cluster: Cluster,
-  node: Node,
-  resources: readonly Resource[],
-  attribute: string,
-): number | undefined {
-  for (const resource of resources) {
-    const inner = expectedScore(cluster, node, resource.children, attribute);
-    if (inner !== undefined) return inner;
-    if (!["ping", "pingd"].includes(resource.meta.get("type")?.toLowerCase() ?? "")) continue;
-    const parameters = parametersOf(cluster, resource, node);
-    if (!sameText(parameters.get("name") ?? "pingd", attribute)) continue;
-    const hosts = parameters.get("host_list") ?? "";
-    const multiplier = leadingInteger(parameters.get("multiplier") ?? "1") ?? 1;
-    return (hosts === "" ? 0 : hosts.split(" ").length) * multiplier;
-  }
-  return undefined;
+  const all = cluster.sortedNodes.map((node) => ({ node: node.name, entries: attributesOf(cluster, node) }));
+  return all.filter(({ entries }) => entries.length > 0);
 }
 
 function shownFailCounts(cluster: Cluster): OfNode<ShownFailCount>[] | undefined {
@@ -182,14 +140,6 @@ export function detailLines(details: Details): string[] {
   return out.lines;
 }
 
-function attributeText({ name, value, expected }: ShownAttribute): string {
-  const text = `${name.padEnd(32)}\t: ${value.padEnd(10)}`;
-  if (expected === undefined) return text;
-  const reached = leadingInteger(value) ?? 0;
-  if (reached <= 0) return `${text}\t: Connectivity is lost`;
-  return reached < expected ? `${text}\t: Connectivity is degraded (Expected=${expected})` : text;
-}
-
 function failCountText({ resource, failCount, migrationThreshold, lastFailure }: ShownFailCount): string {
   const when = lastFailure > 0 ? ` last-failure='${clockText(lastFailure)}'` : "";
   return `${resource}: migration-threshold=${migrationThreshold} fail-count=${failCount}${when}`;
@@ -205,17 +155,4 @@ function failureText(failure: ShownFailure): string {
     ...(queueTimeMs === undefined ? [] : [`queued=${queueTimeMs}ms`]),
     ...(execTimeMs === undefined ? [] : [`exec=${execTimeMs}ms`]),
   ].join(", ");
-}
-
-const DAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
-const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
-
-/** Local time in ctime format: "Mon Nov 23 08:05:00 2026". */
-function clockText(epochSeconds: number): string {
-  const moment = new Date(epochSeconds * 1000);
-  const clock = [moment.getHours(), moment.getMinutes(), moment.getSeconds()]
-    .map((part) => String(part).padStart(2, "0"))
-    .join(":");
-  const day = String(moment.getDate()).padStart(2);
-  return `${DAYS[moment.getDay()]} ${MONTHS[moment.getMonth()]} ${day} ${clock} ${moment.getFullYear()}`;
 }

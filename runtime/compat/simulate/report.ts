@@ -9,6 +9,7 @@ import { exportSchedule, planCluster } from "../../services/scheduler/plan.ts";
 import type { PlannedAction, Schedule } from "../../services/scheduler/result.ts";
 import type { Cluster } from "../../services/scheduler/state/state.ts";
 import { findResource } from "../../services/scheduler/state/tree.ts";
+import { countInstances } from "../status/resource-state.ts";
 import { transitionElement } from "../transition-xml.ts";
 import { formatXml } from "../xml.ts";
 import { assignmentHeader, assignmentText } from "./assignment-text.ts";
@@ -18,7 +19,7 @@ import { newestChange } from "./history-edit.ts";
 import { hasInjections, type Injections, inject, type OperationSpec } from "./inject.ts";
 import { type RunResult, runTransition } from "./run-transition.ts";
 import { schemaNotices } from "./schema-notices.ts";
-import { countInstances, statusLines } from "./status-text.ts";
+import { statusLines } from "./status-text.ts";
 
 export interface SimulateOptions {
   /** The current time, used if neither the CIB nor `date` gives one. */

@@ -14,12 +14,14 @@ const MAX_VALUES = 3;
 const MAX_NODES = 4;
 const MAX_VALUE_CHARACTERS = 40;
 
-function redacted(name: string, value: string): string {
+export function redactedAttribute(name: string, value: string): string {
   return value !== "" && isSecretName(name) && !PER_RESOURCE.test(name) ? BLOT : redactPasswordsInValue(value);
 }
 
 export function withRedactedAttributes(node: NodeStatus): NodeStatus {
-  const entries = Object.entries(node.attributes).map(([name, value]) => [name, redacted(name, value)] as const);
+  const entries = Object.entries(node.attributes).map(
+    ([name, value]) => [name, redactedAttribute(name, value)] as const,
+  );
   return { ...node, attributes: Object.fromEntries(entries) };
 }
 
@@ -36,7 +38,7 @@ export function attributeRows(nodes: readonly NodeStatus[], isFull: boolean): At
     for (const [name, value] of Object.entries(node.attributes)) {
       if (INTERNAL.test(name)) continue;
       const byValue = byName.get(name) ?? new Map<string, string[]>();
-      const shown = redacted(name, value);
+      const shown = redactedAttribute(name, value);
       byName.set(name, byValue.set(shown, [...(byValue.get(shown) ?? []), node.name]));
     }
   }

@@ -1,0 +1,154 @@
+// Formats the summary of a status: stack, coordinator, times, counts and options.
+
+import { type Element, element } from "../../kernel/cib/element.ts";
+import type { NoQuorumPolicy } from "../../model/cib/properties.ts";
+import { parseIntervalMs } from "../../model/values/duration.ts";
+import type { Cluster } from "../../services/scheduler/state/state.ts";
+import { featureSetOf, nodeLabel } from "./nodes.ts";
+import { type List, listOf, remarks } from "./outline.ts";
+import { countInstances } from "./resource-state.ts";
+import { parentOf } from "./resource-xml.ts";
+import { clockText } from "./results.ts";
+import type { View } from "./view.ts";
+
+export type SummaryPart = "stack" | "dc" | "times" | "counts" | "options";
+
+/** The software that runs the cluster, and the last change of its configuration. */
+export interface Provenance {
+  readonly stack: string;
+  readonly version: string | undefined;
+  readonly isMixed: boolean;
+  readonly change: Readonly<Record<"time" | "user" | "client" | "origin", string | undefined>>;
+}
+
+/** As the CIB records it. */
+export function recordedProvenance({ cib, properties, nodes }: Cluster): Provenance {
+  const { attributes } = cib;
+  return {
+    stack: properties.values.get("cluster-infrastructure") ?? "unknown",
+    version: properties.values.get("dc-version"),
+    isMixed: new Set(nodes.flatMap((node) => featureSetOf(node) ?? [])).size > 1,
+    change: {
+      time: attributes["cib-last-written"],
+      user: attributes["update-user"],
+      client: attributes["update-client"],
+      origin: attributes["update-origin"],
+    },
+  };
+}
+
+const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? "" : "s"}`;
+
+const POLICY_TEXTS: Readonly<Record<NoQuorumPolicy, string>> = {
+  freeze: "Freeze resources",
+  stop: "Stop ALL resources",
+  demote: "Demote promotable resources and stop all other resources",
+  ignore: "Ignore",
+  fence: "Suicide",
+};
+
+/** That there is no coordinator is shown unasked. */
+function shownParts({ coordinator }: Cluster, wanted: ReadonlySet<string>): SummaryPart[] {
+  const all = ["stack", "dc", "times", "counts", "options"] as const;
+  return all.filter((part) => wanted.has(part) || (part === "dc" && coordinator === undefined));
+}
+
+export function summarySection(view: View, wanted: ReadonlySet<string>, provenance: Provenance): List[] {
+  const { cluster } = view;
+  const { coordinator, properties } = cluster;
+  const { time, user, client, origin } = provenance.change;
+  const { total, disabled, blocked } = countInstances(cluster);
+  const partition = `${provenance.isMixed ? "MIXED-VERSION " : ""}partition ${cluster.quorate ? "with" : "WITHOUT"} quorum`;
+  const author = Object.entries({ by: user, via: client, on: origin }).filter(([, value]) => value !== undefined);
+  const lines: Record<SummaryPart, string[]> = {
+    stack: [`Stack: ${provenance.stack}`],
+    dc: [
+      coordinator === undefined
+        ? "Current DC: NONE"
+        : `Current DC: ${nodeLabel(view, coordinator)} (version ${provenance.version ?? "unknown"}) - ${partition}`,
+    ],
+    times: [`Last updated: ${clockText(cluster.now)}`, ["Last change: ", time ?? "", ...author.flat()].join(" ")],
+    counts: [
+      `${counted(cluster.nodes.length, "node")} configured`,
+      `${counted(total, "resource instance")} configured${remarks(
+        disabled > 0 && `${disabled} DISABLED`,
+        blocked > 0 && `${blocked} BLOCKED from further action due to failure`,
+      )}`,
+    ],
+    options: [
+      `STONITH of failed nodes ${properties.fencingEnabled ? "enabled" : "disabled"}`,
+      `Cluster is ${properties.symmetric ? "symmetric" : "asymmetric"}`,
+      `No quorum policy: ${POLICY_TEXTS[properties.noQuorumPolicy]}`,
+    ],
+  };
+  return listOf(
+    "Cluster Summary",
+    shownParts(cluster, wanted).flatMap((part) => lines[part]),
+  );
+}
+
+/** The warning below the summary. */
+export function managementWarning({ properties }: Cluster): string[] {
+  const warning = "*** Resource management is DISABLED ***";
+  if (properties.maintenance)
+    return ["", `              ${warning}`, "  The cluster will not attempt to start, stop or recover services"];
+  return properties.stopAll ? ["", `    ${warning}`, "  The cluster will keep all resources stopped"] : [];
+}
+
+export function summaryElements({ cluster }: View, wanted: ReadonlySet<string>, provenance: Provenance): Element[] {
+  const { coordinator, properties } = cluster;
+  const { time = "", user = "", client = "", origin = "" } = provenance.change;
+  const { total, disabled, blocked } = countInstances(cluster);
+  const present = coordinator && {
+    version: provenance.version ?? "",
+    name: coordinator.name,
+    id: coordinator.id,
+    with_quorum: `${cluster.quorate}`,
+    mixed_version: `${provenance.isMixed}`,
+  };
+  const elements: Record<SummaryPart, Element[]> = {
+    stack: [element("stack", { type: provenance.stack })],
+    dc: [element("current_dc", { present: `${present !== undefined}`, ...present })],
+    times: [
+      element("last_update", { time: clockText(cluster.now) }),
+      element("last_change", { time, user, client, origin }),
+    ],
+    counts: [
+      element("nodes_configured", { number: `${cluster.nodes.length}` }),
+      element("resources_configured", { number: `${total}`, disabled: `${disabled}`, blocked: `${blocked}` }),
+    ],
+    options: [
+      element("cluster_options", {
+        "stonith-enabled": `${properties.fencingEnabled}`,
+        "symmetric-cluster": `${properties.symmetric}`,
+        "no-quorum-policy": properties.noQuorumPolicy === "fence" ? "suicide" : properties.noQuorumPolicy,
+        "maintenance-mode": `${properties.maintenance}`,
+        "stop-all-resources": `${properties.stopAll}`,
+        "stonith-timeout-ms": `${parseIntervalMs(properties.fencingTimeout)}`,
+        "priority-fencing-delay-ms": `${properties.priorityFencingMs}`,
+      }),
+    ],
+  };
+  return parentOf(
+    "summary",
+    {},
+    shownParts(cluster, wanted).flatMap((part) => elements[part]),
+  );
+}
+
+/** The line for Nagios. */
+export function simpleStatus(cluster: Cluster): { readonly text: string; readonly isWarning: boolean } {
+  const online = cluster.sortedNodes.filter((node) => node.online);
+  const offline = cluster.sortedNodes.filter((node) => !node.online).map(({ name }) => `offline node: ${name}`);
+  const warnings = [...(cluster.coordinator === undefined ? ["No DC"] : []), ...offline];
+  if (warnings.length > 0) return { text: `CLUSTER WARN: ${warnings.join(" ")}`, isWarning: true };
+  const standby = online.filter((node) => node.standby).length;
+  const maintenance = online.filter((node) => node.maintenance && !node.standby).length;
+  const parts = [
+    `${counted(online.length - standby - maintenance, "node")} online`,
+    ...(standby > 0 ? [counted(standby, "standby node")] : []),
+    ...(maintenance > 0 ? [counted(maintenance, "maintenance node")] : []),
+    `${counted(countInstances(cluster).total, "resource instance")} configured`,
+  ];
+  return { text: `CLUSTER OK: ${parts.join(", ")}`, isWarning: false };
+}

@@ -1,0 +1,95 @@
+// Assembles the sections of crm_mon's output.
+
+import { attributeElements, attributeSection } from "../../compat/status/attributes.ts";
+import {
+  banElements,
+  banSection,
+  ticketElements,
+  ticketSection,
+  unpackShownConstraints,
+} from "../../compat/status/constraints.ts";
+import { failureElements, failureSection, historyElements, historySection } from "../../compat/status/history.ts";
+import { nodeSection, nodesElement } from "../../compat/status/nodes.ts";
+import { outlineLines } from "../../compat/status/outline.ts";
+import { resourceSection } from "../../compat/status/resource-text.ts";
+import { resourceListElements } from "../../compat/status/resource-xml.ts";
+import { managementWarning, summaryElements, summarySection } from "../../compat/status/summary.ts";
+import { shownId, type View, viewOf } from "../../compat/status/view.ts";
+import { type Element, element } from "../../kernel/cib/element.ts";
+import type { Cluster } from "../../services/scheduler/state/state.ts";
+import { findNode, findResource } from "../../services/scheduler/state/tree.ts";
+import { isXml, type MonOptions, type Section, type Selection } from "./options.ts";
+import type { Snapshot } from "./snapshot.ts";
+
+function nodesNamed(cluster: Cluster, name: string | undefined): Set<string> | undefined {
+  if (name === undefined || name === "*") return undefined;
+  const node = findNode(cluster, name);
+  // A tag refers to a node by its id.
+  const tagged = cluster.tags.get(name)?.map((id) => cluster.nodeById.get(id.toLowerCase())?.name ?? id);
+  return new Set((node === undefined ? (tagged ?? []) : [node.name]).map((one) => one.toLowerCase()));
+}
+
+function resourcesNamed(cluster: Cluster, id: string | undefined): Set<string> | undefined {
+  if (id === undefined || id === "*") return undefined;
+  const resource = findResource(cluster, id) ?? findResource(cluster, `${id}:0`);
+  if (resource === undefined) return new Set(cluster.tags.get(id));
+  return new Set([id.includes(":") ? resource.id : resource.configId === id ? id : shownId(resource)]);
+}
+
+function prepare({ cluster }: Snapshot, options: MonOptions, { sections }: Selection): View {
+  if (sections.has("bans") || sections.has("tickets")) unpackShownConstraints(cluster);
+  return viewOf(cluster, {
+    inactive: options.has("inactive") || isXml(options),
+    detail: options.has("show-detail"),
+    brief: options.has("brief"),
+    byNode: options.has("group-by-node"),
+    nodes: nodesNamed(cluster, options.get("node")),
+    resources: resourcesNamed(cluster, options.get("resource")),
+  });
+}
+
+function ifSelected({ sections }: Selection) {
+  return <Part>(names: readonly Section[], build: () => Part[]): Part[] =>
+    names.some((name) => sections.has(name)) ? build() : [];
+}
+
+export function reportText(snapshot: Snapshot, options: MonOptions, selection: Selection): string {
+  const view = prepare(snapshot, options, selection);
+  const { sections, banPrefix } = selection;
+  const selected = ifSelected(selection);
+  const history = { operations: sections.has("operations"), timing: options.has("timing-details") };
+  const summary = [
+    ...outlineLines(summarySection(view, sections, snapshot.provenance)),
+    ...selected(["maint-mode"], () => managementWarning(view.cluster)),
+  ];
+  const lists = [
+    ...selected(["nodes"], () => nodeSection(view)),
+    ...selected(["resources"], () => resourceSection(view)),
+    ...selected(["attributes"], () => attributeSection(view)),
+    ...selected(["operations", "failcounts"], () => historySection(view, history)),
+    ...selected(["failures"], () => failureSection(view)),
+    ...selected(["tickets"], () => ticketSection(view)),
+    ...selected(["bans"], () => banSection(view, banPrefix)),
+  ];
+  return [summary, ...lists.map((list) => outlineLines([list]))]
+    .filter((lines) => lines.length > 0)
+    .map((lines) => `${lines.join("\n")}\n`)
+    .join("\n");
+}
+
+export function reportElements(snapshot: Snapshot, options: MonOptions, selection: Selection): Element[] {
+  const view = prepare(snapshot, options, selection);
+  const { sections, banPrefix } = selection;
+  const selected = ifSelected(selection);
+  const history = { operations: sections.has("operations"), timing: true };
+  return [
+    ...summaryElements(view, sections, snapshot.provenance),
+    ...selected(["nodes"], () => [nodesElement(view)]),
+    ...selected(["resources"], () => [element("resources", {}, resourceListElements(view))]),
+    ...selected(["attributes"], () => attributeElements(view)),
+    ...selected(["operations", "failcounts"], () => historyElements(view, history)),
+    ...selected(["failures"], () => failureElements(view)),
+    ...selected(["tickets"], () => ticketElements(view)),
+    ...selected(["bans"], () => banElements(view, banPrefix)),
+  ];
+}

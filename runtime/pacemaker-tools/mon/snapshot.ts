@@ -1,0 +1,102 @@
+// The state that a status shows: a CIB as it is, or the running cluster as this node sees it.
+
+import { clockText } from "../../compat/status/results.ts";
+import { type Provenance, recordedProvenance } from "../../compat/status/summary.ts";
+import { childNamed, childrenNamed, type Element, element, withAttributes } from "../../kernel/cib/element.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { lastWritten, momentAt } from "../../model/cib/moment.ts";
+import { redactedAttribute } from "../../model/status/attributes.ts";
+import { type NodeFacts, RELEASE, readNodes } from "../../model/status/nodes.ts";
+import type { NodeState } from "../../model/status/schema.ts";
+import { epochMs } from "../../os/clock.ts";
+import { md5Hex } from "../../os/md5.ts";
+import { localZone } from "../../os/time-zone.ts";
+import type { StatusReport } from "../../protocol/control/schema.ts";
+import { unpackCluster } from "../../services/scheduler/cluster.ts";
+import type { Cluster } from "../../services/scheduler/state/state.ts";
+import type { ToolContext } from "../context.ts";
+import { ToolError } from "../exit-codes.ts";
+import { PACEMAKER_VERSION } from "../tool.ts";
+
+export interface Snapshot {
+  readonly cluster: Cluster;
+  readonly provenance: Provenance;
+  /** A file has none. */
+  readonly fenceHistory: StatusReport["fencingHistory"] | undefined;
+}
+
+export async function readSnapshot(context: ToolContext): Promise<Snapshot> {
+  if (context.cib.isLive) return liveSnapshot(await (await context.localNode()).report());
+  const cib = await context.cib.read();
+  if (cib.name !== "cib") throw new ToolError("invalidConfiguration", `The document is a <${cib.name}>, not a <cib>.`);
+  const cluster = unpack(cib, epochMs());
+  return { cluster, provenance: recordedProvenance(cluster), fenceHistory: undefined };
+}
+
+function unpack(cib: Element, nowEpochMs: number): Cluster {
+  const { nowEpochSeconds } = momentAt(nowEpochMs);
+  const cluster = unpackCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone });
+  for (const { attributes } of cluster.nodes) {
+    for (const name of attributes.keys()) if (name.startsWith("systole-")) attributes.delete(name);
+  }
+  return cluster;
+}
+
+export function liveSnapshot(report: StatusReport): Snapshot {
+  const configuration = configurationAt(report.cib, momentAt(report.epochMs, localZone));
+  const nodes = readNodes(report.cib, report.nodes, { quorumState: report.standing, configuration });
+  const cluster = unpack(withMembership(report, nodes), report.epochMs);
+  for (const node of cluster.nodes) {
+    for (const [name, value] of node.attributes) node.attributes.set(name, redactedAttribute(name, value));
+    node.attributes.set("#feature-set", cluster.featureSet ?? "");
+  }
+  return { cluster, provenance: liveProvenance(report, nodes), fenceHistory: report.fencingHistory };
+}
+
+const ABSENT = { in_ccm: "false", crmd: "offline", join: "down" };
+const RECORDED_AS: Partial<Record<NodeState, Readonly<Record<string, string>>>> = {
+  pending: { in_ccm: "true", crmd: "online", join: "pending" },
+  offline: { ...ABSENT, expected: "down" },
+  unclean: { ...ABSENT, expected: "member" },
+};
+
+/** Only a primary partition writes the CIB, so that of any other still has the lost nodes as online. */
+function withMembership({ cib, standing }: StatusReport, nodes: readonly NodeFacts[]): Element {
+  const states = nodes.flatMap(({ id, name, type, state, nodeState }) => {
+    const isUnseen = nodeState === undefined && state !== "pending";
+    if (isUnseen) return [];
+    const recorded = nodeState ?? element("node_state", { id, uname: name });
+    return [type === "member" ? withAttributes(recorded, RECORDED_AS[state] ?? {}) : recorded];
+  });
+  const added = nodes
+    .filter((node) => node.element === undefined && node.type === "member")
+    .map(({ id, name }) => element("node", { id, uname: name }));
+  const status = childNamed(cib, "status");
+  const sections = childNamed(cib, "configuration")?.children.map((section) =>
+    section.name === "nodes" ? { ...section, children: [...section.children, ...added] } : section,
+  );
+  const quorum = { "have-quorum": standing?.quorate ? "1" : "0", "dc-uuid": standing?.coordinator.toString() };
+  return element("cib", { ...cib.attributes, ...quorum }, [
+    element("configuration", {}, sections),
+    element("status", {}, [...states, ...childrenNamed(status, "tickets")]),
+  ]);
+}
+
+function liveProvenance(report: StatusReport, nodes: readonly NodeFacts[]): Provenance {
+  const { cib, standing, transport } = report;
+  const releaseOf = (node: NodeFacts | undefined) => node?.nodeState?.attributes[RELEASE];
+  const release = releaseOf(nodes.find(({ id }) => id === `${standing?.coordinator}`)) ?? report.node.version;
+  const { "update-client": who, "update-origin": origin } = cib.attributes;
+  return {
+    stack: transport.name === "corosync" ? "corosync" : "systole",
+    version: `${PACEMAKER_VERSION}-systole-${release}`,
+    isMixed: nodes.some((node) => node.state === "online" && (releaseOf(node) ?? release) !== release),
+    // The CIB has this time in UTC; Pacemaker's is local.
+    change: {
+      time: clockText(lastWritten(cib).nowEpochSeconds),
+      user: who?.replace(/^(\S+)@\S+$/, "$1"),
+      client: who === undefined ? undefined : "systole",
+      origin,
+    },
+  };
+}

@@ -1,0 +1,59 @@
+// crm_mon: shows the status of the cluster.
+
+import { simpleStatus } from "../../compat/status/summary.ts";
+import { formatXml } from "../../compat/xml.ts";
+import { element } from "../../kernel/cib/element.ts";
+import type { ToolContext } from "../context.ts";
+import { ToolError, toToolError } from "../exit-codes.ts";
+import { isXml, type MonOptions, OPTIONS, type Selection, selectionOf, UNSUPPORTED } from "../mon/options.ts";
+import { reportElements, reportText } from "../mon/report.ts";
+import { readSnapshot, type Snapshot } from "../mon/snapshot.ts";
+import { defineTool, PACEMAKER_VERSION } from "../tool.ts";
+
+const NAGIOS = { ok: 0, warning: 1, critical: 2 };
+/** Agents search line by line. */
+const LINES = { indent: "  " };
+
+export const tool = defineTool({
+  summary: "Shows the status of the cluster, or of the CIB in the file that CIB_file names.",
+  options: OPTIONS,
+  unsupported: UNSUPPORTED,
+  supportsXml: (options) => !options.has("as-xml", "simple-status"),
+  placement: (options) => (isOnce(options) ? "node-if-small" : "process"),
+  async run(options, context) {
+    const selection = selectionOf(options);
+    if (options.has("simple-status")) return printSimple(context);
+    context.print(format(await connect(context), options, selection));
+    return "ok";
+  },
+});
+
+function isOnce(options: MonOptions): boolean {
+  return options.has("one-shot", "simple-status") || isXml(options);
+}
+
+/** Monitoring scripts match the phrase. */
+async function connect(context: ToolContext): Promise<Snapshot> {
+  return readSnapshot(context).catch((error: unknown) => {
+    const { exit, message } = toToolError(error);
+    throw new ToolError(exit, context.cib.isLive ? `Connection to cluster failed: ${message}` : message);
+  });
+}
+
+function format(snapshot: Snapshot, options: MonOptions, selection: Selection): string {
+  if (!isXml(options)) return reportText(snapshot, options, selection);
+  const sections = reportElements(snapshot, options, selection);
+  const roots = options.has("as-xml") ? [element("crm_mon", { version: PACEMAKER_VERSION }, sections)] : sections;
+  return roots.map((root) => formatXml(root, LINES)).join("");
+}
+
+async function printSimple(context: ToolContext): Promise<number> {
+  try {
+    const { text, isWarning } = simpleStatus((await connect(context)).cluster);
+    context.print(`${text}\n`);
+    return isWarning ? NAGIOS.warning : NAGIOS.ok;
+  } catch (error) {
+    context.printError(`crm_mon: CLUSTER CRIT: ${toToolError(error).message}\n`);
+    return NAGIOS.critical;
+  }
+}
