@@ -37,7 +37,7 @@ export function resourceSection(view: View): List[] {
   if (byNode && !inactive) return [];
   const isCounted = view.brief && !byNode;
   const items = [
-    ...(isCounted ? briefItems(view, view.cluster.resources, true) : []),
+    ...(isCounted ? briefItems(view, view.cluster.resources) : []),
     ...listedResources(view).flatMap((one) => (isCounted && isPrimitive(one) ? [] : resourceItems(view, one))),
   ];
   const [header, none] = byNode
@@ -65,9 +65,8 @@ export function resourceItems(view: View, resource: Resource): Item[] {
 
 /** The resources of a node, without its name. */
 export function runningItems(view: View, node: Node): Item[] {
-  if (view.brief) return briefItems(view, node.running, false);
-  const shown = node.running.filter((resource) => showsResource(view, resource) && isShown(view, resource));
-  return shown.map((resource) => primitiveText(view, resource, { node: undefined, isUnderNode: true }));
+  const bare = { ...view, withNode: false };
+  return view.brief ? briefItems(bare, node.running) : node.running.flatMap((one) => resourceItems(bare, one));
 }
 
 function isShown(view: View, resource: Resource): boolean {
@@ -82,7 +81,6 @@ function probeText(view: View, resource: Resource, nodeName: string | undefined)
 interface Place {
   readonly node: Node | undefined;
   readonly name?: string;
-  readonly isUnderNode?: true;
 }
 
 export function primitiveText(
@@ -90,22 +88,22 @@ export function primitiveText(
   resource: Resource,
   place: Place = { node: currentNode(resource) ?? resource.pendingNode },
 ): string {
-  const { name = shownId(resource), isUnderNode = false } = place;
+  const { name = shownId(resource) } = place;
   const several = resource.activeNodes.length > 1;
-  const node = several || isUnderNode ? undefined : (place.node ?? resource.lockNode);
+  const node = several || !view.withNode ? undefined : (place.node ?? resource.lockNode);
   const role = shownRole(resource);
   const parts = resource.removed ? ["ORPHANED"] : [];
   if (resource.failed) parts.push("FAILED", ...(role > Role.Unpromoted ? [roleText(role)] : []));
   else parts.push(stateText(view, resource));
   if (node !== undefined) parts.push(node.name);
   const probe = role === Role.Stopped ? probeText(view, resource, node?.name) : undefined;
-  const description = several || isUnderNode ? resource.config.attributes["description"] : undefined;
+  const description = several || !view.withNode ? resource.config.attributes["description"] : undefined;
   return [
     `${name}\t(${agentOf(resource)}):\t ${parts.join(" ")}`,
     probe === undefined ? "" : ` (${probe}) `,
     primitiveRemarks(view, resource, node),
     description === undefined ? "" : view.release === "3.0" ? ` (${description})` : ` ${description}`,
-    several && !isUnderNode ? ` [ ${resource.activeNodes.map((other) => other.name).join(" ")} ]` : "",
+    several && view.withNode ? ` [ ${resource.activeNodes.map((other) => other.name).join(" ")} ]` : "",
   ].join("");
 }
 
@@ -132,7 +130,7 @@ function headerRemarks(view: View, resource: Resource): (string | false | undefi
 }
 
 /** Counts the primitives by agent and node. */
-function briefItems(view: View, resources: readonly Resource[], withNode: boolean): string[] {
+function briefItems(view: View, resources: readonly Resource[]): string[] {
   const shown = resources.filter((resource) => isPrimitive(resource) && isNamedOrChild(view, resource));
   return [...new Set(shown.map(agentOf))].sort(compareText).flatMap((agent) => {
     const alike = shown.filter((resource) => agentOf(resource) === agent);
@@ -143,7 +141,7 @@ function briefItems(view: View, resources: readonly Resource[], withNode: boolea
     if (places.length === 0) return view.inactive ? [line(0)] : [];
     return [...new Set(places)]
       .sort(compareNames)
-      .map((name) => `${line(places.filter((place) => place === name).length)} ${withNode ? name : ""}`);
+      .map((name) => `${line(places.filter((place) => place === name).length)} ${view.withNode ? name : ""}`);
   });
 }
 
@@ -156,7 +154,7 @@ function groupItems(view: View, group: Resource): Item[] {
   const count = isPartial ? group.children.filter((member) => !isActive(member, "fully")).length : 0;
   const hidden = count > 0 && `${count} member${count === 1 ? "" : "s"} inactive`;
   const header = `Resource Group: ${group.id}${remarks(hidden, ...headerRemarks(view, group))}`;
-  if (view.brief) return listOf(header, briefItems({ ...view, inactive: true }, group.children, true));
+  if (view.brief) return listOf(header, briefItems({ ...view, inactive: true }, group.children));
   const members = shownMembers(view, group);
   return members.length === 0 ? [] : [{ header, items: members.flatMap((member) => resourceItems(view, member)) }];
 }

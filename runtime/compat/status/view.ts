@@ -15,6 +15,8 @@ export interface View {
   readonly detail: boolean;
   readonly brief: boolean;
   readonly byNode: boolean;
+  /** A primitive's line names its nodes. */
+  readonly withNode: boolean;
   /** Names in lower case; undefined: all. */
   readonly nodes: ReadonlySet<string> | undefined;
   /** Ids; undefined: all. */
@@ -23,7 +25,7 @@ export interface View {
 
 /** The defaults are those of `crm_mon --inactive`. */
 export function viewOf(cluster: Cluster, options: Partial<Omit<View, "cluster">> = {}): View {
-  const flags = { inactive: true, pending: true, detail: false, brief: false, byNode: false };
+  const flags = { inactive: true, pending: true, detail: false, brief: false, byNode: false, withNode: true };
   return { cluster, release: "2.1", ...flags, nodes: undefined, resources: undefined, ...options };
 }
 
