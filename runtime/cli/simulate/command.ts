@@ -2,8 +2,8 @@
 
 import { setFlagsFromString } from "node:v8";
 import { Command, Option } from "commander";
-import { type OperationSpec, parseOperationSpec } from "../../compat/simulate/inject.ts";
-import { parseBoolean } from "../../model/values/text.ts";
+import { checkBoolean, parseOperation } from "../../client/simulate/simulation.ts";
+import type { OperationSpec } from "../../compat/simulate/inject.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { CliIo } from "../io.ts";
 import { runBatchCommand } from "./batch.ts";
@@ -100,20 +100,9 @@ function addFileOptions(command: Command): void {
 
 const collect = (value: string, list: readonly string[] = []): readonly string[] => [...list, value];
 
-function collectOperation(text: string, list: readonly OperationSpec[] = []): readonly OperationSpec[] {
-  const spec = parseOperationSpec(text);
-  if (spec !== undefined) return [...list, spec];
-  throw usage(
-    `"${text}" is not an operation with a result, so nothing was simulated. Write RESOURCE_OPERATION_INTERVALMS@NODE=RC, for example web_monitor_10000@n1=7.`,
-  );
-}
+const collectOperation = (text: string, list: readonly OperationSpec[] = []) => [...list, parseOperation(text)];
 
-function parseYes(option: string): (text: string) => string {
-  return (text) => {
-    if (parseBoolean(text) !== undefined) return text;
-    throw usage(`${option} takes true or false, not "${text}".`);
-  };
-}
+const parseYes = (option: string) => (text: string) => checkBoolean(option, text);
 
 /** More passes would take days even for the smallest CIB. */
 const MAX_REPEAT = 1_000_000;

@@ -4,6 +4,7 @@
 
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { parseDate } from "../../client/simulate/simulation.ts";
 import { assignmentText } from "../../compat/simulate/assignment-text.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { compareText } from "../../model/values/text.ts";
@@ -15,7 +16,6 @@ import type { Schedule } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 import { readCibFile } from "../cib-file.ts";
 import type { CliIo } from "../io.ts";
-import { parseDate } from "./handlers.ts";
 
 interface ProfileOptions {
   readonly repeat: number;
@@ -55,11 +55,11 @@ function profileCib(cib: Element, options: ProfileOptions): number {
 
 interface CommandOptions {
   readonly repeat: number;
-  readonly setDatetime?: string;
-  readonly showScores?: true;
-  readonly showUtilization?: true;
-  readonly quiet?: true;
-  readonly json?: true;
+  readonly setDatetime?: string | undefined;
+  readonly showScores?: boolean | undefined;
+  readonly showUtilization?: boolean | undefined;
+  readonly quiet?: boolean | undefined;
+  readonly json?: boolean | undefined;
 }
 
 /** Returns the exit code. In a directory, files that are not CIBs are reported and skipped. */

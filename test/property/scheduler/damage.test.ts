@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { inspectCib } from "../../../runtime/cli/simulate/inspect.ts";
+import { inspectCib } from "../../../runtime/client/simulate/inspect.ts";
 import { simulate } from "../../../runtime/compat/simulate/report.ts";
 import { formatXml, parseXml, XmlError } from "../../../runtime/compat/xml.ts";
 import { SystoleError } from "../../../runtime/os/errors.ts";

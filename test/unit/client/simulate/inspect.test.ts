@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { inspectCib } from "../../../../runtime/cli/simulate/inspect.ts";
+import { inspectCib } from "../../../../runtime/client/simulate/inspect.ts";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 
 interface Parts {
