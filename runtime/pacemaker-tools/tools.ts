@@ -3,9 +3,19 @@
 import type { Tool } from "./tool.ts";
 
 const TOOLS: Readonly<Record<string, () => Promise<{ readonly tool: Tool }>>> = {
+  attrd_updater: () => import("./programs/attrd_updater.ts"),
   "corosync-cfgtool": () => import("./programs/corosync-cfgtool.ts"),
   "corosync-quorumtool": () => import("./programs/corosync-quorumtool.ts"),
+  crm_attribute: () => import("./programs/crm_attribute.ts"),
+  crm_master: () => import("./programs/crm_master.ts"),
   crm_mon: () => import("./programs/crm_mon.ts"),
+  crm_node: () => import("./programs/crm_node.ts"),
+  crm_rule: () => import("./programs/crm_rule.ts"),
+  crm_simulate: () => import("./programs/crm_simulate.ts"),
+  crm_standby: () => import("./programs/crm_standby.ts"),
+  crm_ticket: () => import("./programs/crm_ticket.ts"),
+  crmadmin: () => import("./programs/crmadmin.ts"),
+  iso8601: () => import("./programs/iso8601.ts"),
   pacemakerd: () => import("./programs/pacemakerd.ts"),
   stonith_admin: () => import("./programs/stonith_admin.ts"),
 };

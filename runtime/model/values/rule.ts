@@ -196,7 +196,14 @@ function durationOf(duration: Element): CalendarDuration | undefined {
 }
 
 function specHolds(spec: Element, input: RuleInput): boolean {
-  if (!spec.attributes["id"]) return false;
+  return Boolean(spec.attributes["id"]) && missedRange(spec, input) === undefined;
+}
+
+/** Whether now is before or after the first range of a <date_spec> that it misses; undefined if it misses none. */
+export function missedRange(
+  spec: Element,
+  input: Pick<RuleInput, "nowEpochSeconds" | "zoneMinutes">,
+): "before" | "after" | undefined {
   const now = calendarFields(input.nowEpochSeconds, input.zoneMinutes);
   const fields: readonly (readonly [string, number])[] = [
     ["years", now.year],
@@ -210,10 +217,14 @@ function specHolds(spec: Element, input: RuleInput): boolean {
     ["weeks", now.week],
     ["weekdays", now.weekDay],
   ];
-  return fields.every(([name, value]) => {
-    const range = spec.attributes[name];
-    return range === undefined || rangeHolds(range, value);
-  });
+  for (const [name, value] of fields) {
+    const text = spec.attributes[name];
+    if (text === undefined) continue;
+    const range = parseRange(text);
+    if (range === undefined || value > range.to) return "after";
+    if (value < range.from) return "before";
+  }
+  return undefined;
 }
 
 /** Inclusive. */
@@ -231,9 +242,4 @@ export function parseRange(text: string): CalendarRange | undefined {
   const first = from === "" ? Number.NEGATIVE_INFINITY : Number(from);
   if (dash === "") return { from: first, to: first };
   return { from: first, to: to === "" ? Number.POSITIVE_INFINITY : Number(to) };
-}
-
-function rangeHolds(text: string, value: number): boolean {
-  const range = parseRange(text);
-  return range !== undefined && value >= range.from && value <= range.to;
 }

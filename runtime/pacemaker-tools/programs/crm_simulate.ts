@@ -1,0 +1,146 @@
+// crm_simulate: the scheduler's plan for a CIB, with simulated events.
+
+import { writeFileSync } from "node:fs";
+import { problemLines } from "../../client/simulate/inspect.ts";
+import {
+  checkBoolean,
+  parseOperation,
+  type SimulatedDocument,
+  type SimulationOptions,
+  simulateDocument,
+} from "../../client/simulate/simulation.ts";
+import { errorText, SystoleError } from "../../os/errors.ts";
+import { parseDocument } from "../cib-store.ts";
+import type { ToolContext } from "../context.ts";
+import { ToolError } from "../exit-codes.ts";
+import type { Options } from "../options.ts";
+import { type CommonOption, defineTool } from "../tool.ts";
+
+const OPTIONS = {
+  "live-check": { aliases: "L", help: "Read the running cluster (the default)" },
+  "xml-file": { aliases: "x", value: "FILE", help: "Read this file; - is the standard input" },
+  "xml-pipe": { aliases: "p", help: "Read the standard input" },
+  run: { aliases: "R", help: "Show the plan" },
+  simulate: { aliases: "S", help: "Also simulate its execution, and show the resulting status" },
+  "in-place": { aliases: "X", help: "Like --simulate, and write the result back to the file" },
+  "show-attrs": { aliases: "A", help: "Show node attributes" },
+  "show-failcounts": { aliases: "c", help: "Show fail counts and failed operations" },
+  "show-scores": { aliases: "s", help: "Show the score of each resource on each node" },
+  "show-utilization": { aliases: "U", help: "Show capacities and their use" },
+  pending: { aliases: "j", help: "Show pending operations (the default)" },
+  quiet: { aliases: "Q", help: "Show only scores and utilization" },
+  "set-datetime": { aliases: "t", value: "DATE", help: "Simulate this time (ISO 8601)" },
+  "node-up": { aliases: "u", value: "NODE", help: "Simulate that the node is online" },
+  "node-down": { aliases: "d", value: "NODE", help: "Simulate that the node has left" },
+  "node-fail": { aliases: "f", value: "NODE", help: "Simulate that the node has failed" },
+  "op-inject": { aliases: "i", value: "OPERATION", help: "Simulate a result before the plan: web_monitor_10000@n1=7" },
+  "op-fail": { aliases: "F", value: "OPERATION", help: "Simulate a result during the plan: web_start_0@n1=1" },
+  quorum: { aliases: "q", value: "BOOLEAN", help: "Simulate that there is quorum, or none" },
+  watchdog: { aliases: "w", value: "BOOLEAN", help: "Simulate that there is a watchdog, or none" },
+  "ticket-grant": { aliases: "g", value: "TICKET", help: "Simulate that the ticket is granted" },
+  "ticket-revoke": { aliases: "r", value: "TICKET", help: "Simulate that the ticket is revoked" },
+  "ticket-standby": { aliases: "b", value: "TICKET", help: "Simulate that the ticket is in standby" },
+  "ticket-activate": { aliases: "e", value: "TICKET", help: "Simulate that the ticket is active" },
+  "save-input": { aliases: "I", value: "FILE", help: "Write the CIB with the simulated events" },
+  "save-output": { aliases: "O", value: "FILE", help: "Write the resulting CIB" },
+  "save-graph": { aliases: "G", value: "FILE", help: "Write the transition graph as XML" },
+  "save-dotfile": { aliases: "D", value: "FILE", help: "Write the transition graph for Graphviz" },
+  "all-actions": { aliases: "a", help: "Include optional actions in the file for Graphviz" },
+} as const;
+
+type Given = Options<keyof typeof OPTIONS | CommonOption>;
+
+export const tool = defineTool({
+  summary: "Shows what the cluster would do, for the running cluster or a file. It never changes the cluster.",
+  options: OPTIONS,
+  unsupported: { "--profile -P --repeat -N": 'Use "systole simulate --profile".' },
+  run: async (options, context) => {
+    const { result, problems, warnings, files } = simulate(await readDocument(options, context), options);
+    for (const { stream, text } of result.lines) {
+      if (stream === "out") context.print(`${inEmulatedForm(text)}\n`);
+      else context.printError(`${text}\n`);
+    }
+    const shown = problems.filter(({ severity }) => severity === "error" || options.has("verbose"));
+    for (const line of [...problemLines(shown), ...warnings]) context.printError(`${line}\n`);
+    for (const { path, text } of files) {
+      if (options.has("in-place") && path === options.get("xml-file")) context.process().writeFile(path, text);
+      else overwrite(path, text);
+    }
+    return result.run?.complete === false ? "error" : "ok";
+  },
+});
+
+const ASSIGNMENT_LINE = /^(?: {2}\* )?((?:pcmk__\w+:|Original:|Remaining:|\S+ promotion score) .*)$/;
+
+/** Scripts cut scores out by column, so these lines lose the bullets and the names of later releases. */
+function inEmulatedForm(line: string): string {
+  const bare = ASSIGNMENT_LINE.exec(line)?.[1];
+  if (bare === undefined) return line;
+  return bare
+    .replace(/^pcmk__(clone|bundle)_assign/, "pcmk__$1_allocate")
+    .replace(/^pcmk__assign_resource/, "pcmk__finalize_assignment")
+    .replace("promotion score (inactive)", "promotion score on none");
+}
+
+async function readDocument(options: Given, context: ToolContext): Promise<SimulatedDocument> {
+  const { cibFile, readFile } = context.process();
+  const sources = { "live-check": undefined, "xml-file": options.get("xml-file"), "xml-pipe": "-" };
+  const source = sources[options.last("live-check", "xml-file", "xml-pipe") ?? "live-check"];
+  if (options.has("in-place") && (source ?? "-") === "-")
+    throw new ToolError("usage", "--in-place needs a file. Name it with --xml-file.");
+  if (source === undefined) return { cib: await context.cib.read(), source: cibFile ?? "The CIB" };
+  return { cib: parseDocument(await readFile(source), source), source };
+}
+
+function simulate(document: SimulatedDocument, options: Given) {
+  try {
+    return simulateDocument(document, simulationOptions(options));
+  } catch (error) {
+    if (error instanceof SystoleError && error.code === "usage") throw new ToolError("usage", error.message);
+    throw error;
+  }
+}
+
+function simulationOptions(options: Given): SimulationOptions {
+  const boolean = (name: "quorum" | "watchdog") =>
+    options
+      .all(name)
+      .map((text) => checkBoolean(`--${name}`, text))
+      .at(-1);
+  return {
+    run: options.has("run"),
+    simulate: options.has("simulate"),
+    inPlace: options.has("in-place"),
+    showAttrs: options.has("show-attrs"),
+    showFailcounts: options.has("show-failcounts"),
+    showScores: options.has("show-scores"),
+    showUtilization: options.has("show-utilization"),
+    quiet: options.has("quiet"),
+    allActions: options.has("all-actions"),
+    setDatetime: options.get("set-datetime"),
+    quorum: boolean("quorum"),
+    watchdog: boolean("watchdog"),
+    nodeUp: options.all("node-up"),
+    nodeDown: options.all("node-down"),
+    nodeFail: options.all("node-fail"),
+    ticketGrant: options.all("ticket-grant"),
+    ticketRevoke: options.all("ticket-revoke"),
+    ticketStandby: options.all("ticket-standby"),
+    ticketActivate: options.all("ticket-activate"),
+    opInject: options.all("op-inject").map(parseOperation),
+    opFail: options.all("op-fail").map(parseOperation),
+    saveInput: options.get("save-input"),
+    saveOutput: options.get("save-output"),
+    saveGraph: options.get("save-graph"),
+    saveDotfile: options.get("save-dotfile"),
+  };
+}
+
+/** Not by renaming: pcs reads the result through the descriptor with which it has created the file. A CIB holds passwords, so a new file is private. */
+function overwrite(path: string, text: string): void {
+  try {
+    writeFileSync(path, text, { mode: 0o600 });
+  } catch (error) {
+    throw new ToolError("cannotCreate", `${path} cannot be written: ${errorText(error)}`);
+  }
+}
