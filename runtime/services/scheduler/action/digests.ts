@@ -110,8 +110,9 @@ function digestedParameters(
   const add = (value: string | undefined, name: string) => {
     if (value !== undefined && !all.has(name)) all.set(name, value);
   };
-  parametersOf(cluster, resource, node).forEach(add);
+  // The operation's own values win, as in the graph. Otherwise the digest of its result would never match.
   operationParameters(cluster, config, node).forEach(add);
+  parametersOf(cluster, resource, node).forEach(add);
   // The filter would drop all other meta attributes.
   const meta = operationMeta(cluster, resource, node, task, intervalMs, config);
   add(meta.get("interval"), INTERVAL);
