@@ -15,7 +15,7 @@ import { BusyResources } from "./busy.ts";
 import type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
 import { endsRecurring, expectedRc, forgetOperation, recordPending, recordResult, withNotes } from "./history.ts";
 import { type ExitStatus, OCF_GENERIC_ERROR } from "./ocf.ts";
-import { probeAsStarted } from "./outdated.ts";
+import { monitorAsStarted } from "./outdated.ts";
 import { Requests } from "./requests.ts";
 import {
   ABORT_GRACE_MS,
@@ -43,6 +43,7 @@ export const MAX_QUEUED = 64;
 /** The oldest are dropped first. */
 export const MAX_UNACKNOWLEDGED_RESULTS = 8192;
 const MANY_BUSY = 8;
+const KEEPS_PARAMETERS = new Set(["promote", "demote", "notify", "stop", "migrate_to"]);
 
 export type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
 
@@ -230,7 +231,8 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
 
   #acceptRecurring(managed: ResourceState, operation: Operation, nowMs: number): void {
     this.#cancel(managed.id, operation.operationKey, nowMs);
-    const recurring: Recurring = { operation, dueMs: nowMs, last: undefined };
+    const asStarted = this.#asStarted(managed, operation);
+    const recurring: Recurring = { operation, asStarted, dueMs: nowMs, last: undefined };
     managed.recurring.set(operation.operationKey, recurring);
     this.#timetable.schedule(recurring, nowMs + operation.startDelayMs);
     const { observed } = managed;
@@ -244,6 +246,13 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     this.#timetable.recheck(managed, nowMs);
     recurring.last = { rc: observed.rc, status: "done", reason: "" };
     this.#report(managed, operation, recurring.last, nowMs, 0, 0);
+  }
+
+  #asStarted({ id, started }: ResourceState, monitor: Operation): Operation | undefined {
+    const { digest, operationParameters } = this.#config;
+    const differs = ({ parameters }: Operation): boolean => digest({ ...monitor, parameters }) !== digest(monitor);
+    const asStarted = started && differs(started) && monitorAsStarted(monitor, started, operationParameters?.(id));
+    return asStarted && differs(asStarted) ? asStarted : undefined;
   }
 
   /** Also applies to a monitor that is running now, or is not scheduled yet. */
@@ -335,7 +344,8 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       if (managed.running !== undefined || waits) return;
       const waiting = managed.queue.shift();
       if (waiting === undefined) return;
-      const run = new OperationRun(waiting.operation, managed.promoted, nowMs);
+      const asStarted = managed.recurring.get(waiting.operation.operationKey)?.asStarted;
+      const run = new OperationRun(waiting.operation, managed.promoted, nowMs, asStarted);
       managed.running = { run, waiting, callId: undefined, pauseUntilMs: undefined, held: undefined };
       managed.latest = waiting.operation;
       if (waiting.recurring) managed.recheckAtMs = undefined;
@@ -373,7 +383,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       const call = { id, device, verb: "check", timeoutMs: next.timeoutMs } as const;
       this.#effects.push({ type: "plugin-call", kind: "fence-device", call });
     } else {
-      const call = agentCall(id, operation, next.verb, next.timeoutMs);
+      const call = agentCall(id, running.run.asStarted ?? operation, next.verb, next.timeoutMs);
       this.#effects.push({ type: "plugin-call", kind: "resource-agent", call });
     }
   }
@@ -434,7 +444,9 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     const reported =
       outdated === undefined
         ? operation
-        : probeAsStarted(operation, outdated, this.#config.operationParameters?.(managed.id) ?? new Set());
+        : monitorAsStarted(operation, outdated, this.#config.operationParameters?.(managed.id));
+    if (!managed.active) managed.started = undefined;
+    else if (operation.intervalMs === 0 && !KEEPS_PARAMETERS.has(operation.action)) managed.started = reported;
     this.#report(managed, reported, exit, startedMs, nowMs - startedMs, startedMs - running.waiting.arrivedMs);
   }
 

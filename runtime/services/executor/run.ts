@@ -28,6 +28,7 @@ import {
   OCF_RUNNING_PROMOTED,
   stateAfter,
   verbOf,
+  withoutDegradation,
 } from "./ocf.ts";
 
 /** For an operation without a configured timeout. */
@@ -58,6 +59,8 @@ export class OperationRun {
   readonly startedMs: number;
   /** Set if a probe found the service running with an earlier configuration. */
   outdated: Outdated | undefined;
+  /** A monitor tries this first. If it finds nothing healthy, the service may have been restarted by hand with the configured parameters. */
+  asStarted: Operation | undefined;
   #deadlineMs: number;
   #calledMs = 0;
   #startupMs = 0;
@@ -77,8 +80,9 @@ export class OperationRun {
   #isUnanswered = false;
   #unansweredActs = 0;
 
-  constructor(operation: Operation, wasPromoted: boolean, nowMs: number) {
+  constructor(operation: Operation, wasPromoted: boolean, nowMs: number, asStarted?: Operation) {
     this.operation = operation;
+    this.asStarted = asStarted;
     this.#wasPromoted = wasPromoted;
     this.#native = isNative(operation.resource);
     this.startedMs = nowMs;
@@ -168,6 +172,11 @@ export class OperationRun {
   #afterAction(outcome: AgentOutcome, nowMs: number): Next {
     const { action } = this.operation;
     if (action === "notify") return { next: "end", exit: { rc: OCF_OK, status: "done", reason: "" } };
+    if (this.asStarted !== undefined && outcome.outcome !== "unknown" && outcome.outcome !== "timeout") {
+      this.asStarted = undefined;
+      const rc = withoutDegradation(exitStatusOf(outcome, this.#wasPromoted).rc);
+      if (rc !== OCF_OK && rc !== OCF_RUNNING_PROMOTED) return this.#act(nowMs);
+    }
     if (outcome.outdated !== undefined && action === "monitor" && this.operation.intervalMs === 0) {
       this.outdated = outcome.outdated;
       const { state } = outcome.outdated;
