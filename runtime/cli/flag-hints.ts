@@ -7,7 +7,8 @@ const ENDINGS: Readonly<Record<string, string>> = {
   force: "; --force applies the file all the same.",
   ignoreFailedReload: ", or restart with --ignore-failed-reload.",
   node: " with --node.",
-  stopFirst: ". With --no-wait it is deleted and runs on.",
+  stopFirst:
+    ". With --no-wait it is deleted at once, and stopped when neither its node nor the cluster is in maintenance.",
 };
 
 export function withFlagHint(error: unknown): unknown {

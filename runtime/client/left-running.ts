@@ -19,21 +19,25 @@ export interface LeftRunning {
 
 export function leftRunning(cib: Element): LeftRunning[] {
   const configuration = configurationAt(cib, momentAt(Date.now(), localZone));
-  return childrenNamed(childNamed(cib, "status"), "node_state").flatMap((state) => {
-    const { id = "", uname: node = id } = state.attributes;
-    const resources = [...new Set(unmanagedServices(cib, configuration, id).map(baseId))].sort();
-    return resources.length === 0 ? [] : [{ node, offline: isDown(state), resources }];
-  });
+  return servicesByNode(cib, (id) => unmanagedServices(cib, configuration, id));
 }
 
 /** The primitives that offline nodes have left running, whether or not they are managed again. */
 export function leftOffline(cib: Element): LeftRunning[] {
-  return childrenNamed(childNamed(cib, "status"), "node_state")
-    .filter(isDown)
-    .flatMap(({ attributes: { id = "", uname: node = id } }) => {
-      const resources = [...new Set(activeResources(cib, id).map(baseId))].sort();
-      return resources.length === 0 ? [] : [{ node, offline: true, resources }];
-    });
+  return activeServices(cib).filter(({ offline }) => offline);
+}
+
+/** The primitives that are active on each node, managed or not. */
+export function activeServices(cib: Element): LeftRunning[] {
+  return servicesByNode(cib, (id) => activeResources(cib, id));
+}
+
+function servicesByNode(cib: Element, servicesOn: (nodeId: string) => string[]): LeftRunning[] {
+  return childrenNamed(childNamed(cib, "status"), "node_state").flatMap((state) => {
+    const { id = "", uname: node = id } = state.attributes;
+    const resources = [...new Set(servicesOn(id).map(baseId))].sort();
+    return resources.length === 0 ? [] : [{ node, offline: isDown(state), resources }];
+  });
 }
 
 export function isLeftOn(left: readonly LeftRunning[], resource: string, node: string): boolean {

@@ -39,7 +39,7 @@ export interface ChangeSpec {
   readonly secrets?: readonly string[];
   /** Overrides the node's check of agents and parameters. */
   readonly force?: boolean | undefined;
-  /** Allows removing a resource that an offline node has left running. */
+  /** Overrides `checkRemovals`. */
   readonly forceRemoval?: boolean;
 }
 

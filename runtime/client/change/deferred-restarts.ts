@@ -93,7 +93,11 @@ function runsAsConfigured(cib: Element, primitive: string, moment: Moment): bool
     .every(isCurrent);
 }
 
-function definitionOf(cib: Element, primitive: string, moment: Moment): { agent: string; digest: string } | undefined {
+export function definitionOf(
+  cib: Element,
+  primitive: string,
+  moment: Moment,
+): { agent: string; digest: string } | undefined {
   const place = resourcePlaces(cib).get(primitive);
   if (place === undefined) return undefined;
   const configuration = configurationAt(cib, moment);

@@ -1,27 +1,64 @@
-// Refuses to remove a resource that an offline node has left running. Nothing can stop it there, so under a new id the service would run twice.
+// Refuses a change that takes a running service from its resource while the cluster cannot stop it: a rename, an unclone, or any removal on an offline node.
+// The service would run twice, or be stopped later although it is still configured.
 
-import type { Element } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { momentAt } from "../../model/cib/moment.ts";
+import { agentOf, baseId } from "../../model/cib/resources.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
+import { historiesOf } from "../../model/status/history.ts";
 import { refused } from "../../os/errors.ts";
-import { leftOffline, leftRunningText } from "../left-running.ts";
+import { localZone } from "../../os/time-zone.ts";
+import { activeServices, isLeftOn, type LeftRunning, leftRunning, leftRunningText } from "../left-running.ts";
+import { definitionOf, unmanagedIn } from "./deferred-restarts.ts";
+
+const RISK =
+  "The cluster stops a removed service or a surplus instance once its node is online and out of maintenance. A renamed or uncloned service may run twice until then, and is interrupted then.";
 
 /**
- * Returns the warning for a forced removal. `force` is undefined if the operation has no such option.
+ * Returns the warning for a removal that is harmless or forced. `force` is undefined if the operation has no such option.
  * @throws SystoleError `unmanaged`
  */
 export function checkRemovals(before: Element, after: Element, force: boolean | undefined): string[] {
-  const isRemoved = (id: string): boolean => resourcePlaces(before).has(id) && !resourcePlaces(after).has(id);
-  const removed = leftOffline(before)
-    .map((left) => ({ ...left, resources: left.resources.filter(isRemoved) }))
-    .filter(({ resources }) => resources.length > 0);
-  if (removed.length === 0) return [];
-  const services = leftRunningText(removed);
-  const risk = "A removed service is stopped only when its node returns, so a renamed one runs twice until then.";
-  if (force) return [`Still running: ${services}. ${risk}`];
-  const nodes = removed.map(({ node }) => node).join(" and ");
-  const remedy = `Start ${nodes} first${force === undefined ? "" : ", or apply the change with --force"}.`;
-  throw refused(
-    "unmanaged",
-    `Nothing was changed: this removes services that were left running: ${services}. ${risk} ${remedy}`,
-  );
+  const [old, next] = [resourcePlaces(before), resourcePlaces(after)];
+  if (old === next) return [];
+  const active = activeServices(before);
+  const held = [...active.filter(({ offline }) => offline), ...leftRunning(before), ...leftRunning(after)];
+  const heldWhere = (isMeant: (id: string, offline: boolean) => boolean): LeftRunning[] =>
+    active.flatMap(({ node, offline, resources: all }) => {
+      const resources = all.filter((id) => isMeant(id, offline) && isLeftOn(held, id, node));
+      return resources.length === 0 ? [] : [{ node, offline, resources }];
+    });
+  const renamed = heldWhere((id) => !next.has(id)).length === 0 ? new Set() : renamedIds(before, after);
+  const isRemoved = (id: string): boolean => old.has(id) && !next.has(id);
+  const isCloned = (places: typeof old, id: string) => places.get(id)?.parents.some(({ name }) => name !== "group");
+  const runsTwice = (id: string): boolean => active.filter(({ resources }) => resources.includes(id)).length > 1;
+  const isSurplus = (id: string) => isCloned(old, id) === true && isCloned(next, id) === false && runsTwice(id);
+  const dangerous = heldWhere((id, offline) => renamed.has(id) || isSurplus(id) || (offline && isRemoved(id)));
+  const [first] = dangerous;
+  if (force || first === undefined) {
+    const all = heldWhere((id) => renamed.has(id) || isSurplus(id) || isRemoved(id));
+    return all.length === 0 ? [] : [`Still running: ${leftRunningText(all)}. ${RISK}`];
+  }
+  const cause = unmanagedIn(before, (id) => first.resources.includes(id))[0];
+  const step = first.offline ? `Start ${first.node}` : (cause?.remedy ?? "Make the change without the maintenance");
+  const remedy = `${step} first${force === undefined ? "" : ", or apply the change with --force"}.`;
+  const what = `this removes, renames or unclones unmanaged services that still run: ${leftRunningText(dangerous)}`;
+  throw refused("unmanaged", `Nothing was changed: ${what}. ${RISK} ${remedy}`);
+}
+
+/** The orphans, of this change or an earlier one, that have the agent and parameters of a resource that it adds. */
+function renamedIds(before: Element, after: Element): Set<string> {
+  const moment = momentAt(Date.now(), localZone);
+  const [old, next] = [resourcePlaces(before), resourcePlaces(after)];
+  const keyOf = (cib: Element, id: string): string => {
+    const definition = definitionOf(cib, id, moment);
+    return `${definition?.agent} ${definition?.digest}`;
+  };
+  const added = new Set([...next.keys()].filter((id) => !old.has(id)).map((id) => keyOf(after, id)));
+  const histories = childrenNamed(childNamed(before, "status"), "node_state").flatMap(historiesOf);
+  const idOf = ({ attributes }: Element): string => baseId(attributes["id"] ?? "");
+  const isAdded = (config: Element): boolean =>
+    config.children.some(({ attributes }) => added.has(`${agentOf({ config })} ${attributes["op-digest"]}`)) ||
+    (old.has(idOf(config)) && added.has(keyOf(before, idOf(config))));
+  return new Set(histories.filter((history) => !next.has(idOf(history)) && isAdded(history)).map(idOf));
 }

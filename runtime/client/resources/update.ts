@@ -90,11 +90,14 @@ export function uncloneResource(session: Session, id: string): Change {
     },
     goal: () => ({ kind: "settled", otherwise: `"${id}" is still cloned, with clone-max=1.` }),
   });
-  return new Change(session, {
+  const unclone: Change = new Change(session, {
     edit: (cib) => uncloneEdits(cib, id),
     prepare: async (options) => {
+      // A change that is refused must stop nothing.
+      await unclone.draft();
       const { changed, settled } = await shrink.apply(options);
       if (changed) await settled(options);
     },
   });
+  return unclone;
 }

@@ -234,3 +234,72 @@ test("resource delete --force does not wait for the stop of a service that was l
   assert.equal(code, 0, err);
   assert.match(out, /Still running: c on n3/);
 });
+
+/** Applies the CIB with one replacement. */
+async function applyEdited(t: TestContext, node: FakeNode, from: string | RegExp, to: string, flags = "") {
+  const directory = mkdtempSync(join(tmpdir(), "systole-edited-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, "edited.xml");
+  writeFileSync(file, (await node.run("cib query")).out.replace(from, to));
+  return await node.run(`cib apply ${file} --yes${flags}`, { columns: 1000 });
+}
+
+for (const [command, remedy] of [
+  ["maintenance on --node n2", "maintenance off --node n2"],
+  ["maintenance on", "maintenance off"],
+  ["resource unmanage b", "resource manage b"],
+] as const) {
+  test(`after ${command}, a rename needs --force, and a replacement only warns`, async (t) => {
+    const node = await cluster(t);
+    await node.run(command);
+    const before = node.cib;
+    const rename = ['<primitive id="b"', '<primitive id="d"'] as const;
+    const { code, err } = await applyEdited(t, node, ...rename);
+    assert.equal(code, 1);
+    assert.ok(err.includes("b on n2") && err.includes(`"systole ${remedy}"`), err);
+    assert.equal(node.cib, before);
+    assert.match((await applyEdited(t, node, ...rename, " --force --plan")).out, /Still running: b on n2/);
+    const other = await applyEdited(t, node, /id="b"(.*)"dummy"/, 'id="d"$1"stateful"');
+    assert.equal(other.code, 0, other.err);
+    assert.match(other.out, /Still running: b on n2/);
+  });
+}
+
+test("a service that was deleted in maintenance, and still runs, cannot be added under another id", async (t) => {
+  const node = await cluster(t);
+  await node.run("maintenance on --node n2");
+  const deleted = await node.run("resource delete b --no-wait --yes");
+  assert.equal(deleted.code, 0, deleted.err);
+  const add = (id: string) => applyEdited(t, node, "</resources>", `<primitive id="${id}" ${AGENT}/></resources>`);
+  const { code, err } = await add("d");
+  assert.equal(code, 1);
+  assert.match(err, /b on n2.*maintenance off --node n2/);
+  assert.equal((await add("b")).code, 0);
+});
+
+test("resource delete does not promise that an unmanaged service survives --no-wait", async (t) => {
+  const node = await cluster(t);
+  await node.run("resource unmanage a");
+  assert.match((await node.run("resource delete a --yes", { columns: 1000 })).err, /--no-wait.* stopped/);
+  assert.match((await node.run("resource delete a --no-wait --plan")).out, /Stop +a /);
+});
+
+for (const command of [undefined, "maintenance on --node n2", "maintenance on"]) {
+  test(`after ${command ?? "stop --keep-services"}, unclone is refused unless one instance is left`, async (t) => {
+    const node = await cluster(t, command === undefined);
+    const id = command === undefined ? "c" : "b";
+    for (const step of [`resource clone ${id}`, ...(command === undefined ? [] : [command])]) {
+      const { code, err } = await node.run(`${step} --yes`);
+      assert.equal(code, 0, err);
+    }
+    assert.equal((await node.run(`resource unclone ${id} --plan`)).code, 0);
+    const edited = applyEdits(node.cib, [
+      { edit: "put", parent: [{ name: "status" }], element: parseXml(nodeState(1, ONLINE, id)) },
+    ]);
+    assert.ok(edited.ok);
+    node.cib = edited.cib;
+    node.beforeChange = () => assert.fail("no instance may be stopped");
+    const { code, out } = await node.run(`resource unclone ${id} --yes --json`);
+    assert.deepEqual([code, JSON.parse(out).error?.code], [1, "unmanaged"]);
+  });
+}
