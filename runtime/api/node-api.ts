@@ -177,7 +177,10 @@ async function findProblems(deps: NodeApiDeps, configuration: Element): Promise<
     throw new SystoleError("request-too-large", text);
   }
   await nextTurn();
-  return [...foreignManagerProblems(configuration), ...(await deps.plugins.check(configuration))];
+  return [
+    ...foreignManagerProblems(configuration),
+    ...(await deps.plugins.check(configuration, deps.config.transport.name)),
+  ];
 }
 
 function quorumProblems({ host, config }: NodeApiDeps): Problem[] {

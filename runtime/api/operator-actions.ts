@@ -1,6 +1,8 @@
 // Control API handlers that change the cluster. Each action is attributed to its caller and recorded as an event.
 
 import { recordedWho } from "../client/caller.ts";
+import { applyEdits } from "../kernel/cib/edits.ts";
+import { changesOnlyDrbdFences } from "../model/records/drbd-fences.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import type { ApiParams } from "../protocol/control/schema.ts";
 import type { ClusterEvent } from "../services/messages.ts";
@@ -11,11 +13,12 @@ import type { ApiHandlers } from "./server.ts";
 export function operatorHandlers(host: NodeHost, node: string, check: ChangeCheck, refuseWhenStopping: () => void) {
   return {
     "cib-change": async ({ change, force }, { user, isLegacy }) => {
-      refuseWhenStopping();
+      const admit = () => host.stopping && !isDrbdFencing(host, change) && refuseWhenStopping();
+      admit();
       const refusal = (force ?? isLegacy) ? undefined : await check.refusal(change);
       if (refusal !== undefined) return refusal;
       // The check may have taken seconds.
-      refuseWhenStopping();
+      admit();
       const who = recordedWho(change.who, user);
       const outcome = await host.change({ ...change, who });
       if (outcome.outcome === "done") host.emit(operatorEvent(`${who} has changed the configuration: ${change.why}`));
@@ -38,6 +41,12 @@ export function operatorHandlers(host: NodeHost, node: string, check: ChangeChec
       return { accepted: true };
     },
   } satisfies Partial<ApiHandlers>;
+}
+
+/** DRBD also calls its handlers while the node stops its resources. */
+function isDrbdFencing({ cib }: NodeHost, { edits }: ApiParams<"cib-change">["change"]): boolean {
+  const edited = applyEdits(cib, edits);
+  return edited.ok && changesOnlyDrbdFences(cib, edited.cib);
 }
 
 /** The event that records an operator's action. */

@@ -7,6 +7,7 @@ import { makePatchset } from "../kernel/cib/patchset.ts";
 import { versionOf, withVersion } from "../kernel/cib/version.ts";
 import type { LogEntry, LogSnapshot } from "../kernel/messages.ts";
 import { isSameList, type NodeList } from "./node-list.ts";
+import { keepDrbdFences } from "./records/drbd-fences.ts";
 import { ROSTER_PROPERTY, rosterOf } from "./records/roster.ts";
 import { isEmptyCluster, keepSafetyState, type SafetyRecord, safetyRecords } from "./records/safety-state.ts";
 
@@ -25,7 +26,7 @@ export function restoredSnapshot(
   // Among restored nodes, the one with the newest store must win: a fenced node does not know its own cut-off record.
   const { adoptedPrimary, promisedPrimary } = present.position;
   const ranked = { ...backup, position: { ...position, adoptedPrimary, promisedPrimary } };
-  return withChange(ranked, keepSafetyState(backup.cib, present.cib).cib);
+  return withChange(ranked, keepDrbdFences(keepSafetyState(backup.cib, present.cib).cib, present.cib).cib);
 }
 
 /** Keeps only the records that a new cluster may take from a backup, and an older store's restrictions on its nodes. */

@@ -16,6 +16,7 @@ const TOOLS: Readonly<Record<string, () => Promise<{ readonly tool: Tool }>>> = 
   crm_ticket: () => import("./programs/crm_ticket.ts"),
   crmadmin: () => import("./programs/crmadmin.ts"),
   iso8601: () => import("./programs/iso8601.ts"),
+  dlm_stonith: () => import("./programs/dlm_stonith.ts"),
   pacemakerd: () => import("./programs/pacemakerd.ts"),
   stonith_admin: () => import("./programs/stonith_admin.ts"),
 };

@@ -9,3 +9,4 @@ export { checkUse } from "./catalogue/use-check.ts";
 export { InstalledFenceAgents } from "./classes/installed-fence-agents.ts";
 export { OcfAgents } from "./classes/installed-ocf-agents.ts";
 export { SYSTEM_PATHS } from "./classes/system-services.ts";
+export { openCorosync } from "./corosync/client.ts";

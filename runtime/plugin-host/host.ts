@@ -297,7 +297,8 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     list: async () => (await plugins.all()).map(describePlugin),
     describe: (name) => describeNamed(name, plugins, installed, devices.agent),
     hintFor: (name) => hintFor(name, plugins),
-    check: (configuration) => checkUse(configuration, sources.lookup, sources.installed, devices.agent),
+    check: (configuration, transport) =>
+      checkUse(configuration, sources.lookup, sources.installed, devices.agent, transport),
     secretNames: (configuration) => secretNames(configuration, sources),
     shownArbiter: (setting) => redactArbiter(setting, sources),
     keepReady: (used) => plugins.keepReady([...used, ...named]),

@@ -167,8 +167,8 @@ export interface PluginHost {
   describe(name: string): Promise<readonly PluginDescription[]>;
   /** " Did you mean …?" for a name that `describe` does not know, or nothing. */
   hintFor(name: string): Promise<string>;
-  /** Finds what in a <configuration> cannot run on this node. */
-  check(configuration: Element): Promise<readonly Problem[]>;
+  /** Finds what in a <configuration> cannot run on this node. `transport` is the name of its backend. */
+  check(configuration: Element, transport?: string): Promise<readonly Problem[]>;
   /** Names of the secret parameters in a <configuration>. */
   secretNames(configuration: Element): Promise<ReadonlySet<string>>;
   /** The arbiter setting, redacted. */

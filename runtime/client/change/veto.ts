@@ -2,6 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { changesOnlyDrbdFences } from "../../model/records/drbd-fences.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { SystoleError } from "../../os/errors.ts";
@@ -29,7 +30,7 @@ export async function checkVetoes(
   options: VetoOptions,
   goal?: Goal,
 ): Promise<void> {
-  if (options.forceSwitchover) return;
+  if (options.forceSwitchover || changesOnlyDrbdFences(before, after)) return;
   const promoted = await promotedWithVeto(session, clusterStatus(before).resources);
   if (promoted.length === 0) return;
   // The scheduler is large.

@@ -9,6 +9,7 @@ import { type LostSecret, withoutSecrets } from "../../model/as-code/kept-secret
 import { fileText } from "../../model/as-code/text.ts";
 import { clusterProperties } from "../../model/edits/cluster.ts";
 import { plan } from "../../model/edits/plan.ts";
+import { keepDrbdFences } from "../../model/records/drbd-fences.ts";
 import { keepSafetyState } from "../../model/records/safety-state.ts";
 import { type Problem, problemText, validateCib } from "../../model/validate.ts";
 import { invalidData, type SystoleError } from "../../os/errors.ts";
@@ -88,11 +89,12 @@ function wantedOf(
 ): { readonly configuration: Element; readonly notes: readonly string[] } {
   try {
     const { configuration, lost, ignored } = configurationOf(document, cib, agents);
-    const guarded = keepSafetyState(withChildren(cib, [configuration]), cib).cib;
+    const { cib: guarded, kept } = keepDrbdFences(keepSafetyState(withChildren(cib, [configuration]), cib).cib, cib);
     const notes =
       ignored.length === 0
         ? []
         : [`Not applied, because agents maintain these values: ${ignored.join(", ")}. Remove them from ${file}.`];
+    if (kept.length > 0) notes.push(`Kept as they are, because DRBD maintains them: ${kept.join(", ")}.`);
     if (lost.length === 0) return { configuration: childNamed(guarded, "configuration") ?? configuration, notes };
     throw lostSecrets(lost, file);
   } catch (error) {

@@ -5,6 +5,7 @@ import { diffElements } from "../../kernel/cib/diff.ts";
 import { type Element, sameElement, sameElements, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { formatPath, stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { keepDrbdFences } from "../records/drbd-fences.ts";
 import {
   keepSafetyState,
   PLUGIN_LOCK,
@@ -50,7 +51,9 @@ export function undoEdits(number: number, { before, after, now }: UndoTrees): Ed
   if (conflicts.length > 0) return { refused: conflictText(number, conflicts), code: "overlap" };
   const edits: CibEdit[] = [];
   if (Object.keys(attributes).length > 0) edits.push({ edit: "set", path: [], attributes });
-  const { cib, kept } = keepSafetyState(withChildren(now, [merged]), now, isLock);
+  const safe = keepSafetyState(withChildren(now, [merged]), now, isLock);
+  const { cib, kept: fences } = keepDrbdFences(safe.cib, now);
+  const kept = [...safe.kept, ...fences];
   const [wanted = runs] = cib.children;
   if (diffElements(runs, wanted).length > 0)
     edits.push({ edit: "replace-configuration", element: wanted }, ...lockEdits(now, cib));

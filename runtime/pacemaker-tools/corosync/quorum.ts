@@ -1,8 +1,8 @@
 // Membership and votes in the forms of corosync-quorumtool. An arbiter appears as a quorum device with one vote.
 
+import { clockText } from "../../compat/status/results.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { ToolError } from "../exit-codes.ts";
-import { clockText } from "../fencing/events.ts";
 import { addressesOf } from "./links.ts";
 
 export interface QuorumFormat {

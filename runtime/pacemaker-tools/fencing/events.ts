@@ -1,5 +1,6 @@
 // The fence history in the forms of Pacemaker's tools.
 
+import { zonedText } from "../../compat/status/results.ts";
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { sameText } from "../../model/values/text.ts";
@@ -43,14 +44,6 @@ export function cleanupEdits(history: readonly FenceRecord[], cib: Element, node
   return [{ edit: "set", path: [{ name: "status" }], attributes: { [CLEARED]: keys.join(" ") } }];
 }
 
-/** "2026-11-23 08:05:00 +01:00", or with "Z". */
-export function formatEventTime(epochMs: number): string {
-  const offsetMinutes = -new Date(epochMs).getTimezoneOffset();
-  const local = new Date(epochMs + offsetMinutes * 60_000).toISOString().slice(0, 19).replace("T", " ");
-  const zone = new Date(Math.abs(offsetMinutes) * 60_000).toISOString().slice(11, 16);
-  return offsetMinutes === 0 ? `${local}Z` : `${local} ${offsetMinutes < 0 ? "-" : "+"}${zone}`;
-}
-
 /** A record does not name the requesting node, so the origin is the node that called the device. */
 function requesterOf({ cause, by }: FenceRecord): { readonly client: string; readonly origin: string } {
   const isManual = cause?.code === "operator" || cause?.code === "confirmed";
@@ -70,7 +63,7 @@ export function describeEvent(record: FenceRecord, all?: readonly FenceRecord[])
     ...(isFinished && by !== undefined ? [`delegate=${by}`] : []),
     `client=${client}`,
     `origin=${origin}`,
-    ...(isFinished ? [`${timeName}='${formatEventTime(completedEpochMs(record))}'`] : []),
+    ...(isFinished ? [`${timeName}='${zonedText(completedEpochMs(record) / 1000)}'`] : []),
   ];
   const reason = state === "failed" && text !== undefined ? ` (${text})` : "";
   const later = all?.slice(0, all.indexOf(record)).find((one) => supersedes(one, record));
@@ -92,12 +85,6 @@ export function eventElement(record: FenceRecord): Element {
     "exit-reason": state === "failed" ? text : undefined,
     "extended-status": state === "pending" ? EXECUTING : undefined,
     delegate: by,
-    completed: state === "pending" ? undefined : formatEventTime(completedEpochMs(record)),
+    completed: state === "pending" ? undefined : zonedText(completedEpochMs(record) / 1000),
   });
-}
-
-/** Local time in ctime format: "Mon Nov 23 08:05:00 2026". */
-export function clockText(epochSeconds: number): string {
-  const [day, month, date, year, time] = new Date(epochSeconds * 1000).toString().split(" ");
-  return `${day} ${month} ${date?.replace(/^0/, " ")} ${time} ${year}`;
 }

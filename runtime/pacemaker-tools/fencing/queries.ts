@@ -1,20 +1,13 @@
 // The commands of stonith_admin that read the fence history and the configured devices.
 
 import { fencingStatus } from "../../client/fencing.ts";
+import { clockText, zonedText } from "../../compat/status/results.ts";
 import { escapeXml, formatXml } from "../../compat/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { readDevices, serves } from "../../services/fencer/devices.ts";
 import type { ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
-import {
-  clockText,
-  completedEpochMs,
-  describeEvent,
-  eventElement,
-  fenceEvents,
-  formatEventTime,
-  hasTarget,
-} from "./events.ts";
+import { completedEpochMs, describeEvent, eventElement, fenceEvents, hasTarget } from "./events.ts";
 
 export interface Output extends ToolContext {
   readonly isXml: boolean;
@@ -63,7 +56,7 @@ export async function printLastFenced(output: Output, target: string, isId: bool
     return;
   }
   const epochMs = completedEpochMs(last);
-  if (output.isXml) printElement(output, element("last-fenced", { target, when: formatEventTime(epochMs) }));
+  if (output.isXml) printElement(output, element("last-fenced", { target, when: zonedText(epochMs / 1000) }));
   else output.print(`Node ${target} last fenced at: ${clockText(epochMs / 1000)}\n`);
 }
 

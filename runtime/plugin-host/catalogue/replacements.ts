@@ -22,8 +22,9 @@ const OWN_AGENTS = table({
 
 /** Agents that need Pacemaker itself. By type, because vendors ship them under several providers. */
 const NEED_PACEMAKER = table({
-  "controld dlm o2cb clvm clvmd cmirrord lvmlockd":
-    "it needs the daemons of Corosync and Pacemaker. Nothing replaces it, so GFS2, OCFS2 and shared volume groups are not available. Use a file system on one node at a time",
+  dlm: "its fence requests would not reach this cluster. Use ocf:pacemaker:controld, with Corosync as the backend",
+  o2cb: "it needs the daemons of Pacemaker. For a shared file system, use GFS2 and ocf:pacemaker:controld",
+  "clvm clvmd cmirrord": "LVM has dropped its daemon. For shared volume groups, use ocf:heartbeat:lvmlockd",
   ClusterMon: 'it follows the daemons of Pacemaker. Use an alert: "systole alert"',
   pingd: `it is a daemon of Pacemaker. Use ${referenceOf("resource-agent", "ping")}`,
   SystemHealth: "it needs daemons of Pacemaker. Use ocf:pacemaker:HealthSMART or another health agent",
@@ -31,6 +32,9 @@ const NEED_PACEMAKER = table({
   "azure-events azure-events-az":
     'it needs tools that only Pacemaker has. Before planned maintenance, run "systole standby"',
 });
+
+/** The agents of DLM, which takes its membership from Corosync. */
+const NEED_COROSYNC: ReadonlySet<string> = new Set(["controld", "lvmlockd"]);
 
 const device = (name: string): string => `Use the fence device ${name}: "systole fence-device create ID ${name}".`;
 const WITH_DISK =
@@ -55,18 +59,17 @@ const FENCE_DEVICES = table({
     "It cannot prove that a node is off. Use a device that switches power, or watchdog.",
 });
 
-/** A message if the agent cannot run even where it is installed. */
-export function needsPacemaker({
-  class: agentClass,
-  provider,
-  type = "",
-}: Readonly<Record<string, string | undefined>>): string | undefined {
-  const known = type.replace(/\.service$/, "");
-  // Unlike the OCF agent, the service lvmlockd also works with sanlock.
-  if (agentClass === "stonith" || provider === "systole" || (known === "lvmlockd" && agentClass !== "ocf"))
-    return undefined;
-  const why = NEED_PACEMAKER.get(known);
+/** A message if the agent cannot run even where it is installed. `transport` is the backend, if it is known. */
+export function needsPacemaker(
+  { class: agentClass, provider, type = "" }: Readonly<Record<string, string | undefined>>,
+  transport?: string,
+): string | undefined {
+  if (agentClass === "stonith" || provider === "systole") return undefined;
   const name = [agentClass, provider, type].filter((part) => part !== undefined).join(":");
+  // Unlike the OCF agent, the service lvmlockd also works with sanlock.
+  if (agentClass === "ocf" && NEED_COROSYNC.has(type) && transport !== "corosync")
+    return `The agent ${name} runs only with Corosync as the backend, because DLM needs it (docs/shared-storage.md).`;
+  const why = NEED_PACEMAKER.get(type.replace(/\.service$/, ""));
   return why === undefined ? undefined : `The agent ${name} cannot run here: ${why}.`;
 }
 

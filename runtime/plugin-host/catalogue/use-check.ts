@@ -54,6 +54,7 @@ export async function checkUse(
   lookup: Lookup,
   installed: AgentLookup = async () => "It is not known which agents are installed here.",
   fenceAgents: FenceAgentLookup = async () => "It is not known which fence agents are installed here.",
+  transport?: string,
 ): Promise<Problem[]> {
   const problems = new Problems();
   const above = { parent: undefined, name: "cib", id: undefined };
@@ -68,7 +69,7 @@ export async function checkUse(
   }
   for (const found of foundNamed(survey, "primitive")) {
     await pace();
-    await checkPrimitive(found, cib, { lookup, installed }, checking);
+    await checkPrimitive(found, cib, { lookup, installed, transport }, checking);
   }
   await checkFenceAgents(cib, fenceAgents, checking);
   for (const { element, place } of foundNamed(survey, "alert")) {
@@ -83,7 +84,11 @@ export async function checkUse(
 async function checkPrimitive(
   found: Found,
   cib: Element,
-  { lookup, installed }: { readonly lookup: Lookup; readonly installed: AgentLookup },
+  {
+    lookup,
+    installed,
+    transport,
+  }: { readonly lookup: Lookup; readonly installed: AgentLookup; readonly transport: string | undefined },
   checking: CheckState,
 ): Promise<void> {
   const { survey, problems } = checking;
@@ -98,7 +103,7 @@ async function checkPrimitive(
     return;
   }
   if (resource.meta.has("remote-node")) problems.add("error", "not-done", found.place, GUEST_TEXT);
-  const obstacle = needsPacemaker(whole.attributes);
+  const obstacle = needsPacemaker(whole.attributes, transport);
   if (obstacle !== undefined) {
     problems.add("warning", "agent-unsupported", place, obstacle);
     return;

@@ -1,0 +1,76 @@
+// Answers a fence request of dlm_controld. DLM releases the locks of the failed node when this returns, so it returns only for an observed fence.
+//
+// The cluster loses a node at the same moment as DLM, and fences it by itself, with the delays that decide a fence race. So this waits, and requests a
+// fence only if the cluster sees no need for one. It never gives up: after a failure, DLM would block its file systems until "dlm_tool fence_ack".
+
+import type { CorosyncNode } from "../../../sdk/corosync.ts";
+import { sameText } from "../../model/values/text.ts";
+import type { StatusReport } from "../../protocol/control/schema.ts";
+import { nodeState } from "../../services/attributes/edits.ts";
+import { isDown } from "../../services/controller/status/node-states.ts";
+import type { FenceRecord } from "../../services/fencer/types.ts";
+import { addressesOf } from "../corosync/links.ts";
+import { completedEpochMs } from "./events.ts";
+import { fulfils } from "./request.ts";
+
+/** Time for the cluster to notice the loss that Corosync has reported to both. Also the pause between two requests. */
+const NOTICE_MS = 15_000;
+/** Time for the cluster to start DLM on a machine that has rebooted by itself. dlm_controld then ends its request. */
+const REJOIN_MS = 120_000;
+/** Records have the coordinator's time. One that appears during the wait is allowed this much; an older one is history that this node has only now learned. */
+const MAX_CLOCK_SKEW_MS = 60_000;
+
+/** Corosync's ids need not be the cluster's. Like the backend, this matches by name, or else by address. */
+export function nodeOfCorosyncId(
+  report: StatusReport,
+  listed: readonly CorosyncNode[],
+  id: number,
+): string | undefined {
+  const { name, addresses = [] } = listed.find((node) => node.id === id) ?? {};
+  const isNamed = (node: string) => listed.some((one) => sameText(one.name, node));
+  const byName = report.nodes.filter((node) => sameText(name, node.name));
+  const byAddress = report.nodes.filter(
+    (node) =>
+      !isNamed(node.name) && [node.name, ...addressesOf(report, node.id)].some((one) => addresses.includes(one)),
+  );
+  const [found, other] = byName.length > 0 ? byName : byAddress;
+  return other === undefined ? found?.name : undefined;
+}
+
+/** Decides the next step from successive reports. */
+export class DlmFence {
+  readonly #node: string;
+  readonly #failedEpochMs: number;
+  /** The start times of the fences in the first report. */
+  #earlier: ReadonlySet<number> | undefined;
+  #requestAtMs: number;
+
+  constructor(node: string, failedEpochMs: number, nowMs: number) {
+    this.#node = node;
+    this.#failedEpochMs = failedEpochMs;
+    this.#requestAtMs = nowMs + NOTICE_MS;
+  }
+
+  next(report: StatusReport, nowMs: number): "fenced" | "wait" | "request" {
+    const fences = report.fencingHistory.filter((record) => fulfils(record, { node: this.#node, action: "reboot" }));
+    this.#earlier ??= new Set(fences.map(({ epochMs }) => epochMs));
+    const earlier = this.#earlier;
+    const isLater = (record: FenceRecord) =>
+      completedEpochMs(record) + (earlier.has(record.epochMs) ? 0 : MAX_CLOCK_SKEW_MS) >= this.#failedEpochMs;
+    // An earlier fence says nothing about a node that is unaccounted for, whatever the clocks say.
+    const isLost = this.#isLost(report);
+    if (!isLost && fences.some(isLater)) return "fenced";
+    if (isLost) this.#requestAtMs = nowMs + REJOIN_MS;
+    if (report.standing?.primary !== true || nowMs < this.#requestAtMs) return "wait";
+    this.#requestAtMs = nowMs + NOTICE_MS;
+    return "request";
+  }
+
+  /** The cluster is going to fence the node. */
+  #isLost({ nodes, standing, cib }: StatusReport): boolean {
+    const id = nodes.find(({ name }) => name === this.#node)?.id;
+    const state = nodeState(cib, `${id}`);
+    if (state === undefined || isDown(state)) return false;
+    return state.attributes["in_ccm"] === "false" || !standing?.view.members.some((member) => member.id === id);
+  }
+}
