@@ -15,8 +15,8 @@ const TOOLS: Readonly<Record<string, () => Promise<{ readonly tool: Tool }>>> = 
   crm_standby: () => import("./programs/crm_standby.ts"),
   crm_ticket: () => import("./programs/crm_ticket.ts"),
   crmadmin: () => import("./programs/crmadmin.ts"),
-  iso8601: () => import("./programs/iso8601.ts"),
   dlm_stonith: () => import("./programs/dlm_stonith.ts"),
+  iso8601: () => import("./programs/iso8601.ts"),
   pacemakerd: () => import("./programs/pacemakerd.ts"),
   stonith_admin: () => import("./programs/stonith_admin.ts"),
 };

@@ -55,7 +55,7 @@ const STATES = { done: "successful", failed: "failed", pending: "pending" } as c
 
 /** The detailed form. `all` is the result of `fenceEvents` if the whole history is shown; without it the record is the last of its kind. */
 export function describeEvent(record: FenceRecord, all?: readonly FenceRecord[]): string {
-  const { action, target, state, by, text } = record;
+  const { action, target, state, by } = record;
   const { client, origin } = requesterOf(record);
   const isFinished = state !== "pending";
   const timeName = all === undefined ? `last-${STATES[state]}` : "completed";
@@ -65,10 +65,26 @@ export function describeEvent(record: FenceRecord, all?: readonly FenceRecord[])
     `origin=${origin}`,
     ...(isFinished ? [`${timeName}='${zonedText(completedEpochMs(record) / 1000)}'`] : []),
   ];
-  const reason = state === "failed" && text !== undefined ? ` (${text})` : "";
+  return `${ACTIONS[action]} of ${target} ${outcomeText(record)}: ${details.join(", ")}${retryText(record, all)}`;
+}
+
+/** The short form, which crm_mon shows without --show-detail. */
+export function summarizeEvent(record: FenceRecord, all?: readonly FenceRecord[]): string {
+  const { action, target, state, by } = record;
+  const { client, origin } = requesterOf(record);
+  const delegate = state === "pending" || by === undefined ? "" : ` by ${by}`;
+  const time = state === "pending" ? "" : ` at ${zonedText(completedEpochMs(record) / 1000)}`;
+  const outcome = `${all === undefined ? "last " : ""}${outcomeText(record)}${time}${retryText(record, all)}`;
+  return `${ACTIONS[action]} of ${target}${delegate} for ${client}@${origin} ${outcome}`;
+}
+
+function outcomeText({ state, text }: FenceRecord): string {
+  return `${STATES[state]}${state === "failed" && text !== undefined ? ` (${text})` : ""}`;
+}
+
+function retryText(record: FenceRecord, all: readonly FenceRecord[] | undefined): string {
   const later = all?.slice(0, all.indexOf(record)).find((one) => supersedes(one, record));
-  const retry = later === undefined ? "" : ` (a later attempt from ${later.by ?? "some node"} succeeded)`;
-  return `${ACTIONS[action]} of ${target} ${STATES[state]}${reason}: ${details.join(", ")}${retry}`;
+  return later === undefined ? "" : ` (a later attempt from ${later.by ?? "some node"} succeeded)`;
 }
 
 function supersedes(later: FenceRecord, { state, target, action }: FenceRecord): boolean {
