@@ -8,6 +8,7 @@ import type { NodeConfig } from "../node/config/config.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { orThrow, refused, SystoleError } from "../os/errors.ts";
 import { environmentFor } from "../os/programs/environment.ts";
+import { withClusterProperties } from "../pacemaker-tools/cib/presentation.ts";
 import type { CibStore, LocalNode, ToolContext } from "../pacemaker-tools/context.ts";
 import type { Placement } from "../pacemaker-tools/tool.ts";
 import { loadTool } from "../pacemaker-tools/tools.ts";
@@ -59,7 +60,7 @@ export async function runClusterTool(
   let [out, err] = ["", ""];
   const context: ToolContext = {
     resource,
-    cib: nodeStore(deps.host, agent),
+    cib: nodeStore(deps, agent),
     print: (text) => (out += text),
     printError: (text) => (err += text),
     localNode: async () => localNode(deps, { caller, agent }),
@@ -86,10 +87,10 @@ function hasAtMost(root: Element, limit: number): boolean {
 }
 
 /** An agent's change skips the vetoes, which would wait for that agent, and is accepted while the node stops. */
-function nodeStore(host: NodeHost, agent: string | undefined): CibStore {
+function nodeStore({ host, config }: ToolDeps, agent: string | undefined): CibStore {
   return {
     isLive: true,
-    read: async () => host.cib,
+    read: async () => withClusterProperties(host.cib, config.cluster),
     change: async (edit) => {
       if (agent === undefined) throw new BugError("An operator's change must be placed in a process");
       const { edits, summary } = orThrow(edit(host.cib));

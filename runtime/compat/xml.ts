@@ -52,7 +52,15 @@ const TOO_LARGE_REMEDY = "If the file is really a CIB, split it or raise the lim
 
 /** @throws XmlError if the text is not well-formed, has a document type declaration, or exceeds a limit */
 export function parseXml(text: string, limits: Partial<XmlLimits> = {}): Element {
-  const bounds = { ...DEFAULT_XML_LIMITS, ...limits };
+  return parse(text, { ...DEFAULT_XML_LIMITS, ...limits }, false);
+}
+
+/** For what may be a part of a configuration, or a patch set: unless it is a whole <cib>, all its comments are kept. @throws XmlError */
+export function parseXmlFragment(text: string): Element {
+  return parse(text, DEFAULT_XML_LIMITS, true);
+}
+
+function parse(text: string, bounds: XmlLimits, isFragment: boolean): Element {
   const parser = new SaxesParser();
   const fail = (code: XmlErrorCode, sentence: string): never => {
     throw new XmlError(code, `line ${parser.line}, column ${parser.column}: ${sentence}`, parser.line, parser.column);
@@ -75,7 +83,8 @@ export function parseXml(text: string, limits: Partial<XmlLimits> = {}): Element
   );
   parser.on("comment", (comment) => {
     const parent = open[open.length - 1];
-    if (parent === undefined || !open.some(({ name }) => name === "configuration")) return;
+    const isKept = (isFragment && open[0]?.name !== "cib") || open.some(({ name }) => name === "configuration");
+    if (parent === undefined || !isKept) return;
     parent.children ??= [];
     parent.children.push(commentElement(comment, parent.children));
   });

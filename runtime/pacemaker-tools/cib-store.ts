@@ -1,12 +1,14 @@
 // The CIB stores of a tool that runs in a process: the running cluster, and a file.
 
+import { existsSync, statSync } from "node:fs";
 import { Change } from "../client/change/change.ts";
 import { queryCib, type Session } from "../client/session.ts";
 import { formatXml, parseXml, XmlError } from "../compat/xml.ts";
-import { applyEdits, isStatusEdit } from "../kernel/cib/edits.ts";
-import type { Element } from "../kernel/cib/element.ts";
-import { versionOf, withVersion } from "../kernel/cib/version.ts";
+import { applyEdits } from "../kernel/cib/edits.ts";
+import { childNamed, type Element, sameElement, withAttributes } from "../kernel/cib/element.ts";
+import { versionOf } from "../kernel/cib/version.ts";
 import { orThrow, refused } from "../os/errors.ts";
+import { withClusterProperties } from "./cib/presentation.ts";
 import type { CibStore, ProcessContext } from "./context.ts";
 import { ToolError } from "./exit-codes.ts";
 
@@ -14,28 +16,51 @@ import { ToolError } from "./exit-codes.ts";
 export function liveStore(session: () => Promise<Session>, tool: string): CibStore {
   return {
     isLive: true,
-    read: async () => (await queryCib(await session())).cib,
-    change: async (edit) => (await new Change(await session(), { edit }).apply({ reason: tool })).after,
+    read: async () => {
+      const opened = await session();
+      return withClusterProperties((await queryCib(opened)).cib, opened.hello.cluster);
+    },
+    change: async (edit, { force = false, forceSwitchover = false } = {}) =>
+      (await new Change(await session(), { edit, force }).apply({ reason: tool, forceSwitchover })).after,
   };
 }
 
 export function fileStore(path: string, files: ProcessContext): CibStore {
-  const read = async (): Promise<Element> => parseDocument(await files.readFile(path), path);
+  let piped: Element | undefined;
+  const read = async (): Promise<Element> => {
+    if (!existsSync(path))
+      throw new ToolError("noSuchObject", `Could not connect to the CIB: No such device or address (${path})`);
+    const cib = piped ?? parseDocument(await files.readFile(path), path);
+    if (cib.name !== "cib") throw new ToolError("invalidConfiguration", `${path} is a <${cib.name}> and no CIB.`);
+    // A pipe can be read only once.
+    if (!statSync(path).isFile()) piped = cib;
+    return cib;
+  };
   const change: CibStore["change"] = async (edit) => {
     const before = await read();
-    const { edits } = orThrow(edit(before));
-    if (edits.length === 0) return before;
-    const edited = applyEdits(before, edits);
+    const edited = applyEdits(before, orThrow(edit(before)).edits);
     if (!edited.ok) throw refused({ relayed: edited.code }, edited.reason);
-    const version = versionOf(before);
-    const next = edits.every(isStatusEdit)
-      ? { numUpdates: version.numUpdates + 1 }
-      : { epoch: version.epoch + 1, numUpdates: 0 };
-    const after = withVersion(edited.cib, { ...version, ...next });
-    files.writeFile(path, formatXml(after, { indent: "  " }));
-    return after;
+    if (sameElement(before, edited.cib)) return before;
+    // Queries do not need the validator.
+    (await import("./cib/request.ts")).requireNoNewErrors(before, edited.cib);
+    return writeCibFile(files, path, before, edited.cib);
   };
   return { isLive: false, read, change };
+}
+
+/** Raises the version as the cluster would, unless the change itself does. Returns what was written. @throws ToolError */
+export function writeCibFile(files: ProcessContext, path: string, before: Element, after: Element): Element {
+  if (path.endsWith(".bz2"))
+    throw new ToolError("cannotCreate", `${path} is compressed. Unpack it before you change it.`);
+  const [old, next] = [versionOf(before), versionOf(after)];
+  const [was = before, is = after] = [before, after].map((cib) => childNamed(cib, "configuration"));
+  const isSame = sameElement(was, is) && before.attributes["validate-with"] === after.attributes["validate-with"];
+  const raised = isSame
+    ? { num_updates: `${Math.max(next.numUpdates, old.numUpdates + 1)}` }
+    : { epoch: `${Math.max(next.epoch, old.epoch + 1)}`, num_updates: "0" };
+  const written = withAttributes(after, raised);
+  files.writeFile(path, formatXml(written, { indent: "  " }));
+  return written;
 }
 
 /** @throws ToolError if the text is not XML */

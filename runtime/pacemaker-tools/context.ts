@@ -5,15 +5,24 @@ import type { Element } from "../kernel/cib/element.ts";
 import type { EditResult } from "../model/edits/plan.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
 
-/** The running cluster's CIB, or the file that `CIB_file` names. */
+/** The running cluster's CIB, or the file that `CIB_file` or `CIB_shadow` names. */
 export interface CibStore {
   readonly isLive: boolean;
+  /** A live CIB also has the properties that Pacemaker writes itself (cib/presentation.ts). `edit` gets the stored one. */
   read(): Promise<Element>;
   /**
    * Applies the edits and returns the CIB with them. `edit` is called again if the configuration changes meanwhile.
    * @throws SystoleError if `edit` or the cluster refuses
    */
-  change(edit: (cib: Element) => EditResult): Promise<Element>;
+  change(edit: (cib: Element) => EditResult, overrides?: Overrides): Promise<Element>;
+}
+
+/** The checks of the client library that a change skips. */
+export interface Overrides {
+  /** The node's check of agents and parameters. */
+  readonly force?: boolean;
+  /** The veto of promoted instances. */
+  readonly forceSwitchover?: boolean;
 }
 
 /** The node on which the tool is called. */

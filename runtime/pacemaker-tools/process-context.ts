@@ -1,6 +1,6 @@
 // The context of a tool that runs in a process of its own.
 
-import { existsSync } from "node:fs";
+import { closeSync, ftruncateSync, openSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { hostname } from "node:os";
 import { thisUser } from "../client/caller.ts";
 import { createSession, queryReport, type Session, sendRequest } from "../client/session.ts";
@@ -9,6 +9,7 @@ import { writeFileAtomic } from "../os/atomic-file.ts";
 import { readFileBounded } from "../os/bounded-read.ts";
 import { errorText } from "../os/errors.ts";
 import { DEFAULT_SOCKET } from "../os/paths.ts";
+import { cibFileOf, requireLocalAccess } from "./cib/environment.ts";
 import { fileStore, liveStore } from "./cib-store.ts";
 import type { LocalNode, ProcessContext, ToolContext } from "./context.ts";
 import { ToolError } from "./exit-codes.ts";
@@ -31,7 +32,7 @@ export function processContext(tool: string, io: ToolIo): ToolContext & { close(
     opened ??= openSession(env);
     return opened;
   };
-  const cibFile = env["CIB_file"] || undefined;
+  const cibFile = cibFileOf(env);
   const files: ProcessContext = { env, cibFile, session, readFile: (path) => readFile(path, io), writeFile };
   return {
     resource: env["OCF_RESOURCE_INSTANCE"] || undefined,
@@ -45,6 +46,7 @@ export function processContext(tool: string, io: ToolIo): ToolContext & { close(
 }
 
 async function openSession(env: ToolIo["env"]): Promise<Session> {
+  requireLocalAccess(env);
   // Loaded on demand: work on files does not need the schemas of the control API.
   const { connectApi } = await import("../client/connection.ts");
   const who = env["SUDO_USER"] ? `${env["SUDO_USER"]}@${hostname()}` : thisUser();
@@ -91,8 +93,28 @@ async function readAll(stream: ToolIo["stdin"]): Promise<Uint8Array> {
 /** A CIB holds passwords, so a new file is private. */
 function writeFile(path: string, text: string): void {
   try {
-    writeFileAtomic(path, text, { mode: 0o600, concurrent: true, preserve: existsSync(path) });
+    const existing = statSync(path, { throwIfNoEntry: false });
+    if (existing === undefined) writeFileAtomic(path, text, { mode: 0o600, concurrent: true });
+    else if (existing.isFile()) overwrite(path, Buffer.from(text), existing.size);
+    else writeFileSync(path, text);
   } catch (error) {
     throw new ToolError("cannotCreate", `${path} cannot be written: ${errorText(error)}`);
+  }
+}
+
+/** In place, because pcs reads its temporary files through a descriptor that it keeps open. The file grows first, so a full disk leaves it as it was. */
+function overwrite(path: string, bytes: Buffer, oldSize: number): void {
+  const file = openSync(path, "r+");
+  const write = (from: number, to: number): void => {
+    for (let at = from; at < to; ) at += writeSync(file, bytes, at, to - at, at);
+  };
+  let size = oldSize;
+  try {
+    write(oldSize, bytes.length);
+    size = bytes.length;
+    write(0, Math.min(oldSize, size));
+  } finally {
+    ftruncateSync(file, size);
+    closeSync(file);
   }
 }

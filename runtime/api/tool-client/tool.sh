@@ -5,6 +5,6 @@ directory=${0%/*}
 program=$directory/../pacemaker-tools.mjs
 javascript=$directory/../../bin/node
 [ -x "$javascript" ] || javascript=${SYSTOLE_JAVASCRIPT:-node}
-if [ -n "$CIB_file$CIB_shadow$CIB_port" ]; then exec "$javascript" "$program" "${0##*/}" "$@"; fi
+if [ -n "$CIB_file$CIB_shadow$CIB_port$CIB_user" ]; then exec "$javascript" "$program" "${0##*/}" "$@"; fi
 if [ -x /usr/bin/perl ]; then exec /usr/bin/perl "$directory/ask.pl" "$javascript" "$program" "${0##*/}" "$@"; fi
 exec "$javascript" "$directory/ask.cjs" "$program" "${0##*/}" "$@"

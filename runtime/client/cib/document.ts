@@ -2,7 +2,7 @@
 
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
-import { formatVersion, versionOf, withVersion } from "../../kernel/cib/version.ts";
+import { formatVersion, versionOf, withToolFeatureSet, withVersion } from "../../kernel/cib/version.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { didYouMean } from "../../model/nearest.ts";
@@ -23,7 +23,7 @@ const RECOVERY_TIMEOUT_MS = 2_000;
 /** The running CIB, or one section of it. */
 export async function querySection(connection: Connection, section?: string) {
   const { version, cib } = await queryCib(connection);
-  return { version, element: section === undefined ? cib : sectionOf(cib, section) };
+  return { version, element: section === undefined ? withToolFeatureSet(cib) : sectionOf(cib, section) };
 }
 
 function sectionOf(cib: Element, name: string): Element {

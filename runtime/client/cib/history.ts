@@ -25,19 +25,23 @@ export async function readDocument(connection: Connection, number: number): Prom
   return (await connection.call("cib-document", { number }, { timeoutMs: QUERY_TIMEOUT_MS })).element;
 }
 
+/** The CIB as it was at an earlier version; undefined where the history does not reach back to it. */
+export async function readDocumentOfVersion(connection: Connection, base: CibVersion): Promise<Element | undefined> {
+  const changes = await readHistory(connection);
+  const next = changes.find(
+    ({ version }) => version.adminEpoch === base.adminEpoch && version.epoch === base.epoch + 1,
+  );
+  // A change that was too large for the history hides the versions before it.
+  return next && (await readDocument(connection, next.number - 1).catch(() => undefined));
+}
+
 /** Whether nothing but the cluster's own records has changed since that version. False where the history does not reach back to it. */
 export async function onlyRecordsChangedSince(
   connection: Connection,
   base: CibVersion,
   now: Element,
 ): Promise<boolean> {
-  const changes = await readHistory(connection);
-  const next = changes.find(
-    ({ version }) => version.adminEpoch === base.adminEpoch && version.epoch === base.epoch + 1,
-  );
-  if (next === undefined) return false;
-  // A change that was too large for the history hides the versions before it.
-  const then = await readDocument(connection, next.number - 1).catch(() => undefined);
+  const then = await readDocumentOfVersion(connection, base);
   return then !== undefined && differsOnlyInRecords(then, now);
 }
 

@@ -13,6 +13,8 @@ import { childNamed, childWith, type Element, element, withAttributes } from "./
 export const SCHEMA = "pacemaker-3.9";
 /** The matching feature set (Pacemaker 2.1.5). */
 export const FEATURE_SET = "3.16.2";
+/** That of Debian 12's Pacemaker 2.1.5, whose tools refuse to change a CIB with a higher one. */
+const TOOL_FEATURE_SET = "3.16.1";
 
 const NO_STATUS = element("status");
 
@@ -58,6 +60,11 @@ export function emptyCib(): Element {
   };
   const sections = ["crm_config", "nodes", "resources", "constraints"].map((name) => element(name));
   return element("cib", attributes, [element("configuration", {}, sections), NO_STATUS]);
+}
+
+/** For a CIB that is printed. The stored value stays: new nodes of all releases must begin with the same document. */
+export function withToolFeatureSet(cib: Element): Element {
+  return withAttributes(cib, { crm_feature_set: TOOL_FEATURE_SET });
 }
 
 /** Extracts the durable document in constant time. */

@@ -1,0 +1,85 @@
+// Keeps the values that agents have written (model/records/agent-written.ts) when a section is replaced. They describe the present state of a service,
+// such as "this replica is current", and an older one could get the wrong replica promoted.
+
+import { applyEdits } from "../../kernel/cib/edits.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { elementAt, stepOf } from "../../kernel/cib/version.ts";
+import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { isWritable, OPTION_SETS } from "../../model/as-code/state.ts";
+import { isAgentName, isAgentWritten } from "../../model/records/agent-written.ts";
+
+interface Value {
+  readonly pair: Element;
+  /** Of its set. */
+  readonly path: CibPath;
+  readonly ownerKey: string;
+}
+
+interface Values {
+  /** By owner, kind of set and name: an agent's first write changes the id. */
+  readonly pairs: ReadonlyMap<string, Value>;
+  /** A resource may have moved into a group. */
+  readonly owners: ReadonlyMap<string, CibPath>;
+}
+
+function valuesOf(cib: Element): Values {
+  const [pairs, owners] = [new Map<string, Value>(), new Map<string, CibPath>()];
+  const visit = (owner: Element, path: CibPath): void => {
+    const ownerKey = `${owner.name} ${owner.attributes["id"] ?? ""}`;
+    owners.set(ownerKey, path);
+    for (const child of owner.children) {
+      const below = [...path, stepOf(child)];
+      if (!OPTION_SETS.has(child.name)) visit(child, below);
+      else if (isWritable(child)) {
+        for (const pair of child.children.filter(({ name }) => name === "nvpair")) {
+          const key = `${ownerKey} ${child.name} ${pair.attributes["name"]}`;
+          if (!pairs.has(key)) pairs.set(key, { pair, path: below, ownerKey });
+        }
+      }
+    }
+  };
+  const configuration = childNamed(cib, "configuration");
+  if (configuration !== undefined) visit(configuration, [stepOf(configuration)]);
+  return { pairs, owners };
+}
+
+const textOf = (value: Value | undefined): string | undefined => value?.pair.attributes["value"];
+const pathOf = ({ path, pair }: Value): CibPath => [...path, stepOf(pair)];
+
+function isOfAgent(value: Value | undefined): boolean {
+  return value !== undefined && (isAgentWritten(value.pair) || isAgentName(value.pair.attributes["name"] ?? ""));
+}
+
+export interface KeptValues {
+  readonly cib: Element;
+  /** The names of the values that `wanted` would have changed. */
+  readonly kept: readonly string[];
+}
+
+/** `wanted` with the agents' values of `running`. If the CIB is known from which `wanted` was made, what the operator changed since counts. */
+export function keepAgentValues(wanted: Element, running: Element, base: Element | undefined): KeptValues {
+  const [ours, theirs, original] = [valuesOf(running), valuesOf(wanted), base && valuesOf(base)];
+  const kept: string[] = [];
+  let cib = wanted;
+  for (const key of new Set([...ours.pairs.keys(), ...(original?.pairs.keys() ?? [])])) {
+    const [present, given] = [ours.pairs.get(key), theirs.pairs.get(key)];
+    const known = present ?? given;
+    if (known === undefined || !isOfAgent(known)) continue;
+    if (original !== undefined && textOf(original.pairs.get(key)) !== textOf(given)) continue;
+    const owner = theirs.owners.get(known.ownerKey);
+    if (owner === undefined || (present && given && textOf(present) === textOf(given) && isOfAgent(given))) continue;
+    const set = given?.path ?? [...owner, ...known.path.slice(-1)];
+    const edited = applyEdits(cib, restoringEdits(cib, set, present, given));
+    if (edited.ok) cib = edited.cib;
+    if (textOf(present) !== textOf(given)) kept.push(known.pair.attributes["name"] ?? "");
+  }
+  return { cib, kept };
+}
+
+function restoringEdits(cib: Element, set: CibPath, present: Value | undefined, given: Value | undefined): CibEdit[] {
+  const isRenamed = given?.pair.attributes["id"] !== present?.pair.attributes["id"];
+  const removal: CibEdit[] = given !== undefined && isRenamed ? [{ edit: "delete", path: pathOf(given) }] : [];
+  if (present === undefined) return removal;
+  const creation: CibEdit[] = elementAt(cib, set) === undefined ? [{ edit: "set", path: set, attributes: {} }] : [];
+  return [...removal, ...creation, { edit: "put", parent: set, element: present.pair }];
+}

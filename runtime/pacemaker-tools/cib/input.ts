@@ -1,0 +1,42 @@
+// Reads the XML that a tool is given as text, as a file or on the standard input.
+
+import { parseXmlFragment, XmlError } from "../../compat/xml.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import type { ProcessContext } from "../context.ts";
+import { type Exit, ToolError } from "../exit-codes.ts";
+import type { Options } from "../options.ts";
+
+export const INPUT_OPTIONS = {
+  "xml-text": { aliases: "X", value: "XML", help: "Take the XML from this text" },
+  "xml-file": { aliases: "x", value: "FILE", help: "Take the XML from this file" },
+  "xml-pipe": { aliases: "p", help: "Take the XML from the standard input" },
+} as const;
+
+/** A file of "-" is the standard input. */
+export type XmlSource = { readonly file: string } | { readonly text: string };
+
+export function inputSource<Name extends string>(
+  options: Options<Name | keyof typeof INPUT_OPTIONS>,
+): XmlSource | undefined {
+  const [file, text] = [options.get("xml-file"), options.get("xml-text")];
+  if (file !== undefined) return { file };
+  if (text !== undefined) return { text };
+  return options.has("xml-pipe") ? { file: "-" } : undefined;
+}
+
+/** Each tool has exit codes of its own for input that cannot be read or parsed. */
+export async function readXml(
+  files: ProcessContext,
+  source: XmlSource,
+  unreadable: Exit,
+  malformed = unreadable,
+): Promise<Element> {
+  try {
+    return parseXmlFragment("text" in source ? source.text : await files.readFile(source.file));
+  } catch (error) {
+    if (error instanceof ToolError) throw new ToolError(unreadable, error.message);
+    if (!(error instanceof XmlError)) throw error;
+    const name = "text" in source || source.file === "-" ? "the input" : source.file;
+    throw new ToolError(malformed, `Couldn't parse ${name}: ${error.message}`);
+  }
+}

@@ -1,0 +1,118 @@
+// Converts between the stored CIB and the one that Pacemaker's tools see.
+//
+// Tools expect some properties that describe the cluster software. Storing them would add a change to the history at each upgrade. And front ends report
+// the cluster's own records (model/records/safety-state.ts) as unknown options, so cibadmin leaves those out.
+
+import { childNamed, type Element, element, sameKey, withChildren } from "../../kernel/cib/element.ts";
+import { withToolFeatureSet } from "../../kernel/cib/version.ts";
+import { configSection, filterChildren, mapChildren } from "../../model/cib/sections.ts";
+import { safetyKindOf } from "../../model/records/safety-state.ts";
+import { PACEMAKER_VERSION } from "../tool.ts";
+import { findFirst } from "./tree.ts";
+
+const OPTIONS = element("cluster_property_set", { id: "cib-bootstrap-options" });
+const CLUSTER_NAME = "cluster-name";
+/** They replace stored values, which an imported CIB has. */
+const SOFTWARE: Readonly<Record<string, string>> = {
+  "dc-version": `${PACEMAKER_VERSION}-systole`,
+  "cluster-infrastructure": "systole",
+};
+
+const nameOf = (pair: Element): string => (pair.name === "nvpair" ? (pair.attributes["name"] ?? "") : "");
+const isSoftware = (pair: Element): boolean => Object.hasOwn(SOFTWARE, nameOf(pair));
+
+function updateSection(cib: Element, name: string, update: (section: Element) => Element): Element {
+  return mapChildren(cib, (top) =>
+    top.name === "configuration" ? mapChildren(top, (one) => (one.name === name ? update(one) : one)) : top,
+  );
+}
+
+function hasClusterName(cib: Element): boolean {
+  const sets = configSection(cib, "crm_config")?.children ?? [];
+  return sets.some(({ children }) => children.some((pair) => nameOf(pair) === CLUSTER_NAME));
+}
+
+/** Adds the properties and the feature set that Pacemaker's tools expect. */
+export function withClusterProperties(stored: Element, clusterName: string): Element {
+  const values = hasClusterName(stored) ? SOFTWARE : { ...SOFTWARE, [CLUSTER_NAME]: clusterName };
+  const pairs = Object.entries(values).map(([name, value]) =>
+    element("nvpair", { id: `${OPTIONS.attributes["id"]}-${name}`, name, value }),
+  );
+  return updateSection(withToolFeatureSet(stored), "crm_config", (section) => {
+    const bare = withoutPairs(section, isSoftware);
+    const sets = bare.children.some((set) => sameKey(set, OPTIONS)) ? bare.children : [OPTIONS, ...bare.children];
+    return withChildren(
+      bare,
+      sets.map((set) => (sameKey(set, OPTIONS) ? withChildren(set, [...pairs, ...set.children]) : set)),
+    );
+  });
+}
+
+type PairTest = (pair: Element) => boolean;
+
+const isClusterRecord: PairTest = (pair) => safetyKindOf("cluster", nameOf(pair)) !== undefined;
+const isNodeRecord: PairTest = (pair) => safetyKindOf("node", nameOf(pair)) !== undefined;
+
+/** Also removes the sets that held nothing else. */
+function withoutPairs(owner: Element, isHidden: PairTest): Element {
+  const shown = filterChildren(owner, ({ children }) => children.length === 0 || !children.every(isHidden));
+  return mapChildren(shown, (set) => filterChildren(set, (pair) => !isHidden(pair)));
+}
+
+export function withoutRecords(cib: Element): Element {
+  const bare = updateSection(cib, "crm_config", (section) => withoutPairs(section, isClusterRecord));
+  return updateSection(bare, "nodes", (nodes) => mapChildren(nodes, (node) => withoutPairs(node, isNodeRecord)));
+}
+
+/** The reverse of both: `wanted` with what `stored` hides, and without what was only shown. What is unchanged keeps its place. */
+export function toStored(wanted: Element, stored: Element, clusterName: string): Element {
+  // Rules see only a stored name.
+  const isNameUsed = findFirst(wanted, [], ({ attributes }) =>
+    /^#(cluster|site)-name$/.test(attributes["attribute"] ?? ""),
+  );
+  const isNameAdded = !hasClusterName(stored) && isNameUsed === undefined;
+  const isHidden: PairTest = (pair) => isSoftware(pair) || isClusterRecord(pair);
+  const isShownOnly: PairTest = (pair) =>
+    isHidden(pair) || (isNameAdded && nameOf(pair) === CLUSTER_NAME && pair.attributes["value"] === clusterName);
+  const withProperties = updateSection(wanted, "crm_config", (section) => {
+    const present = configSection(stored, "crm_config");
+    const bare = withoutPairs(section, isShownOnly);
+    const wasEmpty = (set: Element): boolean =>
+      sameKey(set, OPTIONS) && set.children.length === 0 && section.children.some((one) => sameKey(one, set));
+    const restored = withPairsOf(bare, present, isHidden);
+    return withChildren(restored, reinserted(restored.children, present?.children ?? [], wasEmpty));
+  });
+  return updateSection(withProperties, "nodes", (nodes) =>
+    mapChildren(nodes, (node) => {
+      const present = childNamed(configSection(stored, "nodes"), node.name, node.attributes["id"] ?? "");
+      return withPairsOf(withoutPairs(node, isNodeRecord), present, isNodeRecord);
+    }),
+  );
+}
+
+/** Adds the hidden pairs of `present` to the sets of `owner`. */
+function withPairsOf(owner: Element, present: Element | undefined, isHidden: PairTest): Element {
+  const presentSets = present?.children ?? [];
+  const hidden = presentSets.map((set) => filterChildren(set, isHidden));
+  const sets = reinserted(owner.children, hidden, ({ children }) => children.length > 0).map((set) => {
+    const pairs = presentSets.find((one) => sameKey(one, set))?.children ?? [];
+    return withChildren(set, reinserted(set.children, pairs, isHidden));
+  });
+  return withChildren(owner, sets);
+}
+
+/** Inserts the chosen elements of `original` that `children` lacks, each after the nearest of its predecessors. */
+function reinserted(
+  children: readonly Element[],
+  original: readonly Element[],
+  isChosen: (one: Element) => boolean,
+): Element[] {
+  const result = [...children];
+  let next = 0;
+  for (const one of original) {
+    const at = result.findIndex((child) => sameKey(child, one));
+    if (at >= 0) next = at + 1;
+    else if (isChosen(one)) result.splice(next++, 0, one);
+  }
+  return result;
+}

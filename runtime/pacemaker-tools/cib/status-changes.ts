@@ -1,0 +1,84 @@
+// Translates an edit of the status section into requests. The cluster maintains that section, so only transient attributes and tickets can be set.
+
+import { diffElements } from "../../kernel/cib/diff.ts";
+import { childNamed, childrenNamed, type Element, element, sameElement } from "../../kernel/cib/element.ts";
+import { statusOf, stepOf } from "../../kernel/cib/version.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { filterChildren } from "../../model/cib/sections.ts";
+import { nodeState, nodeStatePath, transientPairs } from "../../services/attributes/edits.ts";
+import { callFailed } from "./failures.ts";
+
+export interface AttributeChange {
+  readonly node: string;
+  readonly name: string;
+  /** Null deletes it. */
+  readonly value: string | null;
+}
+
+export interface StatusChanges {
+  /** These go to the attribute service, which would overwrite a direct edit. */
+  readonly attributes: readonly AttributeChange[];
+  readonly edits: readonly CibEdit[];
+}
+
+const refusal = (text: string) => callFailed("insufficientPrivileges", `${text} Nothing was changed.`);
+
+/** @throws ToolError for a change of anything else */
+export function statusChanges(before: Element, after: Element): StatusChanges {
+  if (sameElement(statusOf(before), statusOf(after))) return { attributes: [], edits: [] };
+  const unknown = statusOf(after).children.find(
+    (one) => one.name !== "tickets" && (one.name !== "node_state" || !nodeState(before, one.attributes["id"] ?? "")),
+  );
+  if (unknown !== undefined) throw refusal(`Only the cluster adds a <${unknown.name}> to the status section.`);
+  const attributes: AttributeChange[] = [];
+  const edits = ticketEdits(before, after);
+  for (const state of childrenNamed(statusOf(before), "node_state")) {
+    const { id = "", uname: node = id, in_ccm: isMember } = state.attributes;
+    const wanted = nodeState(after, id);
+    // The coordinator allows that only for a node that is known to run nothing.
+    if (wanted === undefined && isMember !== "true") edits.push({ edit: "delete", path: nodeStatePath(id) });
+    else {
+      requireSameState(node, state, wanted);
+      attributes.push(...attributeChanges(node, transientPairs(before, id), transientPairs(after, id)));
+    }
+  }
+  return { attributes, edits };
+}
+
+function requireSameState(node: string, present: Element, wanted: Element | undefined): void {
+  const rest = (state: Element): Element => filterChildren(state, ({ name }) => name !== "transient_attributes");
+  const changes = wanted && diffElements(rest(present), rest(wanted));
+  if (changes === undefined || changes.some(({ operation, path }) => operation === "modify" && path.length === 0))
+    throw refusal(
+      `Only the cluster records the state of ${node}. To have it probed again, use "crm_resource --refresh --node ${node}". If it is powered off, say so with "stonith_admin --confirm ${node}".`,
+    );
+  if (changes.length > 0)
+    throw refusal(
+      `Only the cluster records operations. To clear those of ${node}, use "crm_resource --refresh --node ${node}".`,
+    );
+}
+
+function attributeChanges(node: string, present: readonly Element[], wanted: readonly Element[]): AttributeChange[] {
+  const valuesOf = (pairs: readonly Element[]) =>
+    new Map(pairs.map(({ attributes: { name = "", value } }) => [name, value]));
+  const [before, after] = [valuesOf(present), valuesOf(wanted)];
+  return [...new Set([...before.keys(), ...after.keys()])]
+    .filter((name) => before.get(name) !== after.get(name))
+    .map((name) => ({ node, name, value: after.get(name) ?? null }));
+}
+
+/** One edit for each ticket, because a change of the status is not checked against concurrent ones. */
+function ticketEdits(before: Element, after: Element): CibEdit[] {
+  const ticketsOf = (cib: Element): Element => childNamed(statusOf(cib), "tickets") ?? element("tickets");
+  const [present, wanted] = [ticketsOf(before), ticketsOf(after)];
+  const parent = [{ name: "status" }, { name: "tickets" }];
+  const counterpart = (tickets: Element, one: Element) => childNamed(tickets, one.name, one.attributes["id"]);
+  return [
+    ...present.children
+      .filter((one) => counterpart(wanted, one) === undefined)
+      .map((one): CibEdit => ({ edit: "delete", path: [...parent, stepOf(one)] })),
+    ...wanted.children
+      .filter((one) => !sameElement(one, counterpart(present, one) ?? present))
+      .map((one): CibEdit => ({ edit: "put", parent, element: one })),
+  ];
+}
