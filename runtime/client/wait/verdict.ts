@@ -20,7 +20,7 @@ import { lacksPromotionScore, shortfallsOf } from "./shortfalls.ts";
 import { Snapshot } from "./snapshot.ts";
 
 /** A result reaches the CIB in several writes, and a service may die right after its first monitor. So a state counts once it has lasted this long. */
-const STABLE_MS = 1_000;
+export const STABLE_MS = 1_000;
 /** A service that was recovered is observed for one monitor interval more, up to this. */
 const MAX_OBSERVATION_MS = 60_000;
 /** Agents choose a primary in their monitors, so this is several intervals of the default monitor. */
@@ -254,7 +254,7 @@ function isActivating(snapshot: Snapshot, id: string): boolean {
 }
 
 /** A probe and the first run of a monitor count: until then the state is only assumed. A start delay may be hours. */
-function isWork({ operation, attributes }: GraphAction): boolean {
+export function isWork({ operation, attributes }: GraphAction): boolean {
   return WORK.has(operation) || (operation === "monitor" && Number(attributes["CRM_meta_start_delay"] ?? 0) === 0);
 }
 

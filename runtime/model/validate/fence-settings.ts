@@ -7,7 +7,7 @@ import { type Found, foundNamed, type Survey } from "./structure.ts";
 import { DURATION } from "./values.ts";
 
 const DURATIONS = ["pcmk_settle_time", "pcmk_min_off_time"];
-const SETTINGS = [
+export const FENCE_SETTINGS: readonly string[] = [
   ...DURATIONS,
   ...["pcmk_host_map", "pcmk_host_list", "pcmk_host_check", "pcmk_host_argument"],
   ...["pcmk_delay_base", "pcmk_delay_max", "pcmk_action_limit"],
@@ -25,8 +25,8 @@ export function checkFenceSettings(survey: Survey, problems: Problems): void {
     else if (/^pcmk_(off|reboot)_action$/.test(name) && value.toLowerCase() === "on") {
       const text = `${shownValue(name, value)} would not fence the node, so it counts as "off". Write off or reboot.`;
       problems.add("warning", "invalid-value", found.place, text);
-    } else if (problems.wantsWarnings && name.startsWith("pcmk_") && !SETTINGS.includes(name)) {
-      const text = `Fence devices have no setting ${name}, so it is ignored.${didYouMean(name, SETTINGS)}`;
+    } else if (problems.wantsWarnings && name.startsWith("pcmk_") && !FENCE_SETTINGS.includes(name)) {
+      const text = `Fence devices have no setting ${name}, so it is ignored.${didYouMean(name, FENCE_SETTINGS)}`;
       problems.add("warning", "unknown-setting", found.place, text);
     }
   }

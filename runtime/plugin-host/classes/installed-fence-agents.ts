@@ -41,7 +41,7 @@ export class InstalledFenceAgents {
 
   /** Rejects with an AgentError if it is missing, may not run, or has no metadata. `subject` begins the message. */
   async load(subject: string, type: string, environment: RunContext["childEnvironment"]): Promise<FenceAgent> {
-    if (!isFenceAgent(type) || NO_AGENTS.has(type))
+    if (!mayBeFenceAgent(type))
       throw new AgentError("unimplemented", `${type} is not a fence agent. Choose another type.`);
     const path = this.#directories.map((directory) => join(directory, type)).find((one) => existsSync(one));
     const text = `Fence agents come from ${this.#directories.join(", ") || "nowhere"} ("fenceFolders" in this node's configuration).`;
@@ -68,17 +68,31 @@ export class InstalledFenceAgents {
   }
 }
 
-async function readMetadata(
+/** False for the tools and daemons that only have the name of an agent. */
+export function mayBeFenceAgent(type: string): boolean {
+  return isFenceAgent(type) && !NO_AGENTS.has(type);
+}
+
+/** What the agent prints for `metadata`. */
+export async function fenceMetadataText(
   type: string,
   path: string,
   childEnvironment: RunContext["childEnvironment"],
-): Promise<AgentMetadata> {
+): Promise<string> {
   const { stdout } = await withDeadline(METADATA_TIMEOUT_MS, (signal) =>
     runCommand(path, [], { input: "action=metadata\n" }, { signal, childEnvironment }),
   ).catch((cause: unknown) => {
     throw new AgentError("generic", `The metadata of ${type} cannot be read: ${errorText(cause)}`, { cause });
   });
-  const metadata = readAgentMetadata(stdout);
+  return stdout;
+}
+
+async function readMetadata(
+  type: string,
+  path: string,
+  environment: RunContext["childEnvironment"],
+): Promise<AgentMetadata> {
+  const metadata = readAgentMetadata(await fenceMetadataText(type, path, environment));
   if (metadata !== undefined) return metadata;
   throw new AgentError("unimplemented", `${path} prints no metadata, so it is not a fence agent. Choose another type.`);
 }

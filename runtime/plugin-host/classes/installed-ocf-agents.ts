@@ -78,11 +78,7 @@ export class OcfAgents {
 
   async #readMetadata(path: string, root: string): Promise<AgentMetadata | undefined> {
     try {
-      const childEnvironment = { ...this.#childEnvironment, OCF_ROOT: root };
-      const { stdout } = await withDeadline(METADATA_TIMEOUT_MS, (signal) =>
-        runCommand(path, ["meta-data"], { allowFailure: true }, { signal, childEnvironment, isAgent: true }),
-      );
-      return readAgentMetadata(stdout);
+      return readAgentMetadata(await ocfMetadataText({ path, root }, this.#childEnvironment));
     } catch {
       // An agent without metadata can still be called.
       return undefined;
@@ -99,6 +95,18 @@ export class OcfAgents {
       throw error;
     }
   }
+}
+
+/** What the agent prints for `meta-data`. */
+export async function ocfMetadataText(
+  { path, root }: FoundAgent,
+  environment: RunContext["childEnvironment"],
+): Promise<string> {
+  const childEnvironment = { ...environment, OCF_ROOT: root };
+  const { stdout } = await withDeadline(METADATA_TIMEOUT_MS, (signal) =>
+    runCommand(path, ["meta-data"], { allowFailure: true }, { signal, childEnvironment, isAgent: true }),
+  );
+  return stdout;
 }
 
 /** False also where a part of the path is a file, or may not be searched. */

@@ -64,7 +64,7 @@ function applyHealth(cluster: Cluster): void {
   }
 }
 
-function unpackConstraints(cluster: Cluster): void {
+export function unpackConstraints(cluster: Cluster): void {
   const section = configSection(cluster.cib, "constraints");
   for (const constraint of section?.children ?? []) {
     if (constraint.attributes["id"] === undefined) {

@@ -1,0 +1,52 @@
+// Waits until the cluster has nothing left to do, whoever has caused the work.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { md5Hex } from "../../os/md5.ts";
+import { localZone } from "../../os/time-zone.ts";
+import type { StatusReport } from "../../protocol/control/schema.ts";
+import { schedule } from "../../services/scheduler/schedule.ts";
+import type { Connection } from "../connection.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
+import { watch } from "../watch.ts";
+import { isWork, STABLE_MS } from "./verdict.ts";
+
+const THROTTLE_MS = 100;
+/** For a cluster that was never seen busy: the time that a change needs to reach a node of an older release. */
+const CONFIRMATION_MS = 250;
+
+/** The actions that the scheduler wants for this CIB, and that can run. */
+export function plannedWork(cib: Element, epochMs: number): string[] {
+  const options = { nowEpochSeconds: Math.floor(epochMs / 1_000), md5Hex, timeZoneOffsetMinutes: localZone };
+  return schedule(cib, options)
+    .graph.synapses.map(({ action }) => action)
+    .filter((action) => action.kind !== "pseudo" && (isWork(action) || action.operation === "stonith"))
+    .map(({ operationKey, node }) => `${operationKey} on ${node}`);
+}
+
+/** What keeps the cluster from being idle. The report should have been requested with `pending`. */
+export function pendingWork({ cib, epochMs, standing, pending, fencingHistory }: StatusReport): string[] {
+  if (standing?.established !== true) return ["forming the cluster"];
+  return [
+    ...(pending?.complete === false ? ["waiting for the state of another node"] : []),
+    ...fencingHistory.filter(({ state }) => state === "pending").map(({ target }) => `fencing of ${target}`),
+    ...(pending?.resources ?? []).map((resource) => `an operation of ${resource}`),
+    ...plannedWork(cib, epochMs),
+  ];
+}
+
+/** Resolves to what is still pending at the timeout; to nothing once the cluster is idle. */
+export async function awaitIdle(connection: Connection, timeoutMs: number): Promise<string[]> {
+  // A node that states no feature level rejects the parameter.
+  const params = connection.hello.featureLevel === undefined ? {} : { pending: true };
+  let work: string[] = [];
+  let quietMs = CONFIRMATION_MS;
+  let dueAtMs: number | undefined;
+  for await (const _ of watch(connection, { timeoutMs, throttleMs: THROTTLE_MS, dueAtMs: () => dueAtMs })) {
+    const askedMs = performance.now();
+    work = pendingWork(await connection.call("status", params, { timeoutMs: QUERY_TIMEOUT_MS }));
+    if (work.length > 0) [quietMs, dueAtMs] = [STABLE_MS, undefined];
+    else if (dueAtMs === undefined) dueAtMs = performance.now() + quietMs;
+    else if (askedMs >= dueAtMs) break;
+  }
+  return work;
+}

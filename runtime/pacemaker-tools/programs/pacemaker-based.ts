@@ -1,0 +1,5 @@
+// pacemaker-based: only `metadata` and `version`.
+
+import { daemonTool } from "../agents/daemons.ts";
+
+export const tool = daemonTool("based");

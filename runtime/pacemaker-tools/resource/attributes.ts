@@ -1,0 +1,220 @@
+// crm_resource: reads, sets and deletes parameters, meta attributes and utilization.
+
+import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
+import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { valuesOf } from "../../model/cib/attribute-sets.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { momentAt } from "../../model/cib/moment.ts";
+import {
+  type ConfiguredResource,
+  hasParameterRules,
+  isResource,
+  readParameters,
+  readResource,
+} from "../../model/cib/resources.ts";
+import { setOption } from "../../model/edits/options.ts";
+import { idMaker, plan, type ResourcePlace, resourcePlaces, stepTo } from "../../model/edits/plan.ts";
+import { markedEdits } from "../../model/records/agent-written.ts";
+import { localZone } from "../../os/time-zone.ts";
+import { ToolError } from "../exit-codes.ts";
+import { failure, type Handler, parentElement, type ResourceCall, textElement } from "./call.ts";
+
+type SetKind = "instance_attributes" | "meta_attributes" | "utilization";
+
+/** The pairs that a command is about. */
+interface Selector {
+  readonly kind: SetKind;
+  readonly name: string;
+  readonly setId: string | undefined;
+  readonly pairId: string | undefined;
+}
+
+/** The edits for one resource, and the lines that report them. */
+interface Step {
+  readonly edits: readonly CibEdit[];
+  readonly lines: readonly string[];
+}
+
+const idOf = ({ attributes }: Element): string => attributes["id"] ?? "";
+
+function selectorOf({ options }: ResourceCall, name = ""): Selector {
+  const chosen = options.last("meta", "utilization");
+  const kind = chosen === "meta" ? "meta_attributes" : (chosen ?? "instance_attributes");
+  return { kind, name, setId: options.get("set-name"), pairId: options.get("nvpair") };
+}
+
+export const get: Handler = async (call) => {
+  const cib = await call.context.cib.read();
+  const { kind, name } = selectorOf(call, call.options.get("get-parameter"));
+  const value = (await effectiveValues(cib, call, kind)).get(name);
+  if (value === undefined) call.context.printError(`Attribute '${name}' not found for '${call.resourceId()}'\n`);
+  else if (!call.isXml) call.printLines([value]);
+  else
+    call.printLines(parentElement("list", { name: "attributes", count: "1" }, [textElement("item", { name }, value)]));
+  return "ok";
+};
+
+/** With templates, inherited values and rules. */
+async function effectiveValues(cib: Element, call: ResourceCall, kind: SetKind): Promise<ReadonlyMap<string, string>> {
+  const configuration = configurationAt(cib, momentAt(Date.now(), localZone));
+  const { element: own, parents } = call.place(cib);
+  let resource: ConfiguredResource = readResource(configuration, parents[0] ?? own);
+  for (const part of [...parents, own].slice(1))
+    resource = resource.children.find(({ id }) => id === idOf(part)) ?? resource;
+  if (kind === "meta_attributes") return resource.meta;
+  if (kind === "utilization") return valuesOf(resource.config, kind, configuration.input);
+  if (!hasParameterRules(resource, configuration.input.resolve)) return readParameters(resource, configuration.input);
+  // Rules are evaluated for the node that runs it.
+  const { findInstance, nodesOf, unpack } = await import("./state.ts");
+  const instance = findInstance(unpack(cib), call.resourceId());
+  const [node, ...others] = instance === undefined ? [] : nodesOf(instance);
+  const nodeAttributes = others.length === 0 ? node?.attributes : undefined;
+  return readParameters(resource, { ...configuration.input, nodeAttributes });
+}
+
+function pairsOf({ element: owner, path }: ResourcePlace, { kind, name, setId, pairId }: Selector) {
+  return childrenNamed(owner, kind)
+    .filter((set) => idOf(set) === (setId ?? idOf(set)))
+    .flatMap((set) =>
+      childrenNamed(set, "nvpair")
+        .filter((pair) => pair.attributes["name"] === name && idOf(pair) === (pairId ?? idOf(pair)))
+        .map((pair): { pair: Element; path: CibPath } => ({ pair, path: [...path, stepTo(set), stepTo(pair)] })),
+    );
+}
+
+function onlyPair(place: ResourcePlace, selector: Selector) {
+  const pairs = pairsOf(place, selector);
+  if (pairs.length <= 1) return pairs[0];
+  const ids = pairs.map(({ pair }) => idOf(pair)).join(", ");
+  throw failure("multiple", `Multiple attributes match name=${selector.name}: ${ids}. Choose one with --nvpair.`);
+}
+
+/** The resources whose attribute takes effect for the named one: a clone for its child, and the members of a group that have their own. */
+function ownersOf(
+  cib: Element,
+  place: ResourcePlace,
+  selector: Selector,
+  verb: string,
+  lines: string[],
+): ResourcePlace[] {
+  const placeOf = (one: Element): ResourcePlace => resourcePlaces(cib).get(idOf(one)) ?? place;
+  const has = (one: ResourcePlace): boolean => pairsOf(one, selector).length > 0;
+  const membersOf = (one: ResourcePlace): ResourcePlace[] => one.element.children.filter(isResource).map(placeOf);
+  const isClone = ({ name }: Element): boolean => name === "clone" || name === "master";
+  const [id, parent, { name }] = [idOf(place.element), place.parents.at(-1), selector];
+  if (parent !== undefined && isClone(parent)) {
+    if (has(place)) return [place];
+    lines.push(`Performing ${verb} of '${name}' on '${idOf(parent)}', the parent of '${id}'`);
+    return [placeOf(parent)];
+  }
+  if (!isClone(place.element)) return [...membersOf(place).filter(has), place];
+  const child = membersOf(place).find((one) => one.element.name === "primitive" && has(one));
+  if (child === undefined) return [place];
+  lines.push(
+    `A value for '${name}' already exists in child '${idOf(child.element)}', performing ${verb} on that instead of '${id}'`,
+  );
+  return [child];
+}
+
+/** Applies `step` to each owner in one change, and reports once that is committed. */
+async function changeOwners(
+  call: ResourceCall,
+  selector: Selector,
+  verb: "update" | "delete",
+  step: (cib: Element, owner: ResourcePlace) => Step,
+  others: readonly string[] = [],
+): Promise<"ok"> {
+  let lines: string[] = [];
+  await call.context.cib.change((cib) => {
+    lines = [];
+    const places = [call.place(cib), ...others.flatMap((id) => resourcePlaces(cib).get(id) ?? [])];
+    // Only primitives have a utilization.
+    const isExact =
+      call.options.has("force") ||
+      selector.kind === "utilization" ||
+      (selector.kind === "instance_attributes" && verb === "update");
+    const owners = places.flatMap((place) => {
+      const found = isExact ? [place] : ownersOf(cib, place, selector, verb, lines);
+      return verb === "update" && (selector.setId ?? selector.pairId) !== undefined ? found.slice(-1) : found;
+    });
+    const steps = [...new Set(owners)].map((owner) => step(cib, owner));
+    lines.push(...steps.flatMap((one) => one.lines));
+    const summary = `${verb === "update" ? "set" : verb} ${selector.name} of ${call.resourceId()}`;
+    return plan(
+      steps.flatMap(({ edits }) => edits),
+      summary,
+    );
+  });
+  call.inform(lines);
+  return "ok";
+}
+
+export const set: Handler = async (call) => {
+  const { options, context } = call;
+  const selector = selectorOf(call, options.get("set-parameter"));
+  const value = options.get("parameter-value") ?? "";
+  if (value === "") throw new ToolError("usage", "You need to supply a value with the -v option");
+  const follows = options.has("recursive") && selector.kind === "meta_attributes";
+  const dependents = follows ? (await import("./constraints.ts")).dependentsOf(await context.cib.read(), call) : [];
+  const step = (cib: Element, owner: ResourcePlace): Step => {
+    if (selector.kind === "instance_attributes" && !options.has("force")) refuseMetaName(cib, owner, selector);
+    const found = setPair(cib, owner, selector, value);
+    return context.resource === undefined ? found : { ...found, edits: agentEdits(cib, owner, selector, value, found) };
+  };
+  return changeOwners(call, selector, "update", step, dependents);
+};
+
+/** A forgotten --meta would change a parameter, and so restart the resource. */
+function refuseMetaName(cib: Element, owner: ResourcePlace, selector: Selector): void {
+  const top = resourcePlaces(cib).get(idOf(owner.parents[0] ?? owner.element)) ?? owner;
+  const [found] = pairsOf(top, { ...selector, kind: "meta_attributes" });
+  if (found === undefined) return;
+  const text = `There is already a meta attribute for '${idOf(top.element)}' called '${selector.name}' (id=${idOf(found.pair)}). Add --meta to change it, or --force to set a parameter of that name.`;
+  throw failure("multiple", text);
+}
+
+function setPair(cib: Element, owner: ResourcePlace, selector: Selector, value: string): Step {
+  const { kind, name, pairId } = selector;
+  const resource = idOf(owner.element);
+  const line = (id: string, set: string | undefined): string =>
+    `Set '${resource}' option: id=${id}${set === undefined ? "" : ` set=${set}`} name=${name} value=${value}`;
+  const found = onlyPair(owner, selector);
+  if (found !== undefined) {
+    const isSame = found.pair.attributes["value"] === value;
+    const edits: CibEdit[] = isSame ? [] : [{ edit: "set", path: found.path, attributes: { value } }];
+    return { edits, lines: [line(idOf(found.pair), selector.setId)] };
+  }
+  const fresh = idMaker(cib);
+  const wanted = selector.setId ?? `${resource}-${kind}`;
+  const exists = childrenNamed(owner.element, kind).some((one) => idOf(one) === wanted);
+  const setId = exists || selector.setId !== undefined ? wanted : fresh(wanted);
+  // A pair of another name must not be overwritten.
+  if (pairId !== undefined && fresh(pairId) !== pairId)
+    throw failure("exists", `The id '${pairId}' is taken or invalid.`);
+  const pair = element("nvpair", { id: pairId ?? fresh(`${setId}-${name}`), name, value });
+  const edit: CibEdit = exists
+    ? { edit: "put", parent: [...owner.path, { name: kind, id: setId }], element: pair }
+    : { edit: "put", parent: owner.path, element: element(kind, { id: setId }, [pair]) };
+  return { edits: [edit], lines: [line(idOf(pair), setId)] };
+}
+
+/** Values that the operator configured stay in the configuration file, because a new cluster needs them. Utilization is measured. */
+function agentEdits(cib: Element, owner: ResourcePlace, selector: Selector, value: string, { edits }: Step) {
+  const { kind, name, setId, pairId } = selector;
+  const isNew = pairsOf(owner, selector).length === 0;
+  if (pairId !== undefined || kind === "meta_attributes" || (kind === "instance_attributes" && !isNew)) return edits;
+  // A second set would count as drift.
+  const target = { owner: owner.element, path: owner.path, set: kind, newSetId: `${idOf(owner.element)}-${kind}` };
+  return markedEdits(cib, isNew && setId === undefined ? setOption(cib, target, name, value) : edits);
+}
+
+export const remove: Handler = (call) => {
+  const selector = selectorOf(call, call.options.get("delete-parameter"));
+  const set = selector.setId === undefined ? "" : ` set=${selector.setId}`;
+  return changeOwners(call, selector, "delete", (_, owner) => {
+    const found = onlyPair(owner, selector);
+    if (found === undefined) return { edits: [], lines: [] };
+    const line = `Deleted '${idOf(owner.element)}' option: id=${idOf(found.pair)}${set} name=${selector.name}`;
+    return { edits: [{ edit: "delete", path: found.path }], lines: [line] };
+  });
+};

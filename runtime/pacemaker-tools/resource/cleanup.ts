@@ -1,0 +1,99 @@
+// crm_resource --cleanup and --refresh. The cluster's cleanup request always probes again, so --cleanup sends it only for what has failed.
+
+import { type Session, sendRequest } from "../../client/session.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import type { Resource } from "../../services/scheduler/state/state.ts";
+import { findNode, topResource } from "../../services/scheduler/state/tree.ts";
+import { failure, type Handler, type ResourceCall } from "./call.ts";
+import { type Failure, failedOperations, failureAttributes, nodeStates, operationKey } from "./fail-counts.ts";
+import { obstaclesOf } from "./queries.ts";
+import { primitivesOf, requireInstance, unpack } from "./state.ts";
+
+export interface CleanupScope {
+  /** Default: all resources. */
+  readonly resource: Resource | undefined;
+  readonly node: string | undefined;
+  /** `monitor_10000`. Default: all operations. */
+  readonly operation?: string | undefined;
+}
+
+interface Target {
+  readonly resource?: string;
+  readonly node?: string;
+  /** Fail counts of other operations remain. */
+  readonly operation?: string;
+}
+
+async function readScope(call: ResourceCall): Promise<{ cib: Element; scope: CleanupScope }> {
+  const { options, context } = call;
+  const cib = await context.cib.read();
+  const id = options.get("resource");
+  const named = id === undefined ? undefined : requireInstance(unpack(cib), id);
+  const resource = named === undefined || options.has("force") ? named : topResource(named);
+  const operation = operationKey(options.get("operation"), options.get("interval"));
+  return { cib, scope: { resource, node: call.node(cib), operation } };
+}
+
+function nodesIn(cib: Element, { node }: CleanupScope): string[] {
+  return node === undefined ? nodeStates(cib).map(({ attributes }) => attributes["uname"] ?? "") : [node];
+}
+
+/** The instances of an anonymous clone share a history. */
+const historyName = ({ id, unique }: Resource): string => (unique ? id : baseId(id));
+
+/** Each resource with a failure in the scope, for each node. */
+export function failedTargets(cib: Element, scope: CleanupScope): Target[] {
+  const wanted = scope.resource && new Set(primitivesOf(scope.resource).map(historyName));
+  const isWanted = ({ resource }: Failure) =>
+    wanted === undefined || wanted.has(resource) || wanted.has(baseId(resource));
+  const isOfOperation = ({ operation }: Failure) => scope.operation === undefined || operation === scope.operation;
+  return nodesIn(cib, scope).flatMap((node) => {
+    const counts = failureAttributes(cib, node, "fail-count");
+    const all = [...counts, ...failureAttributes(cib, node, "last-failure"), ...failedOperations(cib, node)];
+    const failed = new Set(all.filter((one) => isWanted(one) && isOfOperation(one)).map(({ resource }) => resource));
+    return [...failed].map((resource) => {
+      const hasOthers = counts.some((one) => one.resource === resource && !isOfOperation(one));
+      return { resource, node, ...given({ operation: hasOthers ? scope.operation : undefined }) };
+    });
+  });
+}
+
+/** All at once, so that no resource starts on the first node that is cleared only to move to the next. */
+async function send(call: ResourceCall, session: Session, targets: readonly Target[]): Promise<void> {
+  if (targets.some(({ operation }) => operation !== undefined)) {
+    const text = "The resource has fail counts of other operations, too. Clean up without --operation.";
+    throw failure("unimplemented", text);
+  }
+  const texts = await Promise.all(targets.map((target) => sendRequest(session, { request: "cleanup", ...target })));
+  for (const text of texts) {
+    const skipped = /Not probed again.*/.exec(text)?.[0];
+    if (skipped !== undefined) call.context.printError(`${skipped}\n`);
+  }
+}
+
+function report(call: ResourceCall, cib: Element, scope: CleanupScope): "ok" {
+  const { resource, node } = scope;
+  if (resource === undefined) call.inform([`Cleaned up all resources on ${node ?? "all nodes"}`]);
+  else {
+    const ids = primitivesOf(resource).map(({ id }) => id);
+    call.inform(ids.flatMap((id) => nodesIn(cib, scope).map((name) => `Cleaned up ${id} on ${name}`)));
+    call.inform(obstaclesOf(resource, findNode(resource.cluster, node)).lines);
+  }
+  return "ok";
+}
+
+export const cleanup: Handler = async (call) => {
+  const session = await call.liveSession("cleanup");
+  const { cib, scope } = await readScope(call);
+  await send(call, session, failedTargets(cib, scope));
+  return report(call, cib, scope);
+};
+
+export const refresh: Handler = async (call) => {
+  const session = await call.liveSession("refresh");
+  const { cib, scope } = await readScope(call);
+  await send(call, session, [given({ resource: scope.resource && historyName(scope.resource), node: scope.node })]);
+  return report(call, cib, scope);
+};

@@ -1,0 +1,80 @@
+// crm_resource --wait, --restart and --delete.
+
+import { Change } from "../../client/change/change.ts";
+import { checkRestart } from "../../client/resources/restart-check.ts";
+import { UNFINISHED } from "../../client/wait/goal.ts";
+import { awaitIdle, plannedWork } from "../../client/wait/idle.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { type EditResult, plan } from "../../model/edits/plan.ts";
+import { restartEdits } from "../../model/edits/restart.ts";
+import { SystoleError } from "../../os/errors.ts";
+import { ToolError } from "../exit-codes.ts";
+import { failure, type Handler } from "./call.ts";
+import { nodeStateOf } from "./fail-counts.ts";
+import { whereabouts } from "./state.ts";
+
+/** Pacemaker's default. */
+const WAIT_TIMEOUT_MS = 60 * 60_000;
+
+export const wait: Handler = async (call) => {
+  const { cib } = call.context;
+  const timeoutMs = call.timeoutMs() ?? WAIT_TIMEOUT_MS;
+  // Nothing works on a file, so waiting would not change the answer.
+  const work = cib.isLive
+    ? await awaitIdle(await call.liveSession("wait"), timeoutMs)
+    : plannedWork(await cib.read(), Date.now());
+  if (work.length === 0) return "ok";
+  throw failure("timeout", ["Pending actions:", ...work.map((one) => `\t${one}`)].join("\n"));
+};
+
+/** With `node`, only the instance there. */
+function restartOn(cib: Element, id: string, node: string | undefined, moment: string): EditResult {
+  const result = restartEdits(cib, id, moment);
+  if ("refused" in result || node === undefined) return result;
+  const nodeId = nodeStateOf(cib, node)?.attributes["id"];
+  const edits = result.edits.filter(
+    (edit) => edit.edit !== "set" || edit.path[0]?.name !== "status" || edit.path[1]?.id === nodeId,
+  );
+  return { ...result, edits };
+}
+
+export const restart: Handler = async (call) => {
+  const session = await call.liveSession("restart");
+  const timeoutMs = call.timeoutMs() ?? WAIT_TIMEOUT_MS;
+  const cib = await call.context.cib.read();
+  const [id, node] = [call.wholeResourceId(cib), call.node(cib)];
+  if (!whereabouts(cib, id).active.some((name) => name === (node ?? name))) {
+    const where = node === undefined ? "anywhere" : `on ${node}`;
+    throw failure("noSuchObject", `${id} is not running ${where} and so cannot be restarted`);
+  }
+  const moment = new Date().toISOString();
+  const change = new Change(session, {
+    edit: (now) => restartOn(now, id, node, moment),
+    check: checkRestart([id], call.options.has("force")),
+    goal: () => ({ kind: "restarted", resources: [id] }),
+  });
+  const { summary, settled } = await change.apply({ reason: "crm_resource" });
+  call.inform([summary]);
+  try {
+    call.inform([await settled({ timeoutMs })]);
+  } catch (error) {
+    if (error instanceof SystoleError && error.code === UNFINISHED.restarted)
+      throw failure("timeout", [error.message, ...error.details].join("\n"));
+    throw error;
+  }
+  return "ok";
+};
+
+/** Deletes only the element, as Pacemaker does: a constraint that still names it makes the change invalid. */
+export const remove: Handler = async (call) => {
+  const type = call.options.get("resource-type");
+  await call.context.cib.change((cib) => {
+    const id = call.wholeResourceId(cib);
+    const { element, path } = call.place(cib);
+    if (type === undefined) throw failure("noSuchObject", "You need to specify a resource type with -t");
+    if (type !== element.name)
+      throw new ToolError("noSuchObject", `'${id}' is a ${element.name}, not a ${type}. Nothing was deleted.`);
+    return plan([{ edit: "delete", path }], `delete ${id}`);
+  });
+  return "ok";
+};

@@ -1,0 +1,51 @@
+// Reads the fail counts and failed operations of a node from the status section.
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { historiesOf } from "../../model/status/history.ts";
+import { DURATION } from "../../model/validate/values.ts";
+import { parseIntervalMs } from "../../model/values/duration.ts";
+import { sameText } from "../../model/values/text.ts";
+import { transientPairs } from "../../services/attributes/edits.ts";
+import { ToolError } from "../exit-codes.ts";
+
+export interface Failure {
+  /** As in the history: an instance of a unique clone has its number. */
+  readonly resource: string;
+  /** `monitor_10000`. Undefined for a count from before Pacemaker 1.1.17. */
+  readonly operation: string | undefined;
+}
+
+export const nodeStates = (cib: Element): readonly Element[] => childrenNamed(childNamed(cib, "status"), "node_state");
+
+export function nodeStateOf(cib: Element, node: string): Element | undefined {
+  return nodeStates(cib).find(({ attributes }) => sameText(attributes["uname"], node));
+}
+
+/** `monitor_10000` for --operation and --interval; undefined for all operations. */
+export function operationKey(name: string | undefined, interval = "0"): string | undefined {
+  if (!DURATION.accepts(interval))
+    throw new ToolError("usage", `"${interval}" is not an interval. Give one such as 10s.`);
+  return name === undefined ? undefined : `${name}_${parseIntervalMs(interval)}`;
+}
+
+/** The attributes `fail-count-…` or `last-failure-…`. */
+export function failureAttributes(cib: Element, node: string, kind: "fail-count" | "last-failure") {
+  return transientPairs(cib, nodeStateOf(cib, node)?.attributes["id"] ?? "").flatMap(({ attributes }) => {
+    const { name = "", value = "0" } = attributes;
+    const [resource = "", operation] = name.slice(kind.length + 1).split("#");
+    return name.startsWith(`${kind}-`) ? [{ resource, operation, name, value }] : [];
+  });
+}
+
+/** The operations whose result was not the expected one. */
+export function failedOperations(cib: Element, node: string): Failure[] {
+  const state = nodeStateOf(cib, node);
+  return (state === undefined ? [] : historiesOf(state)).flatMap(({ attributes: { id: resource = "" }, children }) =>
+    children.flatMap(({ attributes }) => {
+      const { id = "", operation, interval = "0", "rc-code": result } = attributes;
+      // A probe that finds the service running is recorded as a failure, too.
+      const isFinding = operation === "monitor" && interval === "0" && ["0", "7", "8"].includes(result ?? "");
+      return id.endsWith("_last_failure_0") && !isFinding ? [{ resource, operation: `${operation}_${interval}` }] : [];
+    }),
+  );
+}

@@ -1,0 +1,160 @@
+// crm_resource --move, --ban and --clear, with the constraints that Pacemaker writes. `systole resource clear` deletes them, too.
+
+import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { CONSTRAINTS, configSection } from "../../model/cib/sections.ts";
+import { clearEdits } from "../../model/edits/move.ts";
+import { plan, putConstraint } from "../../model/edits/plan.ts";
+import { parseIsoDuration } from "../../model/values/duration.ts";
+import { addDuration, formatInstant, parseInstant } from "../../model/values/iso8601.ts";
+import { orThrow } from "../../os/errors.ts";
+import { localZone } from "../../os/time-zone.ts";
+import { ToolError } from "../exit-codes.ts";
+import { failure, type Handler, type ResourceCall } from "./call.ts";
+
+interface Request {
+  readonly resource: string;
+  readonly promoted: boolean;
+  /** The end of the lifetime. */
+  readonly until: string | undefined;
+}
+
+/** Where a resource is active, and where it is promoted; `promoted` is undefined unless it is promotable. */
+interface Whereabouts {
+  readonly active: readonly string[];
+  readonly promoted: readonly string[] | undefined;
+  readonly isClone: boolean;
+}
+
+interface Step {
+  readonly edits: readonly CibEdit[];
+  readonly lines: readonly string[];
+}
+
+const nowEpochSeconds = (): number => Math.floor(Date.now() / 1_000);
+
+function endOfLifetime({ options }: ResourceCall): string | undefined {
+  const text = options.get("lifetime");
+  if (text === undefined) return undefined;
+  const [duration, epochSeconds] = [parseIsoDuration(text), nowEpochSeconds()];
+  const end = duration === undefined ? 0 : addDuration({ epochSeconds, zoneMinutes: 0 }, duration);
+  if (end > epochSeconds && parseInstant(formatInstant(end)) === end) return formatInstant(end);
+  throw new ToolError("usage", `Invalid duration specified: ${text}. Give one in ISO 8601, such as PT30M or P1D.`);
+}
+
+function constraint({ resource: rsc, promoted, until }: Request, node: string, kind: "prefer" | "ban"): CibEdit {
+  const isBan = kind === "ban";
+  const id = isBan ? `cli-ban-${rsc}-on-${node}` : `cli-prefer-${rsc}`;
+  const common = { id, rsc, role: promoted ? "Promoted" : "Started" };
+  const score = isBan ? "-INFINITY" : "INFINITY";
+  if (until === undefined) return putConstraint(element("rsc_location", { ...common, node, score }));
+  const partId = (part: string): string => (isBan ? `${id}-${part}` : `cli-prefer-${part}-${rsc}`);
+  const rule = element("rule", { id: partId("rule"), score, "boolean-op": "and" }, [
+    element("expression", { id: partId("expr"), attribute: "#uname", operation: "eq", value: node, type: "string" }),
+    element("date_expression", { id: partId(isBan ? "lifetime" : "lifetime-end"), operation: "lt", end: until }),
+  ]);
+  return putConstraint(element("rsc_location", common, [rule]));
+}
+
+const lifetimeLines = ({ until }: Request): string[] => (until ? [`Migration will take effect until: ${until}`] : []);
+
+function banStep(request: Request, node: string): Step {
+  const { resource, promoted } = request;
+  const lines = [
+    ...lifetimeLines(request),
+    `WARNING: Creating rsc_location constraint 'cli-ban-${resource}-on-${node}' with a score of -INFINITY for resource ${resource} on ${node}.`,
+    `\tThis will prevent ${resource} from ${promoted ? "being promoted" : "running"} on ${node} until the constraint is removed with --clear`,
+    `\tThis will be the case even if ${node} is the last node in the cluster`,
+  ];
+  return { edits: [constraint(request, node, "ban")], lines };
+}
+
+function banCurrent(request: Request, { active, promoted }: Whereabouts): Step {
+  const [node, ...others] = active.length === 1 || promoted === undefined ? active : promoted;
+  if (node !== undefined && others.length === 0) return banStep(request, node);
+  const { resource } = request;
+  const count = `${active.length} locations${promoted === undefined ? "" : ` (promoted in ${promoted.length})`}`;
+  const text = `Resource '${resource}' not moved: active in ${count}.\nTo prevent '${resource}' from running on a specific location, specify a node.`;
+  throw new ToolError("usage", text);
+}
+
+function moveStep(cib: Element, wanted: Request, node: string, where: Whereabouts, force: boolean): Step {
+  const { resource } = wanted;
+  const isIgnored = wanted.promoted && where.promoted === undefined;
+  const request = isIgnored ? { ...wanted, promoted: false } : wanted;
+  const nodes =
+    where.promoted !== undefined && (request.promoted || where.promoted.length > 0) ? where.promoted : where.active;
+  if (nodes.length > 1 && !where.isClone) throw failure("multiple");
+  const current = nodes.length === 1 ? nodes[0] : undefined;
+  if (current === node && !force) throw failure("exists");
+  const cleared = orThrow(clearEdits(cib, resource, node)).edits.filter((edit) => !isPreference(edit));
+  const banned = force && current !== undefined && current !== node ? banStep(request, current) : undefined;
+  const lines = [
+    ...(isIgnored ? [`Ignoring --promoted option: ${resource} is not promotable`] : []),
+    ...removalLines(cleared),
+    ...lifetimeLines(request),
+    ...(banned?.lines ?? []),
+  ];
+  return { edits: [...cleared, constraint(request, node, "prefer"), ...(banned?.edits ?? [])], lines };
+}
+
+const deletedId = (edit: CibEdit): string => (edit.edit === "delete" ? (edit.path.at(-1)?.id ?? "") : "");
+const isPreference = (edit: CibEdit): boolean => deletedId(edit).startsWith("cli-prefer-");
+const removalLines = (edits: readonly CibEdit[]) => edits.map((edit) => `Removing constraint: ${deletedId(edit)}`);
+
+async function apply(call: ResourceCall, summary: string, stepFor: (cib: Element) => Step): Promise<"ok"> {
+  let lines: readonly string[] = [];
+  await call.context.cib.change((cib) => {
+    const step = stepFor(cib);
+    lines = step.lines;
+    return plan(step.edits, summary);
+  });
+  call.inform(lines);
+  return "ok";
+}
+
+/** Agents ban themselves from a named node, which must not cost the scheduler. */
+export const moveOrBan: Handler = async (call) => {
+  const { options } = call;
+  const command = options.last("move", "ban");
+  const [promoted, until] = [options.has("promoted"), endOfLifetime(call)];
+  const state = command === "ban" && options.has("node") ? undefined : await import("./state.ts");
+  return apply(call, `${command} ${call.resourceId()}`, (cib) => {
+    const request = { resource: call.wholeResourceId(cib), promoted, until };
+    if (state === undefined) return banStep(request, call.requiredNode(cib));
+    const node = call.node(cib);
+    const where = state.whereabouts(cib, request.resource);
+    return node === undefined ? banCurrent(request, where) : moveStep(cib, request, node, where, options.has("force"));
+  });
+};
+
+export const clear: Handler = (call) => {
+  const { options } = call;
+  if (options.has("expired")) return apply(call, "clear expired moves", (cib) => clearExpired(cib, call));
+  return apply(call, `clear ${call.resourceId()}`, (cib) => {
+    const [resource, node] = [call.wholeResourceId(cib), call.node(cib)];
+    const forNode = new Set(orThrow(clearEdits(cib, resource, node)).edits.map(deletedId));
+    const edits = orThrow(clearEdits(cib, resource)).edits.filter(
+      (edit) => forNode.has(deletedId(edit)) || (options.has("force") && isPreference(edit)),
+    );
+    return { edits, lines: removalLines(edits) };
+  });
+};
+
+function clearExpired(cib: Element, call: ResourceCall): Step {
+  const [resource, node] = [call.options.has("resource") ? call.wholeResourceId(cib) : undefined, call.node(cib)];
+  const edits = childrenNamed(configSection(cib, "constraints"), "rsc_location").flatMap((location): CibEdit[] => {
+    const rule = childNamed(location, "rule");
+    const { id = "", rsc, role = rule?.attributes["role"] ?? "" } = location.attributes;
+    const { operation, end = "" } = childNamed(rule, "date_expression")?.attributes ?? {};
+    const fits =
+      id.startsWith("cli-") &&
+      rsc === (resource ?? rsc) &&
+      (node === undefined || childNamed(rule, "expression")?.attributes["value"] === node) &&
+      (!call.options.has("promoted") || /^(promoted|master)$/i.test(role));
+    const hasEnded =
+      operation === "lt" && (parseInstant(end, localZone) ?? Number.POSITIVE_INFINITY) < nowEpochSeconds();
+    return fits && hasEnded ? [{ edit: "delete", path: [...CONSTRAINTS, { name: location.name, id }] }] : [];
+  });
+  return { edits, lines: removalLines(edits) };
+}

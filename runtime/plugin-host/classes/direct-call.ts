@@ -1,0 +1,62 @@
+// Runs one action of an installed agent or system service outside the node, and keeps its output for the operator.
+
+import { isAgentError } from "../../../sdk/errors.ts";
+import { withDeadline } from "../../os/deadline.ts";
+import { runCommand } from "../../os/programs/run.ts";
+import type { AgentCall } from "../../services/calls.ts";
+import { exitStatusOf } from "../../services/executor/ocf.ts";
+import { resolveSecrets } from "../catalogue/secret-references.ts";
+import { toolVariables } from "./cluster-tools.ts";
+import { OcfAgents } from "./installed-ocf-agents.ts";
+import { ocfScripts } from "./ocf-scripts.ts";
+import type { AgentClass, ScriptResult } from "./script-agents.ts";
+import { GENERIC, NOT_INSTALLED } from "./service-common.ts";
+import { systemServices } from "./system-services.ts";
+
+export interface DirectOptions {
+  /** Those of OCF agents. */
+  readonly directories: readonly string[];
+  /** The node's control socket, for the tools that the agent calls. */
+  readonly socket: string;
+  readonly environment: Readonly<Record<string, string>>;
+  /** An OCF action that replaces the verb. */
+  readonly action?: string | undefined;
+}
+
+export interface DirectResult extends ScriptResult {
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+export async function callDirectly(written: AgentCall, options: DirectOptions): Promise<DirectResult> {
+  const tools = toolVariables(options.socket);
+  const classes = new Map<string, AgentClass>(
+    Object.entries({ ocf: ocfScripts(new OcfAgents(options.directories, tools), tools), ...systemServices() }),
+  );
+  const silent = { stdout: "", stderr: "" };
+  const kind = classes.get(written.resource.class);
+  if (kind === undefined) return { code: NOT_INSTALLED, reason: "Nothing here runs this class of agents", ...silent };
+  return withDeadline(written.timeoutMs, async (signal) => {
+    const run = (path: string, args: readonly string[], env = {}) =>
+      runCommand(
+        path,
+        args,
+        { env, allowFailure: true },
+        { signal, childEnvironment: options.environment, isAgent: true },
+      );
+    try {
+      const call = { ...written, parameters: resolveSecrets(written.parameters, written.resource.id).given };
+      const command = await kind.command(call, run, () => {});
+      if ("code" in command) return { ...command, ...silent };
+      const args = options.action === undefined ? command.args : [options.action];
+      const result = command.result ?? (await run(command.path, args, command.environment));
+      const ended = { code: GENERIC, reason: signal.aborted ? "Timed out" : "Ended by a signal" };
+      return { ...result, ...(result.code < 0 ? ended : kind.interpret(result, call)) };
+    } catch (error) {
+      if (signal.aborted) return { code: GENERIC, reason: "Timed out", ...silent };
+      if (!isAgentError(error)) throw error;
+      const { rc: code } = exitStatusOf({ outcome: "error", code: error.code, reason: error.message }, false);
+      return { code, reason: error.message, ...silent };
+    }
+  });
+}
