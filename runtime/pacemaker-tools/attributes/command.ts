@@ -74,6 +74,8 @@ export async function queryAttributes(context: ToolContext, given: AttributeComm
     return value === undefined ? [] : [{ name, value }];
   }
   if (context.resource !== undefined && name !== undefined && id === undefined) {
+    // SAP HANA's agents find no other nodes unless this names the stack whose format `crm_node --list` has.
+    if (scope === "crm_config" && name === "cluster-infrastructure") return [{ name, value: "corosync" }];
     // An agent expects one value, from whichever set.
     const value = readOption(targetOf(cib, command), name);
     if (value !== undefined) return [{ name, value }];

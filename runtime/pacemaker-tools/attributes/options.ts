@@ -39,8 +39,9 @@ export function sharedParts(
 
 /** A value without quotes would be cut off. Agents have always been allowed that, and a failure could stop their service. */
 export function refuseStrayArguments({ positional }: Given<never>, { resource }: ToolContext): void {
-  if (resource === undefined && positional.length > 0)
-    throw new ToolError("usage", `Unexpected argument "${positional[0]}". Put a value with spaces in quotes.`);
+  const stray = positional.find((word) => word !== "");
+  if (resource === undefined && stray !== undefined)
+    throw new ToolError("usage", `Unexpected argument "${stray}". Put a value with spaces in quotes.`);
 }
 
 /** Parses a type or a lifetime. */
