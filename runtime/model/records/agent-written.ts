@@ -12,10 +12,11 @@ const MARK = "systole-agent-";
 
 /**
  * Values that widely used OCF agents write (pgsql, mysql, mariadb, redis, db2, rabbitmq-cluster, azure-events, SAPHana). A value that was written under
- * Pacemaker or an earlier release has no mark, and neither has one that the agent has deleted.
+ * Pacemaker or an earlier release has no mark, and neither has one that the agent has deleted, or that a hook of
+ * SAP HANA has written through sudo.
  */
 const WELL_KNOWN =
-  /^(.+-data-status|.+_REPL_INFO|db2hadr_.+_fal|rmq-node-attr-last-known-.+|azure-events(-az)?_.+|lpa_.+_lpt|hana_.+_site_.+)$/;
+  /^(.+-data-status|.+_REPL_INFO|db2hadr_.+_fal|rmq-node-attr-last-known-.+|azure-events(-az)?_.+|lpa_.+_lpt|hana_.+_site_.+|hana_.+_glob_(srHook|mts))$/;
 
 export function isAgentWritten({ attributes }: Element): boolean {
   return attributes["id"]?.startsWith(MARK) === true;

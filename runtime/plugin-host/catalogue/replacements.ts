@@ -28,9 +28,9 @@ const NEED_PACEMAKER = table({
   ClusterMon: 'it follows the daemons of Pacemaker. Use an alert: "systole alert"',
   pingd: `it is a daemon of Pacemaker. Use ${referenceOf("resource-agent", "ping")}`,
   SystemHealth: "it needs daemons of Pacemaker. Use ocf:pacemaker:HealthSMART or another health agent",
-  "booth-site": 'booth grants tickets through Pacemaker. Grant them with "systole ticket grant"',
+  "booth-site": 'booth is not tested with Systole. Grant tickets with "systole ticket grant"',
   "azure-events azure-events-az":
-    'it needs tools that only Pacemaker has. Before planned maintenance, run "systole standby"',
+    'it waits for pending operations in the CIB, where Systole records only results. Before planned maintenance, run "systole standby"',
 });
 
 /** The agents of DLM, which takes its membership from Corosync. */
