@@ -7,6 +7,7 @@ import { type Element, element } from "../kernel/cib/element.ts";
 import { type Problem, problemText, validateCib } from "../model/validate.ts";
 import { readFileBounded, TooLargeError } from "../os/bounded-read.ts";
 import { errorText, invalidData, refused, systemCode } from "../os/errors.ts";
+import { withStoredDeviceType } from "../pacemaker-tools/agents/device-names.ts";
 import type { CliIo } from "./io.ts";
 
 const TAR_MAGIC_OFFSET = 257;
@@ -31,7 +32,8 @@ export async function readCibFile(io: CliIo, file: string): Promise<Element> {
 export async function readCibDocument(io: CliIo, file: string): Promise<CibDocument> {
   const read = decode(await readInput(io, file), file);
   const text = read.startsWith("ustar", TAR_MAGIC_OFFSET) ? await cibInReport(read, file) : read;
-  const root = parse(text, file);
+  // The file may come from pcs or cibadmin.
+  const root = withStoredDeviceType(parse(text, file));
   if (root.name === "configuration") return { cib: element("cib", {}, [root]), text };
   if (root.name === "cib") return { cib: root, text };
   throw invalidData(

@@ -7,7 +7,9 @@ import { formatXml, parseXml, XmlError } from "../compat/xml.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, type Element, sameElement, withAttributes } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
+import type { EditPlan } from "../model/edits/plan.ts";
 import { orThrow, refused } from "../os/errors.ts";
+import { withStoredDeviceTypes } from "./agents/device-names.ts";
 import { withClusterProperties } from "./cib/presentation.ts";
 import type { CibStore, ProcessContext } from "./context.ts";
 import { ToolError } from "./exit-codes.ts";
@@ -20,8 +22,13 @@ export function liveStore(session: () => Promise<Session>, tool: string): CibSto
       const opened = await session();
       return withClusterProperties((await queryCib(opened)).cib, opened.hello.cluster);
     },
-    change: async (edit, { force = false, forceSwitchover = false } = {}) =>
-      (await new Change(await session(), { edit, force }).apply({ reason: tool, forceSwitchover })).after,
+    change: async (editOf, { force = false, forceSwitchover = false } = {}) => {
+      const edit = (cib: Element): EditPlan => {
+        const plan = orThrow(editOf(cib));
+        return { ...plan, edits: withStoredDeviceTypes(plan.edits) };
+      };
+      return (await new Change(await session(), { edit, force }).apply({ reason: tool, forceSwitchover })).after;
+    },
   };
 }
 

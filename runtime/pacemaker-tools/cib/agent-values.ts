@@ -7,6 +7,7 @@ import { elementAt, stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { isWritable, OPTION_SETS } from "../../model/as-code/state.ts";
 import { isAgentName, isAgentWritten } from "../../model/records/agent-written.ts";
+import type { KeptState } from "../../model/records/safety-state.ts";
 
 interface Value {
   readonly pair: Element;
@@ -50,14 +51,8 @@ function isOfAgent(value: Value | undefined): boolean {
   return value !== undefined && (isAgentWritten(value.pair) || isAgentName(value.pair.attributes["name"] ?? ""));
 }
 
-export interface KeptValues {
-  readonly cib: Element;
-  /** The names of the values that `wanted` would have changed. */
-  readonly kept: readonly string[];
-}
-
 /** `wanted` with the agents' values of `running`. If the CIB is known from which `wanted` was made, what the operator changed since counts. */
-export function keepAgentValues(wanted: Element, running: Element, base: Element | undefined): KeptValues {
+export function keepAgentValues(wanted: Element, running: Element, base: Element | undefined): KeptState {
   const [ours, theirs, original] = [valuesOf(running), valuesOf(wanted), base && valuesOf(base)];
   const kept: string[] = [];
   let cib = wanted;

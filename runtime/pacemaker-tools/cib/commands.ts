@@ -53,8 +53,8 @@ export async function requestOf(command: ChangeCommand, line: CommandLine): Prom
   if (command === "modify") return edit((cib) => modify(cib, input, target, line.allowCreate));
   if (command !== "replace") return edit((cib) => deleteMatching(cib, input, target));
   const origin = document.name === "cib" ? { cib: document, isWhole: input === document, isPiped } : undefined;
-  // Who replaces a single value means that value, even if an agent wrote it.
-  const kind = input.name === "nvpair" ? "edit" : "replace";
+  // Who replaces a single value or constraint means that one, even if an agent wrote it.
+  const kind = input.name === "nvpair" || input.name === "rsc_location" ? "edit" : "replace";
   return { kind, transform: (cib) => replace(cib, input, target), origin, force };
 }
 

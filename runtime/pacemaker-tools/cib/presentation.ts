@@ -3,10 +3,11 @@
 // Tools expect some properties that describe the cluster software. Storing them would add a change to the history at each upgrade. And front ends report
 // the cluster's own records (model/records/safety-state.ts) as unknown options, so cibadmin leaves those out.
 
-import { childNamed, type Element, element, sameKey, withChildren } from "../../kernel/cib/element.ts";
+import { childNamed, type Element, element, sameKey, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { withToolFeatureSet } from "../../kernel/cib/version.ts";
 import { configSection, filterChildren, mapChildren } from "../../model/cib/sections.ts";
 import { safetyKindOf } from "../../model/records/safety-state.ts";
+import { deviceName, pluginOfDevice, withStoredDeviceType } from "../agents/device-names.ts";
 import { PACEMAKER_VERSION } from "../tool.ts";
 import { findFirst } from "./tree.ts";
 
@@ -21,7 +22,7 @@ const SOFTWARE: Readonly<Record<string, string>> = {
 const nameOf = (pair: Element): string => (pair.name === "nvpair" ? (pair.attributes["name"] ?? "") : "");
 const isSoftware = (pair: Element): boolean => Object.hasOwn(SOFTWARE, nameOf(pair));
 
-function updateSection(cib: Element, name: string, update: (section: Element) => Element): Element {
+export function updateSection(cib: Element, name: string, update: (section: Element) => Element): Element {
   return mapChildren(cib, (top) =>
     top.name === "configuration" ? mapChildren(top, (one) => (one.name === name ? update(one) : one)) : top,
   );
@@ -64,7 +65,15 @@ export function withoutRecords(cib: Element): Element {
   return updateSection(bare, "nodes", (nodes) => mapChildren(nodes, (node) => withoutPairs(node, isNodeRecord)));
 }
 
-/** The reverse of both: `wanted` with what `stored` hides, and without what was only shown. What is unchanged keeps its place. */
+/** Spells the types of Systole's fence devices as front ends accept them. The history must agree, or a simulation would restart the devices. */
+export function withFrontEndDeviceTypes(one: Element): Element {
+  const { class: kind, type = "" } = one.attributes;
+  const plugin = kind === "stonith" ? pluginOfDevice(type) : undefined;
+  if (plugin !== undefined) return withAttributes(one, { type: deviceName(plugin) });
+  return kind === undefined ? mapChildren(one, withFrontEndDeviceTypes) : one;
+}
+
+/** The reverse of the above: `wanted` with what `stored` hides, and without what was only shown. What is unchanged keeps its place. */
 export function toStored(wanted: Element, stored: Element, clusterName: string): Element {
   // Rules see only a stored name.
   const isNameUsed = findFirst(wanted, [], ({ attributes }) =>
@@ -74,14 +83,18 @@ export function toStored(wanted: Element, stored: Element, clusterName: string):
   const isHidden: PairTest = (pair) => isSoftware(pair) || isClusterRecord(pair);
   const isShownOnly: PairTest = (pair) =>
     isHidden(pair) || (isNameAdded && nameOf(pair) === CLUSTER_NAME && pair.attributes["value"] === clusterName);
-  const withProperties = updateSection(wanted, "crm_config", (section) => {
-    const present = configSection(stored, "crm_config");
-    const bare = withoutPairs(section, isShownOnly);
-    const wasEmpty = (set: Element): boolean =>
-      sameKey(set, OPTIONS) && set.children.length === 0 && section.children.some((one) => sameKey(one, set));
-    const restored = withPairsOf(bare, present, isHidden);
-    return withChildren(restored, reinserted(restored.children, present?.children ?? [], wasEmpty));
-  });
+  const withProperties = updateSection(
+    updateSection(wanted, "resources", withStoredDeviceType),
+    "crm_config",
+    (section) => {
+      const present = configSection(stored, "crm_config");
+      const bare = withoutPairs(section, isShownOnly);
+      const wasEmpty = (set: Element): boolean =>
+        sameKey(set, OPTIONS) && set.children.length === 0 && section.children.some((one) => sameKey(one, set));
+      const restored = withPairsOf(bare, present, isHidden);
+      return withChildren(restored, reinserted(restored.children, present?.children ?? [], wasEmpty));
+    },
+  );
   return updateSection(withProperties, "nodes", (nodes) =>
     mapChildren(nodes, (node) => {
       const present = childNamed(configSection(stored, "nodes"), node.name, node.attributes["id"] ?? "");

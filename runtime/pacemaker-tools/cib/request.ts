@@ -7,6 +7,7 @@ import type { CibVersion } from "../../kernel/messages.ts";
 import { mapChildren } from "../../model/cib/sections.ts";
 import type { Problem } from "../../model/validate/problem.ts";
 import { problemText, validateCib } from "../../model/validate.ts";
+import { withStoredDeviceType } from "../agents/device-names.ts";
 import { callFailed } from "./failures.ts";
 import { renumberComments } from "./tree.ts";
 
@@ -45,7 +46,9 @@ export function requireNoNewErrors(before: Element, after: Element): void {
 
 /** Pacemaker's schemas require the sections, and its tools should be able to read the result. */
 function schemaErrors(cib: Element): Problem[] {
-  return validateCib(cib).filter(({ severity, code }) => severity === "error" || code === "missing-section");
+  return validateCib(withStoredDeviceType(cib)).filter(
+    ({ severity, code }) => severity === "error" || code === "missing-section",
+  );
 }
 
 /** @throws ToolError if the version would go back */

@@ -1,15 +1,17 @@
 // Translates an edit of the status section into requests. The cluster maintains that section, so only transient attributes and tickets can be set.
 
 import { diffElements } from "../../kernel/cib/diff.ts";
+import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element, element, sameElement } from "../../kernel/cib/element.ts";
 import { statusOf, stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { filterChildren } from "../../model/cib/sections.ts";
-import { nodeState, nodeStatePath, transientPairs } from "../../services/attributes/edits.ts";
+import { attributeEdit, nodeState, nodeStatePath, transientPairs } from "../../services/attributes/edits.ts";
 import { callFailed } from "./failures.ts";
 
 export interface AttributeChange {
   readonly node: string;
+  readonly nodeId: string;
   readonly name: string;
   /** Null deletes it. */
   readonly value: string | null;
@@ -39,10 +41,20 @@ export function statusChanges(before: Element, after: Element): StatusChanges {
     if (wanted === undefined && isMember !== "true") edits.push({ edit: "delete", path: nodeStatePath(id) });
     else {
       requireSameState(node, state, wanted);
-      attributes.push(...attributeChanges(node, transientPairs(before, id), transientPairs(after, id)));
+      const changed = changedValues(transientPairs(before, id), transientPairs(after, id));
+      attributes.push(...changed.map(([name, value]) => ({ node, nodeId: id, name, value })));
     }
   }
   return { attributes, edits };
+}
+
+/** The CIB as it will be when the attribute service has written them. */
+export function withAttributeChanges(cib: Element, changes: readonly AttributeChange[]): Element {
+  return changes.reduce((now, { nodeId, name, value }) => {
+    const edit = attributeEdit(now, nodeId, name, value);
+    const edited = applyEdits(now, edit === undefined ? [] : [edit]);
+    return edited.ok ? edited.cib : now;
+  }, cib);
 }
 
 function requireSameState(node: string, present: Element, wanted: Element | undefined): void {
@@ -58,13 +70,13 @@ function requireSameState(node: string, present: Element, wanted: Element | unde
     );
 }
 
-function attributeChanges(node: string, present: readonly Element[], wanted: readonly Element[]): AttributeChange[] {
+function changedValues(present: readonly Element[], wanted: readonly Element[]): [string, string | null][] {
   const valuesOf = (pairs: readonly Element[]) =>
     new Map(pairs.map(({ attributes: { name = "", value } }) => [name, value]));
   const [before, after] = [valuesOf(present), valuesOf(wanted)];
   return [...new Set([...before.keys(), ...after.keys()])]
     .filter((name) => before.get(name) !== after.get(name))
-    .map((name) => ({ node, name, value: after.get(name) ?? null }));
+    .map((name) => [name, after.get(name) ?? null]);
 }
 
 /** One edit for each ticket, because a change of the status is not checked against concurrent ones. */

@@ -5,7 +5,7 @@ import { withAttributes } from "../../kernel/cib/element.ts";
 import { emptyCib, SCHEMA, withToolFeatureSet } from "../../kernel/cib/version.ts";
 import { callFailed } from "../cib/failures.ts";
 import { INPUT_OPTIONS, inputSource, readXml } from "../cib/input.ts";
-import { withoutRecords } from "../cib/presentation.ts";
+import { withFrontEndDeviceTypes, withoutRecords } from "../cib/presentation.ts";
 import { findSection, formatMatches, INDENTED, scopePath, xpathSelector } from "../cib/selection.ts";
 import { parseSimplePath } from "../cib/simple-path.ts";
 import type { ToolContext } from "../context.ts";
@@ -90,8 +90,12 @@ async function run(options: Given, context: ToolContext): Promise<Exit> {
 async function query(options: Given, context: ToolContext): Promise<string> {
   const xpath = options.get("xpath");
   const scope = xpath === undefined ? scopePath(options.get("scope")) : [];
-  const whole = await context.cib.read();
-  const cib = context.cib.isLive ? withoutRecords(whole) : whole;
+  let cib = await context.cib.read();
+  // An exported agent reads its shared record this way, and would take a hidden one for never written.
+  if (context.cib.isLive && context.resource === undefined) {
+    cib = withoutRecords(cib);
+    if (!SMALL_SCOPES.includes(scope.at(-1))) cib = withFrontEndDeviceTypes(cib);
+  }
   const matches = xpath === undefined ? [findSection(cib, scope)] : (await xpathSelector(xpath))(cib);
   const found = matches.filter((position) => position !== undefined);
   if (found.length === 0) throw callFailed("noSuchObject");

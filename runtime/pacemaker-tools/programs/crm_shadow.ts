@@ -11,7 +11,7 @@ import { errorText } from "../../os/errors.ts";
 import { carryOut } from "../cib/commands.ts";
 import { shadowPath } from "../cib/environment.ts";
 import { inputInScope, replace } from "../cib/operations.ts";
-import { withoutRecords } from "../cib/presentation.ts";
+import { withFrontEndDeviceTypes, withoutRecords } from "../cib/presentation.ts";
 import { INDENTED } from "../cib/selection.ts";
 import { fileStore } from "../cib-store.ts";
 import type { ProcessContext, ToolContext } from "../context.ts";
@@ -75,7 +75,7 @@ async function run(options: Given, files: ProcessContext, cluster: ToolContext):
   const path = shadowPath(name, files.env);
   requireConfirmed(options, name, active, path);
   const readShadow = () => fileStore(path, files).read();
-  const readCluster = async () => withoutRecords(await cluster.cib.read());
+  const readCluster = async () => withFrontEndDeviceTypes(withoutRecords(await cluster.cib.read()));
   if (command === "which" || command === "file") cluster.print(`${command === "which" ? name : path}\n`);
   else if (command === "display") cluster.print(formatXml(await readShadow(), INDENTED));
   else if (command === "diff") return printDifference(cluster, await readCluster(), await readShadow());

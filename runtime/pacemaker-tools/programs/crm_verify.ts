@@ -5,6 +5,7 @@ import { scheduleNow } from "../../client/change/plan.ts";
 import { formatXml } from "../../compat/xml.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { problemText, validateCib } from "../../model/validate.ts";
+import { withStoredDeviceType } from "../agents/device-names.ts";
 import { INPUT_OPTIONS, inputSource, readXml } from "../cib/input.ts";
 import { INDENTED } from "../cib/selection.ts";
 import { ToolError } from "../exit-codes.ts";
@@ -40,7 +41,7 @@ export const tool = defineTool({
     const copy = options.get("save-xml");
     if (copy !== undefined) context.process().writeFile(copy, formatXml(cib, INDENTED));
     const verbosity = options.all("verbose").length;
-    const findings = findingsOf(cib);
+    const findings = findingsOf(withStoredDeviceType(cib));
     for (const { level, text } of findings)
       if (verbosity >= VERBOSITY[level]) context.printError(`${level}: ${text}\n`);
     const failures = findings.filter(({ fails }) => fails);

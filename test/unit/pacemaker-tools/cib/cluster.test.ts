@@ -5,7 +5,8 @@ import { dirname } from "node:path";
 import { type TestContext, test } from "node:test";
 import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
 import { childNamed, withAttributes } from "../../../../runtime/kernel/cib/element.ts";
-import { CIB_TEXT, FakeNode } from "../../cli/fake-node.ts";
+import { formatLastWritten } from "../../../../runtime/kernel/cib/version.ts";
+import { CIB_TEXT, FakeNode, NOON_EPOCH_MS } from "../../cli/fake-node.ts";
 import { callTool } from "../call-tool.ts";
 import { dummy, temporaryFiles } from "./sample.ts";
 
@@ -51,7 +52,19 @@ test("a query has Pacemaker's properties and none of the cluster's records", asy
   assert.match(shown, /crm_feature_set="3.16.1"/);
   assert.match(shown, /name="dc-version" value="2.1.5-systole"/);
   assert.match(shown, /name="cluster-name" value="shop"/);
+  assert.match(shown, /class="stonith" type="systole\/dummy"/);
   assert.doesNotMatch(shown, /1\.1\.24|systole-voters|systole-last-boot|"systole-cluster"/);
+});
+
+test("an agent sees the records, because one of them may be its own", async (t) => {
+  const { cibadmin } = await start(t);
+  assert.match((await cibadmin("-Q", "", { OCF_RESOURCE_INSTANCE: "database" })).out, /systole-voters/);
+});
+
+test("`systole cib apply` takes the types of devices as cibadmin prints them", async (t) => {
+  const { node, query, stored } = await start(t);
+  await node.run(`cib apply ${temporaryFiles(t)("cib.xml", withResource(await query(), "x"))}`);
+  assert.match(stored(), /type="systole:dummy".*id="x"/);
 });
 
 test("a CIB that is pushed back unchanged changes nothing", async (t) => {
@@ -120,6 +133,28 @@ test("a section of unknown age keeps the agents' values, with a warning", async 
   assert.match(stored(), /value="behind"/);
   await must("-R -f -p", nodes);
   assert.match(stored(), /value="b1".*value="current"/);
+});
+
+test("a file that was edited offline is traced to its version by its stamps", async (t) => {
+  const { node, query, must, stored } = await start(t);
+  const stamps = { "cib-last-written": formatLastWritten(NOON_EPOCH_MS), "update-client": "anna@desk" };
+  node.cib = withAttributes(node.cib, stamps);
+  await must("-C -o resources -p", dummy("x"));
+  const edited = (await query()).replace(/ epoch="\d+"/, ' epoch="50"').replace('"current"', '"chosen"');
+  assert.equal(await must("-R -p", edited), "");
+  assert.match(stored(), /value="chosen"/);
+});
+
+test("DRBD's fence constraint survives an older configuration, but can be deleted as pcs does it", async (t) => {
+  const { query, must, stored } = await start(t);
+  const file = temporaryFiles(t)("old.xml", await query());
+  const fence =
+    '<rsc_location id="drbd-fence-by-handler-r0-database-clone" rsc="database-clone" node="n2" score="-INFINITY"/>';
+  await must("-C -o constraints -p", fence);
+  assert.match(await must(`-R -o configuration -x ${file}`), /Kept .*drbd-fence/);
+  assert.ok(stored().includes(fence));
+  await must(REPLACE, "<constraints/>");
+  assert.doesNotMatch(stored(), /drbd/);
 });
 
 test("a patch set without versions merges with other changes; one with versions does not", async (t) => {
@@ -193,7 +228,7 @@ test("comments and the order of members are kept, and --erase leaves the records
   await must("-R -p", group);
   assert.ok(stored().includes(group));
   await must("-E -f");
-  assert.match(stored(), /systole-voters.*<resources\/>/);
+  assert.match(stored(), /systole-voters.*systole-last-boot.*<resources\/>/);
 });
 
 test("CIB_port, CIB_user and CIB_shadow never reach the cluster by accident", async (t) => {
