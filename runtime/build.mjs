@@ -27,17 +27,7 @@ const OLD = join(ROOT, `dist.${process.pid}.old`);
 const STAMP = join(DIST, ".built");
 const SOURCES = ["runtime", "sdk", "plugins", "package.json", "package-lock.json"];
 
-const TOOLS = [
-  ...readdirSync(join(ROOT, "runtime/pacemaker-tools/programs")).map((file) => basename(file, ".ts")),
-  "attrd_updater",
-  "cibadmin",
-  "crm_attribute",
-  "crm_master",
-  "crm_mon",
-  "crm_node",
-  "crm_resource",
-  "pacemakerd",
-];
+const TOOLS = readdirSync(join(ROOT, "runtime/pacemaker-tools/programs")).map((file) => basename(file, ".ts"));
 
 /** The latest modification time below a path. A directory's own time covers added and deleted files. */
 function newest(path) {
@@ -103,7 +93,7 @@ const MODULE_OPTIONS = {
   logLevel: "warning",
 };
 
-/** Replacements for the Pacemaker tools that OCF agents call (runtime/compat/tools/tools.ts). They forward to the node. */
+/** An executable for each of Pacemaker's tools (runtime/pacemaker-tools/). */
 async function writeTools() {
   const client = join(ROOT, "runtime/api/tool-client");
   const folder = join(FRESH, "cluster-tools");

@@ -333,7 +333,6 @@ test("the bundled plugins do I/O only through ctx", () => {
 const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
   "runtime/compat/simulate/history-edit.ts": "edits the status as crm_simulate does",
   "runtime/compat/simulate/status-edit.ts": "edits the status as crm_simulate does",
-  "runtime/compat/tools/attributes.ts": "writes into the set that crm_attribute names",
   "runtime/pacemaker-tools/attributes/pairs.ts": "crm_attribute addresses pairs as they are written",
   "runtime/node/diagnostics/known-secrets.ts": "a secret is one in every set",
   "runtime/plugin-host/catalogue/secret-names.ts": "a secret is one in every set",

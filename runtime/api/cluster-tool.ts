@@ -15,7 +15,6 @@ import { loadTool } from "../pacemaker-tools/tools.ts";
 import { releaseFile } from "../plugin-host/release.ts";
 import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 import type { Caller } from "./access.ts";
-import { runAgentTool } from "./agent-tool.ts";
 import type { ApiHandlers } from "./server.ts";
 
 /** About 200 resources on three nodes, for which a status takes some tens of milliseconds. */
@@ -46,7 +45,6 @@ export async function runClusterTool(
 ): Promise<ApiResult<"cluster-tool">> {
   const { name, quick = false } = params;
   const tool = await loadTool(name);
-  if (tool === undefined) return runAgentTool(params, deps);
   const args = params.words.map(fromHex);
   const resource = params.resource === undefined ? undefined : fromHex(params.resource);
   // Earlier releases offered this method to agents only.

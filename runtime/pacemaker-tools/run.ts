@@ -1,16 +1,11 @@
 // Runs a tool in this process.
 
-import { exitCode } from "./exit-codes.ts";
 import { processContext, type ToolIo } from "./process-context.ts";
 import { loadTool } from "./tools.ts";
 
 /** Resolves to the exit code. */
 export async function runTool(name: string, args: readonly string[], io: ToolIo): Promise<number> {
   const tool = await loadTool(name);
-  if (tool === undefined) {
-    io.printError(`Systole has no tool ${name}.\n`);
-    return exitCode("usage");
-  }
   const context = processContext(name, io);
   try {
     return await tool(name, args).run(context);

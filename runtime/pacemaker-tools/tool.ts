@@ -72,9 +72,15 @@ export function defineTool<Name extends string>(definition: ToolDefinition<Name>
       if (file === "-") return { placement: definition.placement?.(options) ?? "process", run: formatted };
       return { placement: "process", run: (context) => runAsText(name, toFile(file, formatted), context) };
     } catch (error) {
-      return { placement: "node", run: (context) => runAsText(name, () => Promise.reject(error), context) };
+      return failing(name, error);
     }
   };
+}
+
+export const unknownTool: Tool = (name) => failing(name, new ToolError("usage", "Systole has no such tool."));
+
+function failing(name: string, error: unknown): ToolCall {
+  return { placement: "node", run: (context) => runAsText(name, () => Promise.reject(error), context) };
 }
 
 function printing(text: string): ToolCall {

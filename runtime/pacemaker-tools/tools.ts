@@ -1,6 +1,6 @@
 // The table of tools. runtime/build.mjs creates an executable for each file in programs/.
 
-import type { Tool } from "./tool.ts";
+import { type Tool, unknownTool } from "./tool.ts";
 
 const TOOLS: Readonly<Record<string, () => Promise<{ readonly tool: Tool }>>> = {
   attrd_updater: () => import("./programs/attrd_updater.ts"),
@@ -31,6 +31,7 @@ const TOOLS: Readonly<Record<string, () => Promise<{ readonly tool: Tool }>>> = 
   stonith_admin: () => import("./programs/stonith_admin.ts"),
 };
 
-export async function loadTool(name: string): Promise<Tool | undefined> {
-  return Object.hasOwn(TOOLS, name) ? (await TOOLS[name]?.())?.tool : undefined;
+export async function loadTool(name: string): Promise<Tool> {
+  const load = Object.hasOwn(TOOLS, name) ? TOOLS[name] : undefined;
+  return load === undefined ? unknownTool : (await load()).tool;
 }

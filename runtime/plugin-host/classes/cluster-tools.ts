@@ -1,4 +1,4 @@
-// Points OCF agents to Systole's versions of crm_attribute, crm_master, crm_node and similar tools (runtime/compat/tools/).
+// Points OCF agents to Systole's versions of crm_attribute, crm_master, crm_node and similar tools (runtime/pacemaker-tools/).
 
 import { delimiter } from "node:path";
 import { environmentFor } from "../../os/programs/environment.ts";

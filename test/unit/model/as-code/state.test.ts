@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { runTool } from "../../../../runtime/compat/tools/tools.ts";
 import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
 import { diffElements } from "../../../../runtime/kernel/cib/diff.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
@@ -15,6 +14,8 @@ import { holdEdits } from "../../../../runtime/model/edits/cluster-stop.ts";
 import { defaultEdits, metaEdits } from "../../../../runtime/model/edits/meta.ts";
 import type { EditResult } from "../../../../runtime/model/edits/plan.ts";
 import { validateCib } from "../../../../runtime/model/validate.ts";
+import type { ToolContext } from "../../../../runtime/pacemaker-tools/context.ts";
+import { loadTool } from "../../../../runtime/pacemaker-tools/tools.ts";
 import { evaluate } from "./evaluate.ts";
 
 const CIB = parseXml(`<cib epoch="1" num_updates="0" admin_epoch="0"><configuration>
@@ -39,14 +40,30 @@ function edited(cib: Element, result: EditResult | Pick<Exclude<EditResult, { re
 }
 
 /** The CIB after an agent on n1 has called these tools. */
-function after(cib: Element, ...lines: string[]): Element {
-  return lines.reduce((now, line) => {
-    const [name = "", ...words] = line.split(" ");
-    const facts = { cib: now, self: "n1", nodes: [], quorate: true, epochMs: 0, pending: () => undefined };
-    const { effect } = runTool({ name, words, resource: "db" }, facts);
-    assert.ok(effect?.kind === "change", line);
-    return edited(now, effect);
-  }, cib);
+async function after(cib: Element, ...lines: string[]): Promise<Element> {
+  let now = cib;
+  const context: ToolContext = {
+    resource: "db",
+    cib: { isLive: true, read: async () => now, change: async (edit) => (now = edited(now, edit(now))) },
+    print: () => {},
+    printError: assert.fail,
+    localNode: async () => ({
+      name: "n1",
+      nodes: [],
+      quorate: true,
+      report: () => assert.fail("no report"),
+      pendingAttribute: () => undefined,
+      setAttribute: () => assert.fail("not transient"),
+    }),
+    process: () => assert.fail("no process"),
+  };
+  for (const line of lines) {
+    const [name = "", ...args] = line.split(" ");
+    const before = now;
+    assert.equal(await (await loadTool(name))(name, args).run(context), 0, line);
+    assert.notDeepEqual(now, before, line);
+  }
+  return now;
 }
 
 function planOf(file: string, cib: Element): { changeCount: number; ignored: readonly string[] } {
@@ -65,31 +82,31 @@ for (const line of [
   "crm_resource -z -p cpu -v",
   "crm_resource -p position -v",
 ]) {
-  test(`is neither exported nor drift: ${line}`, () => {
-    for (const cib of [after(CIB, `${line} 1`), after(CIB, `${line} 1`, `${line} 2`)]) {
+  test(`is neither exported nor drift: ${line}`, async () => {
+    for (const cib of [await after(CIB, `${line} 1`), await after(CIB, `${line} 1`, `${line} 2`)]) {
       assert.equal(exported(cib), exported(CIB));
       assert.deepEqual(planOf(exported(CIB), cib), SAME);
     }
   });
 }
 
-test("a value in the file is ignored once an agent has changed it, or has moved it to another node", () => {
+test("a value in the file is ignored once an agent has changed it, or has moved it to another node", async () => {
   const ignoring = { changeCount: 0, ignored: ["current of n1"] };
-  const changed = after(CIB, "crm_attribute -l forever -n current -v no");
+  const changed = await after(CIB, "crm_attribute -l forever -n current -v no");
   assert.deepEqual(planOf(exported(CIB), changed), ignoring);
   assert.deepEqual(
     planOf(exported(CIB), edited(changed, nodeAttributeEdits(changed, "n1", "current", "manual"))),
     ignoring,
   );
-  const moved = after(CIB, "crm_attribute -l forever -n current -D", "crm_attribute -N n2 -n current -v yes");
+  const moved = await after(CIB, "crm_attribute -l forever -n current -D", "crm_attribute -N n2 -n current -v yes");
   assert.deepEqual(planOf(exported(CIB), moved), ignoring);
 });
 
-test("what the administrator has configured is still drift", () => {
+test("what the administrator has configured is still drift", async () => {
   for (const cib of [
     edited(CIB, nodeAttributeEdits(CIB, "n1", "rack", "right")),
-    after(CIB, "crm_resource -p port -v 2"),
-    after(CIB, "crm_attribute --type crm_config -n startup-fencing -v false"),
+    await after(CIB, "crm_resource -p port -v 2"),
+    await after(CIB, "crm_attribute --type crm_config -n startup-fencing -v false"),
   ])
     assert.deepEqual(planOf(exported(CIB), cib), { changeCount: 1, ignored: [] });
 });
