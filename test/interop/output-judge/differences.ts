@@ -1,0 +1,32 @@
+// Why our output differs from that of Pacemaker 2.1.5 on the reference cases, which were written for 3.0.2.
+
+import { compareVersions } from "../../../runtime/model/values/text.ts";
+
+/** Each rewrites what 2.1.5 misreads into the spelling that it knows. Both tools then get the rewritten CIB. */
+export const RESPELLINGS: readonly { readonly reason: string; respell(text: string): string }[] = [
+  {
+    reason: "spelling: 2.1.5 ignores the property names of 3.0, such as fencing-enabled",
+    respell: (text) =>
+      text
+        .replace(/name="fencing-(enabled|action|timeout)"/g, 'name="stonith-$1"')
+        .replace('name="stop-removed-resources"', 'name="stop-orphan-resources"'),
+  },
+  {
+    reason: "spelling: 2.1.5 ignores fail counts for each operation if the feature set is below 3.0.13",
+    respell: (text) =>
+      text.replace(/(<cib [^>]*?crm_feature_set=")([^"]*)/, (all, start: string, version: string) =>
+        compareVersions(version, "3.0.13") < 0 ? `${start}3.0.13` : all,
+      ),
+  },
+  {
+    reason: "spelling: 2.1.5 takes a timestamp in in_ccm or crmd for false",
+    respell: (text) =>
+      text
+        .replace(/ in_ccm="\d\d+"/g, ' in_ccm="true"')
+        .replace(/ crmd="\d\d+"/g, ' crmd="online"')
+        .replaceAll(' crmd="0"', ' crmd="offline"'),
+  },
+];
+
+/** The status must be the one that Systole acts on, and Systole reads a CIB as 3.0.2 does. */
+export const KNOWN_DIFFERENCES: readonly { readonly reason: string; readonly cases: readonly string[] }[] = [];
