@@ -2,6 +2,7 @@
 
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { configSection } from "../../model/cib/sections.ts";
+import { sameText } from "../../model/values/text.ts";
 import { unpackLocation } from "../../services/scheduler/constraints/location.ts";
 import { unpackTicket } from "../../services/scheduler/constraints/ticket.ts";
 import { hashOrder } from "../../services/scheduler/state/hash-order.ts";
@@ -46,20 +47,18 @@ export function ticketElements({ cluster }: View): Element[] {
   return parentOf("tickets", {}, tickets);
 }
 
-/** The last constraint comes first. */
+/** The last constraint comes first. So does the last node, unless the rule has `boolean-op="or"`. */
 function bansOf(view: View, prefix: string) {
-  return view.cluster.locations
-    .toReversed()
-    .filter(
-      ({ id, resource }) =>
-        id.startsWith(prefix) && [resource, topResource(resource)].some((one) => isNamed(view, one)),
-    )
-    .flatMap(({ id, resource, role, nodes }) =>
-      nodes
-        .toReversed()
-        .filter(({ score }) => score < 0)
-        .map((ban) => ({ id, resource, isPromoted: role === Role.Promoted, ...ban })),
-    );
+  const { cib, locations, resolve } = view.cluster;
+  const rules = childrenNamed(configSection(cib, "constraints"), "rsc_location").flatMap((constraint) =>
+    childrenNamed(constraint, "rule").flatMap((rule) => resolve(rule)?.attributes ?? []),
+  );
+  const ascending = new Set(rules.filter((rule) => sameText(rule["boolean-op"], "or")).map((rule) => rule["id"]));
+  return locations.toReversed().flatMap(({ id, resource, role, nodes }) => {
+    if (!id.startsWith(prefix) || !(isNamed(view, resource) || isNamed(view, topResource(resource)))) return [];
+    const bans = (ascending.has(id) ? nodes.toReversed() : nodes).filter(({ score }) => score < 0);
+    return bans.map((ban) => ({ id, resource, isPromoted: role === Role.Promoted, ...ban }));
+  });
 }
 
 export function banSection(view: View, prefix: string): List[] {

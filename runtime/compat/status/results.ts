@@ -14,11 +14,6 @@ const RESULTS: Readonly<Record<number, string>> = {
   9: "promoted (failed)",
   190: "OCF_DEGRADED",
   191: "promoted (degraded)",
-  189: "not supported (DEPRECATED STATUS)",
-  194: "interrupted by signal (DEPRECATED STATUS)",
-  196: "pending (DEPRECATED STATUS)",
-  197: "cancelled (DEPRECATED STATUS)",
-  198: "timeout (DEPRECATED STATUS)",
 };
 
 /** For `rc-code`. */
@@ -64,19 +59,4 @@ export function zonedText(epochSeconds: number): string {
   const ahead = -moment.getTimezoneOffset();
   const offset = [Math.floor(Math.abs(ahead) / 60), Math.abs(ahead) % 60].map(twoDigits).join(":");
   return `${date} ${timeOfDay(moment)}${ahead === 0 ? "Z" : ` ${ahead < 0 ? "-" : "+"}${offset}`}`;
-}
-
-/** "1m30s", "20.003s", "15ms". */
-export function durationText(milliseconds: number): string {
-  let rest = milliseconds;
-  let text = "";
-  for (const [unit, sizeMs] of Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000 })) {
-    if (rest > sizeMs) {
-      text += `${Math.floor(rest / sizeMs)}${unit}`;
-      rest %= sizeMs;
-    }
-  }
-  if (rest <= 1000) return rest > 0 ? `${text}${rest}ms` : text || "0s";
-  const fraction = rest % 1000 === 0 ? "" : `.${String(rest % 1000).padStart(3, "0")}`;
-  return `${text}${Math.floor(rest / 1000)}${fraction}s`;
 }

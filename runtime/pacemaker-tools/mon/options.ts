@@ -26,7 +26,7 @@ export const OPTIONS = {
     aliases: "m",
     value: "[LEVEL]",
     optional: "joined",
-    help: "0: none; 1: failed and pending (default); 2: also the last successes; 3: all",
+    help: "0: none; 1: failed and pending (default); 2: also successful; 3: also repeated ones",
   },
   "neg-locations": {
     aliases: "L",
@@ -40,7 +40,7 @@ export const OPTIONS = {
   brief: { aliases: "b", help: "Count resources by agent" },
   pending: { aliases: "j", help: "Show pending operations (the default)" },
   "text-fancy": { help: "Format text as nested lists (the default)" },
-  quiet: { aliases: "Q", help: "Print no messages besides the status" },
+  quiet: { aliases: "Q", help: "Do not report the wait for the cluster" },
 } as const;
 
 export const UNSUPPORTED = {
@@ -53,7 +53,7 @@ export const UNSUPPORTED = {
 export type MonOptions = Options<keyof typeof OPTIONS | CommonOption>;
 
 const SUMMARY = ["stack", "dc", "times", "counts", "maint-mode"] as const;
-const FENCING = ["fencing-failed", "fencing-pending", "fencing-succeeded"] as const;
+export const FENCING = ["fencing-failed", "fencing-pending", "fencing-succeeded"] as const;
 const TEXT_DEFAULT = [...SUMMARY, "nodes", "resources", "failures"] as const;
 const ALL = [
   ...TEXT_DEFAULT,
@@ -87,17 +87,24 @@ const INCLUDES = new Map([
 export interface Selection {
   readonly sections: Set<Section>;
   banPrefix: string;
-  /** Otherwise only the last event of each kind is shown. */
-  isFullFenceHistory: boolean;
+  /** Only the last event of each kind is shown. */
+  readonly isFenceHistoryReduced: boolean;
 }
 
 export const isXml = (options: MonOptions): boolean => options.has("as-xml") || options.get("output-as") === "xml";
+
+export const isOnce = (options: MonOptions): boolean =>
+  options.has("one-shot", "simple-status") ||
+  isXml(options) ||
+  options.get("output-as") === "none" ||
+  (options.get("output-to") ?? "-") !== "-";
 
 /** Applies the options from left to right. @throws ToolError */
 export function selectionOf(options: MonOptions): Selection {
   const defaults = isXml(options) ? ALL : TEXT_DEFAULT;
   const sections = new Set<Section>([...defaults, "fencing-failed", "fencing-pending"]);
-  const selection = { sections, banPrefix: "", isFullFenceHistory: false };
+  const isFenceHistoryReduced = !isOnce(options) && options.get("fence-history") !== "3";
+  const selection = { sections, banPrefix: "", isFenceHistoryReduced };
   for (const [name, value] of options.given) {
     const implied = INCLUDES.get(name);
     if (name === "include" || implied !== undefined) include(selection, implied ?? value, defaults);
@@ -108,7 +115,6 @@ export function selectionOf(options: MonOptions): Selection {
       if (!/^[0-3]?$/.test(value)) throw new ToolError("usage", "Fence history must be 0-3");
       if (value === "0") exclude(sections, "fencing");
       else include(selection, value === "1" ? "fencing-failed,fencing-pending" : "fencing", defaults);
-      selection.isFullFenceHistory = value === "3";
     }
   }
   return selection;

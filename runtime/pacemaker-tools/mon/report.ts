@@ -18,6 +18,7 @@ import { shownId, type View, viewOf } from "../../compat/status/view.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import type { Cluster } from "../../services/scheduler/state/state.ts";
 import { findNode, findResource } from "../../services/scheduler/state/tree.ts";
+import { fenceElements, fenceSections } from "./fence-history.ts";
 import { isXml, type MonOptions, type Section, type Selection } from "./options.ts";
 import type { Snapshot } from "./snapshot.ts";
 
@@ -62,14 +63,17 @@ export function reportText(snapshot: Snapshot, options: MonOptions, selection: S
     ...outlineLines(summarySection(view, sections, snapshot.provenance)),
     ...selected(["maint-mode"], () => managementWarning(view.cluster)),
   ];
+  const fencing = fenceSections(view, snapshot.fenceEvents, selection);
   const lists = [
     ...selected(["nodes"], () => nodeSection(view)),
     ...selected(["resources"], () => resourceSection(view)),
     ...selected(["attributes"], () => attributeSection(view)),
     ...selected(["operations", "failcounts"], () => historySection(view, history)),
     ...selected(["failures"], () => failureSection(view)),
+    ...fencing.failed,
     ...selected(["tickets"], () => ticketSection(view)),
     ...selected(["bans"], () => banSection(view, banPrefix)),
+    ...fencing.others,
   ];
   return [summary, ...lists.map((list) => outlineLines([list]))]
     .filter((lines) => lines.length > 0)
@@ -89,6 +93,7 @@ export function reportElements(snapshot: Snapshot, options: MonOptions, selectio
     ...selected(["attributes"], () => attributeElements(view)),
     ...selected(["operations", "failcounts"], () => historyElements(view, history)),
     ...selected(["failures"], () => failureElements(view)),
+    ...fenceElements(view, snapshot.fenceEvents, selection),
     ...selected(["tickets"], () => ticketElements(view)),
     ...selected(["bans"], () => banElements(view, banPrefix)),
   ];

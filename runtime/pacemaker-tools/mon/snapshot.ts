@@ -16,13 +16,15 @@ import { unpackCluster } from "../../services/scheduler/cluster.ts";
 import type { Cluster } from "../../services/scheduler/state/state.ts";
 import type { ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
+import type { FenceRecord } from "../../services/fencer/types.ts";
+import { fenceEvents } from "../fencing/events.ts";
 import { PACEMAKER_VERSION } from "../tool.ts";
 
 export interface Snapshot {
   readonly cluster: Cluster;
   readonly provenance: Provenance;
-  /** A file has none. */
-  readonly fenceHistory: StatusReport["fencingHistory"] | undefined;
+  /** The newest first. A file has none. */
+  readonly fenceEvents: readonly FenceRecord[];
 }
 
 export async function readSnapshot(context: ToolContext): Promise<Snapshot> {
@@ -30,7 +32,7 @@ export async function readSnapshot(context: ToolContext): Promise<Snapshot> {
   const cib = await context.cib.read();
   if (cib.name !== "cib") throw new ToolError("invalidConfiguration", `The document is a <${cib.name}>, not a <cib>.`);
   const cluster = unpack(cib, epochMs());
-  return { cluster, provenance: recordedProvenance(cluster), fenceHistory: undefined };
+  return { cluster, provenance: recordedProvenance(cluster), fenceEvents: [] };
 }
 
 function unpack(cib: Element, nowEpochMs: number): Cluster {
@@ -50,7 +52,8 @@ export function liveSnapshot(report: StatusReport): Snapshot {
     for (const [name, value] of node.attributes) node.attributes.set(name, redactedAttribute(name, value));
     node.attributes.set("#feature-set", cluster.featureSet ?? "");
   }
-  return { cluster, provenance: liveProvenance(report, nodes), fenceHistory: report.fencingHistory };
+  const provenance = liveProvenance(report, nodes);
+  return { cluster, provenance, fenceEvents: fenceEvents(report.fencingHistory, report.cib) };
 }
 
 const ABSENT = { in_ccm: "false", crmd: "offline", join: "down" };
@@ -60,10 +63,10 @@ const RECORDED_AS: Partial<Record<NodeState, Readonly<Record<string, string>>>> 
   unclean: { ...ABSENT, expected: "member" },
 };
 
-/** Only a primary partition writes the CIB, so that of any other still has the lost nodes as online. */
+/** Only a primary partition writes the CIB, so that of any other still has the lost nodes as online. Before its first view, a node has seen nobody. */
 function withMembership({ cib, standing }: StatusReport, nodes: readonly NodeFacts[]): Element {
   const states = nodes.flatMap(({ id, name, type, state, nodeState }) => {
-    const isUnseen = nodeState === undefined && state !== "pending";
+    const isUnseen = standing === undefined || (nodeState === undefined && state !== "pending");
     if (isUnseen) return [];
     const recorded = nodeState ?? element("node_state", { id, uname: name });
     return [type === "member" ? withAttributes(recorded, RECORDED_AS[state] ?? {}) : recorded];

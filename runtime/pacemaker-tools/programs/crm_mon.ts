@@ -3,13 +3,15 @@
 import { simpleStatus } from "../../compat/status/summary.ts";
 import { formatXml } from "../../compat/xml.ts";
 import { element } from "../../kernel/cib/element.ts";
+import { parseIntervalMs } from "../../model/values/duration.ts";
 import type { ToolContext } from "../context.ts";
 import { ToolError, toToolError } from "../exit-codes.ts";
-import { isXml, type MonOptions, OPTIONS, type Selection, selectionOf, UNSUPPORTED } from "../mon/options.ts";
+import { isOnce, isXml, type MonOptions, OPTIONS, type Selection, selectionOf, UNSUPPORTED } from "../mon/options.ts";
 import { reportElements, reportText } from "../mon/report.ts";
-import { readSnapshot, type Snapshot } from "../mon/snapshot.ts";
+import { liveSnapshot, readSnapshot, type Snapshot } from "../mon/snapshot.ts";
 import { defineTool, PACEMAKER_VERSION } from "../tool.ts";
 
+const DEFAULT_INTERVAL = "5s";
 const NAGIOS = { ok: 0, warning: 1, critical: 2 };
 /** Agents search line by line. */
 const LINES = { indent: "  " };
@@ -23,13 +25,22 @@ export const tool = defineTool({
   async run(options, context) {
     const selection = selectionOf(options);
     if (options.has("simple-status")) return printSimple(context);
+    if (context.cib.isLive && !isOnce(options)) return printContinuously(options, selection, context);
     context.print(format(await connect(context), options, selection));
     return "ok";
   },
 });
 
-function isOnce(options: MonOptions): boolean {
-  return options.has("one-shot", "simple-status") || isXml(options);
+async function printContinuously(options: MonOptions, selection: Selection, context: ToolContext): Promise<never> {
+  const intervalMs = parseIntervalMs(options.get("interval") ?? DEFAULT_INTERVAL);
+  if (intervalMs === 0) throw new ToolError("usage", "--interval must be a positive duration, such as 5s.");
+  const { follow } = await import("../mon/follow.ts");
+  return follow(context, {
+    intervalMs,
+    redraws: process.stdout.isTTY && !options.has("disable-ncurses", "output-as"),
+    isQuiet: options.has("quiet"),
+    format: (report) => reportText(liveSnapshot(report), options, selection),
+  });
 }
 
 /** Monitoring scripts match the phrase. */

@@ -14,9 +14,10 @@ export const RESPELLINGS: readonly { readonly reason: string; respell(text: stri
   {
     reason: "spelling: 2.1.5 ignores fail counts for each operation if the feature set is below 3.0.13",
     respell: (text) =>
-      text.replace(/(<cib [^>]*?crm_feature_set=")([^"]*)/, (all, start: string, version: string) =>
-        compareVersions(version, "3.0.13") < 0 ? `${start}3.0.13` : all,
-      ),
+      text.replace(/<cib\s[^>]*/, (root) => {
+        const [stated = "", version = "0"] = /\scrm_feature_set="([^"]*)"/.exec(root) ?? [];
+        return compareVersions(version, "3.0.13") < 0 ? `${root.replace(stated, "")} crm_feature_set="3.0.13"` : root;
+      }),
   },
   {
     reason: "spelling: 2.1.5 takes a timestamp in in_ccm or crmd for false",

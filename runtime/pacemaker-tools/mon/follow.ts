@@ -1,0 +1,67 @@
+// The continuous mode of crm_mon: shows the status again after each change, and outlives restarts of the node.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { connectApi } from "../../client/connection.ts";
+import { queryReport } from "../../client/session.ts";
+import { watch } from "../../client/watch.ts";
+import { DEFAULT_SOCKET } from "../../os/paths.ts";
+import type { StatusReport } from "../../protocol/control/schema.ts";
+import type { ToolContext } from "../context.ts";
+import { toToolError } from "../exit-codes.ts";
+
+/** Faster than this, nobody can read the screen. */
+const THROTTLE_MS = 250;
+const RECONNECT_MS = 1_000;
+const CLEAR_SCREEN = "\u001b[H\u001b[2J";
+/** Monitoring scripts match these phrases. */
+const WAITING = "Waiting until cluster is available on this node ...\n";
+const LOST = "Connection to the cluster-daemons terminated\n";
+
+export interface FollowOptions {
+  readonly intervalMs: number;
+  /** Replace the screen. Otherwise each status that differs is printed below the last. */
+  readonly redraws: boolean;
+  readonly isQuiet: boolean;
+  readonly format: (report: StatusReport) => string;
+}
+
+/** Ends only by a signal, or with an error that a retry cannot mend. */
+export async function follow(context: ToolContext, options: FollowOptions): Promise<never> {
+  const socket = context.process().env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET;
+  const show = screen(context, options.redraws);
+  let notice = WAITING;
+  for (;;) {
+    try {
+      const connection = await connectApi(socket);
+      try {
+        const timing = { timeoutMs: Number.POSITIVE_INFINITY, throttleMs: THROTTLE_MS, recheckMs: options.intervalMs };
+        for await (const _ of watch(connection, timing)) {
+          show(options.format(await queryReport(connection)));
+          notice = `${LOST}${WAITING}`;
+        }
+      } finally {
+        await connection.close();
+      }
+    } catch (error) {
+      if (toToolError(error).exit !== "disconnected") throw error;
+      // A stale status must not stay on the screen.
+      if (options.redraws || !options.isQuiet) show(notice);
+      await sleep(RECONNECT_MS);
+    }
+  }
+}
+
+function screen(context: ToolContext, redraws: boolean): (text: string) => void {
+  let last: string | undefined;
+  return (text) => {
+    if (redraws) {
+      // Cut at the bottom, or the summary would scroll out of sight.
+      const lines = text.split("\n").slice(0, process.stdout.rows || undefined);
+      context.print(CLEAR_SCREEN + lines.join("\n"));
+      return;
+    }
+    const content = text.replace(/^ {2}\* Last updated: .*/m, "");
+    if (content !== last) context.print(last === undefined ? text : `\n${text}`);
+    last = content;
+  };
+}
