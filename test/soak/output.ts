@@ -3,7 +3,15 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { CALLS, caseNames, EQUAL, judgeCase, REFUSED, UNEXPLAINED, type Verdict } from "../interop/output-judge/judge.ts";
+import {
+  CALLS,
+  caseNames,
+  EQUAL,
+  judgeCase,
+  REFUSED,
+  UNEXPLAINED,
+  type Verdict,
+} from "../interop/output-judge/judge.ts";
 
 const TEXT = { type: "string" } as const;
 
@@ -18,7 +26,11 @@ export async function output(args: readonly string[]): Promise<boolean> {
   }
   if (values.save !== undefined) save(values.save, verdicts);
   const accepted = verdicts.filter(({ outcome }) => outcome !== REFUSED);
-  for (const call of calls) printShares(call, accepted.filter((verdict) => verdict.call === call));
+  for (const call of calls)
+    printShares(
+      call,
+      accepted.filter((verdict) => verdict.call === call),
+    );
   printShares("all calls", accepted);
   for (const outcome of new Set(verdicts.map((verdict) => verdict.outcome))) {
     const alike = verdicts.filter((verdict) => verdict.outcome === outcome);

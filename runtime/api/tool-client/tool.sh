@@ -5,6 +5,14 @@ directory=${0%/*}
 program=$directory/../pacemaker-tools.mjs
 javascript=$directory/../../bin/node
 [ -x "$javascript" ] || javascript=${SYSTOLE_JAVASCRIPT:-node}
+# crm_mon_no_validation of ocf-shellfuncs pipes the live CIB into crm_mon, only to change its schema. The node answers that call too.
+case ${0##*/}:${OCF_RESOURCE_INSTANCE:+agent}:$CIB_file in crm_mon:agent:/dev/fd/*)
+  cib=$(cat "$CIB_file")
+  case $cib in
+    '<cib '*'validate-with="none"'*) unset CIB_file ;;
+    *) printf '%s\n' "$cib" | CIB_file=/dev/stdin "$0" "$@"; exit ;;
+  esac
+esac
 if [ -n "$CIB_file$CIB_shadow$CIB_port$CIB_user" ]; then exec "$javascript" "$program" "${0##*/}" "$@"; fi
 if [ -x /usr/bin/perl ]; then exec /usr/bin/perl "$directory/ask.pl" "$javascript" "$program" "${0##*/}" "$@"; fi
 exec "$javascript" "$directory/ask.cjs" "$program" "${0##*/}" "$@"

@@ -28,7 +28,9 @@ export function fenceSections(
   const section = (header: string, ...states: FenceRecord["state"][]): List[] =>
     listOf(
       header,
-      shown.filter(({ state }) => states.includes(state)).map((event) => format(event, isComplete(selection) ? events : undefined)),
+      shown
+        .filter(({ state }) => states.includes(state))
+        .map((event) => format(event, isComplete(selection) ? events : undefined)),
     );
   const pending = sections.has("fencing-pending") ? section("Pending Fencing Actions", "pending") : [];
   return {

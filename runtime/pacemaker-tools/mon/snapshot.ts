@@ -12,13 +12,13 @@ import { epochMs } from "../../os/clock.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
+import type { FenceRecord } from "../../services/fencer/types.ts";
 import { unpackCluster } from "../../services/scheduler/cluster.ts";
 import type { Cluster } from "../../services/scheduler/state/state.ts";
+import { withClusterProperties } from "../cib/presentation.ts";
 import type { ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
-import type { FenceRecord } from "../../services/fencer/types.ts";
 import { fenceEvents } from "../fencing/events.ts";
-import { PACEMAKER_VERSION } from "../tool.ts";
 
 export interface Snapshot {
   readonly cluster: Cluster;
@@ -47,12 +47,17 @@ function unpack(cib: Element, nowEpochMs: number): Cluster {
 export function liveSnapshot(report: StatusReport): Snapshot {
   const configuration = configurationAt(report.cib, momentAt(report.epochMs, localZone));
   const nodes = readNodes(report.cib, report.nodes, { quorumState: report.standing, configuration });
-  const cluster = unpack(withMembership(report, nodes), report.epochMs);
+  const cluster = unpack(withClusterProperties(withMembership(report, nodes), report.cluster), report.epochMs);
   for (const node of cluster.nodes) {
     for (const [name, value] of node.attributes) node.attributes.set(name, redactedAttribute(name, value));
     node.attributes.set("#feature-set", cluster.featureSet ?? "");
   }
-  const provenance = liveProvenance(report, nodes);
+  const releases = nodes.filter(({ state }) => state === "online").map((node) => node.nodeState?.attributes[RELEASE]);
+  const provenance = {
+    ...recordedProvenance(cluster),
+    isMixed: new Set(releases).size > 1,
+    change: lastChange(report.cib),
+  };
   return { cluster, provenance, fenceEvents: fenceEvents(report.fencingHistory, report.cib) };
 }
 
@@ -85,21 +90,13 @@ function withMembership({ cib, standing }: StatusReport, nodes: readonly NodeFac
   ]);
 }
 
-function liveProvenance(report: StatusReport, nodes: readonly NodeFacts[]): Provenance {
-  const { cib, standing, transport } = report;
-  const releaseOf = (node: NodeFacts | undefined) => node?.nodeState?.attributes[RELEASE];
-  const release = releaseOf(nodes.find(({ id }) => id === `${standing?.coordinator}`)) ?? report.node.version;
-  const { "update-client": who, "update-origin": origin } = cib.attributes;
+/** Systole records the time in UTC, and the user as the client. Pacemaker shows local time. */
+function lastChange(cib: Element): Provenance["change"] {
+  const { "cib-last-written": written, "update-client": who, "update-origin": origin } = cib.attributes;
   return {
-    stack: transport.name === "corosync" ? "corosync" : "systole",
-    version: `${PACEMAKER_VERSION}-systole-${release}`,
-    isMixed: nodes.some((node) => node.state === "online" && (releaseOf(node) ?? release) !== release),
-    // The CIB has this time in UTC; Pacemaker's is local.
-    change: {
-      time: clockText(lastWritten(cib).nowEpochSeconds),
-      user: who?.replace(/^(\S+)@\S+$/, "$1"),
-      client: who === undefined ? undefined : "systole",
-      origin,
-    },
+    time: written && clockText(lastWritten(cib).nowEpochSeconds),
+    user: who?.replace(/^(\S+)@\S+$/, "$1"),
+    client: who && "systole",
+    origin,
   };
 }

@@ -159,5 +159,9 @@ test("failed and pending fences are shown unasked, successful ones from level 2"
   assert.deepEqual(await fencing("-1 -m2 --node n3"), ["Fencing History:"]);
   assert.deepEqual(await fencing("-1 -m0"), []);
   assert.match(await show("-1"), /reboot of n2 by n1 for \S+ last failed \(No route\) at /);
-  assert.deepEqual((await show("-X")).match(/(?<= status=")(pending|failed|success)/g), ["pending", "failed", "success"]);
+  assert.deepEqual((await show("-X")).match(/(?<= status=")(pending|failed|success)/g), [
+    "pending",
+    "failed",
+    "success",
+  ]);
 });
