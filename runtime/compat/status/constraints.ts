@@ -14,7 +14,7 @@ import { parentOf } from "./resource-xml.ts";
 import { clockText } from "./results.ts";
 import { isNamed, type View } from "./view.ts";
 
-/** Adds the locations, and the tickets that only a constraint names, to an unpacked cluster. */
+/** Adds the locations, and the tickets that only a constraint names, to an unpacked cluster. A lost ticket's policy takes effect. */
 export function unpackShownConstraints(cluster: Cluster): void {
   const section = configSection(cluster.cib, "constraints");
   for (const constraint of childrenNamed(section, "rsc_location")) unpackLocation(cluster, constraint);
@@ -51,9 +51,10 @@ export function ticketElements({ cluster }: View): Element[] {
 function bansOf(view: View, prefix: string) {
   const { cib, locations, resolve } = view.cluster;
   const rules = childrenNamed(configSection(cib, "constraints"), "rsc_location").flatMap((constraint) =>
-    childrenNamed(constraint, "rule").flatMap((rule) => resolve(rule)?.attributes ?? []),
+    childrenNamed(constraint, "rule").flatMap((rule) => resolve(rule) ?? []),
   );
-  const ascending = new Set(rules.filter((rule) => sameText(rule["boolean-op"], "or")).map((rule) => rule["id"]));
+  const alternatives = rules.filter(({ attributes }) => sameText(attributes["boolean-op"], "or"));
+  const ascending = new Set(alternatives.map(({ attributes }) => attributes["id"]));
   return locations.toReversed().flatMap(({ id, resource, role, nodes }) => {
     if (!id.startsWith(prefix) || !(isNamed(view, resource) || isNamed(view, topResource(resource)))) return [];
     const bans = (ascending.has(id) ? nodes.toReversed() : nodes).filter(({ score }) => score < 0);

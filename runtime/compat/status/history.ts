@@ -1,7 +1,6 @@
 // Formats the operation history, fail counts and failed operations of a status, as text and as XML.
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
-import { formatInterval } from "../../model/values/duration.ts";
 import { leadingInteger } from "../../model/values/score.ts";
 import { failureCount } from "../../services/scheduler/action/fail-counts.ts";
 import { mergeSort } from "../../services/scheduler/state/merge-sort.ts";
@@ -19,7 +18,7 @@ import { maskedProbe, Result, Status } from "../../services/scheduler/unpack/his
 import { nodeLabel } from "./nodes.ts";
 import { type Item, type List, listOf } from "./outline.ts";
 import { parentOf } from "./resource-xml.ts";
-import { clockText, resultName, statusName, zonedText } from "./results.ts";
+import { clockText, durationText, resultName, statusName, zonedText } from "./results.ts";
 import { isNamed, shownId, showsNode, showsResource, type View } from "./view.ts";
 
 export interface HistoryOptions {
@@ -179,13 +178,13 @@ function readableFailure({ key, node, operation }: FailedOperation): string {
   const execMs = leadingInteger(exec) ?? 0;
   return [
     resource,
-    intervalMs > 0 && `${formatInterval(intervalMs)}-interval`,
+    intervalMs > 0 && `${durationText(intervalMs)}-interval`,
     `${taskOf(task, intervalMs)} on ${node.name}`,
     status === Status.Done
       ? `returned '${resultName(result)}'${reason ? ` (${reason})` : ""}`
       : `could not be executed (${statusName(status)}${reason ? `: ${reason}` : ""})`,
     changedAt !== undefined && `at ${clockText(changedAt)}`,
-    execMs > 0 && `after ${formatInterval(execMs)}`,
+    execMs > 0 && `after ${durationText(execMs)}`,
   ]
     .filter(Boolean)
     .join(" ");

@@ -60,3 +60,16 @@ export function zonedText(epochSeconds: number): string {
   const offset = [Math.floor(Math.abs(ahead) / 60), Math.abs(ahead) % 60].map(twoDigits).join(":");
   return `${date} ${timeOfDay(moment)}${ahead === 0 ? "Z" : ` ${ahead < 0 ? "-" : "+"}${offset}`}`;
 }
+
+/** Unlike `formatInterval`, 2.1.5 uses a unit only for more than one of it: "60s", "1m30s", "1000ms". */
+export function durationText(milliseconds: number): string {
+  let rest = milliseconds;
+  let text = "";
+  for (const [unit, sizeMs] of Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000 })) {
+    if (rest <= sizeMs) continue;
+    text += `${Math.floor(rest / sizeMs)}${unit}`;
+    rest %= sizeMs;
+  }
+  if (rest > 1000) return `${text}${rest % 1000 === 0 ? rest / 1000 : (rest / 1000).toFixed(3)}s`;
+  return rest > 0 ? `${text}${rest}ms` : text;
+}

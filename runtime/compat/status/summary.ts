@@ -137,11 +137,11 @@ export function summaryElements({ cluster }: View, wanted: ReadonlySet<string>, 
 }
 
 /** The line for Nagios. */
-export function simpleStatus(cluster: Cluster): { readonly text: string; readonly isWarning: boolean } {
+export function simpleStatus(cluster: Cluster): string {
   const online = cluster.sortedNodes.filter((node) => node.online);
   const offline = cluster.sortedNodes.filter((node) => !node.online).map(({ name }) => `offline node: ${name}`);
   const warnings = [...(cluster.coordinator === undefined ? ["No DC"] : []), ...offline];
-  if (warnings.length > 0) return { text: `CLUSTER WARN: ${warnings.join(" ")}`, isWarning: true };
+  if (warnings.length > 0) return `CLUSTER WARN: ${warnings.join(" ")}`;
   const standby = online.filter((node) => node.standby).length;
   const maintenance = online.filter((node) => node.maintenance && !node.standby).length;
   const parts = [
@@ -150,5 +150,5 @@ export function simpleStatus(cluster: Cluster): { readonly text: string; readonl
     ...(maintenance > 0 ? [counted(maintenance, "maintenance node")] : []),
     `${counted(countInstances(cluster).total, "resource instance")} configured`,
   ];
-  return { text: `CLUSTER OK: ${parts.join(", ")}`, isWarning: false };
+  return `CLUSTER OK: ${parts.join(", ")}`;
 }

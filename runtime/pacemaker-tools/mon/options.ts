@@ -11,7 +11,7 @@ export const OPTIONS = {
   interval: { aliases: "i", value: "DURATION", help: "Refresh at least this often (default: 5s)" },
   "disable-ncurses": { aliases: "N", help: "Do not clear the terminal before each refresh" },
   "as-xml": { aliases: "X", help: "Print the older form of XML, once" },
-  "simple-status": { aliases: "s", help: "Print one line for Nagios; exit code 0 OK, 1 warning, 2 not connected" },
+  "simple-status": { aliases: "s", help: "Print one line for Nagios: CLUSTER OK, WARN or CRIT" },
   include: { aliases: "I", value: SECTION_LIST, help: 'Show these sections too; "list" names them' },
   exclude: { aliases: "U", value: SECTION_LIST, help: "Hide these sections" },
   node: { value: "NODE", help: "Show only this node, or the nodes with this tag" },

@@ -14,7 +14,7 @@ import { outlineLines } from "../../compat/status/outline.ts";
 import { resourceSection } from "../../compat/status/resource-text.ts";
 import { resourceListElements } from "../../compat/status/resource-xml.ts";
 import { managementWarning, summaryElements, summarySection } from "../../compat/status/summary.ts";
-import { shownId, type View, viewOf } from "../../compat/status/view.ts";
+import { listedResources, shownId, type View, viewOf } from "../../compat/status/view.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import type { Cluster } from "../../services/scheduler/state/state.ts";
 import { findNode, findResource } from "../../services/scheduler/state/tree.ts";
@@ -34,11 +34,15 @@ function resourcesNamed(cluster: Cluster, id: string | undefined): Set<string> |
   if (id === undefined || id === "*") return undefined;
   const resource = findResource(cluster, id) ?? findResource(cluster, `${id}:0`);
   if (resource === undefined) return new Set(cluster.tags.get(id));
-  return new Set([id.includes(":") ? resource.id : resource.configId === id ? id : shownId(resource)]);
+  return new Set([id.includes(":") ? resource.id : shownId(resource)]);
 }
 
-function prepare({ cluster }: Snapshot, options: MonOptions, { sections }: Selection): View {
+/** Called after the summary is made, whose counts do not include the effect of lost tickets. */
+function addConstraints({ cluster }: View, { sections }: Selection): void {
   if (sections.has("bans") || sections.has("tickets")) unpackShownConstraints(cluster);
+}
+
+function viewFor({ cluster }: Snapshot, options: MonOptions): View {
   return viewOf(cluster, {
     inactive: options.has("inactive") || isXml(options),
     detail: options.has("show-detail"),
@@ -55,7 +59,7 @@ function ifSelected({ sections }: Selection) {
 }
 
 export function reportText(snapshot: Snapshot, options: MonOptions, selection: Selection): string {
-  const view = prepare(snapshot, options, selection);
+  const view = viewFor(snapshot, options);
   const { sections, banPrefix } = selection;
   const selected = ifSelected(selection);
   const history = { operations: sections.has("operations"), timing: options.has("timing-details") };
@@ -63,6 +67,7 @@ export function reportText(snapshot: Snapshot, options: MonOptions, selection: S
     ...outlineLines(summarySection(view, sections, snapshot.provenance)),
     ...selected(["maint-mode"], () => managementWarning(view.cluster)),
   ];
+  addConstraints(view, selection);
   const fencing = fenceSections(view, snapshot.fenceEvents, selection);
   const lists = [
     ...selected(["nodes"], () => nodeSection(view)),
@@ -82,14 +87,17 @@ export function reportText(snapshot: Snapshot, options: MonOptions, selection: S
 }
 
 export function reportElements(snapshot: Snapshot, options: MonOptions, selection: Selection): Element[] {
-  const view = prepare(snapshot, options, selection);
+  const view = viewFor(snapshot, options);
   const { sections, banPrefix } = selection;
   const selected = ifSelected(selection);
   const history = { operations: sections.has("operations"), timing: true };
+  const summary = summaryElements(view, sections, snapshot.provenance);
+  addConstraints(view, selection);
+  const hasResources = listedResources(view).length > 0;
   return [
-    ...summaryElements(view, sections, snapshot.provenance),
+    ...summary,
     ...selected(["nodes"], () => [nodesElement(view)]),
-    ...selected(["resources"], () => [element("resources", {}, resourceListElements(view))]),
+    ...selected(["resources"], () => (hasResources ? [element("resources", {}, resourceListElements(view))] : [])),
     ...selected(["attributes"], () => attributeElements(view)),
     ...selected(["operations", "failcounts"], () => historyElements(view, history)),
     ...selected(["failures"], () => failureElements(view)),

@@ -12,7 +12,7 @@ import { liveSnapshot, readSnapshot, type Snapshot } from "../mon/snapshot.ts";
 import { defineTool, PACEMAKER_VERSION } from "../tool.ts";
 
 const DEFAULT_INTERVAL = "5s";
-const NAGIOS = { ok: 0, warning: 1, critical: 2 };
+const NAGIOS_CRITICAL = 2;
 /** Agents search line by line. */
 const LINES = { indent: "  " };
 
@@ -60,11 +60,11 @@ function format(snapshot: Snapshot, options: MonOptions, selection: Selection): 
 
 async function printSimple(context: ToolContext): Promise<number> {
   try {
-    const { text, isWarning } = simpleStatus((await connect(context)).cluster);
-    context.print(`${text}\n`);
-    return isWarning ? NAGIOS.warning : NAGIOS.ok;
+    context.print(`${simpleStatus((await connect(context)).cluster)}\n`);
+    // Also after a warning, as in Pacemaker 2.1.5.
+    return 0;
   } catch (error) {
     context.printError(`crm_mon: CLUSTER CRIT: ${toToolError(error).message}\n`);
-    return NAGIOS.critical;
+    return NAGIOS_CRITICAL;
   }
 }

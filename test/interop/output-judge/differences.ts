@@ -30,4 +30,18 @@ export const RESPELLINGS: readonly { readonly reason: string; respell(text: stri
 ];
 
 /** The status must be the one that Systole acts on, and Systole reads a CIB as 3.0.2 does. */
-export const KNOWN_DIFFERENCES: readonly { readonly reason: string; readonly cases: readonly string[] }[] = [];
+export const KNOWN_DIFFERENCES: readonly { readonly reason: string; readonly cases: readonly string[] }[] = [
+  {
+    reason: "state: 2.1.5 ignores a <node_state> without uname, so a pending node is unclean",
+    cases: ["node-pending-timeout", "pending-node-no-uname"],
+  },
+  {
+    reason: "state: 2.1.5 and 3.0 disagree on whether an expired stop failure blocks the resource",
+    cases: ["expire-non-blocked-failure", "expired-stop-1"],
+  },
+  {
+    reason: "defect: of a node's failures without operation_key, 2.1.5 keeps only the first",
+    cases: ["group9", "promoted-demote"],
+  },
+  { reason: "defect: 2.1.5 escapes an exit reason twice in XML", cases: ["guest-host-not-fenceable"] },
+];

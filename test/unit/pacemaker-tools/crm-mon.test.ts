@@ -102,7 +102,7 @@ test("without a node, monitoring gets the phrase and the code that it expects", 
   assert.match(text.err, /^crm_mon: Connection to cluster failed/);
   assert.match((await callTool("crm_mon", ["--output-as=xml"])).out, /<status code="102"/);
   assert.equal((await callTool("crm_mon", ["-s"])).code, 2);
-  assert.deepEqual(await onFile("-s"), { code: 1, out: "CLUSTER WARN: offline node: n3\n", err: "" });
+  assert.deepEqual(await onFile("-s"), { code: 0, out: "CLUSTER WARN: offline node: n3\n", err: "" });
 });
 
 test("--output-to writes the whole document", async () => {
