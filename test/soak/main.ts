@@ -96,13 +96,14 @@ const CAMPAIGNS: Readonly<Record<string, (options: readonly string[]) => boolean
   databases: async (options) => (await import("./databases/databases.ts")).databases(options),
   machines: async (options) => (await import("./machines/machines.ts")).machines(options),
   routine: async (options) => (await import("./routine/routine.ts")).routine(options),
+  output: async (options) => (await import("./output.ts")).output(options),
 };
 
 const [name = "", ...options] = process.argv.slice(2);
 const campaign = CAMPAIGNS[name];
 if (campaign === undefined) {
   process.stderr.write(
-    `usage: npm run soak -- failover [--runs N] | simulation [--seed FIRST] [--seeds N] | power-cuts [--cuts N] [--seed FIRST] [--together N] | mutations [--messages N] | heartbeat | databases [--kind KIND] [--minutes N] [--seed N] | routine [--minutes N] [--seed N] [--from-release] | machines [--help] | ${CHAOS_USAGE}\n`,
+    `usage: npm run soak -- failover [--runs N] | simulation [--seed FIRST] [--seeds N] | power-cuts [--cuts N] [--seed FIRST] [--together N] | mutations [--messages N] | heartbeat | output [--calls TEXT] [--cache DIRECTORY] [--save DIRECTORY] [CASE...] | databases [--kind KIND] [--minutes N] [--seed N] | routine [--minutes N] [--seed N] [--from-release] | machines [--help] | ${CHAOS_USAGE}\n`,
   );
   process.exitCode = 64;
 } else if (!existsSync(PROGRAM)) {
