@@ -275,6 +275,7 @@ test("a service that was deleted in maintenance, and still runs, cannot be added
   assert.equal(code, 1);
   assert.match(err, /b on n2.*maintenance off --node n2/);
   assert.equal((await add("b")).code, 0);
+  assert.match((await node.run(`cib undo ${node.history.length} --yes`)).out, /Still running: b on n2/);
 });
 
 test("resource delete does not promise that an unmanaged service survives --no-wait", async (t) => {

@@ -61,7 +61,8 @@ export async function undoChange(io: CliIo, options: UndoFlags, argument: string
     if (options.dryRun || options.plan) return printDryRun(io, options, change);
     await printApplied(io, options, await applyChange(io, options, change), {
       data: ({ changed, version }) => ({ changed, version }),
-      lines: ({ changed, version, summary }) => [
+      lines: ({ changed, version, summary, warnings }) => [
+        ...warnings,
         changed ? `Change ${number} is taken back; the configuration is now ${formatVersion(version)}.` : summary,
       ],
     });
