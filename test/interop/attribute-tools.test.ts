@@ -26,7 +26,7 @@ const CALLS: Readonly<Record<string, string>> = {
     -N n1 -n cpu -z; -N n1 -n cpu -z -D; -N N1 -n place -D; -N n1 -G; -N n1 -Gq; -N n2 -G; -N n1 -P ^pla -G; -N n1 -P ^pla -D;
     -N n2 -n a#b -v -INFINITY -l reboot; -N n2 -n a -v 1 -l reboot -z; -N n1 -n master-db -D -l reboot; -N far -n a -v 1; -N nobody -n a -v 1;
     -N n1 -p db; -N n1 -p db:0 -v 4; -N n1 -p db -l forever -v 4; -N n1 -p; -N n1 -n place --output-as=xml; -N n1 -n no --output-as=xml;
-    -i o3 --output-as=xml; -N n1 -n no -v 1 --output-as=xml`,
+    -t bogus -N n1 -n a -v 1; -i o3 --output-as=xml; -N n1 -n no -v 1 --output-as=xml`,
   crm_master: "-N n1 -r db -v 3; -N n1 -r db -l reboot -G -Q; -N n1 -r db -l reboot -D",
   crm_standby: "-N n1; -N n1 -q; -N n1 -v on; -N n1 -v on -l reboot; -N n1 -l forever; -N n1 -D",
   crm_ticket: `-t tA -l; -t tB -l; -t tC -l; -t tA -L; -t tB -L; -t tC -L; -t tA -w; -t no -l; -q; -t tA -q; -t no -q; -c; -t tA -c; -t no -c;

@@ -50,6 +50,9 @@ async function agentQueries(cluster: ProcessCluster, primary: string): Promise<v
     ["crm_mon -1 --include none,nodes --node n1", /Online:.*n1/],
     ["cibadmin -Q", /^<cib /],
     ["attrd_updater -R", /^$/],
+    // As redis, galera and rabbitmq-cluster ask.
+    ["CIB_file=<(cibadmin -Q) crm_mon -1X", /resource.*id="hana".* role="Promoted".* active="true".* failed="false"/],
+    [`cibadmin -Q --xpath "//node_state[@crmd='online']//nvpair[@name='master-hana']"`, /value="\d+"/],
   ] as const)
     assert.match(await agent(call), expected, call);
 }
@@ -60,7 +63,11 @@ async function attributes(cluster: ProcessCluster): Promise<void> {
     assert.equal(await write, "", query);
     await eventually(async () => (await agent(query)) === `${value}\n`, query);
   };
-  await check(agent("crm_attribute '' '' -v -INFINITY --promotion"), "crm_attribute '' '' -G -q --promotion", "-INFINITY");
+  await check(
+    agent("crm_attribute '' '' -v -INFINITY --promotion"),
+    "crm_attribute '' '' -G -q --promotion",
+    "-INFINITY",
+  );
   await check(agent("crm_master -v 150 -l reboot"), "crm_master -G -q -l reboot", "150");
   await check(agent("crm_attribute -N n3 -v 100 --promotion"), "crm_attribute -N n3 -G -q --promotion", "100");
   for (const lifetime of ["reboot", "forever"]) {

@@ -2,13 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Session } from "../../client/session.ts";
-import type { Element } from "../../kernel/cib/element.ts";
-import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
-import { REDACTED } from "../../model/embedded-passwords.ts";
-import { md5Hex } from "../../os/md5.ts";
-import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
-import type { GraphAction } from "../../services/transition.ts";
 
 export type ControllerState = "S_IDLE" | "S_TRANSITION_ENGINE" | "S_NOT_DC" | "S_ELECTION";
 
@@ -31,11 +25,11 @@ export async function controllerState(
   if (!(await responds(session, report, name, signal))) return undefined;
   if (report.standing?.established !== true) return "S_ELECTION";
   if (report.standing.coordinator !== id) return "S_NOT_DC";
-  if (!(await isIdle(report))) return "S_TRANSITION_ENGINE";
+  // The plan is computed here, so a change counts at once, also before the coordinator has planned it. The scheduler is large.
+  const { pendingWork } = await import("../../client/wait/idle.ts");
+  if (pendingWork(report).length > 0) return "S_TRANSITION_ENGINE";
   await sleep(STABLE_MS);
-  const later = await look();
-  const isSame = compareVersions(versionOf(later.cib), versionOf(report.cib)) === 0;
-  return (isSame ? !isWorking(later) : await isIdle(later)) ? "S_IDLE" : "S_TRANSITION_ENGINE";
+  return pendingWork(await look()).length > 0 ? "S_TRANSITION_ENGINE" : "S_IDLE";
 }
 
 async function responds(session: Session, report: StatusReport, name: string, signal: AbortSignal): Promise<boolean> {
@@ -49,32 +43,4 @@ async function responds(session: Session, report: StatusReport, name: string, si
   const question = { sinceEpochMs: report.epochMs, untilEpochMs: report.epochMs, limit: 1 };
   const { silent } = await session.call("events", question, { signal });
   return !silent.includes(name) && memberOf(await session.call("status", {}, { signal })) !== undefined;
-}
-
-function isWorking({ pending }: StatusReport): boolean {
-  return pending !== undefined && (!pending.complete || pending.resources.length > 0);
-}
-
-/** The plan is computed here, so a change counts at once, also before the coordinator has planned it. */
-async function isIdle(report: StatusReport): Promise<boolean> {
-  if (isWorking(report)) return false;
-  const { schedule } = await import("../../services/scheduler/schedule.ts");
-  const { graph } = schedule(report.cib, {
-    nowEpochSeconds: Math.floor(report.epochMs / 1000),
-    md5Hex,
-    timeZoneOffsetMinutes: localZone,
-    secretsRemoved: isRedacted(report.cib),
-  });
-  return !graph.synapses.some(({ action }) => isWork(action));
-}
-
-/** A read-only user's parameters differ from those of the history, which must not count as a pending restart. */
-function isRedacted({ attributes, children }: Element): boolean {
-  return attributes["value"]?.includes(REDACTED) === true || children.some(isRedacted);
-}
-
-/** A start delay may be hours. */
-function isWork({ kind, operation, attributes }: GraphAction): boolean {
-  if (kind === "pseudo") return false;
-  return operation !== "monitor" || Number(attributes["CRM_meta_start_delay"] ?? 0) === 0;
 }

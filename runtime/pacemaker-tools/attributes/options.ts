@@ -54,7 +54,7 @@ export function parseScope(text: string): Scope | undefined {
 export function requireScope(text: string): Scope {
   const scope = parseScope(text);
   if (scope !== undefined) return scope;
-  throw new ToolError("usage", `"${text}" is no type (${SCOPES.join(", ")}) and no lifetime (reboot, forever).`);
+  throw new ToolError("protocol", `"${text}" is no type (${SCOPES.join(", ")}) and no lifetime (reboot, forever).`);
 }
 
 export function placementOf(options: Given<SharedOption>, scope: Scope | undefined): Placement {

@@ -1,6 +1,5 @@
 // crm_simulate: the scheduler's plan for a CIB, with simulated events.
 
-import { writeFileSync } from "node:fs";
 import { problemLines } from "../../client/simulate/inspect.ts";
 import {
   checkBoolean,
@@ -9,7 +8,7 @@ import {
   type SimulationOptions,
   simulateDocument,
 } from "../../client/simulate/simulation.ts";
-import { errorText, SystoleError } from "../../os/errors.ts";
+import { SystoleError } from "../../os/errors.ts";
 import { parseDocument } from "../cib-store.ts";
 import type { ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
@@ -62,10 +61,7 @@ export const tool = defineTool({
     }
     const shown = problems.filter(({ severity }) => severity === "error" || options.has("verbose"));
     for (const line of [...problemLines(shown), ...warnings]) context.printError(`${line}\n`);
-    for (const { path, text } of files) {
-      if (options.has("in-place") && path === options.get("xml-file")) context.process().writeFile(path, text);
-      else overwrite(path, text);
-    }
+    for (const { path, text } of files) context.process().writeFile(path, text);
     return result.run?.complete === false ? "error" : "ok";
   },
 });
@@ -134,13 +130,4 @@ function simulationOptions(options: Given): SimulationOptions {
     saveGraph: options.get("save-graph"),
     saveDotfile: options.get("save-dotfile"),
   };
-}
-
-/** Not by renaming: pcs reads the result through the descriptor with which it has created the file. A CIB holds passwords, so a new file is private. */
-function overwrite(path: string, text: string): void {
-  try {
-    writeFileSync(path, text, { mode: 0o600 });
-  } catch (error) {
-    throw new ToolError("cannotCreate", `${path} cannot be written: ${errorText(error)}`);
-  }
 }

@@ -1,6 +1,5 @@
 // crm_ticket: the tickets of multi-site clusters, for operators and for booth.
 
-import { Change } from "../../client/change/change.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { type EditResult, plan } from "../../model/edits/plan.ts";
 import { isTrue } from "../../model/values/text.ts";
@@ -67,12 +66,7 @@ export const tool = defineTool({
     const edit = (cib: Element) => edits(cib, name, changes, options.has("force"));
     const mayRevoke = changes === undefined || ("granted" in changes && !isTrue(changes["granted"] ?? undefined));
     // Another site may already have the ticket, so no agent may veto its loss.
-    if (mayRevoke && context.cib.isLive && context.resource === undefined)
-      await new Change(await context.process().session(), { edit }).apply({
-        reason: "crm_ticket",
-        forceSwitchover: true,
-      });
-    else await context.cib.change(edit);
+    await context.cib.change(edit, { forceSwitchover: mayRevoke });
     if (changes === undefined) context.print(`Cleaned up ${name}\n`);
     return "ok";
   },

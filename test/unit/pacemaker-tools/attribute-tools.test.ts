@@ -5,6 +5,7 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import fc from "fast-check";
 import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
@@ -13,6 +14,7 @@ import { orThrow } from "../../../runtime/os/errors.ts";
 import type { ToolContext } from "../../../runtime/pacemaker-tools/context.ts";
 import { loadTool } from "../../../runtime/pacemaker-tools/tools.ts";
 import { attributeEdit } from "../../../runtime/services/attributes/edits.ts";
+import { runs } from "../../runs.ts";
 import { ATTRIBUTES_CIB } from "./attributes-cib.ts";
 import { callTool } from "./call-tool.ts";
 
@@ -22,6 +24,7 @@ const unused = () => assert.fail("A quick call does not need this.");
 function runningNode(xml = ATTRIBUTES_CIB) {
   let cib = parseXml(xml);
   const sent: unknown[][] = [];
+  const skippedVetoes: boolean[] = [];
   const underWay: (CibEdit | undefined)[] = [];
   const apply = (edits: readonly CibEdit[]) => {
     const edited = applyEdits(cib, edits);
@@ -32,7 +35,10 @@ function runningNode(xml = ATTRIBUTES_CIB) {
   const store: ToolContext["cib"] = {
     isLive: true,
     read: async () => apply(underWay.splice(0, 1).flatMap((edit) => edit ?? [])),
-    change: async (edit) => apply(orThrow(edit(cib)).edits),
+    change: async (edit, overrides) => {
+      skippedVetoes.push(overrides?.forceSwitchover === true);
+      return apply(orThrow(edit(cib)).edits);
+    },
   };
   const localNode: ToolContext["localNode"] = async () => ({
     name: "n1",
@@ -54,7 +60,7 @@ function runningNode(xml = ATTRIBUTES_CIB) {
     const code = await call.run({ resource, cib: store, print, printError: () => {}, localNode, process: unused });
     return { code, out, placement: call.placement };
   };
-  return { agent: caller("db:0"), operator: caller(undefined), sent, xml: () => formatXml(cib) };
+  return { agent: caller("db:0"), operator: caller(undefined), sent, skippedVetoes, xml: () => formatXml(cib) };
 }
 
 test("an agent's queries are answered in the node, pending values included", async () => {
@@ -161,6 +167,12 @@ test("booth grants a ticket with its attributes in one change", async () => {
   assert.match((await agent("crm_ticket -t tC -q")).out, /granted="false" owner="-1"/);
 });
 
+test("no agent can veto the loss of a ticket, but it can veto a standby", async () => {
+  const { operator, skippedVetoes } = runningNode();
+  for (const option of ["-s", "-g", "-r", "-D granted", "-C"]) await operator(`crm_ticket -t tA -f ${option}`);
+  assert.deepEqual(skippedVetoes, [false, false, true, true, true]);
+});
+
 test("what cannot be done as it is asked fails, and changes nothing", async () => {
   const { operator, xml, sent } = runningNode();
   const before = xml();
@@ -172,7 +184,7 @@ test("what cannot be done as it is asked fails, and changes nothing", async () =
     ["crm_attribute -z -n cpu -v many", 78],
     ["crm_attribute -n a -v 1 -s r", 78],
     ["crm_attribute -n a -v 1 -i o1", 78],
-    ["crm_attribute -n a -v 1 -t resources", 64],
+    ["crm_attribute -n a -v 1 -t resources", 76],
     ["crm_attribute -v 1", 64],
     ["crm_attribute -t status -P ( -D", 64],
     ["attrd_updater -n a -U 1 -N nobody", 105],
@@ -204,4 +216,21 @@ test("pcs reads the results of crm_simulate through the descriptors that it hold
   const roots = descriptors.map((descriptor) => parseXml(readFileSync(descriptor, "utf8")).name);
   for (const descriptor of descriptors) closeSync(descriptor);
   assert.deepEqual(roots, ["cib", "transition_graph"]);
+});
+
+test("no command line crashes a tool, and one that fails changes nothing", async () => {
+  const words =
+    `-n -v -D -G -N -t -l -p -z -s -i -d -U -S -g -f -C -q n1 n2 far status nodes tickets op_defaults twice count tA o3 r
+    granted value++ value+=x __proto__ constructor 1e999 <&" é '' ( --output-as=xml`.split(/\s+/);
+  const tools = fc.constantFrom("crm_attribute", "crm_master", "attrd_updater", "crm_ticket");
+  const property = fc.asyncProperty(
+    tools,
+    fc.array(fc.constantFrom(...words), { maxLength: 8 }),
+    async (name, args) => {
+      const { agent, xml, sent } = runningNode();
+      const before = xml();
+      if ((await agent([name, ...args].join(" "))).code !== 0) assert.deepEqual([xml(), sent], [before, []]);
+    },
+  );
+  await fc.assert(property, { seed: 33, numRuns: runs(2000) });
 });
