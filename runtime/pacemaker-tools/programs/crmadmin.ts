@@ -7,6 +7,7 @@ import { readOption } from "../../model/edits/options.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import { formatInstant } from "../../model/values/iso8601.ts";
+import { withDeadline } from "../../os/deadline.ts";
 import { controllerState } from "../attributes/controller-state.ts";
 import type { ToolContext } from "../context.ts";
 import { ToolError } from "../exit-codes.ts";
@@ -14,8 +15,6 @@ import { defineTool } from "../tool.ts";
 
 /** Pacemaker's default. */
 const DEFAULT_TIMEOUT_MS = 30_000;
-/** The limit of a timer. */
-const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 const COMMANDS = ["dc_lookup", "status", "nodes", "pacemakerd"] as const;
 const NODE_TYPES = ["all", "cluster", "guest", "remote"];
 
@@ -44,7 +43,7 @@ export const tool = defineTool({
     const [command, second] = COMMANDS.filter((name) => options.has(name));
     if (command === undefined || second !== undefined)
       throw new ToolError("usage", `Give one of --${COMMANDS.join(", --")}.`);
-    const timeoutMs = Math.min(parseIntervalMs(options.get("timeout")) || DEFAULT_TIMEOUT_MS, MAX_TIMEOUT_MS);
+    const timeoutMs = parseIntervalMs(options.get("timeout")) || DEFAULT_TIMEOUT_MS;
     const answers = {
       dc_lookup: () => coordinator(context),
       status: () => status(context, options.get("status") ?? "", timeoutMs),
@@ -67,10 +66,11 @@ async function coordinator(context: ToolContext): Promise<Answer> {
 
 async function status(context: ToolContext, name: string, timeoutMs: number): Promise<Answer> {
   const session = await context.process().session();
-  const signal = AbortSignal.timeout(timeoutMs);
-  const state = await controllerState(session, name, signal).catch((error: unknown) => {
-    if (!signal.aborted) throw error;
-  });
+  const state = await withDeadline(timeoutMs, (signal) =>
+    controllerState(session, name, signal).catch((error: unknown) => {
+      if (!signal.aborted) throw error;
+    }),
+  );
   if (state === undefined)
     throw new ToolError("timeout", `No reply received from controller on ${name}: the node is offline or unknown.`);
   const xml = element("crmd", { node_name: name, state, result: "ok" });
