@@ -139,7 +139,8 @@ async function runAsXml(name: string, args: readonly string[], run: Run, context
   const [code, message] = typeof exit === "number" ? [exit, exitMessage("error")] : [exitCode(exit), exitMessage(exit)];
   const request = escapeXml([name, ...args].join(" "));
   const status = `  <status code="${code}" message="${message}"${errors === "" ? "/>" : `>\n${errors}  </status>`}\n`;
-  const indented = body.replace(/^(?=.)/gm, "  ");
+  // Indentation would change the text of a CDATA section.
+  const indented = body.replace(/<!\[CDATA\[.*?\]\]>|^(?=[^\n])/gms, (section) => section || "  ");
   context.print(
     `<pacemaker-result api-version="${XML_API_VERSION}" request="${request}">\n${indented}${status}</pacemaker-result>\n`,
   );

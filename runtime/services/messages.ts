@@ -109,6 +109,8 @@ export type ServiceRequest =
       readonly request: "cleanup";
       readonly resource?: string;
       readonly node?: string;
+      /** `monitor_10000`: the fail counts of other operations remain. Since feature level 5. */
+      readonly operation?: string;
       readonly who: string;
     }
   | {

@@ -6,7 +6,7 @@ import { type Element, withAttributes, withChildren } from "../../kernel/cib/ele
 import type { CibEdit } from "../../kernel/messages.ts";
 
 const PREFIX = /^systole[/:]/;
-const HAS_AGENT: ReadonlySet<string> = new Set(["primitive", "template"]);
+const HAS_AGENT: ReadonlySet<string> = new Set(["primitive", "template", "lrm_resource"]);
 
 export function deviceName(plugin: string): string {
   return `systole/${plugin}`;

@@ -125,26 +125,29 @@ async function changeOwners(
   others: readonly string[] = [],
 ): Promise<"ok"> {
   let lines: string[] = [];
-  await call.context.cib.change((cib) => {
-    lines = [];
-    const places = [call.place(cib), ...others.flatMap((id) => resourcePlaces(cib).get(id) ?? [])];
-    // Only primitives have a utilization.
-    const isExact =
-      call.options.has("force") ||
-      selector.kind === "utilization" ||
-      (selector.kind === "instance_attributes" && verb === "update");
-    const owners = places.flatMap((place) => {
-      const found = isExact ? [place] : ownersOf(cib, place, selector, verb, lines);
-      return verb === "update" && (selector.setId ?? selector.pairId) !== undefined ? found.slice(-1) : found;
-    });
-    const steps = [...new Set(owners)].map((owner) => step(cib, owner));
-    lines.push(...steps.flatMap((one) => one.lines));
-    const summary = `${verb === "update" ? "set" : verb} ${selector.name} of ${call.resourceId()}`;
-    return plan(
-      steps.flatMap(({ edits }) => edits),
-      summary,
-    );
-  });
+  await call.context.cib.change(
+    (cib) => {
+      lines = [];
+      const places = [call.place(cib), ...others.flatMap((id) => resourcePlaces(cib).get(id) ?? [])];
+      // Only primitives have a utilization.
+      const isExact =
+        call.options.has("force") ||
+        selector.kind === "utilization" ||
+        (selector.kind === "instance_attributes" && verb === "update");
+      const owners = places.flatMap((place) => {
+        const found = isExact ? [place] : ownersOf(cib, place, selector, verb, lines);
+        return verb === "update" && (selector.setId ?? selector.pairId) !== undefined ? found.slice(-1) : found;
+      });
+      const steps = [...new Set(owners)].map((owner) => step(cib, owner));
+      lines.push(...steps.flatMap((one) => one.lines));
+      const summary = `${verb === "update" ? "set" : verb} ${selector.name} of ${call.resourceId()}`;
+      return plan(
+        steps.flatMap(({ edits }) => edits),
+        summary,
+      );
+    },
+    { force: call.options.has("force") },
+  );
   call.inform(lines);
   return "ok";
 }

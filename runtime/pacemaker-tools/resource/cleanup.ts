@@ -1,15 +1,23 @@
 // crm_resource --cleanup and --refresh. The cluster's cleanup request always probes again, so --cleanup sends it only for what has failed.
 
+import { membersBelow, refuseOlderNodes } from "../../client/older-nodes.ts";
 import { type Session, sendRequest } from "../../client/session.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { resourcePlaces } from "../../model/edits/plan.ts";
+import { historiesOf } from "../../model/status/history.ts";
+import { compareText } from "../../model/values/text.ts";
 import type { Resource } from "../../services/scheduler/state/state.ts";
 import { findNode, topResource } from "../../services/scheduler/state/tree.ts";
-import { failure, type Handler, type ResourceCall } from "./call.ts";
+import type { Handler, ResourceCall } from "./call.ts";
 import { type Failure, failedOperations, failureAttributes, nodeStates, operationKey } from "./fail-counts.ts";
 import { obstaclesOf } from "./queries.ts";
 import { primitivesOf, requireInstance, unpack } from "./state.ts";
+
+const LEVEL_OF_OPERATION = 5;
+/** Within what the node accepts from one connection. */
+const CONCURRENT_REQUESTS = 8;
 
 export interface CleanupScope {
   /** Default: all resources. */
@@ -60,13 +68,17 @@ export function failedTargets(cib: Element, scope: CleanupScope): Target[] {
   });
 }
 
-/** All at once, so that no resource starts on the first node that is cleared only to move to the next. */
+/** Concurrently, so that no resource starts on the first node that is cleared only to move to the next. */
 async function send(call: ResourceCall, session: Session, targets: readonly Target[]): Promise<void> {
   if (targets.some(({ operation }) => operation !== undefined)) {
-    const text = "The resource has fail counts of other operations, too. Clean up without --operation.";
-    throw failure("unimplemented", text);
+    const older = await membersBelow(session, LEVEL_OF_OPERATION);
+    refuseOlderNodes(older, "keep the fail counts of other operations", "Leave out --operation.");
   }
-  const texts = await Promise.all(targets.map((target) => sendRequest(session, { request: "cleanup", ...target })));
+  const texts: string[] = [];
+  for (let at = 0; at < targets.length; at += CONCURRENT_REQUESTS) {
+    const batch = targets.slice(at, at + CONCURRENT_REQUESTS);
+    texts.push(...(await Promise.all(batch.map((target) => sendRequest(session, { request: "cleanup", ...target })))));
+  }
   for (const text of texts) {
     const skipped = /Not probed again.*/.exec(text)?.[0];
     if (skipped !== undefined) call.context.printError(`${skipped}\n`);
@@ -87,7 +99,26 @@ function report(call: ResourceCall, cib: Element, scope: CleanupScope): "ok" {
 export const cleanup: Handler = async (call) => {
   const session = await call.liveSession("cleanup");
   const { cib, scope } = await readScope(call);
-  await send(call, session, failedTargets(cib, scope));
+  const targets = failedTargets(cib, scope).sort((one, other) => compareText(one.resource ?? "", other.resource ?? ""));
+  const known = new Set([
+    ...resourcePlaces(cib).keys(),
+    ...nodeStates(cib)
+      .flatMap(historiesOf)
+      .map(({ attributes }) => attributes["id"]),
+  ]);
+  await send(
+    call,
+    session,
+    targets.filter(({ resource }) => known.has(resource)),
+  );
+  // The request refuses a resource of which nothing is left but its fail count.
+  for (const { resource, node = "" } of targets.filter((one) => !known.has(one.resource))) {
+    const left = (["fail-count", "last-failure"] as const).flatMap((kind) => failureAttributes(cib, node, kind));
+    for (const { name } of left.filter(
+      (one) => one.resource === resource && one.operation === (scope.operation ?? one.operation),
+    ))
+      await sendRequest(session, { request: "attribute", node, name, value: null, dampeningMs: 0 });
+  }
   return report(call, cib, scope);
 };
 

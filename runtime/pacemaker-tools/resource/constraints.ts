@@ -45,9 +45,11 @@ export const constraints: Handler = async (call) => {
 const item = (depth: number, text: string): string => (depth === 0 ? text : `${"  ".repeat(depth)}* ${text}`);
 
 function addLocations({ lines, elements }: Listing, { id: rsc, locations }: Resource, depth: number): void {
-  const all = locations.flatMap(({ id, nodes }) =>
-    nodes.map(({ node, score }) => ({ node: node.name, rsc, id, score: formatScore(score) })),
-  );
+  const all = locations
+    .toReversed()
+    .flatMap(({ id, nodes }) =>
+      nodes.toReversed().map(({ node, score }) => ({ node: node.name, rsc, id, score: formatScore(score) })),
+    );
   if (all.length > 0) lines.push(item(depth, "Locations:"));
   for (const one of all) {
     lines.push(item(depth + 1, `Node ${one.node} (score=${one.score}, id=${one.id}, rsc=${rsc})`));

@@ -24,7 +24,7 @@ const INDENTED = { indent: "  " };
 export const list: Handler = async (call) => {
   const cluster = (await readSnapshot(call.context)).cluster;
   const view = viewOf(cluster, { withNode: false });
-  if (call.isXml) for (const one of resourceListElements(view)) call.printElement(one);
+  if (call.isXml) call.printElement(element("resources", {}, resourceListElements(view)));
   else call.printLines(outlineLines(resourceSection(view)));
   return "ok";
 };
@@ -37,11 +37,13 @@ export const queryXml: Handler = async (call) => {
   // The merged form lacks the sets that refer to other resources.
   const isMerged = !isRaw && written?.attributes["template"] !== undefined;
   const xml = formatXml(isMerged ? resource.config : (written ?? resource.config), INDENTED);
-  const view = viewOf(cluster);
+  const view = viewOf(cluster, { inactive: false });
+  // Pacemaker leaves out the header of a group or clone here.
+  const items = resourceItems(view, resource).flatMap((item) => (typeof item === "string" ? [item] : item.items));
   if (call.isXml) {
     const state = resourceElements(view, resource).flatMap((one) => formatXml(one, INDENTED).trimEnd().split("\n"));
     call.printLines(parentElement("resource_config", {}, [...state, `<xml>${cdata(xml)}</xml>`]));
-  } else call.printLines([...outlineLines(resourceItems(view, resource)), "Resource XML:", xml.trimEnd()]);
+  } else call.printLines([...outlineLines(items), "Resource XML:", xml.trimEnd()]);
   return "ok";
 };
 

@@ -157,7 +157,14 @@ export const serviceRequestSchema = Type.Union([
   ),
   Type.Object({ id, request: Type.Literal("fence-confirm"), node: id, who: text }, closed),
   Type.Object(
-    { id, request: Type.Literal("cleanup"), resource: Type.Optional(id), node: Type.Optional(id), who: text },
+    {
+      id,
+      request: Type.Literal("cleanup"),
+      resource: Type.Optional(id),
+      node: Type.Optional(id),
+      operation: Type.Optional(id),
+      who: text,
+    },
     closed,
   ),
   Type.Object(

@@ -16,6 +16,7 @@ import { clearFailureEdits, forgetResourceEdits } from "./status/results.ts";
 export interface Cleanup {
   readonly resource?: string;
   readonly node?: string;
+  readonly operation?: string;
 }
 
 /** `answer` is called on commit, or with the refusal. */
@@ -33,7 +34,7 @@ export function cleanUp(
     return;
   }
   const wanted = request.resource === undefined ? undefined : primitivesOf(writer.working, request.resource);
-  const parts = nodes.map((node) => cleanUpNode(node, wanted, context));
+  const parts = nodes.map((node) => cleanUpNode(node, wanted, request.operation, context));
   const edits = parts.flatMap((part) => part.edits);
   if (edits.length === 0 && request.resource !== undefined && wanted?.size === 0) {
     const reason = `There is no resource ${request.resource} in the configuration, and nothing of it in the history.`;
@@ -57,6 +58,7 @@ interface NodeCleanup {
 function cleanUpNode(
   node: ConfiguredNode,
   wanted: ReadonlySet<string> | undefined,
+  operation: string | undefined,
   context: ControllerContext,
 ): NodeCleanup {
   const cib = context.writer.working;
@@ -74,7 +76,7 @@ function cleanUpNode(
   const edits = [
     ...(context.primary ? probeAgain : []),
     ...forgotten.flatMap((resource) => forgetResourceEdits(cib, id, resource)),
-    ...failed.flatMap((resource) => clearFailureEdits(cib, id, resource)),
+    ...failed.flatMap((resource) => clearFailureEdits(cib, id, resource, operation)),
   ];
   if (staying.size === 0) return { edits, skipped: [] };
   const why = isAway ? `${node.name} is offline` : "probes are disabled and there is no quorum";

@@ -119,13 +119,19 @@ function countFor(action: string, intervalMs: number, offsets: FailureOffsets): 
   return action === "stop" ? offsets.stop : undefined;
 }
 
-/** Without `resource`, clears all. */
-export function clearFailureEdits(cib: Element, nodeId: string, resource: string | undefined): CibEdit[] {
+/** Without `resource`, clears all. `operation`: `monitor_10000`. */
+export function clearFailureEdits(
+  cib: Element,
+  nodeId: string,
+  resource: string | undefined,
+  operation?: string,
+): CibEdit[] {
   const edits: CibEdit[] = [];
   for (const pair of transientPairs(cib, nodeId)) {
     const name = pair.attributes["name"] ?? "";
-    const match = /^(?:fail-count|last-failure)-([^#]+)(?:#.*)?$/.exec(name);
+    const match = /^(?:fail-count|last-failure)-([^#]+)(?:#(.*))?$/.exec(name);
     if (match === null || (resource !== undefined && match[1] !== resource)) continue;
+    if (operation !== undefined && match[2] !== operation) continue;
     const edit = attributeEdit(cib, nodeId, name, null);
     if (edit !== undefined) edits.push(edit);
   }
