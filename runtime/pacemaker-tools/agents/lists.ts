@@ -117,9 +117,7 @@ async function listedPlugins(context: ToolContext): Promise<string[]> {
 function isExpandingName(): boolean {
   try {
     const args = readFileSync(`/proc/${process.ppid}/cmdline`, "utf8").split("\0");
-    return (
-      args.slice(0, 3).some((one) => basename(one) === "pcs") && args.some((one) => /^(create|describe)$/.test(one))
-    );
+    return args.some((one) => basename(one) === "pcs") && args.some((one) => /^(create|describe)$/.test(one));
   } catch {
     return false;
   }

@@ -182,8 +182,10 @@ async function validatePlugin(call: ResourceCall, { resource, parameters }: Subj
     session === undefined
       ? await checkUse(configuration, bundledManifest)
       : (await session.call("cib-check", { configuration }, { timeoutMs: CHECK_TIMEOUT_MS })).problems;
-  // What it requires of its clone is no matter of the parameters.
-  const texts = problems.filter(({ code }) => code !== "clone-meta").map(({ text }) => `${text}\n`);
+  // Not the problems of the cluster, nor what the plugin requires of its clone.
+  const texts = problems
+    .filter(({ code, path }) => path.includes("/primitive") && code !== "clone-meta")
+    .map(({ text }) => `${text}\n`);
   return { code: texts.length === 0 ? 0 : NOT_CONFIGURED, reason: "", stdout: "", stderr: texts.join("") };
 }
 
