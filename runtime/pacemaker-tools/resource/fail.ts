@@ -57,6 +57,8 @@ function failureEdits(
     "rc-code": "1",
     "op-status": "0",
     interval: "0",
+    "exec-time": "0",
+    "queue-time": "0",
   });
   const history = [{ name: "lrm", id: node.id }, { name: "lrm_resources" }, { name: "lrm_resource", id: resource }];
   const suffix = `${resource}#${OPERATION}_0`;

@@ -107,6 +107,6 @@ function factsOf({ element: { attributes }, id, status = 0, changedAt }: History
     rc: attributes["rc-code"],
     status: statusName(status),
     changed: changedAt === undefined ? undefined : clockText(changedAt),
-    exec: changedAt === undefined ? undefined : attributes["exec-time"],
+    exec: changedAt === undefined ? undefined : (attributes["exec-time"] ?? "0"),
   };
 }
