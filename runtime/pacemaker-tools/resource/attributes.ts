@@ -89,7 +89,7 @@ function onlyPair(place: ResourcePlace, selector: Selector) {
   throw failure("multiple", `Multiple attributes match name=${selector.name}: ${ids}. Choose one with --nvpair.`);
 }
 
-/** The resources whose attribute takes effect for the named one: a clone for its child, and the members of a group that have their own. */
+/** The resources whose meta attribute takes effect for the named one: a clone for its child, and the members of a group that have their own. */
 function ownersOf(
   cib: Element,
   place: ResourcePlace,
@@ -129,11 +129,7 @@ async function changeOwners(
     (cib) => {
       lines = [];
       const places = [call.place(cib), ...others.flatMap((id) => resourcePlaces(cib).get(id) ?? [])];
-      // Only primitives have a utilization.
-      const isExact =
-        call.options.has("force") ||
-        selector.kind === "utilization" ||
-        (selector.kind === "instance_attributes" && verb === "update");
+      const isExact = call.options.has("force") || selector.kind !== "meta_attributes";
       const owners = places.flatMap((place) => {
         const found = isExact ? [place] : ownersOf(cib, place, selector, verb, lines);
         return verb === "update" && (selector.setId ?? selector.pairId) !== undefined ? found.slice(-1) : found;
