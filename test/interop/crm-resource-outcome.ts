@@ -22,13 +22,12 @@ function callPacemaker(path: string, args: readonly string[]) {
   return { code: status, out: stdout };
 }
 
-/** Without the end of a lifetime, the wording of advice and errors, and the number that Pacemaker adds to an instance's XML. */
+/** Without the end of a lifetime, and the wording of advice and errors. */
 function comparable(text: string): string {
   return text
     .replace(/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(Z| [+-]\d\d:\d\d)/g, "TIME")
     .replace(/ until the constraint is removed.*/g, "")
-    .replace(/<error>[^<]*<\/error>/g, "<error/>")
-    .replace(/ clone="\d+"/g, "");
+    .replace(/<error>[^<]*<\/error>/g, "<error/>");
 }
 
 export async function outcomeOf(whose: "systole" | "pacemaker", original: string, args: readonly string[]) {

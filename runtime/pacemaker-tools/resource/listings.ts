@@ -7,12 +7,12 @@ import { resourceElements, resourceListElements } from "../../compat/status/reso
 import { clockText, statusName } from "../../compat/status/results.ts";
 import { shownId, viewOf } from "../../compat/status/view.ts";
 import { formatXml } from "../../compat/xml.ts";
-import { element } from "../../kernel/cib/element.ts";
+import { element, withAttributes } from "../../kernel/cib/element.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/status/history.ts";
 import { mergeSort } from "../../services/scheduler/state/merge-sort.ts";
 import type { HistoryOperation } from "../../services/scheduler/state/state.ts";
-import { findNode, findResource } from "../../services/scheduler/state/tree.ts";
+import { findNode, findResource, isClone } from "../../services/scheduler/state/tree.ts";
 import { compareAge, readOperation } from "../../services/scheduler/unpack/history-order.ts";
 import { readSnapshot } from "../mon/snapshot.ts";
 import { cdata, type Handler, parentElement } from "./call.ts";
@@ -36,7 +36,9 @@ export const queryXml: Handler = async (call) => {
   const written = resourcePlaces(cluster.cib).get(resource.configId)?.element;
   // The merged form lacks the sets that refer to other resources.
   const isMerged = !isRaw && written?.attributes["template"] !== undefined;
-  const xml = formatXml(isMerged ? resource.config : (written ?? resource.config), INDENTED);
+  const config = isMerged ? resource.config : (written ?? resource.config);
+  const clone = isClone(resource.parent) ? resource.id.slice(resource.id.lastIndexOf(":") + 1) : undefined;
+  const xml = formatXml(withAttributes(config, { clone }), INDENTED);
   const view = viewOf(cluster, { inactive: false });
   // Pacemaker leaves out the header of a group or clone here.
   const items = resourceItems(view, resource).flatMap((item) => (typeof item === "string" ? [item] : item.items));

@@ -7,7 +7,7 @@ import { isTrue, sameText } from "../../model/values/text.ts";
 import { type Cluster, type Node, type Resource, Variant } from "../../services/scheduler/state/state.ts";
 import { findNode, topResource } from "../../services/scheduler/state/tree.ts";
 import { readSnapshot } from "../mon/snapshot.ts";
-import { failure, type Handler, parentElement, textElement } from "./call.ts";
+import { failure, type Handler, parentElement, resourceNotFound, textElement } from "./call.ts";
 import { isPromoted, nodesOf, primitivesOf, requireInstance, unpack } from "./state.ts";
 
 export const listRaw: Handler = async (call) => {
@@ -26,6 +26,8 @@ export const listRaw: Handler = async (call) => {
 export const locate: Handler = async (call) => {
   const id = call.resourceId();
   const named = requireInstance((await readSnapshot(call.context)).cluster, id);
+  // The instances of a unique clone are different services.
+  if (named.unique && named.id !== id && named.historyId !== id) throw resourceNotFound(id);
   const top = topResource(named);
   const isWholeClone = top.variant === Variant.Clone && named.id !== id && !named.unique && named.historyId === id;
   const whole = isWholeClone ? top : named;
