@@ -139,9 +139,9 @@ export function summaryElements({ cluster }: View, wanted: ReadonlySet<string>, 
 /** The line for Nagios. */
 export function simpleStatus(cluster: Cluster): string {
   const online = cluster.sortedNodes.filter((node) => node.online);
-  const offline = cluster.sortedNodes.filter((node) => !node.online).map(({ name }) => `offline node: ${name}`);
-  const warnings = [...(cluster.coordinator === undefined ? ["No DC"] : []), ...offline];
-  if (warnings.length > 0) return `CLUSTER WARN: ${warnings.join(" ")}`;
+  const offline = cluster.sortedNodes.flatMap((node) => (node.online ? [] : [`offline node: ${node.name}`])).join(" ");
+  const warnings = [...(cluster.coordinator === undefined ? ["No DC"] : []), ...(offline === "" ? [] : [offline])];
+  if (warnings.length > 0) return `CLUSTER WARN: ${warnings.join(", ")}`;
   const standby = online.filter((node) => node.standby).length;
   const maintenance = online.filter((node) => node.maintenance && !node.standby).length;
   const parts = [

@@ -37,11 +37,11 @@ export const KNOWN_DIFFERENCES: readonly { readonly reason: string; readonly cas
   },
   {
     reason: "state: 2.1.5 and 3.0 disagree on whether an expired stop failure blocks the resource",
-    cases: ["expire-non-blocked-failure", "expired-stop-1"],
+    cases: ["expired-stop-1"],
   },
   {
     reason: "defect: of a node's failures without operation_key, 2.1.5 keeps only the first",
-    cases: ["group9", "promoted-demote"],
+    cases: ["group9", "promoted-demote", "stonith-0"],
   },
   { reason: "defect: 2.1.5 escapes an exit reason twice in XML", cases: ["guest-host-not-fenceable"] },
 ];
