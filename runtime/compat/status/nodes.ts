@@ -4,10 +4,10 @@ import { type Element, element } from "../../kernel/cib/element.ts";
 import { parseScore } from "../../model/values/score.ts";
 import type { Cluster, Node } from "../../services/scheduler/state/state.ts";
 import { currentNode, isGuestNode, isRemoteMachine, launcherOf } from "../../services/scheduler/state/tree.ts";
-import { type Item, type List, listOf } from "./outline.ts";
+import type { Item, List } from "./outline.ts";
 import { runningItems } from "./resource-text.ts";
 import { resourceElements } from "./resource-xml.ts";
-import { showsNode, type View } from "./view.ts";
+import { showsNode, showsResource, type View } from "./view.ts";
 
 function nodeHealth(cluster: Cluster, node: Node): "red" | "yellow" | "green" {
   const { healthStrategy, colors } = cluster.properties;
@@ -88,8 +88,8 @@ function nodeItems(view: View, node: Node): Item[] {
     featureSet === undefined ? "" : `, feature set ${featureSet}`,
   ].join("");
   if (!view.byNode) return [text];
-  const items = runningItems(view, node);
-  return listOf(text, view.brief ? listOf("Resources", items) : [{ header: "Resources", items }]);
+  if (view.brief && !node.running.some((resource) => showsResource(view, resource))) return [];
+  return [{ header: text, items: [{ header: "Resources", items: runningItems(view, node) }] }];
 }
 
 export function nodesElement(view: View): Element {
