@@ -200,8 +200,8 @@ export function failureElements(view: View): Element[] {
     const { attributes } = operation.element;
     const timing = {
       "last-rc-change": zonedText(changedAt),
-      queued: attributes["queue-time"],
-      exec: attributes["exec-time"],
+      queued: attributes["queue-time"] ?? "0",
+      exec: attributes["exec-time"] ?? "0",
       interval: `${intervalMs}`,
       task,
     };

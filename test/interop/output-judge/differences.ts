@@ -44,4 +44,8 @@ export const KNOWN_DIFFERENCES: readonly { readonly reason: string; readonly cas
     cases: ["group9", "promoted-demote", "stonith-0"],
   },
   { reason: "defect: 2.1.5 escapes an exit reason twice in XML", cases: ["guest-host-not-fenceable"] },
+  {
+    reason: "defect: for a failure without queue-time, the XML of 2.1.5 is not valid; ours says 0",
+    cases: ["migrate-fail-8", "migrate-fail-9"],
+  },
 ];
