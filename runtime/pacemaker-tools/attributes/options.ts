@@ -16,6 +16,7 @@ export const SHARED_OPTIONS = {
   lifetime: { aliases: "l", value: "LIFETIME", help: "reboot for a transient attribute, forever for a permanent one" },
   id: { aliases: "i attr-id", value: "ID", help: "The id of the nvpair" },
   quiet: { aliases: "q Q", help: "Print only the value" },
+  force: { aliases: "f", help: "Accepted; there is nothing to confirm" },
 } as const;
 
 export type SharedOption = keyof typeof SHARED_OPTIONS | CommonOption;

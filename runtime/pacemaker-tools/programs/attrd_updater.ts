@@ -18,7 +18,11 @@ export const tool = defineTool({
   options: {
     name: { aliases: "n", value: "NAME", help: "The attribute" },
     query: { aliases: "Q", help: "Show the value (the default)" },
-    update: { aliases: "U v B update-both", value: "VALUE", help: "Set the value; value++ and value+=N add to it" },
+    update: {
+      aliases: "U v B update-both both",
+      value: "VALUE",
+      help: "Set the value; value++ and value+=N add to it",
+    },
     delete: { aliases: "D", help: "Delete the attribute" },
     refresh: { aliases: "R", help: "Check that the node runs; it resends unwritten values by itself" },
     "update-delay": { aliases: "Y", help: "Not supported: give --delay with each update" },

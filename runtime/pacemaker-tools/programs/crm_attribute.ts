@@ -17,6 +17,7 @@ const OPTIONS = {
   name: { aliases: "n attr-name", value: "NAME", help: "The attribute; a query without it lists all" },
   pattern: { aliases: "P", value: "REGEX", help: "All attributes that match; to change them, they must be transient" },
   promotion: { aliases: "p", value: "RESOURCE", optional: true, help: "The promotion score of the resource" },
+  resource: { aliases: "r resource-id", value: "RESOURCE", help: "The resource of --promotion" },
   ...SHARED_OPTIONS,
   type: { aliases: "t scope", value: "TYPE", help: "crm_config, rsc_defaults, op_defaults, nodes, status or tickets" },
   utilization: { aliases: "z", help: "A capacity of the node" },
@@ -45,7 +46,8 @@ export const tool = defineTool({
     const utilization = options.has("utilization");
     if (utilization && scope !== "nodes") throw new ToolError("usage", "Only nodes have a --utilization.");
     const isPromotion = options.last("name", "promotion") === "promotion";
-    const name = isPromotion ? promotionName(options.get("promotion"), context) : options.get("name");
+    const owner = options.get("promotion") || options.get("resource");
+    const name = isPromotion ? promotionName(owner, context) : options.get("name");
     const pattern = options.get("pattern");
     if (name === "") throw new ToolError("usage", "The --name is empty.");
     if (name !== undefined && pattern !== undefined)

@@ -16,6 +16,8 @@ export const tool = defineTool({
   options: {
     ...SHARED_OPTIONS,
     resource: { aliases: "r resource-id", value: "RESOURCE", help: "The resource (default: that of the agent)" },
+    lifetime: { ...SHARED_OPTIONS.lifetime, aliases: "l t type scope" },
+    promotion: { aliases: "p", value: "RESOURCE", optional: true, help: "The same as --resource" },
     default: { aliases: "d", value: "VALUE", help: "The result of a query that finds nothing" },
   },
   positional: true,
@@ -23,7 +25,7 @@ export const tool = defineTool({
   run: async (options, context) => {
     // Earlier releases have stored an agent's score as transient, and that one would override a permanent score.
     const scope = requireScope(options.get("lifetime") ?? (context.resource === undefined ? "forever" : "reboot"));
-    const name = promotionName(options.get("resource"), context);
+    const name = promotionName(options.get("promotion") || options.get("resource"), context);
     const fallback = options.get("default");
     await runAttributeCommand(context, { ...sharedParts(options, context), scope, name, fallback });
     return "ok";
