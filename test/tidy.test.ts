@@ -331,6 +331,7 @@ test("the bundled plugins do I/O only through ctx", () => {
 
 /** Files that may iterate over attribute sets without resolving the effective value, each with its reason. */
 const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
+  "runtime/pacemaker-tools/resource/attributes.ts": "finds the pair to change, by its id or that of its set",
   "runtime/compat/simulate/history-edit.ts": "edits the status as crm_simulate does",
   "runtime/compat/simulate/status-edit.ts": "edits the status as crm_simulate does",
   "runtime/pacemaker-tools/attributes/pairs.ts": "crm_attribute addresses pairs as they are written",

@@ -38,6 +38,7 @@ type Subject = Pick<AgentCall, "resource" | "parameters" | "meta" | "timeoutMs">
 type Result = Awaited<ReturnType<typeof callDirectly>>;
 
 const VERBS = { validate: "monitor", "force-start": "start", "force-stop": "stop", "force-check": "monitor" } as const;
+/** That of an operation without a timeout. */
 const DEFAULT_TIMEOUT_MS = 20_000;
 /** The node may have to start the plugin. */
 const CHECK_TIMEOUT_MS = 60_000;
